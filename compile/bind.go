@@ -29,13 +29,14 @@ type binder struct {
 	c      *contract.Contract
 	params []*contract.Param // of the profile
 	input  Input
+	holes  holes // their marks fit every grammar
 	probs  contract.Problems
 }
 
 // bind checks every parameter of p and returns them by name. Problems name the parameter by its path.
-func bind(c *contract.Contract, p *contract.Profile, in Input) (map[string]*value, contract.Problems) {
+func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[string]*value, contract.Problems) {
 	params := parameters(c, p)
-	b := &binder{c: c, params: params, input: in}
+	b := &binder{c: c, params: params, input: in, holes: hs}
 	out := make(map[string]*value, len(params))
 	for _, param := range params {
 		if v := b.param(param, in.Values[param.Name], param.Name); v != nil {
@@ -173,6 +174,9 @@ func (b *binder) value(t *contract.Type, given any, path string) *value {
 	case contract.TypePattern:
 		return b.subtree(t, text, path)
 	default:
+		if _, ok := b.holes[text]; ok {
+			return textValue(text)
+		}
 		if err := CheckGrammar(t.Grammar, text); err != nil {
 			b.fail(path, "does not fit "+grammarName(t.Grammar), quote(text), err.Want, cmp.Or(err.Hint, t.Grammar.Hint))
 			return nil

@@ -21,7 +21,7 @@ func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path
 			continue
 		}
 		mine := b.holders(name)
-		if certain && i < len(got) && got[i] == mine && mine != "" {
+		if certain && i < len(got) && mine != "" && (got[i] == mine || b.holes[got[i]].Type != nil) {
 			continue
 		}
 		b.fail(path, "reaches beyond the holder's own "+k.Name, quote(string(p)), quote(b.ownTree(t, k)), "name there the "+strings.Join(t.Own, ", ")+" of the holder")

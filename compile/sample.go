@@ -97,10 +97,16 @@ type sampler struct {
 	c       *contract.Contract
 	n       int
 	stated  map[string]string
-	longest bool // texts are as long as may be
+	longest bool                                        // texts are as long as may be
+	open    func(g *contract.Grammar, i, of int) string // if set, it replaces text
 }
 
-func (s sampler) text(g *contract.Grammar, n int) string {
+// text is number i of the texts that an identity needs of a grammar.
+func (s sampler) text(g *contract.Grammar, i, of int) string {
+	if s.open != nil {
+		return s.open(g, i, of)
+	}
+	n := of*s.n + i
 	if s.longest {
 		return LongestText(g, n)
 	}
@@ -162,14 +168,14 @@ func (s sampler) value(t *contract.Type, pick int, full bool) any {
 	case contract.TypePattern:
 		return s.subtree(t, pick)
 	}
-	return s.text(t.Grammar, s.n)
+	return s.text(t.Grammar, 0, 1)
 }
 
 // list holds every value of an enumeration, every case of a one-of record, every member and subtree, as many records as make
 // every choice of their fields, else two values.
 func (s sampler) list(t *contract.Type) []any {
 	if t.Kind == contract.TypeScalar {
-		two := []any{s.text(t.Grammar, 2*s.n), s.text(t.Grammar, 2*s.n+1)}
+		two := []any{s.text(t.Grammar, 0, 2), s.text(t.Grammar, 1, 2)}
 		return slices.Compact(two)
 	}
 	list := []any{}
@@ -194,7 +200,7 @@ func (s sampler) distinct(t *contract.Type, list []any) []any {
 	}
 	seen, out := map[string]bool{}, []any{}
 	for i, record := range list {
-		text := s.text(t.Elem.Record.Fields[at].Type.Grammar, len(list)*s.n+i)
+		text := s.text(t.Elem.Record.Fields[at].Type.Grammar, i, len(list))
 		if !seen[text] {
 			seen[text] = true
 			record.(map[string]any)[t.Unique] = text

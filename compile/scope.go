@@ -21,6 +21,8 @@ type Scope struct {
 	given    bool    // the parameters are somebody's, whom a message helps; else they are a sample of the contract
 	inKey    bool    // within the key of a kind, whose placeholders need not be declared here
 	memo     *memo
+
+	anyVariant bool // every splice becomes a hole
 }
 
 type frame struct {
@@ -39,20 +41,29 @@ type memo struct {
 // NewScope binds the parameters of a profile (nil: only the space) in a topology. Input that does not fit the declared types
 // gives [contract.Problems].
 func NewScope(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, in Input) (*Scope, error) {
+	return bindScope(c, topology, profile, in, nil)
+}
+
+// bindScope is NewScope for input in which the marks of hs may stand for texts.
+func bindScope(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, in Input, hs holes) (*Scope, error) {
 	bound := profile
 	if profile == nil {
 		bound = &contract.Profile{}
 	}
-	params, probs := bind(c, bound, in)
+	params, probs := bind(c, bound, in, hs)
 	if len(probs) > 0 {
 		return nil, probs.Err()
 	}
-	s := &Scope{c: c, topology: topology, profile: profile, params: params, in: in, given: in.Pos != nil,
-		memo: &memo{derived: map[string]*value{}, names: map[string]*value{}, text: make([]byte, 0, 512)}}
+	s := scopeOf(c, topology, profile, params, in)
 	if err := s.ownNames().Err(); err != nil {
 		return nil, err
 	}
 	return s, nil
+}
+
+func scopeOf(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, params map[string]*value, in Input) *Scope {
+	return &Scope{c: c, topology: topology, profile: profile, params: params, in: in, given: in.Pos != nil,
+		memo: &memo{derived: map[string]*value{}, names: map[string]*value{}, text: make([]byte, 0, 512)}}
 }
 
 // Fork binds the same parameters anew, for somebody who uses them at the same time.

@@ -20,7 +20,7 @@ func (b *binder) siblings(params []*contract.Param, bound map[string]*value, pre
 // the read ACL, or all that is registered against what a capability lists.
 func (b *binder) within(p *contract.Param, bound map[string]*value, prefix string) {
 	list := bound[p.Name]
-	if p.Within == "" || list == nil {
+	if p.Within == "" || list == nil || b.holes != nil { // holes cannot be compared
 		return
 	}
 	name, field, _ := strings.Cut(p.Within, ".")

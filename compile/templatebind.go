@@ -163,7 +163,6 @@ func (t *templater) scope(fixed Input) (*Scope, error) {
 	if len(b.probs) > 0 {
 		return nil, b.probs.Err()
 	}
-	s := &Scope{c: t.c, topology: t.topology, profile: t.profile, params: bound, in: fixed, given: fixed.Pos != nil,
-		memo: &memo{derived: map[string]*value{}, names: map[string]*value{}, text: make([]byte, 0, 512)}}
+	s := scopeOf(t.c, t.topology, t.profile, bound, fixed)
 	return s, s.ownNames().Err()
 }

@@ -33,6 +33,9 @@ func (s *Scope) path(path []string) (*value, error) {
 // field returns a field of a value; nil and true is an optional one that was not given.
 func (s *Scope) field(v *value, field string) (*value, bool, error) {
 	switch {
+	case v.open != nil:
+		next, err := v.open.field(field)
+		return next, next != nil, err
 	case v.kind != nil && field == "key":
 		key := *s
 		key.inKey = true
@@ -97,6 +100,8 @@ func (s *Scope) write(t contract.Template, start int) error {
 			m.text = append(m.text, part.Lit...)
 		case !part.Splice:
 			err = s.placeholder(part)
+		case s.anyVariant:
+			m.text = append(m.text, anyVariant...)
 		default:
 			err = s.splice(part)
 		}

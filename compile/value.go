@@ -23,6 +23,12 @@ type value struct {
 	pos      contract.Pos       // of the same, where it came from a file
 	iterated bool               // some row iterated the list that the record is in
 	used     bool               // some row that iterated it met its conditions
+	open     *openValue         // of a hole that may have fields
+}
+
+// openValue makes the parts of an unknown value when a template asks for them.
+type openValue struct {
+	field func(name string) (*value, error)
 }
 
 func textValue(s string) *value { return &value{text: s} }

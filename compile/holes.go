@@ -1,0 +1,87 @@
+package compile
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Hole stands for a value that is not known when a template is evaluated.
+type Hole struct {
+	Name     string         // as the contract writes it: "owner", "r.endpoint"
+	Type     *contract.Type // nil: any text
+	Optional bool           // the value may be absent
+	Param    bool           // it is a parameter of the profile, not a field or a list element
+}
+
+// Segment is literal text, or a hole if it has a name.
+type Segment struct {
+	Text string
+	Hole
+}
+
+// holes are the holes of one evaluation, by their marks. A mark is "{name}": the compiler takes it for an ordinary literal token,
+// and the literal text of a template cannot contain braces.
+type holes map[string]Hole
+
+// mark registers a hole and returns the text that stands for it. Different holes of one name get different marks.
+func (hs holes) mark(h Hole) string {
+	for name := h.Name; ; name += "'" {
+		mark := "{" + name + "}"
+		if have, taken := hs[mark]; !taken || have == h {
+			hs[mark] = h
+			return mark
+		}
+	}
+}
+
+// split cuts evaluated text into literal text and holes.
+func (hs holes) split(text string) (out []Segment) {
+	done, open := 0, 0
+	for i := range len(text) {
+		if text[i] == '{' {
+			open = i
+		}
+		if text[i] != '}' {
+			continue
+		}
+		if h, ok := hs[text[open:i+1]]; ok {
+			if done < open {
+				out = append(out, Segment{Text: text[done:open]})
+			}
+			out, done = append(out, Segment{Hole: h}), i+1
+		}
+	}
+	if done < len(text) {
+		out = append(out, Segment{Text: text[done:]})
+	}
+	return out
+}
+
+// What is left of a hole in a pattern that entries are matched against, from narrow to wide. These are control characters, which no
+// grammar and no strictly parsed subject admits.
+const (
+	oneToken   = "\x00" // one literal token
+	someTokens = "\x01" // one or more literal tokens
+	wildTokens = "\x02" // one or more tokens, wildcards included
+	anyVariant = "\x03" // the tokens of any variant, possibly none
+)
+
+func isHole(token string) bool {
+	return token == oneToken || token == someTokens || token == wildTokens
+}
+
+// width says which tokens a value of a grammar can become.
+func width(g *contract.Grammar) string {
+	switch {
+	case g.Tail || g.Star != contract.StarNone:
+		return wildTokens
+	case g.Dotted && len(g.AsToken) == 0:
+		return someTokens
+	}
+	return oneToken
+}
+
+// isToken reports whether text is one token without wildcard characters. Unlike literalToken it admits control characters, as the
+// server does.
+func isToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }

@@ -1,0 +1,129 @@
+package compile
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Boundary is a family of subjects within which the entries of a confined holder must lie.
+type Boundary struct {
+	Family subject.Pattern
+	Queue  string // "": any queue, or none; compare it with Admits, as it may stand for an unknown one
+}
+
+// Admits reports whether an entry with this queue can lie within the boundary.
+func (b Boundary) Admits(queue string) bool {
+	return b.Queue == "" || b.Queue == queue || b.Queue == oneToken && queue != ""
+}
+
+// Known is what is known about a holder.
+type Known struct {
+	Profile *contract.Profile // may be nil
+	Space   string
+	Scope   *Scope            // all parameters, or nil
+	Values  map[string]string // parameters and derived names, as they stand in subjects
+	Open    []string          // parameters that this kind of credential never states
+}
+
+// Boundaries resolves a bound without verbs for a holder. With a Scope, lists and conditions are evaluated exactly. Without one,
+// conditions count as met, and list elements, variants and open parameters become wildcards. A family that needs any other
+// unknown value gives no boundary, so nothing lies within it.
+func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
+	s := of.Scope
+	if s == nil || len(b.Each)+len(b.When) == 0 {
+		s, b.Each = e.holderScope(of).openLists(b.Each)
+		b.When = nil
+	}
+	_ = s.Each(b.Each, b.When, func(s *Scope) error { // a list that the profile lacks has no elements
+		family, familyErr := s.Text(b.Family)
+		queue, queueErr := s.Text(b.Queue)
+		if familyErr != nil || queueErr != nil {
+			return nil
+		}
+		if strings.ContainsAny(queue, oneToken+someTokens) {
+			queue = oneToken
+		}
+		for _, text := range e.wildcards(family) {
+			if p, err := subject.ParseStrict(text); err == nil {
+				out = append(out, Boundary{p, queue})
+			}
+		}
+		return nil
+	})
+	return out
+}
+
+// holderScope binds what is known. It keeps the last scope, because callers ask for all bounds of one holder in a row.
+func (e *Evaluator) holderScope(of Known) *Scope {
+	if h := &e.holder; e.bound != nil && h.Profile == of.Profile && h.Space == of.Space &&
+		maps.Equal(h.Values, of.Values) && slices.Equal(h.Open, of.Open) {
+		return e.bound
+	}
+	params := map[string]*value{}
+	for _, name := range of.Open {
+		params[name] = textValue(oneToken)
+	}
+	for name, text := range of.Values {
+		params[name] = literalValue(text)
+	}
+	params[SpaceParam] = literalValue(of.Space)
+	e.holder = Known{Profile: of.Profile, Space: of.Space, Values: maps.Clone(of.Values), Open: slices.Clone(of.Open)}
+	e.bound = scopeOf(e.c, e.topology, of.Profile, params, Input{})
+	e.bound.anyVariant = true
+	return e.bound
+}
+
+// literalValue is absent for text with a wildcard or a hole, with which a credential could widen its own boundaries.
+func literalValue(text string) *value {
+	if p, err := subject.ParseStrict(text); err != nil || !p.IsLiteral() {
+		return nil
+	}
+	return textValue(text)
+}
+
+// openLists binds the each items that depend on the holder to a hole, fields included, and returns the other items.
+func (s *Scope) openLists(each []contract.Each) (_ *Scope, rest []contract.Each) {
+	for _, e := range each {
+		if e.Path == nil && !slices.ContainsFunc(e.Literals, func(l contract.Literal) bool { return l.Resource == "" && l.Text.Paths() != nil }) {
+			rest = append(rest, e)
+			continue
+		}
+		v := textValue(someTokens)
+		v.open = &openValue{field: func(string) (*value, error) { return v, nil }}
+		s = s.with(e.As, v)
+	}
+	return s, rest
+}
+
+// wildcards turns holes into wildcards. An unknown first token gives nothing, because such a family would confine nobody.
+func (e *Evaluator) wildcards(text string) (out []string) {
+	if before, after, ok := strings.Cut(text, anyVariant); ok {
+		longest := 0
+		for _, v := range e.c.Variants {
+			for _, tokens := range v.Cases {
+				longest = max(longest, len(tokens))
+			}
+		}
+		for n := range longest + 1 {
+			out = append(out, e.wildcards(strings.TrimSuffix(before+strings.Repeat("*.", n)+strings.TrimPrefix(after, "."), "."))...)
+		}
+		return out
+	}
+	tokens := strings.Split(text, ".")
+	for i, token := range tokens {
+		switch {
+		case !strings.Contains(token, oneToken) && !strings.Contains(token, someTokens):
+		case i == 0:
+			return nil
+		case i == len(tokens)-1 && strings.Contains(token, someTokens):
+			tokens[i] = ">"
+		default:
+			tokens[i] = "*"
+		}
+	}
+	return []string{strings.Join(tokens, ".")}
+}

@@ -1,0 +1,261 @@
+package compile
+
+import (
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// OpenSet is the grants that rows can give one holder, with holes where a parameter is not known. It never changes.
+type OpenSet struct {
+	grants    []openGrant
+	byToken   map[string][]int // indexes of grants, by indexKey
+	unreached []string
+}
+
+type openGrant struct {
+	row    *contract.Row
+	dir    Dir
+	deny   bool
+	tokens []string
+	queue  string // "": none; oneToken: some queue
+	late   []lateToken
+}
+
+// lateToken is a token that contains stated values, which are filled in for each holder.
+type lateToken struct {
+	at   int // -1: the queue
+	form []Segment
+}
+
+// ExactSet returns the grants in one account of a holder whose parameters are all known.
+func ExactSet(s *Scope, account string) (*OpenSet, error) {
+	grants, err := Resolve(s, account)
+	if err != nil {
+		return nil, err
+	}
+	return newOpenSet(grants, nil), nil
+}
+
+// newOpenSet keeps each grant once, and adds the closing denies.
+func newOpenSet(grants []Grant, hs holes) *OpenSet {
+	type identity struct {
+		row            *contract.Row
+		deny           bool
+		pattern, queue string
+	}
+	s, seen := &OpenSet{byToken: map[string][]int{}}, map[identity]bool{}
+	add := func(from Grant, deny bool, e subject.Entry) {
+		g := openGrant{row: from.Row, dir: from.Dir, deny: deny, tokens: e.Pattern.Tokens()}
+		for i, token := range g.tokens {
+			g.tokens[i] = g.token(hs, i, token)
+		}
+		if g.queue = g.token(hs, -1, e.Queue); isHole(g.queue) {
+			g.queue = oneToken
+		}
+		if id := (identity{g.row, deny, strings.Join(g.tokens, "."), g.queue}); !seen[id] {
+			key := g.indexKey()
+			seen[id], s.byToken[key], s.grants = true, append(s.byToken[key], len(s.grants)), append(s.grants, g)
+		}
+	}
+	for _, g := range grants {
+		add(g, g.Deny, g.Entry)
+		if closing, open := subject.Closing(g.Entry); open && g.Dir == Sub && !g.Deny {
+			add(g, true, closing)
+		}
+	}
+	return s
+}
+
+// token returns the widest hole of a token that contains unknown values, else the token itself. It records a late token.
+func (g *openGrant) token(hs holes, at int, text string) string {
+	if hs == nil || !strings.Contains(text, "{") {
+		return text
+	}
+	form, widest := hs.split(text), ""
+	for _, seg := range form {
+		if seg.Type != nil {
+			widest = max(widest, width(seg.Type.Grammar))
+		}
+	}
+	if widest != "" {
+		return widest
+	}
+	g.late = append(g.late, lateToken{at, form})
+	return text
+}
+
+// indexAt is the token by which grants are indexed: the first after the prefixes that most of them share.
+const indexAt = 3
+
+// indexKey is the token that an entry must have at indexAt to match the grant; "" if there is no single one.
+func (g *openGrant) indexKey() string {
+	if len(g.tokens) <= indexAt || slices.ContainsFunc(g.tokens[:indexAt+1], isHole) || strings.ContainsAny(g.tokens[indexAt], "*>{") {
+		return ""
+	}
+	return g.tokens[indexAt]
+}
+
+// filled returns a copy with a holder's values in the late tokens. The values are never searched for holes.
+func (s *OpenSet) filled(values map[string]string) *OpenSet {
+	out := &OpenSet{slices.Clone(s.grants), s.byToken, s.unreached}
+	for i := range out.grants {
+		g := &out.grants[i]
+		if g.late != nil {
+			g.tokens = slices.Clone(g.tokens)
+		}
+		for _, late := range g.late {
+			text := ""
+			for _, seg := range late.form {
+				text += seg.Text + values[seg.Name]
+			}
+			if late.at < 0 {
+				g.queue = text
+			} else {
+				g.tokens[late.at] = text
+			}
+		}
+	}
+	return out
+}
+
+// Unreached returns the ids of the profile's rows that gave no grant, such as one whose condition asks for a particular name. An
+// entry without rows may come from one of them.
+func (s *OpenSet) Unreached() []string { return slices.Clone(s.unreached) }
+
+// Denies returns what deny rows give to every holder: rows without a condition, a list parameter or an unknown token. A deny in an
+// unknown queue is returned without a queue.
+func (s *OpenSet) Denies() (out []Grant) {
+	for i := range s.grants {
+		g := &s.grants[i]
+		if g.row.Deny && len(g.row.When) == 0 && !slices.ContainsFunc(g.tokens, isHole) &&
+			!slices.ContainsFunc(g.row.Each, func(e contract.Each) bool { return e.Path != nil }) {
+			out = append(out, Grant{Row: g.row, Rows: []string{g.row.ID}, Deny: true, Dir: g.dir, Entry: g.entry()})
+		}
+	}
+	return out
+}
+
+// entry writes the grant with "*" for each hole.
+func (g *openGrant) entry() subject.Entry {
+	tokens := slices.Clone(g.tokens)
+	for i, t := range tokens {
+		if isHole(t) {
+			tokens[i] = "*"
+		}
+	}
+	return subject.Entry{Pattern: subject.Pattern(strings.Join(tokens, ".")), Queue: strings.TrimPrefix(g.queue, oneToken)}
+}
+
+// Gives reports whether a row that by accepts allows the whole entry. Here no hole stands for a wildcard.
+func (s *OpenSet) Gives(dir Dir, e subject.Entry, by func(*contract.Row) bool) (found bool) {
+	s.candidates(dir, false, e, func(g *openGrant, tokens []string) {
+		found = found || by(g.row) && align(g.tokens, tokens, covering|literally)
+	})
+	return found
+}
+
+// Rows returns the sorted ids of the rows that give exactly this entry, else of those that cover it. A deny that no row gives gets
+// the rows whose denies it covers, because large sets are written with fewer, wider denies.
+func (s *OpenSet) Rows(dir Dir, deny bool, e subject.Entry) []string {
+	rows := s.folded(dir, deny, e)
+	if rows == nil && deny {
+		for i := range s.grants {
+			if g := &s.grants[i]; g.dir == dir && g.deny {
+				if own := g.entry(); own.Queue == e.Queue && subject.Covers(e.Pattern, own.Pattern) {
+					rows = append(rows, g.row.ID)
+				}
+			}
+		}
+	}
+	slices.Sort(rows)
+	return slices.Compact(rows)
+}
+
+// folded is matching, and also finds the rows of a.* and a.*.>, which the compiler folds to a.>.
+func (s *OpenSet) folded(dir Dir, deny bool, e subject.Entry) []string {
+	rows := s.matching(dir, deny, e)
+	if rows != nil || e.Queue != "" || e.Pattern != ">" && !strings.HasSuffix(string(e.Pattern), ".>") {
+		return rows
+	}
+	star := e.Pattern[:len(e.Pattern)-1] + "*"
+	if rows = s.matching(dir, deny, subject.Entry{Pattern: star}); rows != nil {
+		if rest := s.folded(dir, deny, subject.Entry{Pattern: star + ".>"}); rest != nil {
+			return append(rows, rest...)
+		}
+	}
+	return nil
+}
+
+func (s *OpenSet) matching(dir Dir, deny bool, e subject.Entry) []string {
+	var exact, wider []string
+	s.candidates(dir, deny, e, func(g *openGrant, tokens []string) {
+		switch {
+		case !align(g.tokens, tokens, covering):
+		case align(g.tokens, tokens, 0):
+			exact = append(exact, g.row.ID)
+		default:
+			wider = append(wider, g.row.ID)
+		}
+	})
+	if exact == nil {
+		return wider
+	}
+	return exact
+}
+
+// maxTokens bounds the entries that are matched: no row compiles to a longer one.
+const maxTokens = 2 * MaxSubjectTokens
+
+// candidates calls do, with the tokens of an entry, for the grants that admit its queue and may match it.
+func (s *OpenSet) candidates(dir Dir, deny bool, e subject.Entry, do func(*openGrant, []string)) {
+	tokens, lists := e.Pattern.Tokens(), [2][]int{s.byToken[""]}
+	if len(tokens) > maxTokens {
+		return
+	}
+	if len(tokens) > indexAt {
+		lists[1] = s.byToken[tokens[indexAt]]
+	}
+	for _, list := range lists {
+		for _, i := range list {
+			g := &s.grants[i]
+			if g.deny == deny && g.dir == dir && (g.queue == "" || g.queue == e.Queue || g.queue == oneToken && isToken(e.Queue)) {
+				do(g, tokens)
+			}
+		}
+	}
+}
+
+// alignment says what the tokens of a grant match besides themselves.
+type alignment int
+
+const (
+	covering  alignment = 1 << iota // "*" matches any one token, and a final ">" the rest
+	literally                       // no hole matches a wildcard
+)
+
+// align matches the tokens of a grant against at most maxTokens tokens of an entry.
+func align(own, tokens []string, how alignment) bool {
+	all := uint64(1)<<len(tokens) - 1
+	at := uint64(1) // bit n: the match so far may end before token n
+	for _, o := range own {
+		wild := o == wildTokens && how&literally == 0 || o == ">" && how&covering != 0
+		var next uint64
+		for rest := at & all; rest != 0; rest &= rest - 1 {
+			n := bits.TrailingZeros64(rest)
+			if t := tokens[n]; wild || o == t || isHole(o) && isToken(t) || o == "*" && how&covering != 0 && t != ">" {
+				next |= 2 << n
+				if wild || o == someTokens || o == wildTokens {
+					rest |= 2 << n & all // it may match the next token too
+				}
+			}
+		}
+		if at = next; at == 0 {
+			return false
+		}
+	}
+	return at>>len(tokens) == 1
+}
