@@ -1,0 +1,214 @@
+package audit_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/audit/rego"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+var recordReleased = flag.Bool("record-released", false, "write the missing records of testdata/released; for a checkout of the release only")
+
+// releasedCorrections lists the recorded findings that were wrong and are deliberately no longer reported as they were.
+// The key is the run and the first 12 digits of the fingerprint, as a failure prints it; the value is the reason.
+var releasedCorrections = map[string]string{}
+
+// releasedRun is one audit of files in testdata/released. Its records are NAME.tsv and NAME.baseline.json.
+type releasedRun struct {
+	name, contract       string
+	paths                []string // none: the contract itself
+	provisioned          []string
+	controlLine          int
+	rules, guessContract bool
+}
+
+var releasedRuns = []releasedRun{
+	{name: "users", paths: []string{"users", "sets"}, rules: true},
+	{name: "store", paths: []string{"store", "trust"}},
+	{name: "conf", paths: []string{"conf"}},
+	{name: "contract", contract: "app", rules: true},
+	{name: "app-users", contract: "app", paths: []string{"app-users", "sets"}, rules: true},
+	{name: "app-conf", contract: "app", paths: []string{"conf/accounts.conf", "conf/guest.conf"}},
+	{name: "cotal", contract: "cotal-v0.5", paths: []string{"cotal"}},
+	{name: "guessed", contract: "cotal-v0.5", paths: []string{"sets/other.json"}, guessContract: true},
+	{name: "long-connect", paths: []string{"users/bearer.jwt", "conf/short-line.conf"}, controlLine: 512},
+	{name: "provisioned", paths: []string{"made"}, provisioned: []string{"made/operator.jwt", "made/account.jwt"}},
+	{name: "stale", paths: []string{"users/bearer.jwt"}},
+}
+
+// releasedFinding is one line of a record. Its state is "known" (to the baseline), "waived" or "open".
+type releasedFinding struct{ fingerprint, state, code, severity, file, subject, entry, message string }
+
+func (f releasedFinding) String() string {
+	return strings.Join([]string{f.fingerprint, f.state, f.code, f.severity, f.file, f.subject, f.entry, f.message}, "\t")
+}
+
+// TestReleasedFindings checks that the SARIF fingerprints, baselines, waivers and rules of commit 245399c still work.
+// New findings and reworded messages are allowed.
+func TestReleasedFindings(t *testing.T) {
+	t.Parallel()
+	dir, err := filepath.Abs("testdata/released")
+	noError(t, err)
+	for _, run := range releasedRuns {
+		t.Run(run.name, func(t *testing.T) {
+			table := filepath.Join(dir, run.name+".tsv")
+			today := run.findings(t, dir)
+			if *recordReleased {
+				recordOnce(t, table, releasedLines(today))
+			}
+			run.compare(t, readReleased(t, table), today)
+		})
+	}
+	for key, reason := range releasedCorrections {
+		if reason == "" || !slices.ContainsFunc(releasedRuns, func(r releasedRun) bool { return strings.HasPrefix(key, r.name+" ") }) {
+			t.Errorf("correction %q needs the name of a run and a reason", key)
+		}
+	}
+}
+
+func (run releasedRun) compare(t *testing.T, recorded, today []releasedFinding) {
+	corrected := map[string]bool{}
+	for _, old := range recorded {
+		if slices.ContainsFunc(today, func(f releasedFinding) bool { return f.fingerprint == old.fingerprint }) &&
+			!slices.ContainsFunc(today, func(f releasedFinding) bool { return f.fingerprint == old.fingerprint && f.state != old.state }) {
+			continue
+		}
+		key := run.name + " " + old.fingerprint[:12]
+		if _, corrected[key] = releasedCorrections[key]; corrected[key] {
+			continue
+		}
+		similar := slices.DeleteFunc(slices.Clone(today), func(f releasedFinding) bool {
+			return f.fingerprint != old.fingerprint && (f.code != old.code || f.file != old.file)
+		})
+		t.Errorf("%q is gone or no longer %s. Recorded:\n%s\nToday, of that code and file:\n%s", key, old.state, old, releasedLines(similar))
+	}
+	for key := range releasedCorrections {
+		if strings.HasPrefix(key, run.name+" ") && !corrected[key] {
+			t.Errorf("correction %q is not needed: remove it", key)
+		}
+	}
+}
+
+func (run releasedRun) config(t *testing.T, dir string) audit.Config {
+	cfg := audit.Config{Now: time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC), ControlLine: run.controlLine, Unnamed: run.guessContract}
+	var err error
+	if slices.Contains(matrix.EmbeddedNames(), run.contract) {
+		cfg.Contract, err = matrix.Embedded(run.contract)
+	} else if run.contract != "" {
+		cfg.Contract, err = matrix.LoadDir(filepath.Join(dir, run.contract))
+	}
+	noError(t, err)
+	if run.rules {
+		cfg.Rules, err = rego.New(t.Context(), rego.Config{Dirs: []string{filepath.Join(dir, "rules")}})
+		noError(t, err)
+	}
+	for _, file := range run.provisioned {
+		token, err := os.ReadFile(filepath.Join(dir, file))
+		noError(t, err)
+		cfg.Provisioned = append(cfg.Provisioned, string(token))
+	}
+	return cfg
+}
+
+// findings runs the audit and applies the recorded baseline.
+func (run releasedRun) findings(t *testing.T, dir string) []releasedFinding {
+	cfg := run.config(t, dir)
+	var paths []string
+	for _, path := range run.paths {
+		paths = append(paths, filepath.Join(dir, path))
+	}
+	var report *audit.Report
+	var err error
+	if len(paths) == 0 {
+		report, err = audit.Contract(cfg)
+	} else {
+		report, err = audit.Paths(cfg, paths)
+	}
+	noError(t, err)
+	file := filepath.Join(dir, run.name+".baseline.json")
+	if *recordReleased {
+		baseline, err := report.NewBaseline(file, audit.Note)
+		noError(t, err)
+		var text strings.Builder
+		noError(t, baseline.Write(&text))
+		recordOnce(t, file, text.String())
+	}
+	baseline, err := audit.ReadBaseline(file, audit.AllRules(cfg.Contract, cfg.Rules)...)
+	noError(t, err)
+	report.Known(baseline)
+	var log bytes.Buffer
+	noError(t, report.Write(&log, audit.Render{Format: audit.FormatSARIF, Dir: dir, Notes: true}))
+	return releasedFromSARIF(t, log.Bytes())
+}
+
+func releasedFromSARIF(t *testing.T, data []byte) (out []releasedFinding) {
+	type location struct {
+		PhysicalLocation struct{ ArtifactLocation struct{ URI string } }
+	}
+	type result struct {
+		RuleID, Level       string
+		Message             struct{ Text string }
+		Locations           []location
+		PartialFingerprints map[string]string
+		Suppressions        []struct{ Kind string }
+		Properties          struct{ Subject, Entry string }
+	}
+	var log struct{ Runs []struct{ Results []result } }
+	noError(t, json.Unmarshal(data, &log))
+	for _, r := range log.Runs[0].Results {
+		state := "open"
+		for _, s := range r.Suppressions {
+			state = map[string]string{"inSource": "waived", "external": "known"}[s.Kind]
+		}
+		message := strings.TrimSuffix(strings.TrimPrefix(r.Message.Text, r.Properties.Subject+": "), ".")
+		message, _, _ = strings.Cut(message, "; entry ")
+		message, _, _ = strings.Cut(message, "; for example ")
+		out = append(out, releasedFinding{r.PartialFingerprints["cotalctl/v2"], state, r.RuleID, r.Level,
+			r.Locations[0].PhysicalLocation.ArtifactLocation.URI, r.Properties.Subject, r.Properties.Entry, message})
+	}
+	return out
+}
+
+func readReleased(t *testing.T, file string) (out []releasedFinding) {
+	data, err := os.ReadFile(file)
+	noError(t, err)
+	for line := range strings.SplitSeq(strings.TrimSuffix(string(data), "\n"), "\n") {
+		c := strings.Split(line, "\t")
+		if len(c) != 8 {
+			t.Fatalf("%s: got %d columns, want 8: %q", file, len(c), line)
+		}
+		out = append(out, releasedFinding{c[0], c[1], c[2], c[3], c[4], c[5], c[6], c[7]})
+	}
+	return out
+}
+
+func releasedLines(list []releasedFinding) string {
+	var text strings.Builder
+	for _, f := range list {
+		text.WriteString(f.String() + "\n")
+	}
+	return text.String()
+}
+
+// recordOnce writes a record unless it exists.
+func recordOnce(t *testing.T, file, text string) {
+	if _, err := os.Stat(file); err != nil {
+		noError(t, os.WriteFile(file, []byte(text), 0o644))
+	}
+}
+
+func noError(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,21 @@
+- {code: C001, severity: error, cite: "§1", kind: identity-token, family: "{P}.talk.>", tokens: {3: user}}
+- {code: C002, severity: error, cite: "§1", kind: exclusive-write, family: "{P}.log.>", by: [writer]}
+- {code: C003, severity: error, cite: "§1", kind: never, family: "{P}.old.>"}
+- {code: C004, severity: error, cite: "§1", kind: queue-only, family: "{P}.req.>", queue: {token: 3}}
+- {code: C005, severity: error, cite: "§1", kind: pinned-token, family: "{P}.talk.>", token: 3}
+- {code: C006, severity: error, cite: "§1", kind: verb-holders, verb: stream.msg-get, on: [LOG], by: [scanner]}
+- {code: C007, severity: error, cite: "§1", kind: lifetime, class: none, only: [rare]}
+- {code: C008, severity: error, cite: "§1", kind: lifetime, class: none, trust: system}
+- {code: C009, severity: error, cite: "§1", kind: lifetime, class: standing, max: 48h}
+- {code: C010, severity: error, cite: "§1", kind: confined, profiles: [writer], within: ["{P}.log.>"]}
+- {code: C011, severity: error, cite: "§1", kind: deny-present, profiles: [worker], family: "{P}.talk.*.admin"}
+- {code: C012, severity: error, cite: "§1", kind: deny-present, profiles: [writer], family: "{P}.secret.>", direction: subscribe}
+- {code: C013, severity: error, cite: "§1", kind: disjoint, between: [{publish: ["{P}.log.>"]}, {subscribe: ["{P}.req.>"]}]}
+- {code: C014, severity: error, cite: "§1", kind: exclusive-read, family: "{P}.req.>", by: [scanner]}
+- {code: C015, severity: error, cite: "§1", kind: placement, family: "{P}.vault.>", account: back}
+- {code: C016, severity: error, cite: "§1", kind: placement, on: [LOG], account: back}
+- {code: C017, severity: error, cite: "§1", kind: placement, profiles: [scanner], account: back}
+- {code: C018, severity: error, cite: "§1", kind: setting, on: [LOG], settings: {deny_delete: true, max_age: 1h}, protect: [deny_delete]}
+- {code: C019, severity: error, cite: "§1", kind: size, bytes: 512, profiles: [writer]}
+- {code: C020, severity: error, cite: "§1", kind: no-deputy, on: [LOG], profiles: [worker, scanner]}
+- {code: C021, severity: error, cite: "§1", kind: setting, on: [LOG], settings: {allow_rollup_hdrs: false}}
