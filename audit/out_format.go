@@ -24,7 +24,10 @@ type Render struct {
 	Version string // SARIF: of the tool
 	Dir     string // SARIF: the working directory, an absolute path; files below it are named relative to it
 	FailOn  string // findings of this severity and above are failures; "" is Error
-	Notes   bool   // text, SARIF: with the notes, which are there too where they are failures
+	Notes   bool   // text, SARIF: include notes; implied if FailOn is Note
+
+	// OmitSuppressed leaves waived and baselined findings out of SARIF. GitHub ignores suppressions and would show them as open alerts.
+	OmitSuppressed bool
 }
 
 func (o Render) notes() bool { return o.Notes || o.FailOn == Note }
@@ -44,8 +47,7 @@ func (r *Report) Write(w io.Writer, o Render) error {
 	return fmt.Errorf("format, got %q, want one of %s, %s, %s, %s", o.Format, FormatText, FormatJSON, FormatSARIF, FormatJUnit)
 }
 
-// fileURI names a file relative to dir where it stands below it; else it is absolute, or as it was named where it is no path of this
-// machine.
+// fileURI returns a relative URI for a file below dir, and a file: URI for any other. Without dir, a relative path stays relative.
 func fileURI(dir, file string) (uri string, relative bool) {
 	path := file
 	if filepath.IsAbs(file) {
@@ -69,7 +71,7 @@ func outside(rel string) bool {
 	return rel == ".." || strings.HasPrefix(rel, "../")
 }
 
-// slashed is an absolute path as a URI has it.
+// slashed converts an absolute path to the path of a URI.
 func slashed(path string) string {
 	path = filepath.ToSlash(path)
 	if !strings.HasPrefix(path, "/") {

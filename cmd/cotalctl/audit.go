@@ -31,7 +31,8 @@ type auditCmd struct {
 
 // auditOutputFlag is the outputFlag of a command with forms that other tools read; neither changes the exit code.
 type auditOutputFlag struct {
-	Output string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
+	Output         string `short:"o" enum:"text,json,sarif,junit" default:"text" help:"Output format: text, json, sarif or junit."`
+	OmitSuppressed bool   `help:"Leave waived and baselined findings out of SARIF. GitHub would show them as open alerts."`
 }
 
 // Help is the example under the flags.
@@ -193,5 +194,10 @@ func (c *auditCmd) print(a *app, report *audit.Report) error {
 	if err != nil {
 		wd = "" // files are named as they were given
 	}
-	return report.Write(a.stdout, audit.Render{Format: c.Output, Color: colors(a.stdout, os.Getenv), Version: toolVersion(), Dir: wd, FailOn: c.FailOn, Notes: c.Notes})
+	render := audit.Render{Format: c.Output, Color: colors(a.stdout, os.Getenv), Version: toolVersion(), Dir: wd, FailOn: c.FailOn,
+		Notes: c.Notes, OmitSuppressed: c.OmitSuppressed}
+	if cut := report.Truncation(render); cut != "" {
+		fmt.Fprintf(a.stderr, "cotalctl: %s\n", cut)
+	}
+	return report.Write(a.stdout, render)
 }

@@ -1,9 +1,11 @@
 package audit
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -15,11 +17,16 @@ const (
 	sarifSchema  = "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json"
 	toolName     = "cotalctl"
 	toolURL      = "https://github.com/cotalctl/cotalctl"
-	// srcRoot is the name that readers of SARIF give to the root of the sources; embeddedRoot is where contracts of the tool stand.
+	// srcRoot is the base of the user's files, embeddedRoot that of the contracts built into the tool.
 	srcRoot      = "%SRCROOT%"
 	embeddedRoot = "CONTRACTS"
-	// fingerprintKey names how a fingerprint is made; another way gets another name.
+	embeddedHost = "https://github.com/"
+	// fingerprintKey must change if the way to compute a fingerprint does.
 	fingerprintKey = "cotalctl/v2"
+	// lineHashKey is the fingerprint by which GitHub tracks an alert.
+	lineHashKey = "primaryLocationLineHash"
+	// maxSARIFResults is how many results of a run GitHub shows.
+	maxSARIFResults = 5000
 )
 
 type (
@@ -119,7 +126,7 @@ type (
 	}
 )
 
-// writeSARIF writes a log of one run: every rule, also those without a result, and notes where they are asked for.
+// writeSARIF writes a log of one run. It lists every rule, including those without a result.
 func (r *Report) writeSARIF(w io.Writer, o Render) error {
 	rules := r.allRules()
 	index := map[string]int{}
@@ -128,17 +135,13 @@ func (r *Report) writeSARIF(w io.Writer, o Render) error {
 		index[rules[i].Code] = i
 		driver.Rules = append(driver.Rules, rules[i].sarif())
 	}
-	run := sarifRun{Tool: sarifTool{driver}, Invocations: []sarifInvocation{r.sarifInvocation(o.Dir)}, Results: []sarifResult{},
+	run := sarifRun{Tool: sarifTool{driver}, Invocations: []sarifInvocation{r.sarifInvocation(o)}, Results: []sarifResult{},
 		Columns: "unicodeCodePoints",
 		Bases: map[string]sarifArtifact{
 			srcRoot:      {Description: &sarifText{"the directory in which the audit ran"}},
-			embeddedRoot: {URI: pagesURL, Description: &sarifText{"the sources of the contracts that ship with the tool"}},
+			embeddedRoot: {URI: embeddedHost, Description: &sarifText{"the sources of the contracts that ship with the tool"}},
 		}}
-	for i := range r.Findings {
-		f := &r.Findings[i]
-		if f.Severity == Note && !o.notes() {
-			continue // a contract has hundreds, and a list of alerts has no place for what was decided
-		}
+	for _, f := range r.sarifFindings(o) {
 		run.Results = append(run.Results, f.sarif(index[f.Code], o.Dir))
 	}
 	enc := json.NewEncoder(w)
@@ -147,29 +150,96 @@ func (r *Report) writeSARIF(w io.Writer, o Render) error {
 	return enc.Encode(sarifLog{Schema: sarifSchema, Version: sarifVersion, Runs: []sarifRun{run}})
 }
 
+// sarifFinding is a finding with its two fingerprints.
+type sarifFinding struct {
+	*Finding
+	id, lineHash string
+}
+
+// sarifFindings selects the results: unsuppressed ones first, then by severity, then in the order of the report.
+func (r *Report) sarifFindings(o Render) []*sarifFinding {
+	var open, suppressed []*sarifFinding
+	all := r.fingerprinted(o.Dir)
+	slices.SortStableFunc(all, func(a, b *sarifFinding) int { return cmp.Compare(rank(a.Severity), rank(b.Severity)) })
+	for _, f := range all {
+		switch {
+		case !o.inSARIF(f.Finding):
+		case f.Counts():
+			open = append(open, f)
+		default:
+			suppressed = append(suppressed, f)
+		}
+	}
+	all = append(open, suppressed...)
+	return all[:min(len(all), maxSARIFResults)]
+}
+
+// fingerprinted computes the fingerprints of all findings. Those that share one are numbered by position, so that a line hash is
+// unique and depends neither on the order of the report nor on which findings are written.
+func (r *Report) fingerprinted(dir string) []*sarifFinding {
+	all := make([]*sarifFinding, len(r.Findings))
+	byID := map[string][]*sarifFinding{}
+	for i := range r.Findings {
+		f := &sarifFinding{Finding: &r.Findings[i], id: r.Findings[i].fingerprint(dir)}
+		all[i], byID[f.id] = f, append(byID[f.id], f)
+	}
+	for id, same := range byID {
+		slices.SortStableFunc(same, func(a, b *sarifFinding) int {
+			return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Subject, b.Subject),
+				cmp.Compare(a.Entry, b.Entry), cmp.Compare(a.Message, b.Message))
+		})
+		for n, f := range same {
+			f.lineHash = fmt.Sprintf("%s:%d", id[:32], n+1)
+		}
+	}
+	return all
+}
+
+func (o Render) inSARIF(f *Finding) bool {
+	return (f.Severity != Note || o.notes()) && (f.Counts() || !o.OmitSuppressed)
+}
+
+// Truncation says in one line how many findings [Report.Write] leaves out because of a limit of the format, or returns "".
+// Only SARIF has a limit.
+func (r *Report) Truncation(o Render) string {
+	n := 0
+	for i := range r.Findings {
+		if o.inSARIF(&r.Findings[i]) {
+			n++
+		}
+	}
+	if o.Format != FormatSARIF || n <= maxSARIFResults {
+		return ""
+	}
+	return fmt.Sprintf("SARIF holds %d of %d results, the most that GitHub shows: "+
+		"suppressed ones were dropped first, then the least severe; -o json has all", maxSARIFResults, n)
+}
+
 func (r *Rule) sarif() sarifRule {
 	help := clean(r.Help)
 	if help == "" {
 		help = "see " + clean(r.Cite)
 	}
-	out := sarifRule{ID: r.Code, Short: sarifText{sentence(r.Title)}, Full: sarifText{sentence(r.Title + " (" + r.Cite + ")")},
-		Help:    sarifText{sentence(help)},
-		HelpURI: r.URL(), Config: sarifConfig{r.Severity}, Properties: sarifRuleProps{Tags: []string{"security", r.Family}, Kind: r.Kind, Cite: r.Cite}}
-	return out
+	return sarifRule{ID: r.Code, Short: sarifText{sentence(r.Title)}, Full: sarifText{sentence(r.Title + " (" + r.Cite + ")")},
+		Help: sarifText{sentence(help)}, HelpURI: r.URL(), Config: sarifConfig{r.Severity},
+		Properties: sarifRuleProps{Tags: []string{"security", r.Family}, Kind: r.Kind, Cite: r.Cite}}
 }
 
-// sentence ends a text as readers of SARIF expect it.
+// sentence ends a text with a full stop, as SARIF asks.
 func sentence(text string) string { return strings.TrimRight(clean(text), ".") + "." }
 
-// sarifInvocation says whether everything was judged, and what was not.
-func (r *Report) sarifInvocation(dir string) sarifInvocation {
+// sarifInvocation reports inputs that failed or were skipped, and results that were cut.
+func (r *Report) sarifInvocation(o Render) sarifInvocation {
 	out := sarifInvocation{Successful: len(r.problems) == 0, Notifications: []sarifNotification{}}
 	for _, p := range r.problems {
 		n := sarifNotification{Level: Error, Message: sarifText{clean(p.Error())}}
 		if p.Pos != (contract.Pos{}) {
-			n.Locations = []sarifLocation{{Physical: physical(dir, p.Pos.File, p.Pos.Line, p.Pos.Col)}}
+			n.Locations = []sarifLocation{{Physical: physical(o.Dir, p.Pos.File, p.Pos.Line, p.Pos.Col)}}
 		}
 		out.Notifications = append(out.Notifications, n)
+	}
+	if cut := r.Truncation(o); cut != "" {
+		out.Notifications = append(out.Notifications, sarifNotification{Level: Warning, Message: sarifText{cut}})
 	}
 	if r.Skipped > 0 {
 		out.Notifications = append(out.Notifications, sarifNotification{Level: Note,
@@ -178,7 +248,7 @@ func (r *Report) sarifInvocation(dir string) sarifInvocation {
 	return out
 }
 
-func (f *Finding) sarif(rule int, dir string) sarifResult {
+func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 	text := f.Subject + ": " + f.Message
 	if f.Entry != "" {
 		text += "; entry " + f.Entry
@@ -187,7 +257,7 @@ func (f *Finding) sarif(rule int, dir string) sarifResult {
 		text += "; for example " + f.Witness
 	}
 	out := sarifResult{RuleID: f.Code, RuleIndex: rule, Level: f.Severity, Message: sarifText{sentence(text)},
-		Fingerprints: map[string]string{fingerprintKey: f.fingerprint(dir)}, Suppressions: []sarifSuppression{},
+		Fingerprints: map[string]string{fingerprintKey: f.id, lineHashKey: f.lineHash}, Suppressions: []sarifSuppression{},
 		Properties: sarifResultProps{clean(f.Subject), clean(f.Entry), f.Dir, f.Rows, f.Cite, clean(f.Witness)}}
 	at := sarifLocation{Logical: []sarifLogical{{Name: clean(f.Subject), Kind: "member"}}}
 	if f.File != "" {
@@ -195,7 +265,8 @@ func (f *Finding) sarif(rule int, dir string) sarifResult {
 	}
 	out.Locations = []sarifLocation{at}
 	if f.Waived != nil {
-		out.Suppressions = append(out.Suppressions, sarifSuppression{"inSource", "accepted", clean(f.Waived.Reason) + " (until " + f.Waived.Until + ")"})
+		out.Suppressions = append(out.Suppressions,
+			sarifSuppression{"inSource", "accepted", clean(f.Waived.Reason) + " (until " + f.Waived.Until + ")"})
 	}
 	if f.Baselined {
 		out.Suppressions = append(out.Suppressions, sarifSuppression{"external", "accepted", "known to the baseline"})
@@ -203,11 +274,12 @@ func (f *Finding) sarif(rule int, dir string) sarifResult {
 	return out
 }
 
-// physical is a position in a file. A file of a contract that ships with the tool is no file of the working directory.
+// physical is a position in a file. GitHub looks up every relative URI in the user's repository and rejects https URIs, so the URI
+// of a built-in contract is relative and begins with the name of this tool's repository.
 func physical(dir, file string, line, col int) *sarifPhysical {
 	out := &sarifPhysical{Region: sarifRegion{StartLine: max(line, 1), StartColumn: max(col, 0)}}
 	if source, ok := matrix.EmbeddedSource(file); ok {
-		out.Artifact.URI, out.Artifact.BaseID = source, embeddedRoot
+		out.Artifact.URI, out.Artifact.BaseID = strings.TrimPrefix(pagesURL, embeddedHost)+source, embeddedRoot
 		return out
 	}
 	uri, relative := fileURI(dir, file)

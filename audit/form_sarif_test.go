@@ -117,6 +117,7 @@ func TestSARIFOfContract(t *testing.T) {
 		if len(run.Results) != len(r.Findings) || len(run.Results) == 0 || !run.Invocations[0].Successful {
 			t.Errorf("got %d results of %d findings, successful %v", len(run.Results), len(r.Findings), run.Invocations[0].Successful)
 		}
+		slices.SortStableFunc(r.Findings, func(a, b Finding) int { return rank(a.Severity) - rank(b.Severity) })
 		for i, result := range run.Results {
 			if id := run.Tool.Driver.Rules[result.RuleIndex].ID; id != result.RuleID || id != r.Findings[i].Code {
 				t.Fatalf("result %d is of rule %s, its index of %s", i, result.RuleID, id)
@@ -125,7 +126,7 @@ func TestSARIFOfContract(t *testing.T) {
 			if at == nil || at.Region.StartLine < 1 || at.Artifact.BaseID != embeddedRoot {
 				t.Fatalf("result %d has no place in the contract: %+v", i, at)
 			}
-			if _, err := os.Stat("../" + at.Artifact.URI); err != nil {
+			if _, err := os.Stat("../" + strings.TrimPrefix(run.Bases[embeddedRoot].URI+at.Artifact.URI, pagesURL)); err != nil {
 				t.Fatalf("result %d is in a file that is not there: %v", i, err)
 			}
 		}
@@ -141,8 +142,8 @@ func TestSARIFPlaces(t *testing.T) {
 		{"/repo", "/other/x.creds", "file:///other/x.creds", ""},
 		{"/repo", "../x.creds", "file:///x.creds", ""},
 		{"", "../x.creds", "../x.creds", ""},
-		{"/repo", "cotal-v0.5/rows-caller.yaml", "matrix/cotal-v0.5/rows-caller.yaml", embeddedRoot},
-		{"/repo", "cotal-v0.5/profiles/host.yaml", "profiles/cotal-v0.5/host.yaml", embeddedRoot},
+		{"/repo", "cotal-v0.5/rows-caller.yaml", "cotalctl/cotalctl/blob/main/matrix/cotal-v0.5/rows-caller.yaml", embeddedRoot},
+		{"/repo", "cotal-v0.5/profiles/host.yaml", "cotalctl/cotalctl/blob/main/profiles/cotal-v0.5/host.yaml", embeddedRoot},
 		{"/repo", "mine/rows.yaml", "mine/rows.yaml", srcRoot},
 	} {
 		got := physical(tt.dir, tt.file, 0, 0)
