@@ -33,6 +33,7 @@ func (c auditCase) few() int { return max(1, c.Credentials/10) }
 type auditFigures struct {
 	few, all, rows                                     int
 	decode, fewAudit, audit, fewRules, contract, rules []result
+	allowAll                                           []result
 	bytes                                              int // of one JWT
 }
 
@@ -40,14 +41,16 @@ type auditFigures struct {
 const (
 	workDecode        = "decode"         // jwt.Decode of every file, which checks the signature
 	workAudit         = "audit"          // audit of a directory against every invariant
-	workAuditRules    = "audit-rules"    // beside it the shipped Rego rules
+	workAuditRules    = "audit-rules"    // the same with one user rule
+	workAllowAll      = "allow-all"      // audit of users who may do everything, and its text form
 	workContract      = "contract"       // audit of the contract in every topology
-	workContractRules = "contract-rules" // beside it the shipped Rego rules
+	workContractRules = "contract-rules" // the same with one user rule
 )
 
 // job is what a process of its own does.
 type auditJob struct {
 	Work, Contract, Dir string
+	Rules               string // directory of the user rule
 	Now                 time.Time
 }
 
@@ -59,6 +62,7 @@ type result struct {
 	Files   int
 	Entries int
 	Errors  int
+	Text    int // bytes of the text form, if it was written
 	Checks  int // generic checks and invariants of the contract
 }
 
@@ -80,15 +84,19 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 	if _, err = s.writeFleet(few, f.few); err != nil {
 		return f, err
 	}
+	allowAll, rules := filepath.Join(dir, "allow-all"), filepath.Join(dir, "rules")
+	if err := errors.Join(writeAllowAll(allowAll, f.all), writeUserRule(rules)); err != nil {
+		return f, err
+	}
 	for range max(1, s.audit.Rounds) {
 		for _, w := range []struct {
 			work, dir string
 			to        *[]result
 		}{
 			{workDecode, all, &f.decode}, {workAudit, few, &f.fewAudit}, {workAudit, all, &f.audit}, {workAuditRules, few, &f.fewRules},
-			{workContract, "", &f.contract}, {workContractRules, "", &f.rules},
+			{workContract, "", &f.contract}, {workContractRules, "", &f.rules}, {workAllowAll, allowAll, &f.allowAll},
 		} {
-			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Now: time.Now()})
+			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Now: time.Now()})
 			if err != nil {
 				return f, fmt.Errorf("%s: %w", w.work, err)
 			}
@@ -108,6 +116,10 @@ func (f auditFigures) check() error {
 			if r.Files != r.files || r.Errors > 0 {
 				return fmt.Errorf("got %d files with %d errors, want %d and none", r.Files, r.Errors, r.files)
 			}
+		}
+		if r := f.allowAll[i]; r.Files != f.all || r.Errors == 0 || r.Text == 0 {
+			return fmt.Errorf("allow-all users, got %d files, %d errors and %d bytes of text, want %d files and a report of errors",
+				r.Files, r.Errors, r.Text, f.all)
 		}
 		if got, want := f.audit[i].Entries, f.all*f.rows; got != want {
 			return fmt.Errorf("entries of the fleet, got %d, want %d", got, want)

@@ -190,7 +190,7 @@ func TestRun(t *testing.T) {
 			t.Errorf("report names %q, want nothing of this machine but its shape", private)
 		}
 	}
-	for _, o := range []options{{d: 0, spaces: 1}, {d: 1, spaces: 0}} {
+	for _, o := range []options{{d: 0, spaces: 1}, {d: 1, spaces: 0}, {d: 1, spaces: 1, audit: -1}, {d: 1, spaces: 1, audit: 1, out: out}} {
 		if err := run(t.Context(), o, &stdout); err == nil {
 			t.Errorf("%+v: got no error, want one", o)
 		}

@@ -49,7 +49,7 @@ func (j auditJob) do(ctx context.Context, c *contract.Contract) (result, error) 
 	case workDecode:
 		return decodeAll(j.Dir)
 	case workAuditRules, workContractRules:
-		rules, err := rego.New(ctx, rego.Config{Shipped: true})
+		rules, err := rego.New(ctx, rego.Config{Dirs: []string{j.Rules}})
 		if err != nil {
 			return result{}, err
 		}
@@ -62,7 +62,19 @@ func (j auditJob) do(ctx context.Context, c *contract.Contract) (result, error) 
 	if err != nil {
 		return result{}, err
 	}
-	return resultOf(report), nil
+	r := resultOf(report)
+	if j.Work == workAllowAll {
+		err = report.Write((*byteCount)(&r.Text), audit.Render{})
+	}
+	return r, err
+}
+
+// byteCount counts and discards what is written to it.
+type byteCount int
+
+func (n *byteCount) Write(p []byte) (int, error) {
+	*n += byteCount(len(p))
+	return len(p), nil
 }
 
 func resultOf(report *audit.Report) result {

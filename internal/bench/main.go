@@ -3,10 +3,11 @@
 // calls, a whole process that mints against one that only starts, and commands beside a hundred spaces against the same alone. It owns how the figures are made and how they are printed; it
 // judges nothing but the targets beside them, and its exit code does not depend on them, because a busy machine is no fault of the code.
 //
-// Usage: bench [-o FILE] [-d DURATION] [-spaces N]
+// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N]
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -22,6 +23,7 @@ type options struct {
 	out    string        // file to write, or ""
 	d      time.Duration // of the mints and small compiles, and again of the large compiles
 	spaces int           // provisioned by each side
+	audit  int           // if not 0, measure only the audit, with this many credentials
 	few    bool          // a fleet of few credentials, and each command once: for tests
 }
 
@@ -30,6 +32,7 @@ func main() {
 	flag.StringVar(&o.out, "o", "", "also write the report to this file")
 	flag.DurationVar(&o.d, "d", 20*time.Second, "how long to measure mints and small compiles, and again large compiles")
 	flag.IntVar(&o.spaces, "spaces", 60, "how many spaces each side provisions")
+	flag.IntVar(&o.audit, "audit", 0, "measure only the audit, with this many credentials (the targets are for 10000)")
 	flag.Parse()
 	if mine, err := child(context.Background(), os.Stdout); mine {
 		if err != nil {
@@ -54,6 +57,9 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	}
 	if o.few {
 		c.audit.Credentials, c.audit.Rounds, c.commands = 10, 1, 1
+	}
+	if o.audit != 0 {
+		return runAudit(ctx, c, o, stdout)
 	}
 	f := figures{machine: thisMachine(), name: c.name()}
 	if f.mint, err = measureMint(c, o.d); err != nil {
@@ -84,6 +90,22 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 		return nil
 	}
 	return writeFile(o.out, text)
+}
+
+// runAudit prints only the audit's section. It refuses -o, which would replace a whole report with that section.
+func runAudit(ctx context.Context, c *subject, o options, stdout io.Writer) error {
+	if o.audit < 0 || o.out != "" {
+		return errors.New("-audit needs a positive number, and cannot be combined with -o")
+	}
+	c.audit.Credentials = o.audit
+	measured, err := measureAudit(ctx, c)
+	if err != nil {
+		return fmt.Errorf("audit: %w", err)
+	}
+	var text bytes.Buffer
+	figures{audit: measured}.auditTable(&text)
+	_, err = text.WriteTo(stdout)
+	return err
 }
 
 // writeFile writes a file whole or not at all: beside its name, then renamed.

@@ -29,7 +29,7 @@ func TestMeasureAudit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f.few != 2 || len(f.audit) != 1 || f.audit[0].Checks == 0 || f.contract[0].Errors > 0 || f.contract[0].Entries == 0 || f.fewRules[0].Checks < f.fewAudit[0].Checks {
+	if f.few != 2 || len(f.audit) != 1 || f.audit[0].Checks == 0 || f.contract[0].Errors > 0 || f.contract[0].Entries == 0 || f.fewRules[0].Checks <= f.fewAudit[0].Checks {
 		t.Errorf("got %+v, want figures of every way", f)
 	}
 }

@@ -12,6 +12,10 @@ const (
 	memoryTarget   = 300 << 20 // bytes, less
 	growthTarget   = 12.0      // times the time of a tenth of the fleet, or less
 	contractTarget = 2.0       // seconds for the contract in every topology, less
+
+	allowAllSeconds = 10.0  // for the allow-all users, less
+	allowAllMemory  = 500e6 // bytes, less
+	allowAllText    = 1e6   // bytes of the text form, less
 )
 
 // middle is the result with the median time of the process.
@@ -54,8 +58,8 @@ func (f figures) auditTable(b *bytes.Buffer) {
 		base bool
 	}{
 		{fmt.Sprintf("the floor: read and jwt.Decode, %d", a.all), decode, true}, {fmt.Sprintf("audit, %d", a.few), few, false}, {fmt.Sprintf("audit, %d", a.all), all, true},
-		{fmt.Sprintf("audit with `--rules builtin`, %d", a.few), middle(a.fewRules), false}, {"the contract in every topology", middle(a.contract), false},
-		{"the same with `--rules builtin`", middle(a.rules), false},
+		{fmt.Sprintf("audit with one user rule, %d", a.few), middle(a.fewRules), false}, {"the contract in every topology", middle(a.contract), false},
+		{"the same with one user rule", middle(a.rules), false},
 	} {
 		share := "–"
 		if r.base {
@@ -65,8 +69,21 @@ func (f figures) auditTable(b *bytes.Buffer) {
 	}
 	growth := per(all.time(), few.time())
 	fmt.Fprintf(b, "\nTargets: the fleet in less than %.0f s: **%s** (%.2f s); in less than %d MiB: **%s** (%.0f MiB); %.0f times the fleet in %.0f times the time or\nless: **%s** (%.1f); "+
-		"the contract in every topology in less than %.0f s: **%s** (%.2f s). The rules take %.1f times the time of the checks alone.\n",
+		"the contract in every topology in less than %.0f s: **%s** (%.2f s). With one user rule the audit takes %.1f times as long.\n",
 		fleetTarget, verdict(all.time() < fleetTarget), all.time(), memoryTarget>>20, verdict(all.Peak > 0 && all.Peak < memoryTarget), float64(all.Peak)/(1<<20),
 		per(float64(a.all), float64(a.few)), growthTarget, verdict(growth <= growthTarget), growth,
 		contractTarget, verdict(middle(a.contract).time() < contractTarget), middle(a.contract).time(), per(middle(a.fewRules).time(), few.time()))
+	a.allowAllTable(b)
+}
+
+func (f auditFigures) allowAllTable(b *bytes.Buffer) {
+	r := middle(f.allowAll)
+	fmt.Fprintf(b, "\n%d users who may do everything, audited against the same contract and written as text:\n\n", f.all)
+	b.WriteString("| figure | got | target: less than | |\n|---|---:|---:|---|\n")
+	row := func(name string, got, target float64) {
+		fmt.Fprintf(b, "| %s | %.3f | %.0f | **%s** |\n", name, got, target, verdict(got > 0 && got < target))
+	}
+	row("CPU, s", r.time(), allowAllSeconds)
+	row("peak, MB", float64(r.Peak)/1e6, allowAllMemory/1e6)
+	row("text, MB", float64(r.Text)/1e6, allowAllText/1e6)
 }
