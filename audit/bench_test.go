@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// rulers are what an audit is measured with: the checks alone, beside them one rule of a user, and the twins of the checks.
+// rulers are what an audit is measured with: the checks alone, and with one rule of a user.
 func rulers(b *testing.B) []struct {
 	name string
 	audit.Ruler
@@ -30,7 +30,7 @@ func rulers(b *testing.B) []struct {
 	return []struct {
 		name string
 		audit.Ruler
-	}{{"checks", nil}, {"rule", one}, {"twins", shippedRules(b)}}
+	}{{"checks", nil}, {"rule", one}}
 }
 
 // BenchmarkShipped audits the shipped contract in each topology.

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// builtin is one function on the subject algebra. Where run returns a nil term the call is undefined.
+// builtin is a Rego function on subjects. If run returns a nil term, the call is undefined.
 type builtin struct {
 	name string
 	args []types.Type
@@ -19,14 +19,14 @@ type builtin struct {
 	run  func(args []*ast.Term) (*ast.Term, error)
 }
 
-// builtins is the closed list, by name. An argument that is no subject is an error, never undefined: it would make a rule pass.
+// builtins lists them by name. An invalid subject is an error: undefined would let the rule pass.
 func builtins() []builtin {
 	s, b := types.S, types.B
 	two, one := []types.Type{s, s}, []types.Type{s}
 	list := types.NewArray(nil, s)
 	some := types.NewAny(list, types.NewSet(s))
 	return []builtin{
-		{"subject.covers", two, b, "every subject of b is one of a", onTwo(func(a, b subject.Pattern) *ast.Term {
+		{"subject.covers", two, b, "a matches every subject that b matches", onTwo(func(a, b subject.Pattern) *ast.Term {
 			return ast.BooleanTerm(subject.Covers(a, b))
 		})},
 		{"subject.intersect", two, s, "the pattern of the subjects of both; undefined where there are none", onTwo(func(a, b subject.Pattern) *ast.Term {
@@ -36,7 +36,7 @@ func builtins() []builtin {
 		{"subject.matches", two, b, "the text b, wildcards taken as ordinary tokens, matches the pattern a", onTwo(func(a, b subject.Pattern) *ast.Term {
 			return ast.BooleanTerm(a.Matches(string(b)))
 		})},
-		{"subject.overlaps", two, b, "some subject is one of both", onTwo(func(a, b subject.Pattern) *ast.Term {
+		{"subject.overlaps", two, b, "some subject matches both", onTwo(func(a, b subject.Pattern) *ast.Term {
 			return ast.BooleanTerm(subject.Overlaps(a, b))
 		})},
 		{"subject.pairs", []types.Type{list, list}, types.NewArray(nil, types.NewArray(nil, types.N)),

@@ -7,14 +7,14 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 )
 
-// impure are the builtins, and prefixes of them, that no rule may use beside those that OPA itself calls nondeterministic: they ask the
-// network, the process, the clock, the machine's time zone or its certificates, or draw at random. The clock is input.now.
+// impure lists the builtins (or prefixes) that are forbidden in addition to those that OPA marks nondeterministic. They depend on the
+// network, the process, the clock, the time zone, certificates or randomness. Rules get the time from input.now.
 var impure = []string{
 	"crypto.x509.", "http.", "io.jwt.", "net.lookup_ip_addr", "opa.runtime", "providers.aws.", "rand.", "rego.parse_module",
 	"time.clock", "time.date", "time.diff", "time.format", "time.now_ns", "time.weekday", "trace", "uuid.",
 }
 
-// capabilities is what rules may use: the pure builtins of OPA and those on the subject algebra.
+// capabilities allows OPA's pure builtins and the subject builtins.
 func capabilities() *ast.Capabilities {
 	c := ast.CapabilitiesForThisVersion()
 	c.AllowNet = []string{}

@@ -22,24 +22,12 @@ func page(t *testing.T) string {
 	return string(text)
 }
 
-// TestPageNamesEverything: builtins, and the rules that ship.
+// TestPageNamesEverything: the page lists every builtin.
 func TestPageNamesEverything(t *testing.T) {
 	text := page(t)
 	for _, b := range builtins() {
 		if !strings.Contains(text, "\n| `"+b.name+"(") {
 			t.Errorf("the page has no row of %s", b.name)
-		}
-	}
-	e, err := New(t.Context(), Config{Shipped: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, r := range e.Rules() {
-		if r.Kind != "" && !strings.Contains(text, "`"+r.Kind+"`") {
-			t.Errorf("the page does not name the twin of %s", r.Kind)
-		}
-		if !r.Twin || r.Title == "" || r.Cite == "" || r.Pos.Line == 0 {
-			t.Errorf("incomplete rule %+v", r)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package rego
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -15,18 +16,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Builtin names the rules that ship where a directory is asked for.
+// Builtin is accepted by --rules in place of a directory, for compatibility. It adds no rules.
 const Builtin = "builtin"
 
 // Config says which rules to load.
 type Config struct {
-	Shipped bool     // the rules that ship, which restate native checks
-	Dirs    []string // a user's own
+	Shipped bool     // adds no rules; if set, an engine without rules is not an error
+	Dirs    []string // directories of rules
 }
 
 // Engine holds compiled rules. It is an [audit.Ruler] for one audit at a time.
 type Engine struct {
-	ctx   context.Context // of New: an audit has none, and a rule may run for long
+	ctx   context.Context // from New, to cancel long rules: Judge takes no context
 	rules []*rule
 	seen  map[any]*ast.Term // parts of an input that batches share
 }
@@ -37,14 +38,10 @@ type rule struct {
 	query oparego.PreparedEvalQuery
 }
 
-// New reads and compiles rules. What is wrong with them is returned as [contract.Problems], each with its position.
+// New reads and compiles rules. It returns their errors as [contract.Problems], each with its position.
 func New(ctx context.Context, cfg Config) (*Engine, error) {
-	s := newSource()
-	s.loadShipped(cfg.Shipped, false)
-	for _, dir := range cfg.Dirs {
-		s.loadDir(dir, false)
-	}
-	if err := s.probs.Err(); err != nil {
+	s, err := load(cfg.Dirs, false)
+	if err != nil {
 		return nil, err
 	}
 	store := inmem.NewFromObject(s.data)
@@ -62,14 +59,13 @@ func New(ctx context.Context, cfg Config) (*Engine, error) {
 		}
 		e.rules = append(e.rules, &rule{d.PolicyRule, query})
 	}
-	if len(e.rules) == 0 && len(probs) == 0 {
+	if len(e.rules) == 0 && len(probs) == 0 && !cfg.Shipped {
 		probs = append(probs, &contract.Problem{What: "rules", Got: "no package with findings", Want: "one or more"})
 	}
 	return e, probs.Err()
 }
 
-// compile compiles the modules, strictly, with the input's types known: a path that the input does not have is an error and not
-// undefined, which would pass.
+// compile compiles the modules in strict mode against the input's schema, so that a misspelt path is an error instead of undefined.
 func (s *source) compile(ctx context.Context, store storage.Store) (*ast.Compiler, error) {
 	c, err := newCompiler()
 	if err != nil {
@@ -84,7 +80,25 @@ func (s *source) compile(ctx context.Context, store storage.Store) (*ast.Compile
 	if c.Compile(s.modules); c.Failed() {
 		return nil, problemsOf(c.Errors).Err()
 	}
-	return c, nil
+	return c, builtinRuleRefs(c).Err()
+}
+
+// builtinRuleRefs reports references to data.audit.rules, where older versions had rules. OPA would treat them as undefined, and the
+// rule would silently find nothing.
+func builtinRuleRefs(c *ast.Compiler) (probs contract.Problems) {
+	root := ast.MustParseRef("data.audit.rules")
+	for _, m := range contract.Sorted(c.Modules) {
+		for _, r := range m.Rules {
+			ast.WalkRefs(r, func(ref ast.Ref) bool {
+				if ref.HasPrefix(root) {
+					probs = append(probs, &contract.Problem{Pos: posOf(r.Location), What: "data.audit.rules does not exist",
+						Hint: "the built-in checks always run; write your own rule with data.audit.lib"})
+				}
+				return false
+			})
+		}
+	}
+	return probs
 }
 
 func newCompiler() (*ast.Compiler, error) {
@@ -165,7 +179,7 @@ func (r *rule) problem(what string) *contract.Problem {
 	return &contract.Problem{Pos: r.Pos, What: "rule " + r.Code + ": " + what}
 }
 
-// document is the input as OPA reads it. What batches share is converted once.
+// document converts the input for OPA. The contract and the spaces are cached across batches.
 func (e *Engine) document(in *audit.Input) (ast.Value, error) {
 	var bad error
 	term := func(v any) *ast.Term {
@@ -199,18 +213,10 @@ func (e *Engine) document(in *audit.Input) (ast.Value, error) {
 	return doc, bad
 }
 
-// maxShared bounds what is kept of other batches: hostile tags can name any number of spaces.
+// maxShared limits that cache: hostile tags can name any number of spaces.
 const maxShared = 64
 
-// sortRules orders rules by code, then kind and position.
+// sortRules orders rules by code, then by position.
 func sortRules(list []described) {
-	slices.SortFunc(list, func(a, b described) int {
-		if a.Code != b.Code {
-			if a.Code < b.Code {
-				return -1
-			}
-			return 1
-		}
-		return a.Pos.Compare(b.Pos)
-	})
+	slices.SortFunc(list, func(a, b described) int { return cmp.Or(cmp.Compare(a.Code, b.Code), a.Pos.Compare(b.Pos)) })
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// problemsOf gives what OPA says about a rule the form, and the position, of every other problem.
+// problemsOf converts an error of OPA to problems with positions.
 func problemsOf(err error) contract.Problems {
 	var list ast.Errors
 	var one *ast.Error
@@ -26,7 +26,7 @@ func problemsOf(err error) contract.Problems {
 		return contract.Problems{compileProblem(one)}
 	case errors.As(err, &run):
 		return contract.Problems{{Pos: posOf(run.Location), What: "rule failed: " + oneLine(run.Message),
-			Hint: "a rule that fails judges nothing: correct it"}}
+			Hint: "fix the rule: it checked nothing"}}
 	}
 	return contract.Problems{{What: "rules: " + oneLine(err.Error())}}
 }

@@ -1,11 +1,10 @@
 package rego
 
 import (
-	"embed"
+	_ "embed"
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,61 +16,45 @@ import (
 	files "github.com/cotalctl/cotalctl/internal/source"
 )
 
-// The rules that ship: the twins of native checks, and the library that every rule may import.
+// library is data.audit.lib, which every rule may import.
 //
-//go:embed rules/*.rego
-var shippedFiles embed.FS
+//go:embed lib.rego
+var library []byte
 
 //go:embed input.schema.json
 var inputSchema []byte
 
-// InputSchema returns the JSON schema of the document that rules judge.
+// InputSchema returns the JSON schema of the rules' input.
 func InputSchema() []byte { return slices.Clone(inputSchema) }
 
 const (
 	testSuffix = "_test.rego"
-	// shippedRoot is the package below which everything that ships stands, and nothing else may.
-	shippedRoot = "audit"
+	// libraryFile names the library in positions.
+	libraryFile = "builtin/lib.rego"
+	// reservedRoot is the package of the library. Users' rules and data must stay outside it.
+	reservedRoot = "audit"
 	// maxRuleFile bounds a file of rules or data.
 	maxRuleFile = 16 << 20
 )
 
-// source is what was read and parsed, before it is compiled.
+// source holds the parsed modules and their data.
 type source struct {
 	modules map[string]*ast.Module
 	data    map[string]any
-	shipped map[string]bool // file → it ships
 	probs   contract.Problems
 }
 
-func newSource() *source {
-	return &source{modules: map[string]*ast.Module{}, data: map[string]any{}, shipped: map[string]bool{}}
+// load reads the library and the directories.
+func load(dirs []string, tests bool) (*source, error) {
+	s := &source{modules: map[string]*ast.Module{}, data: map[string]any{}}
+	s.parse(libraryFile, library)
+	for _, dir := range dirs {
+		s.loadDir(dir, tests)
+	}
+	return s, s.probs.Err()
 }
 
-// loadShipped reads the library and, where asked for, the rules that ship.
-func (s *source) loadShipped(rules, tests bool) {
-	list, err := shippedFiles.ReadDir("rules")
-	if err != nil {
-		s.fail(contract.Pos{}, err.Error(), "")
-	}
-	for _, e := range list {
-		isTest := strings.HasSuffix(e.Name(), testSuffix)
-		if isTest && !tests || !isTest && !rules && e.Name() != "lib.rego" {
-			continue
-		}
-		file := path.Join("rules", e.Name())
-		text, err := shippedFiles.ReadFile(file)
-		if err != nil {
-			s.fail(contract.Pos{}, err.Error(), "")
-			continue
-		}
-		name := "builtin/" + e.Name()
-		s.shipped[name] = true
-		s.parse(name, text)
-	}
-}
-
-// loadDir reads every .rego file of a directory and below, and its data.json or data.yaml. Tests are read where asked for.
+// loadDir reads the .rego files in and below dir, and its data.json or data.yaml. It skips test files unless tests is set.
 func (s *source) loadDir(dir string, tests bool) {
 	rules := 0
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
@@ -108,7 +91,7 @@ func (s *source) loadDir(dir string, tests bool) {
 		s.unreadable(dir, err)
 	} else if rules == 0 && len(s.probs) == 0 {
 		s.probs = append(s.probs, &contract.Problem{What: "rules " + dir, Got: "no .rego file", Want: "one or more",
-			Hint: "name a directory that holds rules, or builtin"})
+			Hint: "name a directory that holds rules"})
 	}
 }
 
@@ -156,8 +139,8 @@ func (s *source) parse(file string, text []byte) {
 		s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "holds no package", "")
 		return
 	}
-	if root := packageName(m); !s.shipped[file] && (root == shippedRoot || strings.HasPrefix(root, shippedRoot+".")) {
-		s.fail(posOf(m.Package.Location), "package "+root+": "+shippedRoot+" is kept for what ships", "name another package")
+	if root := packageName(m); file != libraryFile && (root == reservedRoot || strings.HasPrefix(root, reservedRoot+".")) {
+		s.fail(posOf(m.Package.Location), "package "+root+": "+reservedRoot+" is reserved for cotalctl", "name another package")
 		return
 	}
 	if s.modules[file] == nil { // a directory named twice is read once
@@ -172,7 +155,7 @@ func (s *source) addData(file string, text []byte) {
 		return
 	}
 	for _, key := range contract.SortedKeys(doc) {
-		if _, twice := s.data[key]; twice || key == shippedRoot {
+		if _, twice := s.data[key]; twice || key == reservedRoot {
 			s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "data: the key "+key+" is taken", "")
 			continue
 		}

@@ -13,16 +13,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// entryPoint is what every package of a rule defines.
+// entryPoint is the name of the set in which a rule returns its findings.
 const entryPoint = "findings"
 
-// described is a rule as its package's metadata says.
+// described is a rule's metadata and the path of its entry point.
 type described struct {
 	audit.PolicyRule
 	path ast.Ref
 }
 
-// pkg is what the modules of one package say together.
+// pkg collects the modules of one package.
 type pkg struct {
 	name     string
 	at       *ast.Module
@@ -30,8 +30,7 @@ type pkg struct {
 	notes    []*ast.Annotations // of scope package
 }
 
-// describe lists the rules among the modules, sorted. A package with the entry point is one; a package whose metadata states a
-// severity must be one; any other is a library.
+// describe lists the rules, sorted. A package that defines findings is a rule. Any other is a library, and must not state a severity.
 func (s *source) describe() ([]described, contract.Problems) {
 	var out []described
 	var probs contract.Problems
@@ -39,18 +38,19 @@ func (s *source) describe() ([]described, contract.Problems) {
 		probs = append(probs, &contract.Problem{Pos: posOf(l), What: what, Hint: hint})
 	}
 	for _, p := range s.packages() {
-		shipped := s.shipped[p.at.Package.Location.File]
 		switch {
 		case len(p.notes) > 1:
 			fail(p.notes[1].Location, "package "+p.name+" has metadata twice", "")
 		case p.findings == nil && len(p.notes) == 1 && p.notes[0].Custom["severity"] != nil:
-			fail(p.at.Package.Location, "package "+p.name+" states a severity and has no "+entryPoint, "write: "+entryPoint+" contains f if { … }")
+			fail(p.at.Package.Location, "package "+p.name+" states a severity and has no "+entryPoint,
+				"write: "+entryPoint+" contains f if { … }")
 		case p.findings == nil:
 		case len(p.notes) == 0:
-			fail(p.at.Package.Location, "package "+p.name+" has "+entryPoint+" and no metadata, want a title (the code), a description and custom.severity",
+			fail(p.at.Package.Location,
+				"package "+p.name+" has "+entryPoint+" and no metadata, want a title (the code), a description and custom.severity",
 				"write a # METADATA comment above the package line")
 		default:
-			d, err := ruleOf(p, shipped)
+			d, err := ruleOf(p)
 			if err != nil {
 				fail(p.notes[0].Location, "package "+p.name+": metadata: "+err.Error(), "")
 				continue
@@ -86,7 +86,7 @@ func (s *source) packages() []*pkg {
 	return contract.Sorted(byName)
 }
 
-func ruleOf(p *pkg, shipped bool) (described, error) {
+func ruleOf(p *pkg) (described, error) {
 	a := p.notes[0]
 	d := described{path: p.at.Package.Path.Append(ast.StringTerm(entryPoint))}
 	d.Code, d.Title, d.Pos = a.Title, oneLine(a.Description), posOf(p.findings)
@@ -107,12 +107,9 @@ func ruleOf(p *pkg, shipped bool) (described, error) {
 		return d, fmt.Errorf("description, got none, want what the rule finds")
 	case !slices.Contains(severities, d.Severity):
 		return d, fmt.Errorf("custom.severity, got %q, want one of %s", d.Severity, strings.Join(severities, ", "))
-	case restates != "" && !shipped:
-		return d, fmt.Errorf("custom.restates is for the rules that ship")
-	case restates == "kind":
-		d.Kind = d.Code
+	case restates != "":
+		return d, fmt.Errorf("custom.restates is not supported: remove it")
 	}
-	d.Twin = restates != ""
 	d.Cite = citeOf(a)
 	return d, nil
 }
@@ -131,7 +128,7 @@ func text(a *ast.Annotations, key string) (string, error) {
 	return s, nil
 }
 
-// citeOf is what the rule rests on: its related resources.
+// citeOf builds a rule's citation from its related resources.
 func citeOf(a *ast.Annotations) string {
 	var out []string
 	for _, r := range a.RelatedResources {

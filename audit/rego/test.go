@@ -20,15 +20,11 @@ type TestResult struct {
 	Pass bool
 }
 
-// Test runs the tests of directories of rules: every rule whose name begins with test_ in a file that ends in _test.rego, as
-// "opa test" does, which lacks the builtins. A rule that cannot be compiled or run, and a directory without a test, is an error.
+// Test runs the rules named test_… in the *_test.rego files of dirs, like "opa test" but with the subject builtins.
+// It returns an error if a rule cannot be compiled or run, or if there is no test.
 func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
-	s := newSource()
-	s.loadShipped(true, false)
-	for _, dir := range dirs {
-		s.loadDir(dir, true)
-	}
-	if err := s.probs.Err(); err != nil {
+	s, err := load(dirs, true)
+	if err != nil {
 		return nil, err
 	}
 	store := inmem.NewFromObject(s.data)
@@ -67,7 +63,7 @@ func Test(ctx context.Context, dirs []string) ([]TestResult, error) {
 	return out, probs.Err()
 }
 
-// passes: a test passes where it is true; undefined and any other value is a failure.
+// passes reports whether a test evaluates to true. Undefined and any other value fail.
 func passes(ctx context.Context, query oparego.PreparedEvalQuery) (bool, error) {
 	set, err := query.Eval(ctx)
 	if err != nil {

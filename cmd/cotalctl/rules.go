@@ -12,26 +12,31 @@ import (
 
 // ruleFlags choose the rules in Rego of an audit.
 type ruleFlags struct {
-	Rules      []string `help:"Directory of rules in Rego to judge by too, repeatable; builtin: those that ship, which restate checks and must agree with them." placeholder:"DIR|builtin" sep:"none"`
+	Rules      []string `help:"Directory of your own Rego rules to run too; repeatable. The name builtin adds nothing." placeholder:"DIR" sep:"none"`
 	TestRules  bool     `help:"Run the tests of the rules (*_test.rego), and judge nothing."`
 	PrintInput bool     `help:"Print the document that rules judge, and judge nothing by them."`
 }
 
-func (f ruleFlags) dirs() []string {
+// dirs returns the directories of --rules. It drops "builtin" with a notice.
+func (f ruleFlags) dirs(a *app) []string {
+	if slices.Contains(f.Rules, rego.Builtin) {
+		fmt.Fprintln(a.stderr, "cotalctl: --rules builtin adds nothing: the built-in checks always run")
+	}
 	return slices.DeleteFunc(slices.Clone(f.Rules), func(dir string) bool { return dir == rego.Builtin })
 }
 
-// ruler loads the rules that were asked for; nil: none were.
+// ruler loads the rules of --rules, or returns nil if there are none.
 func (f ruleFlags) ruler(a *app) (audit.Ruler, error) {
+	dirs := f.dirs(a)
 	switch {
 	case f.PrintInput && len(f.Rules) > 0:
 		return nil, exit.Usage(errors.New("--print-input judges by no rules, got --rules beside it"), "leave one of them out")
 	case f.PrintInput:
 		return &audit.Collector{}, nil
-	case len(f.Rules) == 0:
+	case len(dirs) == 0:
 		return nil, nil
 	}
-	engine, err := rego.New(a.ctx, rego.Config{Shipped: slices.Contains(f.Rules, rego.Builtin), Dirs: f.dirs()})
+	engine, err := rego.New(a.ctx, rego.Config{Shipped: slices.Contains(f.Rules, rego.Builtin), Dirs: dirs})
 	if err != nil {
 		return nil, err
 	}
@@ -40,10 +45,11 @@ func (f ruleFlags) ruler(a *app) (audit.Ruler, error) {
 
 // test runs the tests of a user's rules.
 func (f ruleFlags) test(a *app) error {
-	if len(f.dirs()) == 0 {
+	dirs := f.dirs(a)
+	if len(dirs) == 0 {
 		return exit.Usage(errors.New("--test-rules, got no directory of rules"), "name one with --rules DIR")
 	}
-	results, err := rego.Test(a.ctx, f.dirs())
+	results, err := rego.Test(a.ctx, dirs)
 	if err != nil {
 		return err
 	}

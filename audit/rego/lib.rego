@@ -1,17 +1,17 @@
 # METADATA
 # description: |
-#   What entries reach, said over the subject algebra. Every rule may import it.
+#   Helpers that tell which subjects an entry allows. Every rule may import them.
 package audit.lib
 
-# scoped: the permissions of this principal stand in a signing key, not in what was read.
+# scoped is true if the principal's permissions are in a signing key that the audit was not given.
 scoped(p) if p.token.scoped
 
-# allows: what a direction admits before denies. An open one admits everything.
+# allows returns the allow entries of a direction, or ">" if it has no allow list.
 allows(d) := d.allow if not d.open
 
 allows(d) := [{"pattern": ">", "queue": "", "text": ">", "rows": []}] if d.open
 
-# publishes: a subject of the family, outside the patterns of except, that the principal may publish by this allow entry.
+# publishes returns a subject in family, outside except, that allow entry e lets p publish after denies.
 publishes(p, e, family, except) := w if {
 	subject.overlaps(e.pattern, family)
 	not other_shape(e.pattern, family)
@@ -19,16 +19,16 @@ publishes(p, e, family, except) := w if {
 	w := subject.witness(subject.intersect(e.pattern, family), array.concat(denied, except))
 }
 
-# subscribes: the same of what it may hear. A queue-qualified deny withholds from its own queue alone.
+# subscribes is the same for subscriptions. A deny with a queue applies to that queue only.
 subscribes(p, e, family, except) := w if {
 	subject.overlaps(subject.widen(e.pattern), family)
 	w := subject.witness(subject.intersect(admitted(p, e), family), array.concat(withheld(p, e), except))
 }
 
-# withheld: what denies take from a subscription with the queue of the entry.
+# withheld returns the deny patterns that apply to the queue of e.
 withheld(p, e) := [d.pattern | some d in p.sub.deny; withholds(d.queue, e.queue)]
 
-# admitted: what a subscribe allow entry admits before denies.
+# admitted returns the pattern that a subscribe entry allows before denies.
 admitted(p, e) := widened(e.pattern, withheld(p, e))
 
 withholds("", _) := true
@@ -39,7 +39,7 @@ withholds(deny, queue) if {
 	subject.covers(deny, queue)
 }
 
-# widened: what a final * over-admits counts, unless a deny refuses the SUB that would use it.
+# widened turns a final * into >, because the server accepts that SUB unless a deny matches it.
 widened(pattern, denied) := subject.widen(pattern) if not refused(pattern, denied)
 
 widened(pattern, denied) := pattern if refused(pattern, denied)
@@ -52,8 +52,8 @@ refused(pattern, denied) if {
 
 long_ack := "$JS.ACK.*.*."
 
-# other_shape: an acknowledgement grant on one stream, in the shape without domain and account, is none of the longer shape, though
-# the two overlap as patterns.
+# other_shape is true if the patterns overlap only by accident: an ack grant for one stream in the short format (without domain and
+# account) does not grant acks in the long format.
 other_shape(pattern, family) if {
 	startswith(family, long_ack)
 	startswith(pattern, "$JS.ACK.")
@@ -67,7 +67,7 @@ other_shape(pattern, family) if {
 
 domain_api := "$JS.*.API."
 
-# what names another tree of the server, such as $JS.FC.>, is no API of a domain of this name.
+# Likewise, $JS.FC.> is not the API of a JetStream domain named FC.
 other_shape(pattern, family) if {
 	startswith(family, domain_api)
 	tokens := split(pattern, ".")
@@ -76,14 +76,14 @@ other_shape(pattern, family) if {
 	tokens[2] != "API"
 }
 
-# literal: one token of a subject without a wildcard.
+# literal is true for a single token without a wildcard.
 literal(t) if {
 	t != ""
 	not regex.match(`[.*> \t\r\n\f]`, t)
 }
 
-# bound: a rule here says all of the invariant, which is about this principal and does not name it as one who may. One of no known profile is held to what is said
-# about untrusted ones, and holds no authority by its name.
+# bound is true if the input describes the whole invariant (restated), and the invariant applies to p and does not exempt it.
+# A principal without a known profile is treated as untrusted and is never exempt.
 bound(inv, p) if {
 	inv.restated
 	about(inv.profiles, p.profile)
@@ -105,7 +105,7 @@ holder(by, profile) if {
 	profile in by
 }
 
-# token_at: the literal token that an entry has in a family, undefined where it is open.
+# token_at returns the literal token of pattern at a position in family. It is undefined for a wildcard.
 token_at(pattern, family, at) := t if {
 	t := split(subject.intersect(pattern, family), ".")[at]
 	literal(t)
