@@ -169,7 +169,8 @@ func (l *loader) overlayProfiles(was before) {
 }
 
 // overlayResources checks that what an overlay stores is neither the base's nor anybody's replies, and that it adds no consumer to
-// a store of the base: consumer names are one namespace per stream, and a create reaches whoever has the name (broker-facts J4).
+// a store of the base: consumer names are one namespace per stream, and a create reaches whoever has the name
+// (docs/broker-facts.md#j4).
 func (l *loader) overlayResources(was before) {
 	for _, r := range contract.Sorted(l.c.Resources) {
 		if !r.Overlay {

@@ -217,7 +217,8 @@ func (c *Case) limits(accounts []*trust.Account) {
 	}
 }
 
-// calloutTime is what an auth callout needs of a server's auth_timeout: the request to it lives as long (broker-facts, "Auth callout").
+// calloutTime is the least auth_timeout that an auth callout needs: the server waits only that long for its answer
+// (docs/broker-facts.md#auth-callout).
 const calloutTime = 2 * time.Second
 
 // JetStream API levels that settings of a stream need (nats-server jetstream_versioning.go).

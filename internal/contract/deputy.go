@@ -1,7 +1,7 @@
 package contract
 
 // The classes of bytes that a holder can have the server publish with its own authority, by the reply subject of a request or a
-// subject within its body: the confused deputy of broker-facts.
+// subject within its body: the confused deputy (docs/broker-facts.md#redirected-replies).
 const (
 	DeputyAck      = "ack"      // the acknowledgement of a publish that a stream captures, or the text of its refusal
 	DeputyAPI      = "api"      // the JSON that answers a JetStream API request

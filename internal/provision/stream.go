@@ -169,8 +169,8 @@ func (p *planner) raise(ctx context.Context, name string, declared shape.Config)
 	return writeStream(ctx, scaler, "UPDATE", name, next)
 }
 
-// writeStream creates or updates a stream and compares what the broker made of it, because some settings silently turn others
-// (broker-facts "Header powers"). The answer carries the configuration in force, not the one that was sent.
+// writeStream creates or updates a stream and compares what the broker made of it, because some settings silently change others
+// (docs/broker-facts.md#headers). The answer carries the configuration in force, not the one that was sent.
 func writeStream(ctx context.Context, c *Conn, verb, name string, declared shape.Config) error {
 	var made struct {
 		Config shape.Config `json:"config"`

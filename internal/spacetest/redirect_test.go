@@ -43,7 +43,7 @@ var agents = []struct {
 		slices.Concat(reading, publishing)},
 }
 
-// beyond are the redirects of broker-facts that no agent's grants convey: the request itself is refused.
+// beyond are requests that no agent may send, so it cannot redirect their replies (docs/broker-facts.md#redirected-replies).
 var beyond = []string{"DIRECT.GET.CHAT_main", "DIRECT.GET.CHAT_main." + wire + "chat.a.b.c", "STREAM.SNAPSHOT.CHAT_main",
 	"STREAM.MSG.GET.CHAT_main",
 	"STREAM.NAMES", "STREAM.LIST", "CONSUMER.NAMES.CHAT_main", "CONSUMER.LIST.CHAT_main", "CONSUMER.MSG.NEXT.CHAT_main.fanout",
@@ -120,7 +120,7 @@ func redirectAll(t *testing.T, v *vault, h *thief, redirects []redirect, kinds [
 	t.Logf("%d redirects onto %d targets each, %d rows changed", tried, len(v.targets("x")), total)
 }
 
-// ungranted are the redirects of broker-facts that no agent may ask for. Whoever could would still be in the agents' account.
+// ungranted are the redirects that need more rights than an agent has. Their replies still stay in the agents' account.
 func (h *thief) ungranted() []redirect {
 	const said = wire + "chat." + vera + ".vera.said"
 	stored, err := h.js.Publish(said, []byte("said"))
