@@ -44,15 +44,13 @@ func (c *matrixCheckCmd) Run(a *app) error {
 		if err != nil {
 			return err
 		}
-		deaf, err := compiles(ct)
-		if err != nil {
+		if err := compiles(ct); err != nil {
 			return err
 		}
 		fmt.Fprintf(a.stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d invariants, %d residuals\n", ct.Name,
 			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Invariants), len(ct.Residuals))
-		for _, name := range deaf {
-			fmt.Fprintf(a.stderr, "cotalctl: warning: %s: profile %s, as which cotalctl works, hears no answers; grant it \"subscribe\" of an inbox of its own, "+
-				"such as _INBOX_{connId}.>\n", ct.Name, name)
+		for _, name := range withoutInbox(ct) {
+			fmt.Fprintf(a.stderr, "cotalctl: warning: %s: profile %s, as which cotalctl works, hears no answers; %s\n", ct.Name, name, connect.InboxHint)
 		}
 	}
 	return nil
@@ -69,32 +67,62 @@ func (matrixShowCmd) Help() string {
 }
 
 // compiles compiles every profile in every account of every topology for sample parameters: what only the compiler sees, such
-// as a subscribe that no deny can close, is wrong with the contract and not with its first user's parameters. deaf are the profiles of the
-// tool's own roles that cannot hear an answer: a command that works as one waits for nothing.
-func compiles(c *contract.Contract) (deaf []string, err error) {
+// as a subscribe that no deny can close, is wrong with the contract and not with its first user's parameters.
+func compiles(c *contract.Contract) error {
 	var probs contract.Problems
-	roles := slices.Collect(maps.Values(c.Roles))
 	for _, t := range c.Topologies {
 		err := compile.EachSample(c, t, func(p *contract.Profile, scope *compile.Scope, err error) error {
 			probs = append(probs, problemsOf(err, t, p)...)
 			for _, account := range compile.Accounts(c, t, p) {
-				if scope == nil {
-					continue
-				}
-				set, err := compile.Compile(scope, account)
-				probs = append(probs, problemsOf(err, t, p)...)
-				if err == nil && slices.Contains(roles, p.Name) && connect.Inbox(set.JWT().Sub, connect.SharedInbox) == "" {
-					deaf = append(deaf, p.Name)
+				if scope != nil {
+					_, err := compile.Compile(scope, account)
+					probs = append(probs, problemsOf(err, t, p)...)
 				}
 			}
 			return nil
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	slices.Sort(deaf)
-	return slices.Compact(deaf), probs.Err()
+	return probs.Err()
+}
+
+// withoutInbox names the profiles of the tool's own roles that cannot hear an answer.
+func withoutInbox(c *contract.Contract) []string {
+	found := map[string]bool{}
+	for role, name := range c.Roles {
+		if role == contract.RoleConnect { // it sends no request
+			continue
+		}
+		p := c.Profiles[name]
+		for _, sample := range compile.Samples(c, p, compile.SampleText(c.Grammars[compile.SpaceParam], 0), 0) {
+			for _, param := range p.Params {
+				if param.Default == contract.DefaultUserKey { // the tool leaves it at the key
+					delete(sample.Input.Values, param.Name)
+				}
+			}
+			for _, t := range c.Topologies {
+				if lacksInbox(c, t, p, sample.Input) {
+					found[name] = true
+				}
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+// lacksInbox reports whether a profile misses answers in one of its accounts. What does not compile is left to [compiles].
+func lacksInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) bool {
+	scope, err := compile.NewScope(c, t, p, in)
+	return err == nil && slices.ContainsFunc(compile.Accounts(c, t, p), func(account string) bool {
+		set, err := compile.Compile(scope, account)
+		if err != nil {
+			return false
+		}
+		requests, single := connect.Hears(set.JWT().Sub, compile.PlaceholderKey)
+		return !requests || !single
+	})
 }
 
 func problemsOf(err error, t *contract.Topology, p *contract.Profile) contract.Problems {

@@ -147,6 +147,9 @@ func TestInbox(t *testing.T) {
 		{"the same with a star", []string{"_INBOX.*"}, "_INBOX", "_INBOX"},
 		{"its own", []string{"_INBOX_KEY.>"}, "_INBOX_KEY", "_INBOX_KEY"},
 		{"a name", []string{"orders.>", "_INBOX_ops.>"}, "_INBOX_ops", "_INBOX_ops"},
+		{"its key below another name", []string{"orders.>", "replies.KEY.>"}, "replies.KEY", "replies.KEY"},
+		{"requests alone", []string{"_INBOX_ops.*.*"}, "_INBOX_ops", "_INBOX_ops"},
+		{"a plain subject with its key", []string{"orders.KEY"}, "_INBOX_KEY", "_INBOX"},
 		{"none", []string{"orders.>"}, "_INBOX_KEY", "_INBOX"},
 	} {
 		creds := s.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"golang.org/x/mod/semver"
 
@@ -41,6 +42,13 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	cred, _, err := d.env.IssueIn(d.dir, d.space, account, Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
 	if err != nil {
 		return nil, err
+	}
+	claims, err := jwt.DecodeUserClaims(cred.JWT)
+	if err != nil {
+		return nil, err
+	}
+	if requests, _ := connect.Hears(claims.Sub, claims.Subject); !requests { // the server would carry out requests, and each would time out
+		return nil, exit.Failed(fmt.Errorf("profile %s hears no answers", profile), connect.InboxHint)
 	}
 	opts, err := connect.User(cred)
 	if err != nil {

@@ -104,7 +104,7 @@ func (m *minting) plain() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := m.finish(cred, issuer, nil, fitness)
+	out, err := m.finish(cred, issuer, nil, connectionID(m.profile, in, cred.PublicKey), fitness)
 	if err == nil && m.Account == "" {
 		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:]
 	}
@@ -131,8 +131,18 @@ func (m *minting) fit() (*Fitness, error) {
 	return d.fit(r)
 }
 
+// connectionID is the user's key, or the value that was given for a parameter that defaults to the key.
+func connectionID(p *contract.Profile, in compile.Input, key string) string {
+	for _, param := range p.Params {
+		if given, _ := in.Values[param.Name].(string); given != "" && param.Default == contract.DefaultUserKey {
+			return given
+		}
+	}
+	return key
+}
+
 // inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.
-func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope) string {
+func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 	sub := claims.Sub
 	if scope != nil {
 		sub = scope.Template.Sub
@@ -141,7 +151,7 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope) string {
 			sub.Allow[i] = strings.ReplaceAll(entry, "{{subject()}}", claims.Subject)
 		}
 	}
-	if inbox := connect.Inbox(sub, connect.SharedInbox, connect.OwnInbox(claims.Subject)); inbox != connect.SharedInbox {
+	if inbox := connect.Inbox(sub, id, connect.SharedInbox, connect.OwnInbox(claims.Subject)); inbox != connect.SharedInbox {
 		return inbox
 	}
 	return ""
@@ -149,7 +159,7 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope) string {
 
 // finish puts a credential on record before it is handed out: what is not on record can neither be revoked by its key nor be missed
 // when the signing key goes. scope is what a scoped key gives its user; nil: the JWT says it.
-func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, fitness *Fitness) (*Minted, error) {
+func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, id string, fitness *Fitness) (*Minted, error) {
 	text, err := cred.Creds()
 	if err != nil {
 		return nil, err
@@ -169,5 +179,5 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err != nil {
 		return nil, err
 	}
-	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inboxOf(claims, scope)}, nil
+	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inboxOf(claims, scope, id)}, nil
 }

@@ -60,7 +60,7 @@ func (m *minting) scoped() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.finish(cred, issuer, scope, fitness)
+	return m.finish(cred, issuer, scope, cred.PublicKey, fitness)
 }
 
 // joinFixed joins what the holder was given with what the template fixes, which it may repeat and not change.
