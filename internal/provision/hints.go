@@ -20,6 +20,8 @@ var remedies = []struct {
 
 const (
 	hintSpace     = "free space where the broker keeps its stores, then run it again: the steps before it were done"
+	hintTooOld    = "the server is too old for this setting: upgrade it, or remove the setting from the contract; see cotalctl explain D010"
+	hintLimits    = "raise it in the limits of the server's jetstream block, or ask for less in the contract; see cotalctl explain D008"
 	hintConsumers = "cotalctl provision space NAME brings the account's limit up to date; where the stream has one of its own, raise its max_consumers in the contract"
 )
 
@@ -30,8 +32,13 @@ func (e *APIError) Hint() string {
 			return r.hint
 		}
 	}
-	if strings.Contains(e.Description, "no space left") {
+	switch { // the codes of these have other causes too
+	case strings.Contains(e.Description, "no space left"):
 		return hintSpace
+	case strings.Contains(e.Description, "unknown field"):
+		return hintTooOld
+	case strings.Contains(e.Description, "server limit"), strings.Contains(e.Description, "system limit"):
+		return hintLimits
 	}
 	return ""
 }

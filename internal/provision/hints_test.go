@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats-server/v2/server"
 )
 
@@ -31,5 +32,20 @@ func TestHints(t *testing.T) {
 	}
 	if got := (&APIError{Description: "write: no space left on device"}).Hint(); got != hintSpace {
 		t.Errorf("a full disk: got hint %q", got)
+	}
+}
+
+// TestHintsByDescription: a server that is too old or too limited for a contract is told by the text of its refusal.
+func TestHintsByDescription(t *testing.T) {
+	for _, tt := range []struct{ description, want string }{
+		{`invalid JSON: json: unknown field "allow_batched"`, hintTooOld},
+		{"duplicates window can not be larger then server limit of 1s", hintLimits},
+		{server.NewJSConsumerMaxPendingAckExcessError(1).Description, hintLimits},
+		{server.NewJSConsumerMaxRequestBatchExceededError(1).Description, hintLimits},
+		{"invalid JSON", ""},
+	} {
+		if diff := cmp.Diff(tt.want, (&APIError{Description: tt.description}).Hint()); diff != "" {
+			t.Errorf("%s (-want +got):\n%s", tt.description, diff)
+		}
 	}
 }
