@@ -37,14 +37,20 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 	caches, skipped, err := tell(ctx, nc, claims.Subject, accountJWT, servers)
 	if err == nil && skipped > 0 {
 		if err = load(ctx); err == nil {
-			caches, _, err = tell(ctx, nc, claims.Subject, accountJWT, servers)
+			caches, skipped, err = tell(ctx, nc, claims.Subject, accountJWT, servers)
 		}
+	}
+	if err == nil && len(servers) > 0 && skipped >= len(servers) {
+		err = ErrNotCached
 	}
 	if err != nil {
 		return fmt.Errorf("push account %s: %w", claims.Subject, err)
 	}
 	return held(ctx, nc, claims, accountJWT, max(1, len(servers))-caches)
 }
+
+// ErrNotCached is the error of a push that every server skipped, also after it tried to load the account. No user of the account can connect.
+var ErrNotCached = errors.New("every server has a resolver of type cache, which takes no new account")
 
 // tell has each server take an account JWT, and counts those that keep it in a cache, and those of them that skipped it.
 func tell(ctx context.Context, nc *nats.Conn, account, accountJWT string, servers []string) (caches, skipped int, err error) {

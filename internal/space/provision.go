@@ -92,6 +92,9 @@ func (s *Space) provision(plan *provision.Plan) error {
 			return err
 		}
 	}
+	if s.uncached != nil {
+		return s.uncached
+	}
 	return plan.Apply(s.env.Context, s.env.applied)
 }
 

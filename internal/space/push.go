@@ -9,7 +9,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/show"
 )
 
 // connectSystem connects to the system account of a broker elsewhere, as who may push account JWTs.
@@ -70,11 +72,24 @@ func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 			return s.asDoctor(func(nc *nats.Conn) error { return provision.LoadAccount(ctx, nc, account, len(s.servers)) })
 		})
 	}
-	if err != nil {
+	switch {
+	case errors.Is(err, provision.ErrNotCached): // it has no users to revoke, and the other accounts must still be pushed
+		s.uncached = exit.Failed(fmt.Errorf("account %s: %w", name, err), "add a server with a resolver of type full, or "+s.preloadHint()+
+			" and restart it; then run this again")
+		return nil
+	case errors.Is(err, provision.ErrNobody):
+		return exit.Failed(fmt.Errorf("account %s: %w", name, err), "the directory has the change, but it is not in force; with resolver: MEMORY, "+
+			s.preloadHint()+" and reload it; then check with cotalctl doctor")
+	case err != nil:
 		return connect.Explained("account "+name, err)
 	}
 	s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 	return nil
+}
+
+// preloadHint says how account JWTs get to servers that take no push.
+func (s *Space) preloadHint() string {
+	return fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Path(s.req.Dir))
 }
 
 // pushHere is a push to the broker in this process, which must then hold the JWT.

@@ -61,6 +61,7 @@ type Space struct {
 	unproven error                 // why these may not be all of them
 	edit     accountEdit           // what a change of trust does to the accounts
 	fitness  *Fitness              // what the doctor found; nil: it was not asked
+	uncached error                 // set by a push of an account that no server knows or takes
 	unread   bool                  // the contract could not be loaded, see workUnread
 }
 
