@@ -7,6 +7,9 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/docs"
+	"github.com/cotalctl/cotalctl/internal/manual"
 )
 
 type completionCmd struct {
@@ -77,6 +80,9 @@ func complete(node *kong.Node, words []string) []candidate {
 	if len(words) == 0 {
 		words = []string{""}
 	}
+	if len(words) > 1 && words[0] == "help" { // its arguments are a command
+		words = words[1:]
+	}
 	last := words[len(words)-1]
 	arguments := 0
 	var open *kong.Flag // the flag that waits for its value
@@ -105,6 +111,8 @@ func complete(node *kong.Node, words []string) []candidate {
 		return nil
 	case strings.HasPrefix(last, "-"):
 		return matching(flags(node), "", last)
+	case node.Name == "explain":
+		return matching(pageNames(), "", last)
 	}
 	var out []candidate
 	for _, child := range node.Children {
@@ -116,6 +124,16 @@ func complete(node *kong.Node, words []string) []candidate {
 		out = append(out, values(node.Positional[arguments])...)
 	}
 	return matching(out, "", last)
+}
+
+// pageNames are the arguments of explain.
+func pageNames() []candidate {
+	pages, _ := manual.Read(docs.Files) // a shell has no place for an error, and explain reports it
+	out := make([]candidate, len(pages))
+	for i, page := range pages {
+		out[i] = candidate{page.Name, cut(page.Title, listedTitle)}
+	}
+	return out
 }
 
 func matching(all []candidate, before, begun string) []candidate {

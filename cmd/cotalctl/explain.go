@@ -13,7 +13,7 @@ import (
 
 // explainCmd takes words, and not one name: what a page does not explain, such as an error as it was printed, is told by several.
 type explainCmd struct {
-	What []string `arg:"" optional:"" help:"Codes of rules and checks, or names of pages. Default: a list of them." placeholder:"CODE|PAGE"`
+	What []string `arg:"" optional:"" help:"Codes of rules and checks, or names or paths of pages. Default: a list of them." placeholder:"CODE|PAGE"`
 	outputFlag
 }
 
@@ -41,7 +41,7 @@ func (c *explainCmd) Run(a *app) error {
 	}
 	doc := explainDocument{Schema: "cotalctl/explain/v1", Pages: []pageDocument{}}
 	for _, word := range c.What {
-		page := pages.Find(word)
+		page := pages.Cited(word)
 		if page == nil {
 			return noPage(pages, word)
 		}

@@ -4,6 +4,7 @@ package manual
 
 import (
 	"cmp"
+	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -68,6 +69,21 @@ func (m Manual) Find(name string) *Page {
 	}
 	return &m[at]
 }
+
+// Cited is [Manual.Find] that also takes the forms in which other texts cite a page: "docs/ci.md#anchor", its published address, "ADR 8".
+func (m Manual) Cited(text string) *Page {
+	if number := citedDecision.FindStringSubmatch(text); number != nil {
+		return m.Find(fmt.Sprintf("adr/%04s", number[1]))
+	}
+	file, anchor, _ := strings.Cut(strings.TrimPrefix(text, published), "#")
+	file = strings.TrimPrefix(path.Clean(file), "docs/")
+	if rule := m.Find(anchor); rule != nil && rule.file == file {
+		return rule
+	}
+	return cmp.Or(m.Find(nameOf(file)), m.Find(file+"/README"))
+}
+
+var citedDecision = regexp.MustCompile(`(?i)^adr[ /-]?([0-9]{1,4})$`)
 
 // nameOf is what the page of a file is found by.
 func nameOf(file string) string {

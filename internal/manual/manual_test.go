@@ -120,3 +120,31 @@ func TestText(t *testing.T) {
 		t.Errorf("a001: got %+v", p)
 	}
 }
+
+// TestCited: a page is found as the README, another page or a report cites it.
+func TestCited(t *testing.T) {
+	t.Parallel()
+	pages := shipped(t)
+	for _, tt := range []struct{ text, want string }{
+		{"a001", "A001"},
+		{"ci.md", "ci"},
+		{"./docs/ci.md", "ci"},
+		{"docs/audit.md#which-contract-judges", "audit"},
+		{"docs/invariants/A001.md", "A001"},
+		{"docs/invariants/cotal-v0.5.md#c132", "C132"},
+		{"https://github.com/cotalctl/cotalctl/blob/main/docs/doctor/D008.md", "D008"},
+		{"docs/adr/0008-topologies.md", "adr/0008"},
+		{"ADR 8", "adr/0008"},
+		{"docs/adr", "adr/README"},
+		{"docs/none.md", ""},
+		{"", ""},
+	} {
+		got := ""
+		if p := pages.Cited(tt.text); p != nil {
+			got = p.Name
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%q (-want +got):\n%s", tt.text, diff)
+		}
+	}
+}
