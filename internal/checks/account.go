@@ -1,0 +1,114 @@
+package checks
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+var accountChecks = []*Check{{
+	Code: "A043", Severity: Warning, Title: "a user without permissions of its own gets some", Cite: fact("default-permissions"),
+	Account: ofAccountJWT(defaults),
+	Fix:     `set default_permissions to deny [">"] in both directions, and give each user its own`,
+}, {
+	Code: "A044", Severity: Note, Title: "an account limit is off", Cite: "jwt/v2 OperatorLimits", Account: ofAccountJWT(limits),
+	Fix: "set the limit to what the deployment allows, and disallow_bearer; push the account anew if it has expired",
+}, {
+	Code: "A045", Severity: Warning, Title: "an auth callout decides who gets in", Cite: fact("auth-callout"), Account: ofAccountJWT(callout),
+	Fix: "name the accounts that it may bind, and guard its users and its curve key like signing keys",
+}, {
+	Code: "A057", Severity: Warning, Title: "message traces are published on a subject of the account", Cite: "nats-server: message tracing",
+	Account: ofAccountJWT(traces),
+	Fix:     "send traces to a subject that no stream captures and no other user reads",
+}}
+
+// ofAccountJWT runs a check on account JWTs alone.
+func ofAccountJWT(check func(*Context, *inventory.Account) []Hit) func(*Context, *inventory.Account) []Hit {
+	return func(ctx *Context, a *inventory.Account) []Hit {
+		if a.JWT == nil {
+			return nil
+		}
+		return check(ctx, a)
+	}
+}
+
+// governs reports whether a contract says what an account may have.
+func (ctx *Context) governs(a *inventory.Account) bool { return ctx.Contract != nil && !a.System }
+
+func errorIf(condition bool, otherwise string) string {
+	if condition {
+		return Error
+	}
+	return otherwise
+}
+
+func asProvisioned(provisioned bool) string {
+	if provisioned {
+		return " (as provisioning makes it)"
+	}
+	return ""
+}
+
+func defaults(ctx *Context, a *inventory.Account) (hits []Hit) {
+	if a.Defaults == nil {
+		h := Hit{Says: "has no default permissions: a user without its own may do everything",
+			Was: "there are none: a user without permissions of its own may publish and subscribe everything"}
+		if !ctx.governs(a) {
+			h.Severity = Note
+		}
+		return []Hit{h}
+	}
+	for _, dir := range subject.Dirs {
+		for g := range a.Defaults.Allows(dir) {
+			if witness, ok := a.Defaults.Reaches(g, ">"); ok && ctx.governs(a) {
+				hits = append(hits, Hit{Severity: Error, Grant: g, Witness: witness,
+					Says: "the contract gives every user its own permissions; the default lets one without any " + dir.Verb()})
+				break
+			}
+		}
+	}
+	return hits
+}
+
+func limits(ctx *Context, a *inventory.Account) []Hit {
+	var off []string
+	l := &a.JWT.Limits
+	if !a.System && l.IsJSEnabled() && len(l.JetStreamTieredLimits) == 0 && (l.DiskStorage < 0 || l.MemoryStorage < 0) {
+		off = append(off, "JetStream storage is not limited: the account can fill the broker's disk"+asProvisioned(a.Provisioned))
+	}
+	if l.LeafNodeConn != 0 {
+		off = append(off, "leaf nodes may connect; a user without allowed_connection_types can come as one")
+	}
+	if !l.DisallowBearer {
+		off = append(off, "bearer tokens are not disallowed: a user JWT with bearer_token connects without its key")
+	}
+	if ctx.past(a.JWT.Expires) {
+		off = append(off, "the account JWT expired at "+clock(a.JWT.Expires))
+	}
+	return append(when(off != nil, Hit{Says: strings.Join(off, "; ")}),
+		when(a.System && l.IsJSEnabled(), Hit{Severity: Error, Says: "JetStream is enabled in the system account"})...)
+}
+
+func callout(_ *Context, a *inventory.Account) []Hit {
+	x := &a.JWT.Authorization
+	if !x.IsEnabled() {
+		return nil
+	}
+	return slices.Concat(
+		[]Hit{{Says: "the users " + strings.Join(x.AuthUsers, ", ") + " decide who else connects to this account, and with which permissions"}},
+		when(x.AllowedAccounts.Contains(jwt.AnyAccount), Hit{Severity: Error, Says: "the callout may bind a user to every account of the operator"}),
+		when(x.XKey != "", Hit{Says: "an answer encrypted by the curve key " + x.XKey + " skips the checks of its issuer: the key is a trust root"}))
+}
+
+func traces(ctx *Context, a *inventory.Account) []Hit {
+	if a.JWT.Trace == nil || a.JWT.Trace.Destination == "" {
+		return nil
+	}
+	to := inventory.Pattern(a.JWT.Trace.Destination)
+	return []Hit{about(to, errorIf(ctx.governs(a) || serverFamily(to) != "", Warning),
+		"whoever sends a traceparent header makes the server publish on this subject")}
+}

@@ -1,0 +1,151 @@
+package checks
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// The checks of this file find grants that do not let a client do what they seem to.
+var clientChecks = []*Check{{
+	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("p3"), Set: uselessGrants,
+	Fix: "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
+}, {
+	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
+	Shown: true, Set: missingHalves,
+	Fix: "grant what is missing, or remove this entry",
+}, {
+	Code: "A036", Severity: Warning, Title: "an entry does not match what it seems to name", Cite: fact("permissions"), Set: misspelt,
+	Fix: "correct the entry, or remove it",
+}, {
+	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant", Cite: fact("acknowledgements"), Set: shortAcks,
+	Fix: "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.>, and the same below $JS.FC",
+}, {
+	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream", Cite: fact("jetstream-grants"), Set: withoutJetStream,
+	Fix: "enable JetStream for the account and audit again, or remove the grants",
+}}
+
+func uselessGrants(s *Set) (hits []Hit) {
+	hasInbox := s.Pub.Open()
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		grants := len(s.Denied(g)) == 0
+		if !grants {
+			_, grants = s.Reaches(g, ">")
+		}
+		if !grants && !s.List(g.Dir).Open() {
+			hits = append(hits, Hit{Grant: g, Says: "grants nothing: the denies of " + g.Dir.Verb() + " withhold all of it"})
+		}
+		// Clients wait for answers on a subject that ends in a wildcard.
+		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">")
+	}
+	for g := range s.Allows(subject.Pub) {
+		if hasInbox || !begins(g, "$") {
+			continue
+		}
+		if witness, ok := s.ReachesAny(g, subject.API+">", subject.DomainAPI+">", "$SYS.REQ.>"); ok {
+			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that could be an inbox: no answer is heard"})
+		}
+	}
+	return hits
+}
+
+// missingHalves leaves profiles out: a contract means what it grants.
+func missingHalves(s *Set) (hits []Hit) {
+	if s.Profile != nil || s.NoJetStream {
+		return nil
+	}
+	seen := map[string]bool{"": true}
+	for _, g := range those(s.server, func(g subject.Grant) bool { return g.Dir == subject.Pub }) {
+		if id, ok := strings.CutPrefix(string(g.Pattern), subject.API+"CONSUMER.MSG.NEXT."); ok {
+			says := s.pullLacks(id)
+			hits = append(hits, when(says != "", Hit{Grant: g, Says: says})...)
+		}
+		stream := bucketStream(g.Pattern)
+		if seen[stream] || begins(g, subject.API+"CONSUMER.CREATE.") && s.publishes(subject.API+"CONSUMER.MSG.NEXT."+stream+".*") {
+			continue // a client that pulls from the bucket's stream does not open the bucket
+		}
+		seen[stream] = true
+		info := subject.API + "STREAM.INFO." + stream
+		hits = append(hits, when(!s.publishes(info), Hit{Grant: g, Says: "opening the bucket needs " + info + ": the client times out"})...)
+	}
+	return hits
+}
+
+// pullLacks says what a client lacks to pull from the consumer "STREAM.NAME", or "".
+func (s *Set) pullLacks(id string) string {
+	const create = subject.API + "CONSUMER.CREATE."
+	switch stream, name, _ := strings.Cut(id, "."); {
+	case !subject.IsToken(stream) || !subject.IsToken(name):
+	case s.publishes(create+stream, create+id, create+id+".>", subject.API+"CONSUMER.DURABLE.CREATE."+id): // it chooses the configuration
+	case !s.publishes(subject.API + "CONSUMER.INFO." + id):
+		return "looking the consumer up needs " + subject.API + "CONSUMER.INFO." + id + ": the client times out"
+	case !s.Responses && !s.publishes(subject.Ack+id+".>", subject.LongAck+id+".>"):
+		return "acknowledging needs " + subject.Ack + id + ".>: messages come again, unless the consumer asks for no acknowledgement"
+	}
+	return ""
+}
+
+func misspelt(s *Set) (hits []Hit) {
+	for g := range s.Written() {
+		if len(s.Rows[g]) == 0 {
+			says, fix := s.misspelling(g)
+			hits = append(hits, when(says != "", Hit{Grant: g, Says: says, Fix: fix})...)
+		}
+	}
+	return hits
+}
+
+var lostDollar = regexp.MustCompile(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
+
+func (s *Set) misspelling(g subject.Grant) (says, fix string) {
+	r, _ := parseRequest(g)
+	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
+	case lostDollar.MatchString(string(g.Pattern)):
+		return "lacks its $, so it matches nothing of the server", "write $" + first + "…, in single quotes where a shell reads it"
+	case r.misshapen():
+		return "no request has this number of tokens: the server listens on " + string(r.below(r.verb+apiArgs[r.verb])), ""
+	case g.Dir == subject.Pub && begins(g, subject.Ack) && ackTooShort(g):
+		return "an acknowledgement has nine tokens or more, so none matches", "write $JS.ACK.<stream>.<consumer>.>"
+	case g.Deny || g.Queue != "":
+	case (first == "$KV" || first == "$O") && subject.IsToken(rest):
+		return "names a bucket and no key, so it matches no write", "add the keys, or .> for all"
+	case g.Dir == subject.Pub && (g.Pattern == "*" || g.Pattern == "$JS.*") && !s.publishes(subject.API+">"):
+		return "* is one token: this grants no deeper subject, so the user cannot create a stream or answer a request", "list the subjects; > matches any depth"
+	case strings.HasPrefix(first, subject.Inbox) && (rest == "*" || rest == ""):
+		if g.Dir == subject.Sub && !s.CanSubscribe(first+"."+s.Fresh()+".*", "").Allowed || g.Dir == subject.Pub && !s.publishes(first+".*.*") && !s.Responses {
+			return "clients wait on " + first + ".<id>.*, which this does not admit: requests time out", "end the entry in .>"
+		}
+	}
+	return "", ""
+}
+
+func shortAcks(s *Set) (hits []Hit) {
+	if !s.LongAcks || s.Responses || s.NoJetStream {
+		return nil
+	}
+	for _, g := range s.server {
+		t := g.Pattern.Tokens()
+		if g.Dir != subject.Pub || !begins(g, subject.Ack) && !begins(g, "$JS.FC.") || !subject.IsToken(t[2]) || t[2] == subject.NoDomain ||
+			len(t) > 5 && subject.IsToken(t[4]) {
+			continue
+		}
+		long := "$JS." + t[1] + ".*.*." + t[2] + ".>"
+		granted := slices.ContainsFunc(s.allowed(), func(p subject.Pattern) bool {
+			return !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && !subject.ShortAck(p) && subject.Overlaps(p, subject.Pattern(long))
+		})
+		hits = append(hits, when(!granted, Hit{Grant: g,
+			Says: "the server has js_ack_fc_v2, so these go to $JS." + t[1] + ".<domain>.<hash>." + t[2] + ".… and are refused"})...)
+	}
+	return hits
+}
+
+func withoutJetStream(s *Set) []Hit {
+	for _, g := range s.server {
+		if s.NoJetStream && g.Dir == subject.Pub && (begins(g, "$JS.") || begins(g, "$KV.") || begins(g, "$O.")) {
+			return []Hit{{Grant: g, Says: "its account has no JetStream, so its JetStream grants do nothing and were not judged"}}
+		}
+	}
+	return nil
+}

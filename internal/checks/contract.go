@@ -1,0 +1,114 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Codes of what a contract says of a credential.
+const (
+	NotAsCompiled = "A011"
+	Residual      = "A100"
+)
+
+var contractChecks = []*Check{{
+	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to", Set: notAsCompiled,
+	Cite: "a credential holds what its contract compiles, no more", Brief: "differs from its profile",
+	Fix: "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
+}, {
+	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: "the contract's residuals", Set: residuals,
+}}
+
+func notAsCompiled(s *Set) (hits []Hit) {
+	if !s.WasRead() {
+		return nil
+	}
+	expected, err := s.Expected()
+	if err != nil {
+		return nil // A013
+	}
+	for _, g := range s.withoutRow() {
+		hits = append(hits, when(len(expected.Unreached()) == 0, Hit{Grant: g, Witness: g.Pattern.Witness(),
+			Says: fmt.Sprintf("no row of profile %s gives this %s entry", s.Profile.Name, g.Dir)})...)
+	}
+	if len(s.Contract.AccountsOf(s.Profile)) != 1 {
+		return hits // which of the profile's credentials this is, is not stated
+	}
+	for _, deny := range expected.Denies() {
+		hits = append(hits, s.lacks(deny)...)
+	}
+	return hits
+}
+
+// withoutRow lists the allow entries that no row gives.
+func (s *Set) withoutRow() []subject.Grant {
+	return those(slices.Collect(s.Written()), func(g subject.Grant) bool { return !g.Deny && len(s.Rows[g]) == 0 })
+}
+
+// lacks reports a deny of the profile that the credential does not have, if it would withhold something.
+func (s *Set) lacks(deny compile.Grant) []Hit {
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		g.Queue = cmp.Or(g.Queue, deny.Entry.Queue)
+		if witness, ok := s.Reaches(g, deny.Entry.Pattern); ok && holder.Dir(g.Dir) == deny.Dir {
+			return []Hit{{Grant: subject.Grant{Entry: deny.Entry, Dir: g.Dir, Deny: true}, Rows: []string{deny.Row.ID}, Witness: witness,
+				Says: "the profile denies this to " + g.Dir.Verb() + ", the credential does not"}}
+		}
+	}
+	return nil
+}
+
+// residuals notes each of the user's rows that has an accepted risk.
+func residuals(s *Set) (hits []Hit) {
+	seen := map[string]bool{}
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		for _, row := range s.Rows[g] {
+			if !seen[row] {
+				seen[row] = true
+				hits = append(hits, s.residualsOf(row, g)...)
+			}
+		}
+	}
+	return hits
+}
+
+func (s *Set) residualsOf(row string, g subject.Grant) []Hit {
+	h := Hit{Grant: g, Rows: []string{row}}
+	var texts []string
+	for r := range s.Contract.ResidualsOf(row) {
+		if !s.applies(r, row) {
+			continue
+		}
+		h.Residuals, h.Cite, texts = append(h.Residuals, r.ID), s.Contract.Row[row].Cite, append(texts, ResidualText(r))
+		if slices.Contains(r.Warn, s.Contract.Placed.Name) {
+			h.Severity = Warning
+		}
+	}
+	h.Says = strings.Join(texts, "; ")
+	return when(texts != nil, h)
+}
+
+// ResidualText is a residual in one line.
+func ResidualText(r *contract.Residual) string {
+	return r.ID + ": " + r.Who + " can " + r.Can + " (bounded by " + r.Bound + ")"
+}
+
+// applies reports whether an entry of the row reaches the subjects that a residual is about. In doubt it does.
+func (s *Set) applies(r *contract.Residual, row string) bool {
+	if len(r.Reaches) == 0 || !s.Contract.IsSpace(s.Space) || s.Contract.Space(s.Space).Scope == nil {
+		return true
+	}
+	families, err := s.Contract.Space(s.Space).Patterns(r.Reaches)
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		if _, ok := s.ReachesAny(g, families...); ok && slices.Contains(s.Rows[g], row) {
+			return true
+		}
+	}
+	return err != nil
+}

@@ -1,0 +1,164 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+var deputyChecks = []*Check{{
+	Code: "A070", Severity: Error, Title: "can make the server write where no residual says so", Cite: fact("redirected-replies"),
+	Set: undeclaredWrites, Brief: "can make the server write into the contract's stores",
+	Fix: "give the row a residual that declares the class (deputy:), remove the entry, or move the stores to an account without this user",
+}, {
+	Code: "A071", Severity: Warning, Title: "a residual declares a deputy class that its row does not give", Cite: fact("redirected-replies"),
+	Samples: staleClasses,
+	Fix:     "take the residual off the row, or the class off the residual",
+}, {
+	Code: "A072", Severity: Warning, Title: "can make the server publish stored messages anywhere", Cite: fact("redirected-replies"),
+	Set: redirects, Brief: "can copy stored messages anywhere",
+	Fix: "read through a trusted service, or keep what this user must not write in another account",
+}}
+
+// undeclaredWrites reports a sample row by row, and a credential only if it is untrusted and a store would take the messages.
+func undeclaredWrites(s *Set) (hits []Hit) {
+	for _, space := range s.DeputySpaces() {
+		byRow := map[string][]deputy.Power{}
+		for _, p := range s.DeputyPowers(space) {
+			if s.Source == holder.Sample || s.Trust() == contract.TrustUntrusted && len(p.Routes) > 0 {
+				for _, row := range s.undeclaredRows(space, p) {
+					byRow[row] = append(byRow[row], p)
+				}
+			}
+		}
+		for _, row := range contract.SortedKeys(byRow) {
+			hits = append(hits, s.undeclared(row, byRow[row]))
+		}
+	}
+	return hits
+}
+
+func (s *Set) undeclared(row string, powers []deputy.Power) Hit {
+	first, by := powers[0], "a declared row"
+	h := Hit{Grant: first.Grant, Rows: []string{}}
+	if row != "" {
+		h.Rows, by = []string{row}, "a residual of row "+row
+	}
+	var stores []string
+	for _, route := range first.Routes {
+		if stores = deputy.Union(stores, route.ID); h.Witness == "" {
+			h.Witness = route.Outside(append(s.allowed(), first.Except...)) // best is a subject that the user may not publish itself
+		}
+	}
+	if h.Witness == "" && stores != nil {
+		h.Witness = first.Routes[0].Witness
+	}
+	h.Says = fmt.Sprintf("can make the server publish %s messages on any subject of its account (stored by %s), which %s would have to declare",
+		classesOf(powers), cmp.Or(describe.Some(stores, 6), "nothing of the contract"), by)
+	return h
+}
+
+func classesOf(powers []deputy.Power) string {
+	var classes []string
+	for _, p := range powers {
+		classes = deputy.Union(classes, p.Class)
+	}
+	return strings.Join(classes, ", ")
+}
+
+// undeclaredRows lists the rows that give a power without declaring it, and "" where no row gives it. For a credential it is enough that
+// one row of the entry declares it.
+func (s *Set) undeclaredRows(space string, p deputy.Power) (missing []string) {
+	rows := s.Rows[p.Grant]
+	if len(rows) == 0 && s.Profile == nil {
+		rows = s.UntrustedRows(p.Grant)
+	}
+	if len(rows) == 0 {
+		return []string{""}
+	}
+	for _, row := range rows {
+		declared := len(s.Contract.Declaring(row, p.Class)) > 0
+		if declared && s.Source != holder.Sample {
+			return nil
+		}
+		if !declared && (s.Source != holder.Sample || len(rows) == 1 || s.rowGives(space, row, p.Class)) {
+			missing = append(missing, row)
+		}
+	}
+	return missing
+}
+
+// rowGives reports whether a row of a sample gives a class by itself: an entry may stand for several rows, of which only one does.
+func (s *Set) rowGives(space, row, class string) bool {
+	grants, err := compile.Resolve(s.Scope, s.Account)
+	return s.Contract.Fail(err) || slices.ContainsFunc(grants, func(g compile.Grant) bool {
+		return g.Dir == compile.Pub && !g.Deny && slices.Contains(g.Rows, row) && slices.ContainsFunc(
+			s.Contract.Space(space).Stores.Powers(&s.Permissions, subject.Allow(subject.Pub, g.Entry.Pattern), s.Account),
+			func(p deputy.Power) bool { return p.Class == class })
+	})
+}
+
+func staleClasses(ctx *Context, samples []*holder.Holder) (hits []Hit) {
+	given := classesByRow(samples)
+	for _, row := range ctx.Contract.Rows {
+		classes, sampled := given[row.ID]
+		for r := range ctx.Contract.ResidualsOf(row.ID) {
+			for _, class := range r.Deputy {
+				hits = append(hits, when(sampled && !slices.Contains(classes, class), Hit{Subject: strings.Join(row.Profiles, ", "), Rows: []string{row.ID},
+					Says: "its residual " + r.ID + " declares that the server can be made to place " + class + "; no entry of the row does that"})...)
+			}
+		}
+	}
+	return hits
+}
+
+// classesByRow has the deputy classes of each row that gives some sample a publish entry.
+func classesByRow(samples []*holder.Holder) map[string][]string {
+	given := map[string][]string{}
+	add := func(rows []string, classes ...string) {
+		for _, row := range rows {
+			given[row] = deputy.Union(given[row], classes...)
+		}
+	}
+	for _, h := range samples {
+		for g := range h.Allows(subject.Pub) {
+			add(h.Rows[g])
+		}
+		for _, space := range h.DeputySpaces() {
+			for _, p := range h.DeputyPowers(space) {
+				add(h.Rows[p.Grant], p.Class)
+			}
+		}
+	}
+	return given
+}
+
+// redirects is for users of whom no contract says which stores they can reach. A pull is left out: its messages keep their own subject.
+func redirects(s *Set) []Hit {
+	if !s.InDataPath() || s.NoJetStream || len(s.DeputySpaces()) > 0 {
+		return nil
+	}
+	var powers []deputy.Power
+	for g := range s.Allows(subject.Pub) {
+		if r, _ := parseRequest(g); !r.misshapen() {
+			powers = append(powers, new(deputy.Stores).Powers(&s.Permissions, g, "")...)
+		}
+	}
+	powers = slices.DeleteFunc(powers, func(p deputy.Power) bool {
+		return p.Class == contract.DeputyAPI || p.Class == contract.DeputyStatus || p.Class == contract.DeputySystem ||
+			p.Class == contract.DeputyStored && !strings.Contains(p.Request, ".CREATE")
+	})
+	if len(powers) == 0 {
+		return nil
+	}
+	return []Hit{{Grant: powers[0].Grant, Witness: powers[0].Request,
+		Says: "can make the server publish stored messages on any subject of the account (" + classesOf(powers) + ")"}}
+}

@@ -1,0 +1,85 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Codes of findings that are the cause of others.
+const (
+	AllowAll     = "A001"
+	RawAuthority = "A004"
+)
+
+var everythingChecks = []*Check{{
+	Code: AllowAll, Severity: Error, Title: "may publish or subscribe everything", Cite: fact("p11"), Set: allowAll,
+	Fix: `list the subjects that it needs; for none at all write deny [">"]`,
+}, {
+	Code: RawAuthority, Severity: Error, Title: "a grant covers all of JetStream, all buckets or all of $SYS", Cite: fact("jetstream-grants"),
+	Set: rawGrants, Brief: "controls every stream and bucket",
+	Fix: "name the verb, the stream or bucket, and the consumer or key",
+}}
+
+func allowAll(s *Set) (hits []Hit) {
+	for g := range s.Allows(subject.Pub, subject.Sub) {
+		if g.Entry != (subject.Entry{Pattern: ">"}) {
+			continue
+		}
+		why := "its allow list holds >"
+		if s.List(g.Dir).Open() {
+			why = "it has no allow list"
+		}
+		witness, ok := s.Reaches(g, ">")
+		hits = append(hits, when(ok, Hit{Grant: g, Witness: witness, Says: "may " + g.Dir.Verb() + " everything that is not denied: " + why})...)
+	}
+	return hits
+}
+
+func rawGrants(s *Set) (hits []Hit) {
+	for _, h := range s.raw {
+		if s.NoJetStream && h.Grant.Entry == (subject.Entry{Pattern: ">"}) {
+			continue // adds nothing to A001
+		}
+		if s.NoJetStream || begins(h.Grant, "$SYS.") {
+			h.Fix = "name each request and event, such as $SYS.REQ.SERVER.PING.VARZ; outside the system account only $SYS.REQ.USER.INFO is needed"
+		}
+		h.Says = h.Grant.Dir.Verb() + " reaches " + h.Says
+		hits = append(hits, h)
+	}
+	return hits
+}
+
+// rawAuthority says which tree of the server a grant covers, or "" for none. It decides on sets, so *.API.> is found as $JS.API.> is.
+func (s *Set) rawAuthority(g subject.Grant) (witness, what string) {
+	if r, ok := parseRequest(g); ok && r.verb != "" && r.root == subject.API {
+		return "", ""
+	}
+	roots, buckets, verbs := []subject.Pattern{"$SYS.>", "$SYS.REQ.>"}, []subject.Pattern(nil), []string(nil)
+	if !s.NoJetStream {
+		roots = append([]subject.Pattern{"$JS.>", subject.Ack + ">"}, roots...)
+		buckets, verbs = []subject.Pattern{s.family("$KV.{}.>"), s.family("$O.{}.>")}, s.verbsReached(g)
+	}
+	admits := s.Admits(g)
+	if admits == ">" {
+		if witness, ok := s.ReachesAny(g, append(roots, buckets...)...); ok {
+			return cmp.Or(append(verbs, witness)...), "all of >"
+		}
+	}
+	for _, root := range roots {
+		if !subject.Covers(admits, root) {
+			continue
+		}
+		if witness, ok := s.Reaches(g, root); ok {
+			return witness, "all of " + string(root)
+		}
+	}
+	if len(verbs) > 1 {
+		return verbs[0], fmt.Sprintf("%d verbs of the JetStream API", len(verbs))
+	}
+	if witness, ok := s.ReachesAny(g, buckets...); ok {
+		return witness, "every bucket below " + subject.Pattern(witness).Tokens()[0] + ".>"
+	}
+	return "", ""
+}

@@ -1,0 +1,209 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+var loginChecks = []*Check{{
+	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"), User: ofJWT(connectionTypes),
+	Brief: "may connect as a leaf node", Under: AllowAll,
+	Fix: "set allowed_connection_types to STANDARD and WEBSOCKET; give leaf nodes and MQTT users of their own",
+}, {
+	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", User: ofJWT(neverExpires),
+	Brief: "never expires", Under: AllowAll,
+	Fix: "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
+}, {
+	Code: "A009", Severity: Error, Title: "the credential was issued in the future", Cite: fact("revocation"), User: ofJWT(issuedInFuture),
+	Fix: "set the clock of the machine that issued it, and issue it anew",
+}, {
+	Code: "A027", Severity: Error, Title: "the credential is too long for the server", Cite: fact("sizes"), User: ofJWT(tooLong),
+	Fix: "raise max_control_line (from 2.15.4 max_connect_line), list fewer entries, or use a scoped signing key",
+}, {
+	Code: "A031", Severity: Note, Title: "the credential has expired", Cite: "jwt/v2: exp", Shown: true, User: ofJWT(expired),
+	Fix: "delete it, or issue it anew if it is still needed",
+}, {
+	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: fact("revocation"), User: ofJWT(longLived),
+	Brief: "lives very long", Under: AllowAll,
+	Fix: "issue it for days and renew it",
+}, {
+	Code: "A035", Severity: Note, Title: "the server refuses the login now, or from some clients", Cite: fact("revocation"), Shown: true,
+	User: ofJWT(refusedLogins),
+	Fix:  "nothing, if that is meant; a client that is refused sees only \"Authorization Violation\"",
+}, {
+	Code: "A047", Severity: Note, Title: "the credential is revoked, or a revocation misses it", Cite: fact("revocation"), Shown: true,
+	User: ofJWT(revoked), Account: ofAccountJWT(futureRevocations),
+	Fix: "revoke at the later of now and iat",
+}, {
+	Code: "A058", Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token", User: ofJWT(bearer),
+	Fix: "issue it without bearer_token; set disallow_bearer in the account",
+}}
+
+// ofJWT runs a check on user JWTs alone.
+func ofJWT(check func(*Context, *inventory.User) []Hit) func(*Context, *inventory.User) []Hit {
+	return func(ctx *Context, u *inventory.User) []Hit {
+		if u.JWT == nil {
+			return nil
+		}
+		return check(ctx, u)
+	}
+}
+
+var clientTypes = []string{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
+
+// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges.
+func connectionTypes(ctx *Context, u *inventory.User) []Hit {
+	if u.May == nil || u.May.Unknown || ctx.Contract == nil && !u.Admits(clientTypes...) {
+		return nil
+	}
+	where := ""
+	if u.Expansion != nil {
+		where = "; it stands in the scope of the signing key " + u.JWT.Issuer
+	}
+	for _, t := range u.Types {
+		if !slices.Contains(clientTypes, strings.ToUpper(t)) {
+			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want STANDARD and WEBSOCKET only", t) + where}}
+		}
+	}
+	return when(len(u.Types) == 0, Hit{Says: "may connect as a leaf node: no connection types are set" + where,
+		Was: "allowed_connection_types is not set: a leaf node may connect, and everybody behind it acts with this user's grants" + where})
+}
+
+func neverExpires(ctx *Context, u *inventory.User) []Hit {
+	p := ctx.Contract.ProfileOf(u)
+	return when(u.JWT.Expires == 0 && (p == nil || p.Lifetime.Class != contract.LifetimeNone), Hit{Says: "never expires", Was: "the JWT has no exp"})
+}
+
+func issuedInFuture(ctx *Context, u *inventory.User) []Hit {
+	return when(ctx.future(u.JWT.IssuedAt), Hit{Says: "iat is " + clock(u.JWT.IssuedAt) + ", the clock says " + clock(ctx.Now.Unix())})
+}
+
+// tooLong measures the CONNECT of a client without a name.
+func tooLong(ctx *Context, u *inventory.User) []Hit {
+	n := mint.ConnectBytes(u.Size, "")
+	if ctx.ControlLine > 0 {
+		return when(n > ctx.ControlLine, Hit{Says: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
+	}
+	for _, s := range u.Servers {
+		if s.ConnectLine > 0 && n > s.ConnectLine {
+			return []Hit{{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d", n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
+		}
+	}
+	return nil
+}
+
+func expired(ctx *Context, u *inventory.User) []Hit {
+	at := clock(u.JWT.Expires)
+	return when(ctx.past(u.JWT.Expires), Hit{Says: "cannot log in: it expired at " + at, Was: "exp is " + at + ": nothing can connect with it"})
+}
+
+func longLived(ctx *Context, u *inventory.User) []Hit {
+	const year = 366 * 24 * 60 * 60
+	c, now := u.JWT, ctx.Now.Unix()
+	if c.Expires == 0 || ctx.past(c.Expires) {
+		return nil
+	}
+	if p := ctx.Contract.ProfileOf(u); p != nil && p.Lifetime.Class != contract.LifetimeNone {
+		most := max(p.Lifetime.Default, p.Lifetime.Max)
+		if life := time.Duration(c.Expires-c.IssuedAt) * time.Second; most > 0 && life > most+time.Minute { // clocks round
+			return []Hit{{Severity: Error, Says: fmt.Sprintf("it lives %s, and the profile %s at most %s", life, p.Name, most)}}
+		}
+	}
+	if ctx.Now.IsZero() {
+		now = c.IssuedAt
+	}
+	return when(c.Expires-now > year, Hit{Says: "exp is " + clock(c.Expires) + ", more than a year ahead"})
+}
+
+// refusedLogins warns of what locks every client out, and notes what locks some out.
+func refusedLogins(ctx *Context, u *inventory.User) []Hit {
+	never := func(condition bool, why string) []Hit {
+		return when(condition, Hit{Severity: Warning, Says: "cannot log in: " + why, Fix: "correct that, or delete the credential"})
+	}
+	hits := slices.Concat(
+		never(ctx.future(u.JWT.NotBefore), "it is not valid before "+clock(u.JWT.NotBefore)),
+		when(ctx.Contract == nil && !u.Admits(jwt.ConnectionTypeStandard),
+			Hit{Says: "can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}),
+		loginTimes(ctx, u.Limits))
+	if src := u.Limits.Src; slices.ContainsFunc(src, func(s string) bool { _, err := netip.ParsePrefix(s); return err != nil }) {
+		hits = append(hits, never(true, "src needs addresses with a mask, such as 10.0.0.1/32, and has "+strings.Join(src, ", "))...)
+	} else if len(src) > 0 {
+		hits = append(hits, Hit{Says: "can log in only from " + strings.Join(src, ", ")})
+	}
+	if u.Account == nil {
+		return hits
+	}
+	a := u.Account.JWT
+	return slices.Concat(hits,
+		never(ctx.past(a.Expires), "its account expired at "+clock(a.Expires)),
+		never(ctx.future(a.NotBefore), "its account is not valid before "+clock(a.NotBefore)),
+		never(a.Limits.Conn == 0 && u.Admits(clientTypes...), "its account allows 0 connections"))
+}
+
+func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
+	if len(limits.Times) == 0 {
+		return nil
+	}
+	var spans []string
+	for _, t := range limits.Times {
+		spans = append(spans, t.Start+" to "+t.End)
+	}
+	says := "can log in only from " + strings.Join(spans, ", ") + " (" + cmp.Or(limits.Locale, "the server's time zone") + ")"
+	h := Hit{Says: says, Was: says} // the same finding at every hour
+	if zone, err := time.LoadLocation(limits.Locale); err == nil && limits.Locale != "" && !ctx.Now.IsZero() {
+		now := ctx.Now.In(zone).Format(time.TimeOnly)
+		if !slices.ContainsFunc(limits.Times, func(t jwt.TimeRange) bool {
+			return t.Start <= now && now < t.End || t.Start > t.End && (t.Start <= now || now < t.End)
+		}) {
+			h.Says += ": it is refused now"
+		}
+	}
+	return []Hit{h}
+}
+
+// revoked follows the server: a user is refused if its iat is not later than the revocation.
+func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
+	if u.Account == nil {
+		return nil
+	}
+	for _, r := range []struct{ key, of string }{{u.JWT.Subject, "its key"}, {jwt.All, "all users"}} {
+		switch at, ok := u.Account.JWT.Revocations[r.key]; {
+		case !ok:
+		case u.JWT.IssuedAt <= at:
+			return append(hits, Hit{Says: "cannot log in: the account revoked " + r.of + " at " + clock(at), Fix: "delete the credential",
+				Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
+		case ctx.future(u.JWT.IssuedAt):
+			hits = append(hits, Hit{Severity: Error, Says: "its iat is in the future, so that the revocation of " + r.of + " at " + clock(at) + " does not meet it"})
+		case r.key != jwt.All:
+			hits = append(hits, Hit{Severity: Warning, Says: "its key was revoked at " + clock(at) + ", and it was signed anew since"})
+		}
+	}
+	return hits
+}
+
+func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, key := range contract.SortedKeys(a.JWT.Revocations) {
+		if at := a.JWT.Revocations[key]; ctx.future(at) {
+			hits = append(hits, Hit{Severity: Warning, Says: "the revocation of " + key + " is dated " + clock(at) + ": users minted until then are refused too"})
+		}
+	}
+	return hits
+}
+
+func bearer(_ *Context, u *inventory.User) []Hit {
+	if u.Account != nil && u.Account.JWT.Limits.DisallowBearer {
+		return when(u.Limits.BearerToken, Hit{Severity: Warning, Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
+	}
+	return when(u.Limits.BearerToken, Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"})
+}

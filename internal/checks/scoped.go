@@ -1,0 +1,149 @@
+package checks
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+var scopedChecks = []*Check{{
+	Code: "A046", Severity: Note, Title: "a signing key without a scope can issue any permission", Cite: fact("scoped-signing-keys"),
+	Account: ofAccountJWT(unscopedKeys),
+	Fix:     "give the key a scope if it issues one kind of user, and keep the others offline",
+}, {
+	Code: "A048", Severity: Error, Title: "a scope's template loses entries", Cite: fact("scoped-signing-keys"),
+	User: ofScoped(lostEntries), Account: ofAccountJWT(badTemplates),
+	Fix: "keep queue entries out of a list that holds a template, and give each user every tag that its scope names",
+}, {
+	Code: "A049", Severity: Error, Title: "a tag or name puts wildcards or tokens into a template", Cite: fact("scoped-signing-keys"),
+	User: ofScoped(injected),
+	Fix:  "revoke the user, and check tag values wherever users of the key are issued",
+}, {
+	Code: "A050", Severity: Warning, Title: "tags with several values multiply in a template", Cite: fact("scoped-signing-keys"),
+	User: ofScoped(multiplied),
+	Fix:  "use at most one tag with several values in an entry",
+}, {
+	Code: "A051", Severity: Error, Title: "a user of a scoped key has permissions or limits of its own", Cite: fact("scoped-signing-keys"),
+	User: ownPermissions,
+	Fix:  "issue it with empty permissions and limits: the server refuses it otherwise",
+}}
+
+// ofScoped runs a check on users whose template was expanded, with the rules that their profile has for tags.
+func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) func(*Context, *inventory.User) []Hit {
+	return func(ctx *Context, u *inventory.User) []Hit {
+		if u.Expansion == nil {
+			return nil
+		}
+		return check(u, ctx.Contract.TagRules(u))
+	}
+}
+
+func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
+	for _, key := range contract.SortedKeys(a.JWT.SigningKeys) {
+		first := hits == nil // provisioning makes one
+		hits = append(hits, when(a.JWT.SigningKeys[key] == nil, Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
+	}
+	return hits
+}
+
+func badTemplates(_ *Context, a *inventory.Account) (hits []Hit) {
+	for _, key := range contract.Sorted(a.JWT.SigningKeys) {
+		scope, ok := key.(*jwt.UserScope)
+		if !ok {
+			continue
+		}
+		name, t := scope.Key, scope.Template
+		if scope.Role != "" {
+			name = strconv.Quote(scope.Role)
+		}
+		for i, list := range []jwt.StringList{t.Sub.Allow, t.Sub.Deny, t.Pub.Allow, t.Pub.Deny} {
+			for _, says := range templateFaults(list, i%2 == 1) {
+				hits = append(hits, Hit{Subject: a.Name + " scope " + name, Says: says})
+			}
+		}
+	}
+	return hits
+}
+
+func templateFaults(list jwt.StringList, deny bool) (faults []string) {
+	if !slices.ContainsFunc(list, inventory.Mustache.MatchString) {
+		return nil
+	}
+	lost := "the broker drops this entry, because another of its list holds a template: "
+	if deny {
+		lost = "the broker refuses every user of the key, because this entry is no plain subject and another of its list holds a template: "
+	}
+	for _, entry := range list {
+		if _, err := subject.Parse(inventory.Mustache.ReplaceAllString(entry, "x")); err != nil {
+			faults = append(faults, lost+entry)
+		}
+		for _, op := range inventory.Mustache.FindAllString(entry, -1) {
+			if err := inventory.CheckOp(entry, op); err != nil {
+				faults = append(faults, "the broker refuses every user of the key: "+err.Error())
+			}
+		}
+	}
+	return faults
+}
+
+func lostEntries(u *inventory.User, rules map[string]*compile.TagRule) []Hit {
+	hits := refusals(u, false)
+	for _, d := range u.Expansion.Dropped {
+		switch rule := rules[strings.ToLower(d.Tag)]; {
+		case rule != nil && rule.Optional: // its row is for users that have the tag
+		case d.Tag != "":
+			hits = append(hits, Hit{Severity: Warning, Says: fmt.Sprintf("the user lacks the tag %q: the entry is dropped: %s", d.Tag, d.Entry)})
+		case len(strings.Fields(d.Entry)) < 2: // badTemplates reports a queue entry once for all users
+			hits = append(hits, Hit{Severity: Warning, Says: "becomes no subject for this user: the entry is dropped: " + d.Entry})
+		}
+	}
+	return hits
+}
+
+func refusals(u *inventory.User, tooMany bool) (hits []Hit) {
+	for _, err := range u.Expansion.Refused {
+		hits = append(hits, when(errors.Is(err, inventory.ErrTooMany) == tooMany, Hit{Severity: Error, Says: "the broker refuses the user: " + err.Error()})...)
+	}
+	return hits
+}
+
+// injected holds a tag to the rule that its profile has for it, and any other value to being one literal token.
+func injected(u *inventory.User, rules map[string]*compile.TagRule) (hits []Hit) {
+	for _, tag := range u.JWT.Tags {
+		if name, value, _ := strings.Cut(tag, ":"); rules[name] != nil && !rules[name].Fits(value) {
+			hits = append(hits, Hit{Says: fmt.Sprintf("the tag %s is %q, which does not fit %s", name, value, rules[name].About)})
+		}
+	}
+	for _, f := range u.Expansion.Injected {
+		if rules[strings.ToLower(f.Tag)] != nil && !strings.Contains(f.Op, "account-tag") {
+			continue
+		}
+		severity, brings := Error, "a wildcard"
+		if !strings.ContainsAny(f.Value, "*>") && !strings.Contains(f.Value, "{{") {
+			severity, brings = errorIf(rules != nil, Warning), fmt.Sprintf("%d tokens", 1+strings.Count(f.Value, "."))
+		}
+		hits = append(hits, Hit{Severity: severity, Says: fmt.Sprintf("%s is %q for this user: it brings %s: %s", f.Op, f.Value, brings, f.Entry)})
+	}
+	return hits
+}
+
+func multiplied(u *inventory.User, _ map[string]*compile.TagRule) []Hit {
+	hits := refusals(u, true)
+	for _, p := range u.Expansion.Multiplied {
+		hits = append(hits, Hit{Says: fmt.Sprintf("%d tags with several values each multiply to %d subjects: %s", p.Tags, p.Subjects, p.Entry)})
+	}
+	return hits
+}
+
+func ownPermissions(_ *Context, u *inventory.User) []Hit {
+	return when(u.Scope != nil && u.Expansion == nil, Hit{Says: "its issuer has a scope: the broker refuses the user"})
+}

@@ -1,0 +1,3 @@
+package checks
+
+var secretChecks = []*Check{}

@@ -1,0 +1,126 @@
+package checks
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Set is a permission set under judgement, with its allow entries sorted out for the checks.
+type Set struct {
+	*holder.Holder
+	raw      []Hit           // grants that cover a whole tree of the server; A004 says all that the finer checks would
+	narrow   []subject.Grant // the others
+	server   []subject.Grant // those of narrow that may reach a subject of the server or an inbox
+	requests []request       // those of server that reach the JetStream API
+}
+
+// RunSet runs the table on the permissions of a holder.
+func RunSet(h *holder.Holder) (hits []Hit) {
+	s := newSet(h)
+	for _, c := range All {
+		if c.Set == nil || h.Unknown {
+			continue
+		}
+		for _, hit := range c.Set(s) {
+			if hit.Severity == "" && c.Power && h.Concerns(hit.Grant) {
+				hit.Severity = Error
+			}
+			hits = append(hits, s.accepted(c.Complete(hit)))
+		}
+	}
+	return hits
+}
+
+func newSet(h *holder.Holder) *Set {
+	s := &Set{Holder: h}
+	for g := range h.Allows(subject.Pub, subject.Sub) {
+		if strings.IndexByte("$*>_", g.Pattern[0]) >= 0 {
+			if witness, what := s.rawAuthority(g); what != "" {
+				s.raw = append(s.raw, Hit{Grant: g, Witness: witness, Says: what})
+				continue
+			}
+			s.server = append(s.server, g)
+			if r, ok := parseRequest(g); ok && g.Dir == subject.Pub && !h.NoJetStream && !r.misshapen() {
+				s.requests = append(s.requests, r)
+			}
+		}
+		s.narrow = append(s.narrow, g)
+	}
+	return s
+}
+
+// accepted makes a note of a hit that a residual of its rows declares.
+func (s *Set) accepted(hit Hit) Hit {
+	if hit.Rows == nil {
+		hit.Rows = s.Rows[hit.Grant]
+	}
+	for _, row := range hit.Rows {
+		for r := range s.Contract.ResidualsOf(row) {
+			if slices.Contains(r.Covers, hit.Code) {
+				hit.Severity, hit.DeclaredBy = Note, r.ID
+				hit.Says += fmt.Sprintf("; declared by residual %s of row %s", r.ID, row)
+				return hit
+			}
+		}
+	}
+	return hit
+}
+
+// target is a family of subjects that a check looks for, and what a finding says of a grant that reaches it.
+type target struct {
+	dir    subject.Dir
+	family string // {} stands for a token that no entry names
+	says   string
+}
+
+// reaching reports each grant with the first target that it reaches.
+func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
+	for _, g := range grants {
+		for _, t := range targets {
+			if t.dir != g.Dir {
+				continue
+			}
+			if witness, ok := s.Reaches(g, s.family(t.family)); ok {
+				hits = append(hits, Hit{Grant: g, Witness: witness, Says: t.says})
+				break
+			}
+		}
+	}
+	return hits
+}
+
+// family puts a token that no entry names in the place of each {}.
+func (s *Set) family(text string) subject.Pattern {
+	return subject.Pattern(strings.ReplaceAll(text, "{}", s.Fresh()))
+}
+
+// publishes reports whether the set may publish some subject of the families.
+func (s *Set) publishes(families ...string) bool {
+	return slices.ContainsFunc(families, func(f string) bool { _, ok := s.MaySome(subject.Pub, subject.Pattern(f)); return ok })
+}
+
+// allowed lists the patterns of the publish allow list.
+func (s *Set) allowed() (patterns []subject.Pattern) {
+	for g := range s.Allows(subject.Pub) {
+		patterns = append(patterns, g.Pattern)
+	}
+	return patterns
+}
+
+// those returns the grants that a function accepts.
+func those(grants []subject.Grant, keep func(subject.Grant) bool) (kept []subject.Grant) {
+	for _, g := range grants {
+		if keep(g) {
+			kept = append(kept, g)
+		}
+	}
+	return kept
+}
+
+func notEverything(g subject.Grant) bool { return g.Pattern != ">" }
+
+func begins(g subject.Grant, prefix string) bool { return strings.HasPrefix(string(g.Pattern), prefix) }

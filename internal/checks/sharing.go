@@ -1,0 +1,259 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// The checks of this file judge exports, imports and mappings. Accounts of a configuration have codes of their own for two of them.
+var sharingChecks = []*Check{{
+	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on", Cite: fact("mappings-and-exports"),
+	Account: ofAccountJWT(jwtMappings), User: mappedDenies,
+	Fix: "remove the mapping, or write grants and denies for its destination",
+}, {
+	Code: "A041", Severity: Error, Title: "an account exports too much", Cite: fact("mappings-and-exports"), Account: ofAccountJWT(jwtExports),
+	Fix: "require activation tokens; under a contract, export only what its share rows name",
+}, {
+	Code: "A042", Severity: Error, Title: "an account imports what it should not", Cite: fact("mappings-and-exports"), Account: imports,
+	Fix: "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
+}, {
+	Code: "A065", Severity: Warning, Title: "a mapping in a configuration changes which subject permissions are checked on",
+	Cite: fact("mappings-and-exports"), Account: confMappings,
+	Fix: "write grants and denies for the destination of the mapping",
+}, {
+	Code: "A066", Severity: Error, Title: "an account of a configuration exports too much", Cite: fact("mappings-and-exports"), Account: confExports,
+	Fix: "list the accounts that may import it; an empty list admits all",
+}}
+
+// about is a hit on a subject that is no permission entry.
+func about(p subject.Pattern, severity, says string) Hit {
+	return Hit{Grant: subject.Grant{Entry: subject.Entry{Pattern: p}}, Witness: p.Witness(), Severity: severity, Says: says}
+}
+
+// serverFamily names the tree of the server, of stores or of inboxes that a subject reaches, or "".
+func serverFamily(p subject.Pattern) string {
+	for _, family := range []subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$SYS.>", "_INBOX.>", "_R_.>", "$MQTT.>", "$NRG.>", "$JSC.>"} {
+		if subject.Overlaps(p, family) {
+			return string(family)
+		}
+	}
+	return ""
+}
+
+// mappingRisk says what makes a mapping an error, or "".
+func (ctx *Context) mappingRisk(a *inventory.Account, m inventory.Mapping) string {
+	if ctx.governs(a) {
+		return ", and no contract has mappings"
+	} else if family := serverFamily(m.Lands()); family != "" {
+		return ", which reaches " + family
+	}
+	return ""
+}
+
+func jwtMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, m := range a.Mappings {
+		risk := ctx.mappingRisk(a, m)
+		hits = append(hits, about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of that subject admits this one"))
+	}
+	return hits
+}
+
+func confMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, m := range a.Mappings {
+		risk := ctx.mappingRisk(a, m)
+		hits = append(hits, when(a.JWT == nil, Hit{Severity: errorIf(risk != "", Warning), At: m.At,
+			Says: fmt.Sprintf("%s is mapped to %s%s: who may publish the destination may publish the source", m.From, m.To, risk)})...)
+	}
+	return hits
+}
+
+// mappedDenies finds denies that a mapping undoes. A source that is merely not granted is no finding: its message lands where the user
+// may publish anyway.
+func mappedDenies(_ *Context, u *inventory.User) (hits []Hit) {
+	if u.Account == nil || u.May == nil {
+		return nil
+	}
+	for _, a := range append([]*inventory.Account{u.Account}, u.Account.SameSecond...) {
+		for _, m := range a.Mappings {
+			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
+				denied, _ := subject.Intersect(m.From, deny)
+				mapped, ok := m.Apply(denied.Witness())
+				if d := u.May.CanPublish(mapped); ok && d.Allowed {
+					hits = append(hits, Hit{Grant: subject.Allow(subject.Pub, cmp.Or(cmp.Or(d.By...).Pattern, ">")), Witness: denied.Witness(),
+						Says: fmt.Sprintf("the deny %s does not hold: %s maps %s to %s, which the entry grants", deny, a.Name, m.From, m.To)})
+				}
+			}
+		}
+	}
+	return hits
+}
+
+// unshared reports whether a contract governs the account and has no share row for an export or import. An account is named after its
+// space, with "-ACCOUNT" behind it for all but the first of the topology.
+func (ctx *Context) unshared(a *inventory.Account, p subject.Pattern, kind jwt.ExportType, exported bool) bool {
+	if !ctx.governs(a) {
+		return false
+	}
+	c := ctx.Contract
+	space, place := a.Label, c.Placed.Accounts[0]
+	for _, account := range slices.Backward(c.Placed.Accounts[1:]) {
+		if name, ok := strings.CutSuffix(a.Label, "-"+account); ok && c.IsSpace(name) {
+			space, place = name, account
+		}
+	}
+	return !c.IsSpace(space) || !slices.ContainsFunc(c.Space(space).Stores.Shares, func(s deputy.Share) bool {
+		return s.Subject == p && s.Service == (kind == jwt.Service) && (exported && s.From == place || !exported && s.To == place)
+	})
+}
+
+// rawExport says what A004 or A034 would find in a grant of an exported subject, or "".
+func rawExport(p subject.Pattern, kind jwt.ExportType) string {
+	h := &holder.Holder{}
+	h.Pub.Allow, h.Sub.AllowNone = []subject.Entry{{Pattern: p}}, true
+	s := newSet(h)
+	if len(s.raw) > 0 {
+		return "reaches " + s.raw[0].Says
+	}
+	if kind != jwt.Service {
+		s.server = []subject.Grant{subject.Allow(subject.Sub, p)}
+	}
+	if hits := serverSubjects(s); hits != nil {
+		return hits[0].Says
+	}
+	return ""
+}
+
+func jwtExports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, x := range a.Exports {
+		does := "hears it"
+		if x.Kind == jwt.Service {
+			does = "publishes it here, as any sender that it names"
+		}
+		switch raw := rawExport(x.Subject, x.Kind); {
+		case ctx.unshared(a, x.Subject, x.Kind, true):
+			hits = append(hits, about(x.Subject, Error, "no share row of the contract exports this "+x.Kind.String()))
+		case x.PerAccount:
+			hits = append(hits, when(x.Public && !a.System, about(x.Subject, Note,
+				fmt.Sprintf("the export is public, and token %d confines each importer to its own account key", x.JWT.AccountTokenPosition)))...)
+		case x.Public:
+			hits = append(hits, about(x.Subject, Error, "the export is public: every account of the operator "+does))
+		case raw != "":
+			hits = append(hits, about(x.Subject, Error, "whoever imports it "+raw))
+		}
+		if x.JWT.Latency != nil {
+			to := inventory.Pattern(x.JWT.Latency.Results)
+			hits = append(hits, about(to, errorIf(ctx.governs(a) || serverFamily(to) != "", Note),
+				"the server publishes latency measurements of the service "+string(x.Subject)+" on this subject"))
+		}
+		hits = append(hits, when(x.JWT.AllowTrace, Hit{Severity: Note, Says: "importers of " + string(x.Subject) + " trace messages through this account"})...)
+		hits = append(hits, when(x.JWT.IsStreamResponse() || x.JWT.IsChunkedResponse(),
+			Hit{Severity: Note, Says: "a responder of " + string(x.Subject) + " may answer many times to one request"})...)
+	}
+	return hits
+}
+
+func confExports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	if a.JWT != nil {
+		return nil
+	}
+	for _, x := range a.Exports {
+		what, does, by := fmt.Sprintf("the %s %s", x.Kind, x.Subject), "hear ", ""
+		if x.Kind == jwt.Service {
+			does = "publish to "
+		}
+		for _, other := range a.Server.Accounts {
+			if slices.ContainsFunc(other.Imports, func(in inventory.Import) bool { return in.From == a.Label && in.Kind == x.Kind }) {
+				by += ", imported by " + other.Label
+			}
+		}
+		switch raw := rawExport(x.Subject, x.Kind); {
+		case ctx.unshared(a, x.Subject, x.Kind, true):
+			hits = append(hits, Hit{At: x.At, Says: "no share row of the contract exports " + what + by})
+		case x.PerAccount:
+		case x.Public:
+			hits = append(hits, Hit{At: x.At, Says: "every account may import and " + does + what + by})
+		case raw != "":
+			hits = append(hits, Hit{At: x.At, Says: "whoever imports " + what + " " + raw + by})
+		}
+	}
+	return hits
+}
+
+func imports(ctx *Context, a *inventory.Account) (hits []Hit) {
+	for _, in := range a.Imports {
+		severity, says := ctx.importRisk(a, in)
+		h := about(in.Local, severity, says)
+		h.At = in.At
+		hits = append(hits, when(says != "", h)...)
+		if in.JWT != nil && in.JWT.Token != "" {
+			fault := ctx.tokenFault(a, in)
+			hits = append(hits, when(fault != "", Hit{Says: "the activation token for " + string(in.Subject) + " " + fault})...)
+		}
+	}
+	return hits
+}
+
+func (ctx *Context) importRisk(a *inventory.Account, in inventory.Import) (severity, says string) {
+	switch here := serverFamily(in.Local); {
+	case ctx.governs(a) && in.Local != in.Subject || ctx.unshared(a, in.Subject, in.Kind, false):
+		return Error, "no share row of the contract imports this " + in.Kind.String()
+	case here != "" && in.Kind == jwt.Stream:
+		return Error, "the account " + in.From + " publishes into " + here + " here"
+	case here != "":
+		return Error, "requests on " + here + " go to the account " + in.From
+	case serverFamily(in.Subject) != "":
+		severity, says = renamedPower(in)
+		if in.JWT != nil && ctx.Estate.AccountByKey[in.From] == nil {
+			says += "; that account was not given, so that what it lets through is not known"
+		}
+		return severity, "a grant on this subject is one on " + string(in.Subject) + " of the account " + in.From + ": it " + says
+	case in.JWT != nil && in.JWT.Share:
+		return Note, "the importer's connections are told to the account " + in.From
+	}
+	return "", ""
+}
+
+// renamedPower says what an import of the server's subjects under another name does in the exporting account.
+func renamedPower(in inventory.Import) (severity, says string) {
+	if raw := rawExport(in.Subject, in.Kind); raw != "" {
+		return Error, raw
+	}
+	if in.Kind != jwt.Service {
+		return Warning, "hears " + serverFamily(in.Subject)
+	}
+	for _, v := range managingVerbs {
+		if tail := subject.Pattern(v.API + apiArgs[v.API]); subject.Overlaps(in.Subject, subject.API+tail) || subject.Overlaps(in.Subject, subject.DomainAPI+tail) {
+			return Error, "is " + v.API
+		}
+	}
+	return Warning, "publishes into " + serverFamily(in.Subject)
+}
+
+// tokenFault says why an activation token does not let the account import, or "".
+func (ctx *Context) tokenFault(a *inventory.Account, in inventory.Import) string {
+	exporter := ctx.Estate.AccountByKey[in.From]
+	switch token, err := jwt.DecodeActivationClaims(in.JWT.Token); {
+	case err != nil:
+		return "is none with a valid signature"
+	case token.Subject != a.JWT.Subject:
+		return "is for the account " + token.Subject
+	case token.Issuer != in.From && token.IssuerAccount != in.From:
+		return "is not of the exporting account"
+	case token.ImportType != in.Kind || !subject.Covers(inventory.Pattern(token.ImportSubject), in.Subject):
+		return "is for another subject"
+	case ctx.past(token.Expires):
+		return "has expired"
+	case exporter != nil && token.Issuer != in.From && !exporter.JWT.SigningKeys.Contains(token.Issuer):
+		return "is signed by a key that does not speak for the exporting account"
+	}
+	return ""
+}

@@ -1,0 +1,131 @@
+package checks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+var signerChecks = []*Check{{
+	Code: "A052", Severity: Error, Title: "signed by a key that the account or operator does not have",
+	Cite: "nats-server: a user's issuer is its account or one of its signing keys", User: ofJWT(userSigner), Account: ofAccountJWT(accountSigner),
+	Fix: "find out who issued it; issue it anew with a key that the account or operator names",
+}, {
+	Code: "A053", Severity: Note, Title: "the signer's JWT was not given", Cite: "a check that could not look says so", Estate: missingSigners,
+	Fix: "add the JWT of the account or operator, or audit the store that holds both",
+}, {
+	Code: "A054", Severity: Warning, Title: "the operator's keys are used loosely", Cite: "jwt/v2 OperatorClaims.DidSign", Operator: operatorKeys,
+	Fix: "set strict signing key usage and a system account, and keep the operator's own key offline",
+}, {
+	Code: "A059", Severity: Error, Title: "anybody can sign with the key", Cite: PagesURL + "docs/adr/0028-fixtures.md", Door: true,
+	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
+		return append(fixtureKeys("is signed by", u.JWT.Issuer), fixtureKeys("is of account", u.AccountKey())...)
+	}),
+	Account: ofAccountJWT(func(_ *Context, a *inventory.Account) []Hit {
+		return append(fixtureKeys("is", a.JWT.Subject), fixtureKeys("trusts signing key", a.JWT.SigningKeys.Keys()...)...)
+	}),
+	Fix: "remove the key from the account, issue its users anew, and keep fixtures out of every space",
+}}
+
+func userSigner(ctx *Context, u *inventory.User) []Hit {
+	hits := misfiled(u.Origin, "stands among the users of account %s and is of account %s", u.AccountKey())
+	if owner := ctx.issuerOwner(u); owner != "" {
+		return append(hits, Hit{Says: "names no issuer account, and its issuer is a signing key of " + owner + ": the broker finds no account for it"})
+	}
+	return append(hits, when(u.Account != nil && !u.SignedByAccount(),
+		Hit{Says: "its issuer " + u.JWT.Issuer + " is no signing key of account " + u.AccountKey()})...)
+}
+
+// issuerOwner is the account whose signing key signed a user that names no account, or "".
+func (ctx *Context) issuerOwner(u *inventory.User) (owner string) {
+	if u.Account == nil && u.JWT.IssuerAccount == "" {
+		for key, a := range ctx.Estate.AccountByKey {
+			if a.JWT.SigningKeys.Contains(u.JWT.Issuer) && (owner == "" || key < owner) {
+				owner = key
+			}
+		}
+	}
+	return owner
+}
+
+func accountSigner(ctx *Context, a *inventory.Account) []Hit {
+	switch issuer, operators := a.JWT.Issuer, ctx.Estate.OperatorByKey; {
+	case issuer == a.JWT.Subject:
+		return []Hit{{Says: "the account is signed by itself: no broker of an operator takes it"}}
+	case a.Operator != nil:
+		return misfiled(a.Origin, "stands in the store of operator %s and is signed for operator %s", a.Operator.JWT.Subject)
+	case operators[issuer] != nil:
+		return []Hit{{Says: "is signed by the operator's own key, and the operator says that only its signing keys may"}}
+	default:
+		return when(len(operators) > 0, Hit{Says: "its issuer " + issuer + " is none of the operators that were given, and no signing key of one"})
+	}
+}
+
+func misfiled(o inventory.Origin, format, signer string) (hits []Hit) {
+	for _, file := range contract.SortedKeys(o.Misfiled) {
+		hits = append(hits, Hit{At: contract.Pos{File: file}, Says: fmt.Sprintf(format, o.Misfiled[file], signer)})
+	}
+	return hits
+}
+
+// missingSigners reports each signer once. A missing account is a warning where other accounts were given.
+func missingSigners(ctx *Context) (hits []Hit) {
+	e, names, first := ctx.Estate, map[string][]string{}, map[string]string{}
+	add := func(signer, name, file string) {
+		names[signer], first[signer] = append(names[signer], name), cmp.Or(first[signer], file)
+	}
+	for _, u := range e.Users {
+		if u.JWT != nil && u.Account == nil && ctx.issuerOwner(u) == "" {
+			add("account "+u.AccountKey(), ctx.Contract.NameOf(u), u.At.File)
+		}
+	}
+	for _, a := range e.Accounts {
+		if a.JWT != nil && a.JWT.Issuer != a.JWT.Subject && len(e.OperatorByKey) == 0 {
+			add("operator "+a.JWT.Issuer, a.Name, a.At.File)
+		}
+	}
+	for _, signer := range contract.SortedKeys(names) {
+		signed := names[signer]
+		h := Hit{Subject: signer, At: contract.Pos{File: first[signer]},
+			Says: "signed " + describe.Some(signed, 3) + ": add its JWT, so that signatures can be checked",
+			Was: fmt.Sprintf("is stated as the signer of %d JWTs (%s), and was not given: whether it signed them for itself is not known",
+				len(signed), strings.Join(signed[:min(3, len(signed))], ", "))}
+		if strings.HasPrefix(signer, "account") && len(e.AccountByKey) > 0 {
+			h.Severity = Warning
+		}
+		hits = append(hits, when(!ctx.OneFile, h)...)
+	}
+	return hits
+}
+
+func operatorKeys(ctx *Context, o *inventory.Operator) []Hit {
+	c := o.JWT
+	strict, hasKeys, byKey := c.StrictSigningKeyUsage, len(c.SigningKeys) > 0, c.SigningKeys.Contains(c.Issuer)
+	system := ctx.Estate.AccountByKey[c.SystemAccount]
+	return slices.Concat(
+		when(c.Issuer != c.Subject && byKey, Hit{Says: "is signed by one of its signing keys, not by its own key"}),
+		when(c.Issuer != c.Subject && !byKey, Hit{Severity: Error, Says: "is signed by " + c.Issuer + ", not by itself"}),
+		when(strict && !hasKeys, Hit{Says: "signing keys are required, and there is none: no account can be signed"}),
+		when(!strict && hasKeys, Hit{Says: "has signing keys, but its own key can still sign accounts",
+			Was: "it has signing keys, and accounts signed by its own key are taken too: strict signing key usage is off"}),
+		when(!strict && !hasKeys, Hit{Severity: Note, Says: "its own key signs the accounts, so it cannot be kept offline" + asProvisioned(o.Provisioned),
+			Was: "accounts are signed by its own key, which then is in use wherever they are" + asProvisioned(o.Provisioned)}),
+		when(c.SystemAccount == "", Hit{Says: "names no system account: a broker takes whichever its configuration names"}),
+		when(system != nil && !c.DidSign(system.JWT), Hit{Severity: Error, Says: "did not sign its system account"}),
+		when(strings.HasPrefix(strings.ToLower(c.AccountServerURL), "http:"),
+			Hit{Says: "accounts are fetched over plain http: who stands between can hold back a revocation"}))
+}
+
+func fixtureKeys(how string, keys ...string) (hits []Hit) {
+	for _, key := range keys {
+		if contract.IsFixtureKey(key) {
+			hits = append(hits, Hit{Says: how + " " + key + ", a key of the fixtures, which anybody can derive"})
+		}
+	}
+	return hits
+}

@@ -1,0 +1,178 @@
+package deputy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Store is a stream or bucket of a contract, in one space.
+type Store struct {
+	*contract.Resource
+	Stream, Account string
+	Captures        []subject.Pattern
+}
+
+// On reports whether a setting of the stream is true, or above zero.
+func (s *Store) On(key string) bool {
+	n, _ := s.Config[key].(int64)
+	return s.Config[key] == true || n > 0
+}
+
+// Keeps reports whether the store refuses a second message on a subject, so that existing messages survive.
+func (s *Store) Keeps() bool {
+	return s.Config["max_msgs_per_subject"] == int64(1) && s.Config["discard"] == "new" && s.On("discard_new_per_subject")
+}
+
+// Route is a way from an account into a store: the store's own subjects, or those that a share carries from another account.
+type Route struct {
+	*Store
+	Via     []subject.Pattern
+	Witness string // in a [Reach]: one subject that gets stored
+	acksIn  string // the account in which the store acknowledges
+}
+
+// Stores are the stores of one space.
+type Stores struct {
+	All      []*Store // by id
+	Shares   []Share
+	byStream map[string]*Store
+	routes   map[string][]Route // by account
+	reaches  map[reachKey]*Reach
+}
+
+// NewStores resolves the resources and shares of a contract in the space of a scope.
+func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (*Stores, error) {
+	all := &Stores{byStream: map[string]*Store{}, routes: map[string][]Route{}, reaches: map[reachKey]*Reach{}}
+	for _, r := range contract.Sorted(c.Resources) {
+		stream, captures, err := scope.Captured(r.ID)
+		if err != nil {
+			return all, err
+		}
+		s := &Store{r, stream, scope.Account(r.ID), captures}
+		all.All, all.byStream[stream] = append(all.All, s), s
+		all.routes[s.Account] = append(all.routes[s.Account], Route{Store: s, Via: captures, acksIn: s.Account})
+	}
+	var err error
+	all.Shares, err = resolveShares(c, t, scope)
+	for _, share := range all.Shares {
+		all.carry(share)
+	}
+	return all, err
+}
+
+// Share is a subject that one account of a space exports to another.
+type Share struct {
+	Subject  subject.Pattern
+	Service  bool
+	From, To string
+}
+
+func resolveShares(c *contract.Contract, t *contract.Topology, scope *compile.Scope) (shares []Share, err error) {
+	for _, row := range c.Rows {
+		if row.Op.Kind != contract.OpShare || !row.In(t.Name) {
+			continue
+		}
+		text, err := scope.Text(row.Op.Subject)
+		if err != nil {
+			return nil, &contract.Problem{Pos: row.Pos, Row: row.ID, What: err.Error()}
+		}
+		for _, name := range row.Op.To {
+			if from, to := t.Account(row.ID, row.Op.From), t.Account(row.ID, name); from != to {
+				shares = append(shares, Share{subject.Pattern(text), row.Op.Type == "service", from, to})
+			}
+		}
+	}
+	return shares, nil
+}
+
+// carry adds the routes of a share. A stream carries messages to the importer, a service to the exporter. Either way the acknowledgement
+// ends in the importer's account.
+func (all *Stores) carry(share Share) {
+	from, into := share.From, share.To
+	if share.Service {
+		from, into = into, from
+	}
+	for _, s := range all.All {
+		route := Route{Store: s, acksIn: share.To}
+		for _, p := range s.Captures {
+			if both, ok := subject.Intersect(p, share.Subject); ok && s.Account == into {
+				route.Via = append(route.Via, both)
+			}
+		}
+		if len(route.Via) > 0 {
+			all.routes[from] = append(all.routes[from], route)
+		}
+	}
+}
+
+// Touched returns the stores that capture a subject of a publish grant, or that its API request names or leaves open.
+func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched []*Store) {
+	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
+		for _, s := range all.All {
+			if _, ok := may.ReachesAny(g, s.Captures...); ok {
+				touched = append(touched, s)
+			}
+		}
+		return touched
+	}
+	for _, token := range g.Pattern.Tokens() {
+		if s := all.byStream[token]; s != nil {
+			touched = append(touched, s)
+		}
+	}
+	if touched == nil && streamOpen(g.Pattern) {
+		return all.All
+	}
+	return touched
+}
+
+// Reach is where the server can be made to publish, and what stores it there.
+type Reach struct {
+	Targets, Except []subject.Pattern
+	Routes          []Route
+}
+
+// reachKey is an account, less the subjects of one store or confined to them.
+type reachKey struct {
+	account   string
+	not, only *Store
+}
+
+// reserved is what the server refuses as a reply or delivery subject (nats-server 2.15.3 isReservedReply, isReservedDestination).
+var reserved = []subject.Pattern{"$JS.>", "_R_.>", "_GR_.>", "$GR.>"}
+
+func (all *Stores) reach(key reachKey) *Reach {
+	if r := all.reaches[key]; r != nil {
+		return r
+	}
+	r := &Reach{Targets: []subject.Pattern{">"}, Except: reserved}
+	if key.not != nil {
+		r.Except = slices.Concat(reserved, key.not.Captures)
+	}
+	if key.only != nil {
+		r.Targets, r.Except = key.only.Captures, nil
+	}
+	for _, route := range all.routes[key.account] {
+		if route.Witness = route.Outside(r.Except); route.Witness != "" && (key.only == nil || key.only == route.Store) {
+			r.Routes = append(r.Routes, route)
+		}
+	}
+	if all.reaches != nil {
+		all.reaches[key] = r
+	}
+	return r
+}
+
+// Outside returns a subject of the route that none of the patterns matches, or "".
+func (r Route) Outside(patterns []subject.Pattern) string {
+	for _, via := range r.Via {
+		if witness, ok := subject.WitnessOutside(via, patterns); ok {
+			return witness
+		}
+	}
+	return ""
+}

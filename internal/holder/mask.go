@@ -1,0 +1,188 @@
+package holder
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"reflect"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Mask replaces the words of one user's own names by stand-ins, so that users who differ only in their names become the same holder and
+// are judged once. A mask changes names only, so every check decides the same: it leaves alone every word that the contract or NATS
+// gives a meaning, it keeps what fits a grammar, and it can be undone.
+type Mask struct{ own, standIns []string }
+
+// Class identifies a masked holder.
+type Class [sha256.Size]byte
+
+// standInLetters has one letter for each word that a mask can hide.
+const standInLetters = "qxjzvkwpm"
+
+// natsWord matches the words that checks and witnesses use as tokens. The server's own are short and in upper case, but for MQTT's.
+var natsWord = regexp.MustCompile(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
+
+// Mask returns the mask for a user's names and the class of the masked holder.
+func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
+	key := fmt.Appendf(h.AppendKey(make([]byte, 0, 100*h.Len())), "%d %q %q %q %v", h.Source, h.ProfileName(), h.Space, h.Account, h.Rows)
+	for _, name := range contract.SortedKeys(h.tags) {
+		key = fmt.Appendf(key, " %q %q %q", name, h.tags[name], h.Identity[name])
+	}
+	m := h.maskNames(u)
+	masked := m.hide(key)
+	for i := range m.own { // a name inside a longer word cannot be hidden, and a stand-in that is there already cannot be undone
+		if bytes.Contains(masked, []byte(m.own[i])) || bytes.Contains(key, []byte(m.standIns[i])) {
+			return Mask{}, sha256.Sum256(key)
+		}
+	}
+	return m, sha256.Sum256(masked)
+}
+
+func (h *Holder) maskNames(u *inventory.User) (m Mask) {
+	if h.Source == SetFile || len(h.Ignored) > 0 || h.NamedSpaces > 1 {
+		return m
+	}
+	if h.Profile == nil {
+		names := append([]string{u.Label, h.Nonce()}, contract.Sorted(u.Tags)...)
+		if u.JWT != nil {
+			names = append(names, u.JWT.Subject)
+		}
+		for _, name := range names {
+			m = m.with(h, name, nil)
+		}
+		return m
+	}
+	stated := h.stated()
+	for _, p := range h.Profile.Params {
+		if value := stated[p.Name]; p.Type.Kind == contract.TypeScalar && subject.IsToken(value) {
+			m = m.with(h, value, p.Type.Grammar)
+		}
+	}
+	for _, p := range h.Profile.Params { // a word of one parameter may stand in another
+		value := stated[p.Name]
+		if hidden := m.hidden(value); hidden != value &&
+			(!fits(p.Type.Grammar, value) || !fits(p.Type.Grammar, hidden) || h.Contract.Eval.Compares(h.Profile, p.Name)) {
+			return Mask{}
+		}
+	}
+	return m
+}
+
+// with adds the words of one name. It tries stand-ins of one length for all, then of the word's length, then with its first letter too,
+// until the grammar takes the masked name.
+func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
+	for try := range 3 {
+		wider := m
+		for word := range strings.FieldsFuncSeq(name, notLetter) {
+			if len(wider.own) == len(standInLetters) || h.meaningful(word) || slices.Contains(wider.own, word) {
+				continue
+			}
+			letter := string(standInLetters[len(wider.own)])
+			if strings.Trim(word, "0123456789") == "" {
+				letter = strconv.Itoa(len(wider.own) + 1)
+			} else if try > 0 && strings.ToLower(word) != word {
+				letter = strings.ToUpper(letter)
+			}
+			standIn := [...]string{strings.Repeat(letter, 7), strings.Repeat(letter, len(word)), word[:1] + strings.Repeat(letter, len(word)-1)}[try]
+			if !h.meaningful(standIn) {
+				wider = Mask{append(wider.own, word), append(wider.standIns, standIn)}
+			}
+		}
+		if fits(g, wider.hidden(name)) {
+			return wider
+		}
+	}
+	return m
+}
+
+// meaningful reports whether a word may be more than a name.
+func (h *Holder) meaningful(word string) bool {
+	if len(word) < 3 || strings.Contains(word, freshWord) || natsWord.MatchString(word) {
+		return true
+	}
+	c := h.Contract
+	if c != nil && c.words == nil {
+		c.words = map[string]bool{}
+		collectWords(c.words, reflect.ValueOf(c.Contract), map[uintptr]bool{})
+	}
+	return c != nil && (c.words[word] || strings.Contains(h.Space, word) || strings.Contains(h.Spaces[0], word))
+}
+
+func notLetter(c rune) bool {
+	return c < 0x80 && !('a' <= c|0x20 && c|0x20 <= 'z' || '0' <= c && c <= '9')
+}
+
+func (m Mask) hide(text []byte) []byte {
+	out, start, done := make([]byte, 0, len(text)), 0, 0
+	for end := range len(text) + 1 {
+		if end < len(text) && !notLetter(rune(text[end])) {
+			continue
+		}
+		for i, word := range m.own {
+			if word == string(text[start:end]) {
+				out, done = append(append(out, text[done:start]...), m.standIns[i]...), end
+			}
+		}
+		start = end + 1
+	}
+	return append(out, text[done:]...)
+}
+
+func (m Mask) hidden(text string) string { return string(m.hide([]byte(text))) }
+
+// Apply returns the masked holder.
+func (m Mask) Apply(h *Holder) *Holder {
+	masked := *h
+	for _, list := range []*[]subject.Entry{&masked.Pub.Allow, &masked.Pub.Deny, &masked.Sub.Allow, &masked.Sub.Deny} {
+		*list = slices.Clone(*list)
+		for i, e := range *list {
+			(*list)[i] = subject.Entry{Pattern: subject.Pattern(m.hidden(string(e.Pattern))), Queue: m.hidden(e.Queue)}
+		}
+	}
+	masked.tags, masked.Identity, masked.open, masked.powers = map[string]string{}, map[string]string{}, nil, nil
+	for name, value := range h.tags {
+		masked.tags[name], masked.Identity[name] = m.hidden(value), m.hidden(h.Identity[name])
+	}
+	return &masked
+}
+
+// Undo puts the user's own names back into a text about the masked holder.
+func (m Mask) Undo(text string) string {
+	for i, standIn := range m.standIns {
+		text = strings.ReplaceAll(text, standIn, m.own[i])
+	}
+	return text
+}
+
+// collectWords adds the words of every string below a value.
+func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool) {
+	switch v.Kind() {
+	case reflect.String:
+		for word := range strings.FieldsFuncSeq(v.String(), notLetter) {
+			words[word] = true
+		}
+	case reflect.Pointer:
+		if !seen[v.Pointer()] {
+			seen[v.Pointer()] = true
+			collectWords(words, v.Elem(), seen)
+		}
+	case reflect.Interface:
+		collectWords(words, v.Elem(), seen)
+	case reflect.Struct:
+		for i := range v.NumField() {
+			collectWords(words, v.Field(i), seen)
+		}
+	case reflect.Slice, reflect.Array, reflect.Map:
+		for key, element := range v.Seq2() {
+			collectWords(words, key, seen)
+			collectWords(words, element, seen)
+		}
+	}
+}

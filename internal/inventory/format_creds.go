@@ -1,0 +1,28 @@
+package inventory
+
+import (
+	"bytes"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+var userArmour = []byte("-----BEGIN NATS USER JWT")
+
+// isCreds recognises a .creds file: a user JWT with its seed.
+func isCreds(f *file) bool {
+	return bytes.Contains(f.text, []byte("-----BEGIN NATS ")) || bytes.Contains(f.text, []byte("-----BEGIN USER NKEY"))
+}
+
+func readCreds(r *reader, f *file) error {
+	if len(f.raw) > MaxCredential {
+		return errTooLarge
+	}
+	creds, err := mint.ReadCreds(f.text)
+	if parts := bytes.SplitN(f.text, userArmour, 3); err != nil && len(parts) == 3 {
+		return second(f.text, len(f.text)-len(parts[2])-len(userArmour), "user")
+	} else if err != nil {
+		return err
+	}
+	return r.addClaims(Origin{At: contract.Pos{File: f.name}}, creds.JWT, creds.Claims)
+}

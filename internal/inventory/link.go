@@ -1,0 +1,118 @@
+package inventory
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// link joins accounts to operators and users to accounts, and works out what each user may do. It runs after the last file, so the order
+// of files decides nothing.
+func (e *Estate) link() {
+	system := e.systemKeys()
+	for _, a := range slices.Concat(e.Accounts, contract.Sorted(e.AccountByKey)) {
+		if a.JWT == nil {
+			continue
+		}
+		a.Operator, a.System = e.signer(a.JWT), system[a.JWT.Subject]
+		if !unset(a.JWT.DefaultPermissions) {
+			a.Defaults = NewPowers(a.JWT.DefaultPermissions)
+			a.Defaults.System, a.Defaults.SystemKnown, a.Defaults.NoJetStream = a.System, len(system) > 0, a.withoutJetStream(a.Defaults)
+		}
+	}
+	shared := map[[sha256.Size]byte]*Powers{}
+	var key []byte
+	for _, u := range e.Users {
+		if u.JWT != nil {
+			e.join(u)
+		} else if u.Server != nil {
+			u.Servers = []*Server{u.Server}
+		}
+		if u.May == nil {
+			continue
+		}
+		may := u.inPlace(system)
+		key = may.AppendKey(key[:0])
+		sum := sha256.Sum256(key)
+		u.May = cmp.Or(shared[sum], may)
+		shared[sum] = u.May
+	}
+}
+
+// systemKeys are the accounts that an operator or a server names as its system account. The name SYS says nothing: any account may have it.
+func (e *Estate) systemKeys() map[string]bool {
+	keys := map[string]bool{}
+	for _, op := range e.OperatorByKey {
+		keys[op.JWT.SystemAccount] = true
+	}
+	for _, s := range e.Servers {
+		keys[s.SystemKey] = true
+	}
+	delete(keys, "")
+	return keys
+}
+
+// join gives a user JWT its account, its servers and its permissions: those of its scoped key, else its own, else the account's defaults.
+func (e *Estate) join(u *User) {
+	u.Account, u.Limits = e.AccountByKey[u.AccountKey()], &u.JWT.UserPermissionLimits
+	for _, s := range e.Servers {
+		if s.Trusts(u.Account) {
+			u.Servers = append(u.Servers, s)
+		}
+	}
+	perms, signed := u.JWT.Permissions, u.SignedByAccount()
+	if signed {
+		scope, _ := u.Account.JWT.SigningKeys.GetScope(u.JWT.Issuer)
+		u.Scope, _ = scope.(*jwt.UserScope)
+	}
+	if u.Scope != nil && u.JWT.HasEmptyPermissions() {
+		u.Limits = &u.Scope.Template
+		perms, u.Expansion = Expand(u.Scope.Template.Permissions, u.JWT, u.Account.JWT)
+	}
+	if signed && unset(perms) {
+		perms = u.Account.JWT.DefaultPermissions
+	}
+	u.Types = u.Limits.AllowedConnectionTypes
+	if u.Expansion == nil || len(u.Expansion.Refused) == 0 {
+		u.May = NewPowers(perms)
+		u.May.Unknown = !signed && u.JWT.IssuerAccount != "" && u.JWT.HasEmptyPermissions()
+	}
+}
+
+// SignedByAccount reports whether the account of a user JWT is known and has the key that signed it.
+func (u *User) SignedByAccount() bool {
+	return u.Account != nil && (u.JWT.Issuer == u.Account.JWT.Subject || u.Account.JWT.SigningKeys.Contains(u.JWT.Issuer))
+}
+
+func unset(p jwt.Permissions) bool { return p.Pub.Empty() && p.Sub.Empty() && p.Resp == nil }
+
+// inPlace returns the user's powers with what its account, servers and connection types make of them.
+func (u *User) inPlace(system map[string]bool) *Powers {
+	may := *u.May
+	if u.JWT != nil {
+		may.System, may.SystemKnown = system[u.AccountKey()], len(system) > 0
+	} else if u.Account != nil {
+		may.System, may.SystemKnown = u.Account.System, true
+	}
+	may.NoJetStream = u.Account != nil && u.Account.withoutJetStream(&may)
+	may.MQTTOnly = !u.Admits(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket, jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS,
+		jwt.ConnectionTypeInProcess) && u.Admits(jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS)
+	may.LongAcks = slices.ContainsFunc(u.Servers, func(s *Server) bool { return s.LongAcks })
+	return &may
+}
+
+// withoutJetStream reports whether no JetStream answers a user of the account. One may answer although the account has none: in the
+// system account, through an import, or in a domain behind a leaf node.
+func (a *Account) withoutJetStream(may *Powers) bool {
+	return a.NoJetStream && !a.System &&
+		!slices.ContainsFunc(a.SameSecond, func(other *Account) bool { return !other.withoutJetStream(may) }) &&
+		!slices.ContainsFunc(a.Imports, func(in Import) bool {
+			return subject.Overlaps(in.Subject, "$JS.>") || subject.Overlaps(in.Subject, "$KV.>") || subject.Overlaps(in.Subject, "$O.>")
+		}) &&
+		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return subject.Covers(subject.DomainAPI+">", e.Pattern) })
+}

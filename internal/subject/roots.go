@@ -1,0 +1,45 @@
+package subject
+
+import (
+	"slices"
+	"strings"
+)
+
+// Prefixes that nats-server and its clients give a meaning.
+const (
+	Inbox     = "_INBOX"
+	API       = "$JS.API."
+	DomainAPI = "$JS.*.API."
+	Ack       = "$JS.ACK."
+	LongAck   = Ack + "*.*." // the domain and a hash of the account stand before the stream
+	NoDomain  = "_"          // the domain in a long acknowledgement of a server that has none
+)
+
+// ShortAck reports whether a pattern is "$JS.ACK.<stream>.>" or "$JS.ACK.<stream>.<consumer>.>".
+func ShortAck(p Pattern) bool {
+	if !strings.HasPrefix(string(p), Ack) {
+		return false
+	}
+	t := p.Tokens()
+	return len(t) >= 4 && len(t) <= 5 && t[2] != NoDomain && t[len(t)-1] == ">" && !strings.ContainsAny(strings.Join(t[2:len(t)-1], ""), "*>")
+}
+
+// OfDomain reports whether a pattern reaches the API of a JetStream domain. $JS.FC.> is flow control, not a domain called FC.
+func OfDomain(p Pattern) bool {
+	if p[0] != '$' && p[0] != '*' && p[0] != '>' || !Overlaps(p, DomainAPI+">") {
+		return false
+	}
+	t := p.Tokens()
+	return len(t) < 3 || t[2] == "API" || !slices.Contains([]string{"API", "ACK", "FC", "EVENT", "SNAPSHOT"}, t[1])
+}
+
+// otherTree reports whether a pattern overlaps a family only if a domain had the name of a stream or of another tree below $JS.
+func otherTree(p, family Pattern) bool {
+	switch {
+	case strings.HasPrefix(string(family), LongAck):
+		return ShortAck(p)
+	case strings.HasPrefix(string(family), DomainAPI):
+		return !OfDomain(p)
+	}
+	return false
+}
