@@ -137,6 +137,7 @@ func (s *stand) forge(kind string, edit func(answer []byte) []byte) {
 		}
 	}
 	ask.Close()
+	s.awaitHealthy() // the server lists that unrestricted user until it has seen the close
 	s.answer("$SYS.REQ.SERVER.PING."+kind, func() []byte { return edit(answer) })
 }
 
