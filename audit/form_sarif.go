@@ -2,12 +2,12 @@ package audit
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -102,6 +102,7 @@ type (
 		Rows    []string `json:"rows"`
 		Cite    string   `json:"cite"`
 		Witness string   `json:"witness"`
+		Cause   string   `json:"cause"`
 	}
 	sarifLocation struct {
 		Physical *sarifPhysical `json:"physicalLocation,omitempty"`
@@ -144,10 +145,7 @@ func (r *Report) writeSARIF(w io.Writer, o Render) error {
 	for _, f := range r.sarifFindings(o) {
 		run.Results = append(run.Results, f.sarif(index[f.Code], o.Dir))
 	}
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(sarifLog{Schema: sarifSchema, Version: sarifVersion, Runs: []sarifRun{run}})
+	return writeJSON(w, sarifLog{Schema: sarifSchema, Version: sarifVersion, Runs: []sarifRun{run}})
 }
 
 // sarifFinding is a finding with its two fingerprints.
@@ -196,7 +194,7 @@ func (r *Report) fingerprinted(dir string) []*sarifFinding {
 }
 
 func (o Render) inSARIF(f *Finding) bool {
-	return (f.Severity != Note || o.notes()) && (f.Counts() || !o.OmitSuppressed)
+	return o.shows(f) && (f.Counts() || !o.OmitSuppressed)
 }
 
 // Truncation says in one line how many findings [Report.Write] leaves out because of a limit of the format, or returns "".
@@ -243,7 +241,7 @@ func (r *Report) sarifInvocation(o Render) sarifInvocation {
 	}
 	if r.Skipped > 0 {
 		out.Notifications = append(out.Notifications, sarifNotification{Level: Note,
-			Message: sarifText{fmt.Sprintf("skipped %d files that are %s", r.Skipped, wantJudged)}})
+			Message: sarifText{clean(r.skipped(r.Skipped))}})
 	}
 	return out
 }
@@ -258,7 +256,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 	}
 	out := sarifResult{RuleID: f.Code, RuleIndex: rule, Level: f.Severity, Message: sarifText{sentence(text)},
 		Fingerprints: map[string]string{fingerprintKey: f.id, lineHashKey: f.lineHash}, Suppressions: []sarifSuppression{},
-		Properties: sarifResultProps{clean(f.Subject), clean(f.Entry), f.Dir, f.Rows, f.Cite, clean(f.Witness)}}
+		Properties: sarifResultProps{clean(f.Subject), clean(f.Entry), f.Dir, f.Rows, f.Cite, clean(f.Witness), f.Cause}}
 	at := sarifLocation{Logical: []sarifLogical{{Name: clean(f.Subject), Kind: "member"}}}
 	if f.File != "" {
 		at.Physical = physical(dir, f.File, f.Line, 0)
@@ -279,7 +277,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 func physical(dir, file string, line, col int) *sarifPhysical {
 	out := &sarifPhysical{Region: sarifRegion{StartLine: max(line, 1), StartColumn: max(col, 0)}}
 	if source, ok := matrix.EmbeddedSource(file); ok {
-		out.Artifact.URI, out.Artifact.BaseID = strings.TrimPrefix(pagesURL, embeddedHost)+source, embeddedRoot
+		out.Artifact.URI, out.Artifact.BaseID = strings.TrimPrefix(checks.PagesURL, embeddedHost)+source, embeddedRoot
 		return out
 	}
 	uri, relative := fileURI(dir, file)

@@ -4,17 +4,19 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// Judge runs every check on sets that somebody else made, one at a time: what measures the audit itself asks it. It is not safe for
-// concurrent use.
+// Judge runs every check on compiled sets, one at a time. Mutation tests use it. It is not safe for concurrent use.
 type Judge struct {
-	a     *auditor
-	given map[*compile.Scope]*compile.Scope // of holders, whose scopes other judges use too
+	run    *run
+	scopes map[*compile.Scope]*compile.Scope // a fork of each holder's scope, which other judges may use too
 }
 
-// Holder is who holds a set: a profile with the identity of its parameters. The zero value states no profile.
+// Holder is a profile with its parameters. The zero value states no profile.
 type Holder struct {
 	profile  *contract.Profile
 	identity map[string]string
@@ -23,66 +25,70 @@ type Holder struct {
 
 // NewHolder is the holder of a profile in a scope.
 func NewHolder(scope *compile.Scope, profile *contract.Profile) Holder {
-	return Holder{profile: profile, identity: scopeIdentity(scope, profile), scope: scope}
+	return Holder{profile, holder.IdentityOf(scope, profile), scope}
 }
 
 // NewJudge resolves the invariants of a contract once for all sets.
 func NewJudge(cfg Config) (*Judge, error) {
-	if cfg.Contract == nil {
-		return nil, &contract.Problem{What: "judge", Got: "no contract", Want: "one"}
-	}
-	a, err := newAuditor(cfg)
+	r, err := newContractRun("judge", cfg)
 	if err != nil {
 		return nil, err
 	}
-	a.rulesOf(a.sampleSpace())
-	return &Judge{a: a, given: map[*compile.Scope]*compile.Scope{}}, a.probs.Err()
+	r.rulesOf(r.Contract.SampleSpace)
+	return &Judge{r, map[*compile.Scope]*compile.Scope{}}, r.Contract.Problems.Err()
 }
 
-// Set returns the error findings of all checks on one set, as the audit of a contract has them. What could not be judged is an error.
+// Set returns the errors that the audit of a contract would find in one set.
 func (j *Judge) Set(h Holder, set *compile.PermissionSet) (found []Finding, err error) {
-	a := j.a
-	a.out.Findings, a.probs = nil, nil
-	a.nextFile()
-	p := a.setPrincipal(set)
+	source := holder.Compiled
 	if h.profile != nil {
-		a.place(p, h.profile.Name)
-		p.Identity, p.Sampled = h.identity, true
-		if p.given, err = j.own(h.scope); err != nil {
-			return nil, err
+		if j.scopes[h.scope] == nil {
+			if j.scopes[h.scope], err = h.scope.Fork(); err != nil {
+				return nil, err
+			}
 		}
-		p.Inbox = inboxNonce(h.profile, p.Identity)
-		p.sampled = a.grantsIn(p.given, set.Account)
+		source, h.scope = holder.Sample, j.scopes[h.scope]
 	}
-	a.judge(p)
-	return j.errors()
+	o := j.run.ownerOfSet(source, h, set)
+	return j.run.errors(o, append(checks.RunSet(o.holder), j.run.violations(o.holder)...))
 }
 
-// own is a holder's scope for this judge alone.
-func (j *Judge) own(scope *compile.Scope) (*compile.Scope, error) {
-	if own := j.given[scope]; own != nil {
-		return own, nil
-	}
-	own, err := scope.Fork()
-	if err == nil {
-		j.given[scope] = own
-	}
-	return own, err
-}
+// Declared returns the errors in the profiles and resources of the contract.
+func (j *Judge) Declared() ([]Finding, error) { return j.run.errors(noOwner, j.run.declared()) }
 
-// Declared returns the error findings on what the contract declares beside its rows.
-func (j *Judge) Declared() ([]Finding, error) {
-	a := j.a
-	a.out.Findings, a.probs = nil, nil
-	a.nextFile()
-	a.declared(a.rulesOf(a.sampleSpace()))
-	return j.errors()
-}
-
-func (j *Judge) errors() ([]Finding, error) {
-	if err := j.a.probs.Err(); err != nil {
+// Compiled returns the errors that the invariants of cfg.Contract find in one compiled set, before it is handed out. It runs no generic
+// check.
+func Compiled(cfg Config, scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) ([]Finding, error) {
+	r, err := newContractRun("audit", cfg)
+	if err != nil {
 		return nil, err
 	}
-	j.a.out.sort()
-	return slices.DeleteFunc(slices.Clone(j.a.out.Findings), func(f Finding) bool { return f.Severity != Error }), nil
+	h := NewHolder(scope, profile)
+	if h.scope, err = scope.Fork(); err != nil { // what an invariant reads must not count as used by the rows
+		return nil, err
+	}
+	o := r.ownerOfSet(holder.Compiled, h, set)
+	return r.errors(o, r.violations(o.holder))
+}
+
+// ownerOfSet sees a set as the given holder's, whichever profile the set itself names.
+func (r *run) ownerOfSet(source holder.Source, h Holder, set *compile.PermissionSet) *owner {
+	u := inventory.Compiled(new(*set))
+	if u.Set.Profile = ""; h.profile != nil {
+		u.Set.Profile = h.profile.Name
+	}
+	return r.ownerOf(u, r.Contract.OfScope(source, u, h.scope, h.identity))
+}
+
+// errors returns the findings of the hits that are errors, or what could not be judged since the last call.
+func (r *run) errors(o *owner, hits []checks.Hit) ([]Finding, error) {
+	if err := r.Contract.Problems.Err(); err != nil {
+		r.Contract.Problems = nil
+		return nil, err
+	}
+	list := newFindings(r.Contract)
+	list.addHits(o, slices.DeleteFunc(hits, func(h checks.Hit) bool { return h.Severity != Error }))
+	report := Report{Findings: list.finish(nil)}
+	report.sort()
+	return report.Findings, nil
 }

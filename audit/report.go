@@ -5,124 +5,158 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// report adds the finding of a generic check.
-func (a *auditor) report(p *Principal, code string, e Entry, witness, message string) {
-	severity := check(code).Severity
-	if check(code).power && a.cfg.Contract != nil && a.touched(p, e) {
-		severity = Error
-	}
-	a.reportAs(p, code, severity, e, witness, message)
+// Schema names the JSON form of a report.
+const Schema = "cotalctl/findings/v1"
+
+// Severities, from most to least severe.
+const (
+	Error   = checks.Error
+	Warning = checks.Warning
+	Note    = checks.Note
+)
+
+// Finding is one violation, doubt or declared residual.
+type Finding struct {
+	Code     string   `json:"code"`
+	Severity string   `json:"severity"` // Error, Warning or Note
+	Subject  string   `json:"subject"`  // a profile, or the name of a user, account or operator
+	Entry    string   `json:"entry"`    // the permission entry as the server reads it, or ""
+	Dir      string   `json:"dir"`      // of the entry: "pub", "sub", or "" for neither or both
+	Rows     []string `json:"rows"`     // sorted ids of the rows that give the entry, if known
+	Cite     string   `json:"cite"`
+	Message  string   `json:"message"`
+	Witness  string   `json:"witness"` // a concrete subject that the entry admits, or ""
+	File     string   `json:"file"`    // that was read, else that of the row
+	Also     []string `json:"also"`    // other files with the same JWT, or with the same declared residual
+	Line     int      `json:"line"`    // 0 for a whole file
+	Waived   *Waiver  `json:"waived"`
+	Hint     string   `json:"-"` // what to do next
+	// Baselined says that a baseline knows the finding, so it does not count.
+	Baselined bool `json:"baselined"`
+	// Cause is the code of the finding of the same subject that this one follows from, else its own code.
+	Cause string `json:"cause"`
+
+	owner      *owner // nil for findings about waivers and baselines, and for those that callers add
+	grant      subject.Grant
+	headline   string
+	more       int      // further entries of the same row of a sampled profile
+	residuals  []string // that an A100 is about
+	declaredBy string   // the residual that makes it a note
+	writes     *deputy.Writes
+
+	// What baselines and fingerprints know it by.
+	read                     bool // File was read, and is not where a row stands
+	was                      string
+	profile, identity, nonce string
+	denies                   []subject.Pattern // that withhold a part of the entry
+	reach                    []string          // the classes and stores of writes
 }
 
-// reportAs adds the finding with a severity of its own, or as a note where a residual of the entry's row declares it.
-func (a *auditor) reportAs(p *Principal, code, severity string, e Entry, witness, message string) {
-	c := check(code)
-	residual, row := a.excused(e.Rows, code)
-	if residual != "" {
-		severity = Note
-		message += fmt.Sprintf("; declared by residual %s of row %s", residual, row)
-	}
-	a.add(p, e, Finding{Code: code, Severity: severity, Cite: c.Cite, Hint: c.Hint, Witness: witness, Message: contract.Redact(message), declaredBy: residual})
-}
+// Counts reports whether a finding is neither waived nor in a baseline.
+func (f *Finding) Counts() bool { return f.Waived == nil && !f.Baselined }
 
-// unknown reports what could not be judged and might be anything: that is no pass.
-func (a *auditor) unknown(p *Principal, message, hint string) {
-	n := len(a.out.Findings)
-	a.reportAs(p, codeUnjudged, Error, Entry{}, "", message)
-	if len(a.out.Findings) > n && hint != "" {
-		a.out.Findings[n].Hint = hint
+// declared reports whether the finding is a risk that the contract accepts.
+func (f *Finding) declared() bool { return len(f.residuals) > 0 || f.declaredBy != "" }
+
+var noOwner = &owner{}
+
+func (f *Finding) who() *owner { return cmp.Or(f.owner, noOwner) }
+
+// edit changes every text that may quote the input.
+func (f *Finding) edit(change func(string) string) {
+	for _, text := range []*string{&f.Subject, &f.Entry, &f.Message, &f.Witness, &f.Hint, &f.was, &f.headline} {
+		*text = change(*text)
 	}
 }
 
-// hinted is report with a hint of the finding's own.
-func (a *auditor) hinted(p *Principal, code string, e Entry, witness, message, hint string) {
-	n := len(a.out.Findings)
-	a.report(p, code, e, witness, message)
-	if len(a.out.Findings) > n {
-		a.out.Findings[n].Hint = hint
+// at is the finding's file, with the line if it has one.
+func (f *Finding) at() string {
+	if f.File != "" && f.Line > 0 {
+		return fmt.Sprintf("%s:%d", f.File, f.Line)
 	}
+	return f.File
 }
 
-// excused returns the residual of one of the rows that says what a code is about.
-func (a *auditor) excused(rows []string, code string) (residual, row string) {
-	for _, id := range rows {
-		if r := a.rows[id]; r != nil {
-			for _, name := range r.Residuals {
-				if known := a.cfg.Contract.Residuals[name]; known != nil && slices.Contains(known.Covers, code) {
-					return name, id
-				}
-			}
+// Waiver accepts a finding for a while. A waived finding is no error.
+type Waiver struct {
+	Reason string `json:"reason"`
+	Until  string `json:"until"` // a date, 2006-01-02
+}
+
+// Checked counts what a report is about. A count of zero means that nothing of that sort was looked at.
+type Checked struct {
+	Invariants int `json:"invariants"` // generic checks and contract invariants
+	Profiles   int `json:"profiles"`   // distinct known profiles judged
+	Entries    int `json:"entries"`    // permission entries judged
+	Files      int `json:"files"`      // files judged; each compiled set of a file that holds several counts as one
+}
+
+// Report is the outcome of an audit.
+type Report struct {
+	Schema   string    `json:"schema"`
+	Contract string    `json:"contract"` // that was judged by, "" for none
+	Findings []Finding `json:"findings"` // by severity, code, subject, entry
+	Deputies []Deputy  `json:"deputies"` // by subject, file, account and class
+	Checked  Checked   `json:"checked"`
+	Skipped  int       `json:"-"` // how many SkippedFiles there are
+	// SkippedFiles are files of a directory in no known format.
+	SkippedFiles []string `json:"skipped"`
+	// Omitted counts the consequences of A001 and A004 that a very large report leaves out. Their causes are all listed.
+	Omitted int `json:"omitted"`
+
+	why       string
+	problems  contract.Problems
+	rules     []Rule
+	whole     bool            // the contract itself was judged
+	files     map[string]bool // that were read
+	unread    int             // how many files could not be read
+	users     userCount
+	sets      int // how many permission sets were judged
+	now       time.Time
+	residuals map[string]*contract.Residual
+}
+
+// Why says in one line which contract was taken and why, if Config.Unnamed left that open.
+func (r *Report) Why() string { return r.why }
+
+// Errors counts the errors that are neither waived nor in a baseline.
+func (r *Report) Errors() int { return r.Failing(Error) }
+
+// Failing counts the findings of a severity or above that are neither waived nor in a baseline.
+func (r *Report) Failing(severity string) int {
+	return len(r.those(func(f *Finding) bool { return f.Counts() && rank(f.Severity) <= rank(severity) }))
+}
+
+// Failed lists what could not be judged: the problems that are returned beside the report.
+func (r *Report) Failed() contract.Problems { return slices.Clone(r.problems) }
+
+func (r *Report) those(want func(*Finding) bool) []*Finding {
+	var out []*Finding
+	for i := range r.Findings {
+		if f := &r.Findings[i]; want(f) {
+			out = append(out, f)
 		}
 	}
-	return "", ""
+	return out
 }
 
-// add completes a finding with what it is about and keeps it once.
-func (a *auditor) add(p *Principal, e Entry, f Finding) {
-	a.lasting(p, e, &f)
-	f.Subject, f.Rows, f.File = p.Name, append([]string{}, e.Rows...), p.File
-	if at := cmp.Or(e.at, p.at); at != (spot{}) {
-		f.File, f.Line = at.file, at.line
+func (r *Report) sort() {
+	for i := range r.Findings {
+		r.Findings[i].Also = present(r.Findings[i].Also)
 	}
-	if e.Pattern != "" {
-		f.Entry, f.Dir = e.String(), e.dir
-	}
-	a.found(f.Code, f.Entry, f.Witness)
-	if p.conf != nil { // a rule's finding comes after its configuration was judged
-		for _, text := range []*string{&f.Subject, &f.Entry, &f.Message, &f.Witness, &f.Hint} {
-			*text = p.shown(*text)
-		}
-	}
-	if f.File == "" && len(f.Rows) > 0 && a.rows[f.Rows[0]] != nil {
-		pos := a.rows[f.Rows[0]].Pos
-		f.File, f.Line = pos.File, pos.Line
-	}
-	if profile := a.profile(p.Profile); f.File == "" && profile != nil {
-		f.File, f.Line = profile.Pos.File, profile.Pos.Line
-	}
-	byEntry := strings.Join([]string{f.Code, f.File, f.Subject, f.Entry, f.Dir, messageKey(f)}, "\x00")
-	if f.Entry == "" && f.Line > 0 {
-		byEntry += fmt.Sprint("\x00", f.Line)
-	}
-	seen := a.seen
-	if e.at.file != "" && e.at.file != p.File || e.at.file == "" && p.at.file != "" && p.at.file != p.File {
-		seen = a.shared // another configuration may include it too
-	}
-	if _, twice := seen[byEntry]; twice {
-		return
-	}
-	seen[byEntry] = len(a.out.Findings)
-	if p.Sampled && len(f.Rows) > 0 && a.sampledBefore(p, f) {
-		return
-	}
-	if !a.saidBefore(p, &f) {
-		a.out.Findings = append(a.out.Findings, f)
-	}
+	slices.SortFunc(r.Findings, func(a, b Finding) int {
+		return cmp.Or(rank(a.Severity)-rank(b.Severity),
+			strings.Compare(a.Code, b.Code), strings.Compare(a.Subject, b.Subject), strings.Compare(a.Entry, b.Entry), strings.Compare(a.Dir, b.Dir),
+			strings.Compare(a.File, b.File), a.Line-b.Line, slices.Compare(a.Rows, b.Rows), strings.Compare(a.Message, b.Message))
+	})
 }
 
-// sampledBefore reports whether a row of a sampled profile has shown this already: its other entries and identities differ in
-// sample values alone, or in the elements that the row iterates over. Those of the first identity are counted.
-func (a *auditor) sampledBefore(p *Principal, f Finding) bool {
-	byRows := strings.Join(append([]string{"rows", f.Code, f.Subject, f.Dir}, f.Rows...), "\x00")
-	first, before := a.seen[byRows]
-	if !before {
-		a.seen[byRows] = len(a.out.Findings)
-		return false
-	}
-	if !p.repeat {
-		a.out.Findings[first].more++
-	}
-	return true
-}
-
-// messageKey tells findings about no entry apart.
-func messageKey(f Finding) string {
-	if f.Entry != "" {
-		return ""
-	}
-	return f.Message
-}
+func rank(severity string) int { return slices.Index([]string{Error, Warning, Note}, severity) }

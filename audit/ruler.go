@@ -5,13 +5,17 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Ruler judges principals by rules that are no part of this package, such as those of a policy engine.
+// Ruler runs the user's own rules, such as those of a policy engine.
 type Ruler interface {
 	// Rules lists what it judges by.
 	Rules() []PolicyRule
@@ -22,15 +26,12 @@ type Ruler interface {
 // PolicyRule describes one rule of a Ruler.
 type PolicyRule struct {
 	Check
-	// Twin: it restates the generic check of its code, or the invariants of its Kind under their codes. What it finds is compared
-	// with what the check itself finds, and never reported.
-	Twin bool
-	Kind string
+	Twin bool   // it copies a built-in check, so its findings are ignored
+	Kind string // of the invariants that a twin copies
 	Pos  contract.Pos
 }
 
-// PolicyRules lists what a ruler finds of its own, as [Rules] lists what this package finds. A twin's findings are the checks'. The
-// ruler may be nil.
+// PolicyRules lists the rules of a ruler, which may be nil.
 func PolicyRules(r Ruler) []Rule {
 	if r == nil {
 		return nil
@@ -62,44 +63,24 @@ type RuleFinding struct {
 // ruleBatch is how many principals are judged at a time: it bounds the memory of an input document.
 const ruleBatch = 128
 
-// ruling is the state of a Ruler's part in an audit.
-type ruling struct {
-	in     *Input
-	batch  []*Principal
-	native map[ruleKey]string // what this package found about the batch → its witness
-	twins  map[string]bool    // codes that twins restate
-	rows   map[string]bool    // findings about rows that were reported
-}
-
-// ruleKey is what a finding and its twin agree on.
-type ruleKey struct {
-	principal   int
-	code, entry string
-}
-
-// rulesCode is the form of a rule's code; codes of A and digits are the generic checks'.
 var (
 	rulesCode   = regexp.MustCompile(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 	genericCode = regexp.MustCompile(`^A[0-9]+$`)
 )
 
-// newRuling holds the codes of a Ruler's rules against those that are taken.
-func (a *auditor) newRuling() error {
-	a.ruling = &ruling{native: map[ruleKey]string{}, twins: map[string]bool{}, rows: map[string]bool{}}
+// checkCodes refuses codes of the user's rules that are malformed or taken.
+func checkCodes(cfg Config) error {
 	taken := map[string]string{}
-	if c := a.cfg.Contract; c != nil {
-		for _, inv := range c.Invariants {
-			taken[inv.Code] = "an invariant of the contract has it"
-		}
+	for _, rule := range Rules(cfg.Contract) {
+		taken[rule.Code] = "an invariant of the contract has it"
 	}
 	var probs contract.Problems
-	for _, r := range a.cfg.Rules.Rules() {
+	for _, r := range cfg.Rules.Rules() {
 		switch {
 		case r.Twin:
-			a.twin(r)
 			continue
 		case !rulesCode.MatchString(r.Code):
-			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: fmt.Sprintf("%q", r.Code),
+			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
 				Want: "upper case letters, digits and -, such as R001"})
 		case genericCode.MatchString(r.Code):
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": A and digits are the generic checks'",
@@ -108,166 +89,87 @@ func (a *auditor) newRuling() error {
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})
 		}
 		taken[r.Code] = "another rule has it"
-		a.out.Checked.Invariants++
 	}
 	return probs.Err()
 }
 
-func (a *auditor) twin(r PolicyRule) {
-	if r.Kind == "" {
-		a.ruling.twins[r.Code] = true
-		return
+// ruleRun passes users to the user's own rules, a batch at a time.
+type ruleRun struct {
+	*run
+	input *Input
+	batch []*owner
+}
+
+func (r *ruleRun) queue(o *owner, u *inventory.User) {
+	if r.input == nil {
+		r.input = r.newInput()
 	}
-	if a.cfg.Contract == nil {
-		return
-	}
-	for _, inv := range a.cfg.Contract.Invariants {
-		if inv.Kind == r.Kind && restated(inv) {
-			a.ruling.twins[inv.Code] = true
-		}
+	joined := *o // a copy, so that the rows are freed with the batch
+	joined.holder = new(*o.holder)
+	joined.holder.Join()
+	r.describe(&joined, u)
+	if r.batch = append(r.batch, &joined); len(r.batch) == ruleBatch || len(r.input.Spaces) >= holder.MaxCachedSpaces {
+		r.flush()
 	}
 }
 
-// rule puts a judged principal before the rules, a batch at a time.
-func (a *auditor) rule(p *Principal) {
-	if a.ruling == nil {
+func (r *ruleRun) flush() {
+	if len(r.batch) == 0 {
 		return
 	}
-	r := a.ruling
-	if r.in == nil {
-		r.in = a.newInput()
-	}
-	a.describe(r.in, p)
-	r.batch = append(r.batch, p)
-	p.powersOf, p.powers = nil, nil // a batch keeps no world
-	if len(r.batch) == ruleBatch || len(r.in.Spaces) >= maxCached {
-		a.applyRules()
-	}
-}
-
-// found keeps a native finding that a twin must find too.
-func (a *auditor) found(code, entry, witness string) {
-	if r := a.ruling; r != nil && r.twins[code] {
-		r.native[ruleKey{len(r.batch), code, entry}] = witness
-	}
-}
-
-// applyRules judges the batch and begins another.
-func (a *auditor) applyRules() {
-	r := a.ruling
-	if r == nil || len(r.batch) == 0 {
-		return
-	}
-	found, err := a.cfg.Rules.Judge(r.in)
+	found, err := r.cfg.Rules.Judge(r.input)
 	if err != nil {
-		a.problem(err)
-	} else {
-		a.ruled(found)
+		found, r.report.problems = nil, append(r.report.problems, holder.Problems(err)...)
 	}
-	r.in, r.batch = nil, nil
-	clear(r.native)
-}
-
-func (a *auditor) ruled(found []RuleFinding) {
-	restated := map[ruleKey]string{}
 	for _, f := range found {
-		if f.Principal < 0 {
-			a.ruledRow(f)
-			continue
+		if fault := r.take(f); fault != "" {
+			r.report.problems = append(r.report.problems,
+				&contract.Problem{Pos: f.Rule.Pos, What: "rule " + cmp.Or(f.Code, f.Rule.Code) + ": finding: " + fault})
 		}
-		if f.Principal >= len(a.ruling.batch) {
-			a.badFinding(f, fmt.Sprintf("principal, got %d, want the id of one in the input", f.Principal))
-			continue
-		}
-		p := a.ruling.batch[f.Principal]
-		e, err := p.entryOf(f)
-		if err != nil {
-			a.badFinding(f, p.shown(err.Error()))
-			continue
-		}
-		if f.Rule.Twin {
-			restated[ruleKey{f.Principal, f.Code, f.Entry}] = f.Witness
-			continue
-		}
-		a.add(p, e, Finding{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Hint: f.Rule.Hint, Witness: f.Witness, Message: f.Message})
 	}
-	a.compare(restated)
+	for _, o := range r.batch {
+		o.holder = nil
+	}
+	r.input, r.batch = nil, nil
 }
 
-// ruledRow reports a finding about a row of the contract, once whatever the number of batches.
-func (a *auditor) ruledRow(f RuleFinding) {
-	row := a.rows[f.Row]
-	if row == nil {
-		a.badFinding(f, fmt.Sprintf("row, got %q, want one of the contract", f.Row))
-		return
+// take reports the finding of a rule, or says what is wrong with it.
+func (r *ruleRun) take(f RuleFinding) (fault string) {
+	hit := checks.Hit{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Fix: f.Rule.Hint, Witness: f.Witness, Says: f.Message}
+	switch {
+	case f.Rule.Twin:
+	case f.Principal >= len(r.batch):
+		return fmt.Sprintf("principal, got %d, want the id of one in the input", f.Principal)
+	case f.Principal >= 0:
+		o := r.batch[f.Principal]
+		if fault := locate(o, f, &hit); fault != "" {
+			return o.show(fault)
+		}
+		r.add(o, newFinding(o.holder, hit))
+	case r.Contract == nil || r.Contract.Row[f.Row] == nil:
+		return fmt.Sprintf("row, got %q, want one of the contract", f.Row)
+	default:
+		hit.Subject, hit.Rows = strings.Join(r.Contract.Row[f.Row].Profiles, ", "), []string{f.Row}
+		r.add(noOwner, newFinding(nil, hit))
 	}
-	key := strings.Join([]string{"row", f.Code, f.Row, f.Message}, "\x00")
-	if a.ruling.rows[key] {
-		return
-	}
-	a.ruling.rows[key] = true
-	a.out.Findings = append(a.out.Findings, Finding{Code: f.Code, Severity: f.Severity, Subject: strings.Join(row.Profiles, ", "),
-		Rows: []string{row.ID},
-		Cite: f.Rule.Cite, Hint: f.Rule.Hint, Message: f.Message, Witness: f.Witness, File: row.Pos.File, Line: row.Pos.Line})
+	return ""
 }
 
-func (a *auditor) badFinding(f RuleFinding, what string) {
-	a.problem(&contract.Problem{Pos: f.Rule.Pos, What: "rule " + cmp.Or(f.Code, f.Rule.Code) + ": finding: " + what})
-}
-
-// entryOf finds the entry that a rule's finding is about, which must admit its witness.
-func (p *Principal) entryOf(f RuleFinding) (Entry, error) {
+// locate finds the entry that a rule's finding names, which must admit its witness.
+func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
 	if f.Entry == "" {
-		return Entry{}, nil
+		return ""
 	}
-	held := false
-	var found []Entry
-	for _, d := range p.directions() {
-		for _, e := range slices.Concat(d.allows(), d.Deny) {
-			if e.String() != f.Entry {
-				continue
-			}
-			held = true
-			wide := e.Pattern
-			if d == &p.Sub {
-				wide = subject.Widen(wide)
-			}
-			if f.Witness == "" || wide.Matches(f.Witness) {
-				if len(found) == 0 || found[0].dir != e.dir {
-					found = append(found, e)
-				}
-			}
-		}
+	grants := slices.AppendSeq(slices.Collect(o.holder.Allows(subject.Pub, subject.Sub)), o.holder.Written())
+	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return g.String() != f.Entry }); len(grants) == 0 {
+		return fmt.Sprintf("entry, got %q, want the text of one that principal %d holds", f.Entry, f.Principal)
 	}
-	if len(found) > 0 {
-		if len(found) > 1 {
-			found[0].dir = "" // the rule does not say which: what holds both is not what held one
-		}
-		return found[0], nil
+	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return f.Witness != "" && !g.Wide().Matches(f.Witness) }); len(grants) == 0 {
+		return fmt.Sprintf("witness, got %q, want a subject that the entry %q admits", f.Witness, f.Entry)
 	}
-	if !held {
-		return Entry{}, fmt.Errorf("entry, got %q, want the text of one that principal %d holds", f.Entry, f.Principal)
+	hit.Grant, hit.Rows, hit.At = grants[0], o.holder.Rows[grants[0]], o.places[grants[0]]
+	if slices.ContainsFunc(grants, func(g subject.Grant) bool { return g.Dir != hit.Grant.Dir }) {
+		hit.Grant.Dir = 0 // both directions hold it, and the rule does not say which it means
 	}
-	return Entry{}, fmt.Errorf("witness, got %q, want a subject that the entry %q admits", f.Witness, f.Entry)
-}
-
-// compare holds what twins found against what the checks that they restate found. A difference means that one of the two is
-// wrong, and the audit does not say which: it has failed.
-func (a *auditor) compare(restated map[ruleKey]string) {
-	for key := range a.ruling.native {
-		if _, ok := restated[key]; !ok {
-			a.differ(key, "the check finds it, its Rego twin does not")
-		}
-	}
-	for key := range restated {
-		if _, ok := a.ruling.native[key]; !ok {
-			a.differ(key, "its Rego twin finds it, the check does not")
-		}
-	}
-}
-
-func (a *auditor) differ(key ruleKey, what string) {
-	p := a.ruling.batch[key.principal]
-	a.problem(&contract.Problem{What: p.shown(fmt.Sprintf("%s of %s, entry %q: %s", key.code, p.Name, key.entry, what)),
-		Hint: "this is a fault of cotalctl: report it with the output of audit --print-input"})
+	return ""
 }

@@ -13,12 +13,13 @@ import (
 )
 
 type auditCmd struct {
-	Paths    []string `arg:"" optional:"" help:"Credentials (.creds), JWTs of users, accounts and operators, server configurations, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none: no contract judges them." placeholder:"PATH"`
-	Deputies bool     `help:"Print what holders can have the server place, by class, store and row. The exit code is the findings'."`
+	Paths    []string `arg:"" optional:"" help:"Credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none: no contract judges them." placeholder:"PATH"`
+	Deputies bool     `help:"Print what users can make the server publish, by class, store and row. The exit code is the findings'."`
 	Notes    bool     `help:"Show the notes, in text and SARIF: what the contract declares, and what is only worth knowing."`
+	Verbose  bool     `short:"v" help:"Text: every finding in full, with its entry, witness and place, and the notes."`
 	Space    string   `help:"Space whose record names the contract. Default: the directory's only one." placeholder:"NAME"`
 	// ControlLine is asked for, not taken from the contract: the servers of foreign credentials are not known.
-	ControlLine int    `help:"Judge whether a JWT's CONNECT fits a max_control_line of so many bytes. Default: not judged." placeholder:"N"`
+	ControlLine int    `help:"Judge whether a JWT's CONNECT fits a max_control_line of so many bytes. Default: that of the configurations among the paths." placeholder:"N"`
 	FailOn      string `enum:"error,warning,note" default:"error" help:"Exit 3 on findings of this severity and above: error, warning or note." placeholder:"SEVERITY"`
 	Known       string `name:"baseline" xor:"baseline" help:"File of findings that are known: they are reported apart and do not count." placeholder:"FILE"`
 	Write       string `name:"write-baseline" xor:"baseline" help:"Write the findings that would fail to FILE, and take them for known." placeholder:"FILE"`
@@ -187,17 +188,22 @@ func (c *auditCmd) writeBaseline(a *app, report *audit.Report) (*audit.Baseline,
 }
 
 func (c *auditCmd) print(a *app, report *audit.Report) error {
-	if c.Deputies && c.Output == "text" {
-		return report.WriteDeputies(a.stdout)
-	}
 	wd, err := os.Getwd()
 	if err != nil {
 		wd = "" // files are named as they were given
 	}
 	render := audit.Render{Format: c.Output, Color: colors(a.stdout, os.Getenv), Version: toolVersion(), Dir: wd, FailOn: c.FailOn,
-		Notes: c.Notes, OmitSuppressed: c.OmitSuppressed}
+		Notes: c.Notes, Verbose: c.Verbose, OmitSuppressed: c.OmitSuppressed}
 	if cut := report.Truncation(render); cut != "" {
 		fmt.Fprintf(a.stderr, "cotalctl: %s\n", cut)
 	}
-	return report.Write(a.stdout, render)
+	if c.Deputies && c.Output == "text" {
+		err = report.WriteDeputies(a.stdout)
+	} else {
+		err = report.Write(a.stdout, render)
+	}
+	if err == nil {
+		fmt.Fprintf(a.stderr, "cotalctl: %s\n", report.Verdict(render))
+	}
+	return err
 }

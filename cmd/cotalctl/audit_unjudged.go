@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -47,7 +48,7 @@ func unjudged(dir string) []string {
 				return filepath.SkipDir
 			}
 		case source.Junk(e.Name()):
-		case slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(path)):
+		case inventory.Suggestive(path):
 			out = append(out, path)
 		}
 		return nil

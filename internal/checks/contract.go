@@ -19,7 +19,7 @@ const (
 )
 
 var contractChecks = []*Check{{
-	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to", Set: notAsCompiled,
+	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to", Set: notAsCompiled, FilesOnly: true,
 	Cite: "a credential holds what its contract compiles, no more", Brief: "differs from its profile",
 	Fix: "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
 }, {

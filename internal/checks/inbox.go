@@ -12,7 +12,7 @@ var inboxChecks = []*Check{{
 	Brief: "reads the answers that others get",
 	Fix:   "give each connection an inbox prefix of its own, _INBOX_<nonce>.>, and connect with it",
 }, {
-	Code: "A010", Severity: Warning, Title: "allow_responses widens publish", Cite: fact("responses"), Set: responses,
+	Code: "A010", Severity: Warning, Title: "allow_responses widens publish", Cite: fact("responses"), Set: responses, FilesOnly: true,
 	Brief: "may answer past its denies", Under: AllowAll,
 	Fix: "grant the reply subjects by name instead",
 }, {

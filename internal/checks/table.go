@@ -32,11 +32,12 @@ type Check struct {
 	Limits                string // what the check does not see
 	Cite                  string // the measured fact or the source that it rests on
 
-	Brief string // how a finding is listed among the consequences of another
-	Under string // for a finding without an entry: the code of a finding of the same user that it is listed under
-	Door  bool   // lets somebody in without a secret: reported first
-	Shown bool   // its notes are shown without being asked for
-	Power bool   // an error under a contract, unless a residual accepts it
+	Brief     string // how a finding is listed among the consequences of another
+	Under     string // for a finding without an entry: the code of a finding of the same user that it is listed under
+	Door      bool   // lets somebody in without a secret: reported first
+	Shown     bool   // its notes are shown without being asked for
+	Power     bool   // an error under a contract, unless a residual accepts it
+	FilesOnly bool   // a check of sets that no compiled contract can fire
 
 	// What it runs on. Most checks set one function.
 	Set      func(*Set) []Hit // runs once for all users who may do the same

@@ -17,7 +17,7 @@ var wildcardChecks = []*Check{{
 	Code: "A007", Severity: Error, Title: "a wildcard stands inside a token", Cite: fact("p13"), Set: starsInTokens,
 	Fix: "make the wildcard a whole token, or list the names; as a deny this entry does not deny what was meant",
 }, {
-	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), Set: ignoredEntries,
+	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), Set: ignoredEntries, FilesOnly: true,
 	Fix: "correct the entry: an ignored deny denies nothing",
 }}
 

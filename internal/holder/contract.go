@@ -21,6 +21,7 @@ type Contract struct {
 	Placed      *contract.Topology
 	SampleSpace string // in which users are judged that name no space
 	Row         map[string]*contract.Row
+	Untrusted   []string // names of the untrusted profiles
 	Eval        *compile.Evaluator
 	Problems    contract.Problems // what could not be resolved
 
@@ -50,6 +51,11 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 		tagRules: map[string]map[string]*compile.TagRule{}}
 	for _, row := range of.Rows {
 		c.Row[row.ID] = row
+	}
+	for _, p := range contract.Sorted(of.Profiles) {
+		if p.Trust == contract.TrustUntrusted {
+			c.Untrusted = append(c.Untrusted, p.Name)
+		}
 	}
 	c.findPrefixes()
 	return c, nil

@@ -79,11 +79,8 @@ func (h *Holder) stated() map[string]string {
 
 // UntrustedRows lists the rows of all untrusted profiles that give a grant to some holder.
 func (h *Holder) UntrustedRows(g subject.Grant) (rows []string) {
-	for _, p := range contract.Sorted(h.Contract.Profiles) {
-		if p.Trust != contract.TrustUntrusted {
-			continue
-		}
-		if set, err := h.Contract.Eval.Open(p, cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {
+	for _, name := range h.Contract.Untrusted {
+		if set, err := h.Contract.Eval.Open(h.Contract.Profiles[name], cmp.Or(h.Space, h.Contract.SampleSpace), nil); err == nil {
 			rows = deputy.Union(rows, set.Rows(Dir(g.Dir), false, g.Entry)...)
 		}
 	}

@@ -1,0 +1,151 @@
+package audit
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Check describes one generic check: one that holds with any contract and with none.
+type Check struct {
+	Code     string
+	Severity string
+	Title    string
+	Cite     string // the fact or text that the check rests on
+	Hint     string // what to do about a finding
+}
+
+// Checks lists the generic checks by code.
+func Checks() []Check {
+	var list []Check
+	for _, c := range checks.All {
+		list = append(list, Check{c.Code, c.Severity, c.Title, c.Cite, c.Fix})
+	}
+	return list
+}
+
+// Kinds of invariant that a contract may state.
+const (
+	KindConfined       = contract.Confined
+	KindDenyPresent    = "deny-present"
+	KindDisjoint       = "disjoint"
+	KindExclusiveRead  = contract.ExclusiveRead
+	KindExclusiveWrite = contract.ExclusiveWrite
+	KindIdentityToken  = "identity-token"
+	KindLifetime       = "lifetime"
+	KindNever          = "never"
+	KindNoDeputy       = "no-deputy"
+	KindPinnedToken    = "pinned-token"
+	KindPlacement      = contract.Placement
+	KindQueueOnly      = "queue-only"
+	KindSetting        = "setting"
+	KindSize           = "size"
+	KindVerbHolders    = "verb-holders"
+)
+
+// Kinds lists the kinds of invariant, sorted.
+func Kinds() []string { return contract.SortedKeys(invariants.Kinds) }
+
+// GenericFamily is the family of the checks that hold for any contract.
+const GenericFamily = "generic"
+
+// Rule is something that an audit can find: a generic check, an invariant of a contract, or a user's own rule.
+type Rule struct {
+	Code     string `json:"code"`
+	Severity string `json:"severity"`
+	Family   string `json:"family"` // GenericFamily, or the name of what brings the rule
+	Kind     string `json:"kind"`   // of an invariant, "" for a check
+	Title    string `json:"title"`
+	Cite     string `json:"cite"`
+	Help     string `json:"help"` // what to do about a finding
+	Page     string `json:"page"` // path below the root of the repository, "" where there is no page
+}
+
+// Rules lists the generic checks and the invariants of a contract, which may be nil, by code.
+func Rules(c *contract.Contract) []Rule {
+	var out []Rule
+	for _, check := range Checks() {
+		out = append(out, Rule{Code: check.Code, Severity: check.Severity, Family: GenericFamily, Title: check.Title, Cite: check.Cite, Help: check.Hint,
+			Page: "docs/invariants/" + check.Code + ".md"})
+	}
+	if c == nil {
+		return out
+	}
+	for _, inv := range c.Invariants {
+		out = append(out, Rule{Code: inv.Code, Severity: cmp.Or(inv.Severity, Error), Family: c.Name, Kind: inv.Kind, Title: InvariantTitle(inv),
+			Cite: inv.Cite,
+			Help: invariants.KindOf(inv).Fix, Page: invariantPage(c, inv)})
+	}
+	sortRules(out)
+	return out
+}
+
+// AllRules are [Rules] and those of a Ruler, which may be nil, by code.
+func AllRules(c *contract.Contract, ruler Ruler) []Rule {
+	out := append(Rules(c), PolicyRules(ruler)...)
+	sortRules(out)
+	return out
+}
+
+func sortRules(rules []Rule) {
+	slices.SortStableFunc(rules, func(a, b Rule) int { return strings.Compare(a.Code, b.Code) })
+}
+
+// URL is where the rule's page is published, "" where there is none.
+func (r *Rule) URL() string {
+	if r.Page == "" {
+		return ""
+	}
+	return checks.PagesURL + r.Page
+}
+
+// Explained is the command that prints the rule's page, "" where there is none.
+func (r *Rule) Explained() string {
+	if r.Page == "" {
+		return ""
+	}
+	return "cotalctl explain " + r.Code
+}
+
+// invariantPage is the page of an invariant: contracts that ship with the tool have one each.
+func invariantPage(c *contract.Contract, inv *contract.Invariant) string {
+	name := c.Name
+	if c.Base != nil {
+		name = c.Base.Name
+	}
+	if inv.Overlay || !slices.Contains(matrix.EmbeddedNames(), name) {
+		return ""
+	}
+	return InvariantPage(name) + "#" + strings.ToLower(inv.Code)
+}
+
+// InvariantPage is the path of the page of a contract that ships with the tool; it has an anchor per code, in lower case.
+func InvariantPage(contract string) string { return "docs/invariants/" + contract + ".md" }
+
+// InvariantTitle says in one phrase what an invariant demands: its own title, else one made from its fields.
+func InvariantTitle(inv *contract.Invariant) string { return invariants.Title(inv) }
+
+// allRules are the rules of the report, and one for each other code that its findings have.
+func (r *Report) allRules() []Rule {
+	out := slices.Clone(r.rules)
+	if out == nil {
+		out = Rules(nil)
+	}
+	known := map[string]bool{}
+	for i := range out {
+		known[out[i].Code] = true
+	}
+	for i := range r.Findings {
+		if f := &r.Findings[i]; !known[f.Code] {
+			known[f.Code] = true
+			out = append(out, Rule{Code: f.Code, Severity: f.Severity, Family: "other", Title: f.Code, Cite: f.Cite, Help: f.Hint})
+		}
+	}
+	sortRules(out)
+	return slices.CompactFunc(out, func(a, b Rule) bool { return a.Code == b.Code })
+}

@@ -1,0 +1,168 @@
+package audit
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// findCauses sets the cause of each finding of one permission set, and reports whether the set may do everything. If it may, that is the
+// cause of all. Otherwise the findings about one entry have one cause: the gravest of them.
+func findCauses(found []Finding) (everything bool) {
+	roots := map[subject.Grant]*Finding{}
+	for i := range found {
+		if f := &found[i]; f.explains() && (roots[f.grant] == nil || graver(f, roots[f.grant])) {
+			roots[f.grant] = f
+		}
+	}
+	open := func(d subject.Dir) bool {
+		root := roots[subject.Allow(d, ">")]
+		return root != nil && root.Code == checks.AllowAll
+	}
+	everything = open(subject.Pub) && open(subject.Sub)
+	for i := range found {
+		if f := &found[i]; everything {
+			f.Cause = causeUnderEverything(f)
+		} else if f.explains() {
+			f.Cause = roots[f.grant].Code
+		}
+	}
+	return everything
+}
+
+// explains reports whether a finding can be a cause or a consequence of another about the same entry.
+func (f *Finding) explains() bool { return f.Entry != "" && f.Severity != Note && !f.declared() }
+
+func graver(a, b *Finding) bool {
+	first := []string{checks.NotAsCompiled, checks.RawAuthority, checks.AllowAll}
+	return cmp.Or(rank(a.Severity)-rank(b.Severity), slices.Index(first, b.Code)-slices.Index(first, a.Code), strings.Compare(a.Code, b.Code)) < 0
+}
+
+// causeUnderEverything is the cause of a finding whose user may do everything.
+func causeUnderEverything(f *Finding) string {
+	check := checks.Lookup(f.Code)
+	if invariant := check.Code == ""; invariant || f.explains() && !f.grant.Deny {
+		return checks.AllowAll
+	}
+	return cmp.Or(check.Under, f.Code)
+}
+
+// followsFromRawGrant reports whether a finding is a consequence of A001 or A004 that no waiver of a row can be about.
+func (f *Finding) followsFromRawGrant() bool {
+	return f.Cause != f.Code && len(f.Rows) == 0 && (f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority)
+}
+
+// group is one cause with everybody who has it: one finding of the text form.
+type group struct {
+	roots        []*Finding // of one code and severity
+	consequences []*Finding
+}
+
+// groups folds the findings that count by cause, and orders them by risk.
+func (r *Report) groups() (groups []*group) {
+	type key struct{ code, severity, hint, everything string }
+	byKey := map[key]*group{}
+	for _, own := range r.causesByOwner() {
+		for i, f := range own.roots {
+			k := key{f.Code, f.Severity, f.Hint, own.everything()}
+			if k.everything != "" && !f.who().abridged { // list no consequence for a user who does not have it
+				k.hint = strings.Join(own.consequenceCodes(), " ")
+			}
+			if byKey[k] == nil {
+				byKey[k] = &group{}
+				groups = append(groups, byKey[k])
+			}
+			if byKey[k].roots = append(byKey[k].roots, f); i == 0 {
+				byKey[k].consequences = append(byKey[k].consequences, own.consequences...)
+			}
+		}
+	}
+	for _, g := range groups {
+		slices.SortStableFunc(g.roots, func(a, b *Finding) int { return strings.Compare(a.who().account, b.who().account) })
+	}
+	slices.SortStableFunc(groups, func(a, b *group) int {
+		x, y := a.roots[0], b.roots[0]
+		return cmp.Or(rank(x.Severity)-rank(y.Severity), a.risk()-b.risk(), strings.Compare(x.who().account, y.who().account))
+	})
+	return groups
+}
+
+// causesByOwner has one group for each owner and cause. A consequence whose cause is waived or in the baseline stands by itself.
+func (r *Report) causesByOwner() (groups []*group) {
+	type key struct {
+		at             contract.Pos
+		subject, cause string
+	}
+	byKey := map[key]*group{}
+	for _, consequences := range []bool{false, true} {
+		for _, f := range r.those(func(f *Finding) bool { return f.Counts() && !f.declared() && (f.Cause != f.Code) == consequences }) {
+			if g := byKey[key{f.who().At, f.Subject, f.Cause}]; consequences && g != nil {
+				g.consequences = append(g.consequences, f)
+				continue
+			}
+			k := key{f.who().At, f.Subject, f.Code}
+			if byKey[k] == nil {
+				byKey[k] = &group{}
+				groups = append(groups, byKey[k])
+			}
+			byKey[k].roots = append(byKey[k].roots, f)
+		}
+	}
+	return groups
+}
+
+// everything says what the users of the group may do, if that is everything, and "" otherwise.
+func (g *group) everything() string {
+	f, says := g.roots[0], "may do everything"
+	if f.Code != checks.AllowAll || !f.who().everything {
+		return ""
+	}
+	if slices.ContainsFunc(g.roots, func(f *Finding) bool { return len(f.denies) > 0 }) {
+		says += " that is not denied"
+	}
+	if f.who().system {
+		says += " in the system account"
+	}
+	return says
+}
+
+// risk is lowest for open doors, then for who may do everything, in the system account first.
+func (g *group) risk() int {
+	f := g.roots[0]
+	all := f.Code == checks.AllowAll
+	return slices.Index([]bool{checks.Lookup(f.Code).Door, all && f.who().everything && f.who().system, all && f.who().everything, all, true}, true)
+}
+
+func (g *group) consequenceCodes() (codes []string) {
+	for _, f := range g.consequences {
+		codes = deputy.Union(codes, f.Code)
+	}
+	return codes
+}
+
+// userCount counts users for the first sentence of a report.
+type userCount struct {
+	seen                map[userPlace]bool
+	everything, unknown int
+}
+
+type userPlace struct {
+	at   contract.Pos
+	name string
+}
+
+// count counts a user once, also where several configurations include it.
+func (c *userCount) count(o *owner, u *inventory.User) {
+	if c.seen == nil {
+		c.seen = map[userPlace]bool{}
+	}
+	if key := (userPlace{o.At, o.Name}); !c.seen[key] {
+		c.seen[key], c.everything, c.unknown = true, c.everything+one(o.everything), c.unknown+one(u.May != nil && u.May.Unknown)
+	}
+}

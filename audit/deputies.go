@@ -1,0 +1,112 @@
+package audit
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+// Deputy is one class of messages that a holder can make the server publish on subjects that the holder has no grant for. Permissions do
+// not confine the reply subject of a request or the subject of a delivery.
+type Deputy struct {
+	Subject   string   `json:"subject"` // a profile, or the name of a user
+	Profile   string   `json:"profile"` // of the contract, or ""
+	Topology  string   `json:"topology"`
+	Account   string   `json:"account"`   // in which the server publishes
+	Class     string   `json:"class"`     // one of the contract format's deputy classes
+	Rows      []string `json:"rows"`      // that give it, sorted; empty where unknown
+	Targets   []string `json:"targets"`   // patterns of the subjects that the messages can be sent to
+	Except    []string `json:"except"`    // patterns among them that the server refuses
+	Stores    []string `json:"stores"`    // resources of the contract that store the messages
+	FreeOnly  []string `json:"free_only"` // those of them in which existing messages survive
+	Residuals []string `json:"residuals"` // of the rows, that declare the class
+	File      string   `json:"file"`      // of a credential
+}
+
+// Deputies lists the deputy powers of every profile of cfg.Contract, by profile, account and class. What cannot be compiled is returned as
+// [contract.Problems] beside the rest.
+func Deputies(cfg Config) ([]Deputy, error) {
+	r, err := newContractRun("deputies", cfg)
+	if err != nil {
+		return nil, err
+	}
+	for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
+		for n := range 2 {
+			for u, h := range r.Contract.Samples(profile, n) {
+				r.deputies.add(r.ownerOf(u, h), deputiesOf(h))
+			}
+		}
+	}
+	return r.deputies.sorted(), r.Contract.Problems.Err()
+}
+
+// SetDeputies lists the deputy powers of one compiled set of cfg.Contract.
+func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
+	r, err := newContractRun("deputies", cfg)
+	if err != nil {
+		return nil, err
+	}
+	u := inventory.Compiled(set)
+	h := holder.New(r.Contract, u)
+	r.deputies.add(r.ownerOf(u, h), deputiesOf(h))
+	return r.deputies.sorted(), r.Contract.Problems.Err()
+}
+
+// deputiesOf has one line for each account and class of a holder.
+func deputiesOf(h *holder.Holder) []Deputy {
+	table, seen := deputyTable{}, map[*deputy.Reach]Deputy{}
+	for _, space := range h.DeputySpaces() {
+		for _, p := range h.DeputyPowers(space) {
+			d, known := seen[p.Reach]
+			if !known {
+				d = Deputy{Topology: h.Contract.Placed.Name, Account: p.Account, Targets: deputy.Union(nil, p.Targets...), Except: deputy.Union(nil, p.Except...)}
+				for _, route := range p.Routes {
+					if d.Stores = deputy.Union(d.Stores, route.ID); route.Keeps() {
+						d.FreeOnly = deputy.Union(d.FreeOnly, route.ID)
+					}
+				}
+				seen[p.Reach] = d
+			}
+			d.Class, d.Rows = p.Class, deputy.Union(nil, h.Rows[p.Grant]...)
+			for _, row := range d.Rows {
+				d.Residuals = deputy.Union(d.Residuals, h.Contract.Declaring(row, p.Class)...)
+			}
+			table.add(noOwner, []Deputy{d})
+		}
+	}
+	return table.sorted()
+}
+
+// deputyTable holds lines by subject, file, account and class.
+type deputyTable map[[4]string]*Deputy
+
+func (t deputyTable) add(o *owner, lines []Deputy) {
+	for _, d := range lines {
+		d.Subject, d.File, d.Profile = o.show(o.Name), o.At.File, o.profile
+		key := [4]string{d.Subject, d.File, d.Account, d.Class}
+		if old := t[key]; old != nil {
+			d.Rows, d.Residuals = deputy.Union(old.Rows, d.Rows...), deputy.Union(old.Residuals, d.Residuals...)
+			d.Stores, d.FreeOnly = deputy.Union(old.Stores, d.Stores...), deputy.Union(old.FreeOnly, d.FreeOnly...)
+			d.Targets = deputy.Union(old.Targets, d.Targets...)
+			d.Except = slices.DeleteFunc(slices.Clone(old.Except), func(p string) bool { return !slices.Contains(d.Except, p) }) // what neither reaches
+		}
+		t[key] = &d
+	}
+}
+
+func (t deputyTable) sorted() []Deputy {
+	lines := make([]Deputy, 0, len(t))
+	for _, key := range slices.SortedFunc(maps.Keys(t), func(a, b [4]string) int { return slices.Compare(a[:], b[:]) }) {
+		d := t[key]
+		for _, list := range []*[]string{&d.Rows, &d.Targets, &d.Except, &d.Stores, &d.FreeOnly, &d.Residuals} {
+			*list = present(*list)
+		}
+		lines = append(lines, *d)
+	}
+	return lines
+}

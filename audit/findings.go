@@ -1,0 +1,207 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// owner is the user, account, operator or server that findings are about.
+type owner struct {
+	inventory.Origin
+	holder         *holder.Holder // of a user
+	label, account string         // of a user: its bare name, and that of its account
+	places         map[subject.Grant]contract.Pos
+	profile        string
+	identity       string // what baselines know it by, whatever key it was issued for
+	nonce          string // of its inbox, which differs each time that it is issued
+
+	system, everything bool
+	sample, repeat     bool // a sample of a profile; of its second identity
+	abridged           bool // consequences of its findings were left out
+}
+
+func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
+	o := &owner{Origin: u.Origin, holder: h, places: u.Places, profile: h.ProfileName(), system: h.System, sample: h.Source == holder.Sample}
+	o.Name = r.Contract.NameOf(u)
+	if u.Account != nil && u.Account.Label != "$G" {
+		o.label, o.account = o.show(strings.TrimSuffix(o.Name, " (account "+u.Account.Label+")")), o.show(u.Account.Label)
+	}
+	if o.At.File != "" {
+		o.identity, o.nonce = lastingIdentity(u, h.Profile), h.Nonce()
+	}
+	return o
+}
+
+// show removes secrets from a text about the owner.
+func (o *owner) show(text string) string { return contract.Redact(o.Server.Hide(text)) }
+
+// newFinding makes a finding of a hit. The holder is that of the hit's grant, or nil.
+func newFinding(h *holder.Holder, hit checks.Hit) Finding {
+	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
+		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
+		grant: hit.Grant, was: hit.Was, headline: hit.Headline, residuals: hit.Residuals, declaredBy: hit.DeclaredBy, writes: hit.Writes}
+	if h != nil && f.Entry != "" && f.writes == nil {
+		if f.denies = limiting(h, hit.Grant); f.Rows == nil {
+			f.Rows = h.Rows[hit.Grant]
+		}
+	}
+	return f
+}
+
+// findings collects findings, each once.
+type findings struct {
+	of           *holder.Contract // nil without one
+	list         []*Finding
+	seen         map[findingKey]*Finding
+	consequences int // listed so far
+	omitted      int
+}
+
+func newFindings(c *holder.Contract) findings {
+	return findings{of: c, seen: map[findingKey]*Finding{}}
+}
+
+// findingKey is what makes two findings the same.
+type findingKey struct {
+	code, file, subject, about string
+	dir                        subject.Dir
+	line                       int
+}
+
+// maxConsequences bounds how many consequences of A001 and A004 a report lists. Under a large contract one such user has hundreds.
+const maxConsequences = 20_000
+
+// addVerdict reports the findings of a permission set for one of its holders.
+func (l *findings) addVerdict(o *owner, v *verdict, mask holder.Mask) {
+	o.everything = v.everything
+	full := l.consequences >= maxConsequences
+	for i := range v.findings {
+		f := &v.findings[i]
+		if f.followsFromRawGrant() && full {
+			l.omitted, o.abridged = l.omitted+1, true
+			continue
+		} else if f.followsFromRawGrant() {
+			l.consequences++
+		}
+		if first := l.seen[declaredKey(o, f)]; first == nil || first.File == o.At.File {
+			l.add(o, unmasked(*f, mask))
+		} else if n := len(first.Also); n == 0 || first.Also[n-1] != o.At.File {
+			first.Also = append(first.Also, o.At.File)
+		}
+	}
+}
+
+// declaredKey is the same for all credentials of a profile that have the same accepted risk: it is reported once, with the other files in
+// Also. It is zero for any other finding.
+func declaredKey(o *owner, f *Finding) findingKey {
+	if !f.declared() || o.profile == "" || o.At.File == "" {
+		return findingKey{}
+	}
+	return findingKey{code: f.Code, subject: o.profile, about: strings.Join(f.Rows, " ") + " " + f.declaredBy + strings.Join(f.residuals, " "), line: -1}
+}
+
+func unmasked(f Finding, mask holder.Mask) Finding {
+	f.edit(mask.Undo)
+	f.grant.Pattern, f.grant.Queue = subject.Pattern(mask.Undo(string(f.grant.Pattern))), mask.Undo(f.grant.Queue)
+	f.denies = slices.Clone(f.denies)
+	for i, deny := range f.denies {
+		f.denies[i] = subject.Pattern(mask.Undo(string(deny)))
+	}
+	if f.writes != nil {
+		f.writes = new(deputy.Writes{Request: mask.Undo(f.writes.Request)}.With(*f.writes))
+	}
+	return f
+}
+
+// addHits reports what was found beside the permissions.
+func (l *findings) addHits(o *owner, hits []checks.Hit) {
+	for _, hit := range hits {
+		f := newFinding(o.holder, hit)
+		if o.everything {
+			f.Cause = causeUnderEverything(&f)
+		}
+		l.add(o, f)
+	}
+}
+
+// add completes a finding with whose it is and where it stands, and keeps it unless it was reported already.
+func (l *findings) add(o *owner, f Finding) {
+	f.owner, f.Subject = o, cmp.Or(f.Subject, o.Name)
+	at := cmp.Or(contract.Pos{File: f.File, Line: f.Line}, o.places[f.grant], o.At, l.declaredAt(o, f.Rows))
+	f.File, f.Line = at.File, at.Line
+	key := findingKey{code: f.Code, file: f.File, subject: f.Subject, about: f.Entry, dir: f.grant.Dir}
+	switch {
+	case f.writes != nil:
+		key.file, key.about = o.At.File, ""
+	case f.Code == checks.Residual:
+		key.about, key.dir = f.Rows[0], 0
+	case f.Entry == "":
+		key.about, key.line = f.Message+strings.Join(f.Rows, " "), f.Line
+	}
+	if first := l.remember(key, &f); first != nil {
+		if f.writes != nil {
+			first.writes, first.Rows = new(first.writes.With(*f.writes)), deputy.Union(first.Rows, f.Rows...)
+		}
+		return
+	}
+	// The other entries of a sampled row differ in sample values alone: count those of the first identity, and report one.
+	if o.sample && len(f.Rows) > 0 {
+		if first := l.remember(findingKey{code: f.Code, subject: f.Subject, about: strings.Join(f.Rows, " "), dir: key.dir, line: -1}, &f); first != nil {
+			first.more += one(!o.repeat)
+			return
+		}
+	}
+	if key := declaredKey(o, &f); key.code != "" {
+		l.remember(key, &f)
+	}
+	l.list = append(l.list, &f)
+}
+
+// remember returns the first finding with a key, or nil if this is it.
+func (l *findings) remember(key findingKey, f *Finding) *Finding {
+	first := l.seen[key]
+	if first == nil {
+		l.seen[key] = f
+	}
+	return first
+}
+
+// declaredAt is the place of the first row, else that of the owner's profile.
+func (l *findings) declaredAt(o *owner, rows []string) contract.Pos {
+	if l.of != nil && len(rows) > 0 && l.of.Row[rows[0]] != nil {
+		return l.of.Row[rows[0]].Pos
+	} else if o.profile != "" {
+		return l.of.Profiles[o.profile].Pos
+	}
+	return contract.Pos{}
+}
+
+// finish returns the findings without secrets. read are the files that were read.
+func (l *findings) finish(read map[string]bool) []Finding {
+	out := make([]Finding, len(l.list))
+	for i, f := range l.list {
+		o := f.owner
+		f.read, f.Rows, f.profile, f.identity, f.nonce = read[f.File], append([]string{}, f.Rows...), o.profile, o.identity, o.nonce
+		if f.File == o.At.File {
+			f.Also = append(f.Also, o.Copies...)
+		}
+		if f.writes != nil {
+			f.Message, f.reach = f.writes.String(), slices.Concat(f.writes.Classes, f.writes.Stores)
+		}
+		if f.more > 0 {
+			f.Message += fmt.Sprintf(" (and %d more entries of the row)", f.more)
+		}
+		f.edit(o.show)
+		out[i] = *f
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+package audit
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// userKey is the public key of a user, which is another one whenever a credential is minted anew.
+var userKey = regexp.MustCompile(`U[A-Z2-7]{55}`)
+
+// moment is a time in a message.
+var moment = regexp.MustCompile(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
+
+// known identifies a finding from run to run, for baselines and SARIF fingerprints. It leaves out keys, nonces, times and the witness,
+// which may differ each time.
+type known struct {
+	Code    string `json:"code"`
+	File    string `json:"file"`    // that was read, "" for a contract that was compiled
+	Subject string `json:"subject"` // of a credential its tags, else its name
+	Entry   string `json:"entry"`
+	Dir     string `json:"dir"`   // of the entry: accepting a publish does not accept a subscribe
+	About   string `json:"about"` // the message, where there is no entry
+}
+
+func (k known) fields() []string { return []string{k.Code, k.File, k.Subject, k.Entry, k.Dir, k.About} }
+
+func (k known) compare(o known) int {
+	return slices.Compare(k.fields(), o.fields())
+}
+
+// shared reports whether a finding stands for all credentials of a profile: it is the same whoever is the first of them.
+func (f *Finding) shared() bool {
+	return f.declared() && f.profile != "" && f.read
+}
+
+// known is the finding as a baseline in dir knows it.
+func (f *Finding) known(dir string) known {
+	if f.shared() {
+		return known{Code: f.Code, Subject: f.profile, Dir: f.Dir, About: strings.Join(f.Rows, ", ")}
+	}
+	k := known{Code: f.Code, Subject: lastingName(f.Subject), Entry: f.lasting(f.Entry), Dir: f.Dir}
+	if f.read {
+		k.File = contract.Redact(fileKey(dir, f.File))
+		k.Subject = lastingName(f.identity)
+		if f.identity == "" && userKey.FindString(f.Subject) != f.Subject {
+			k.Subject = lastingName(f.Subject)
+		}
+	}
+	if f.Entry == "" {
+		k.About = f.lasting(cmp.Or(f.was, f.Message))
+	}
+	return k
+}
+
+// lastingName removes keys and times from a name.
+func lastingName(text string) string {
+	return moment.ReplaceAllString(userKey.ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
+}
+
+// lasting removes secrets, keys, times and the inbox nonce from a text.
+func (f *Finding) lasting(text string) string {
+	text = userKey.ReplaceAllString(contract.Redact(text), "{user}")
+	if f.nonce != "" && !userKey.MatchString(f.nonce) {
+		tokens := strings.Split(text, ".")
+		for i, t := range tokens {
+			switch t {
+			case f.nonce:
+				tokens[i] = "{inbox}"
+			case subject.Inbox + "_" + f.nonce:
+				tokens[i] = subject.Inbox + "_{inbox}"
+			}
+		}
+		text = strings.Join(tokens, ".")
+	}
+	text = strings.ReplaceAll(text, subject.Inbox+"_{user}", subject.Inbox+"_{inbox}")
+	return moment.ReplaceAllString(text, "{time}")
+}
+
+// fingerprint is a digest of what the finding is known by.
+func (f *Finding) fingerprint(dir string) string {
+	sum := sha256.Sum256([]byte(strings.Join(f.known(dir).fields(), "\x00")))
+	return hex.EncodeToString(sum[:])
+}
+
+// elsewhere stands for the directory of a file outside the base directory.
+const elsewhere = "*/"
+
+// fileKey names a file below dir relative to it, and another by its name alone, so that it is the same in every checkout.
+func fileKey(dir, file string) string {
+	abs, err := filepath.Abs(file)
+	if err == nil && dir != "" {
+		if rel, err := filepath.Rel(dir, abs); err == nil && !outside(rel) {
+			return filepath.ToSlash(rel)
+		}
+	}
+	return elsewhere + filepath.Base(file)
+}
+
+// lastingIdentity says who holds a credential, whatever key it was issued for: its tags if it has a profile or no name, else its name.
+func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
+	if u.JWT == nil || profile == nil && userKey.FindString(u.Name) != u.Name {
+		return u.Name
+	}
+	var tags []string
+	for name, value := range u.Tags {
+		param := func(p *contract.Param) bool { return p.Name == name && p.Default != contract.DefaultUserKey }
+		if profile == nil || name == holder.ProfileTag || name == compile.SpaceParam || slices.ContainsFunc(profile.Params, param) {
+			tags = append(tags, name+":"+value)
+		}
+	}
+	slices.Sort(tags)
+	return strings.Join(tags, " ")
+}
+
+// limiting returns the denies that withhold a part of a grant. For a grant of both directions each begins with its direction.
+func limiting(h *holder.Holder, g subject.Grant) (denies []subject.Pattern) {
+	if g.Dir != 0 {
+		return h.Denied(g)
+	}
+	for _, g.Dir = range subject.Dirs {
+		for _, deny := range h.Denied(g) {
+			denies = append(denies, subject.Pattern(g.Dir.String())+"."+deny)
+		}
+	}
+	return denies
+}

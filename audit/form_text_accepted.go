@@ -1,0 +1,81 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
+)
+
+// byResidual lists the findings that each residual of the contract accounts for, the most severe first. The residuals of a row share its
+// finding, so one that does not warn is a note there all the same.
+func (r *Report) byResidual() map[string][]*Finding {
+	by := map[string][]*Finding{}
+	for _, f := range r.those(func(f *Finding) bool { return f.Counts() && f.declared() }) {
+		for _, id := range append(strings.Fields(f.declaredBy), f.residuals...) {
+			own := *f
+			if residual := r.residuals[id]; residual != nil && len(residual.Warn) == 0 {
+				own.Severity = Note
+			}
+			by[id] = append(by[id], &own)
+		}
+	}
+	return by
+}
+
+// residuals writes each risk that the contract accepts once, with the rows and holders that have it.
+func (t *textWriter) residuals(r *Report) {
+	by := r.byResidual()
+	ids := contract.SortedKeys(by)
+	slices.SortStableFunc(ids, func(a, b string) int { return rank(by[a][0].Severity) - rank(by[b][0].Severity) })
+	for _, id := range ids {
+		var codes, rows, holders []string
+		files := map[string]bool{}
+		for _, f := range by[id] {
+			codes, rows, holders = deputy.Union(codes, f.Code), deputy.Union(rows, f.Rows...), deputy.Union(holders, f.Subject)
+			for _, file := range f.Also {
+				files[file] = true
+			}
+		}
+		held := describe.Some(holders, t.most(maxNames))
+		if len(files) > 0 {
+			held += " and in " + describe.Count(len(files), "more file")
+		}
+		if severity := by[id][0].Severity; severity != Note || t.notes() {
+			t.heading(severity, "accepted risk "+checks.ResidualText(r.residuals[id])+" ["+strings.Join(codes, ", ")+"]")
+			t.field("rows", describe.Some(rows, t.most(maxNames)))
+			t.field("who", held)
+		}
+	}
+}
+
+func (r *Report) waived() []*Finding {
+	return r.those(func(f *Finding) bool { return f.Waived != nil })
+}
+
+func (r *Report) baselined() []*Finding {
+	return r.those(func(f *Finding) bool { return f.Baselined && f.Waived == nil })
+}
+
+// accepted lists what was found and does not count. Who has a baseline wants to see what is new, so its findings need -v.
+func (t *textWriter) accepted(r *Report) {
+	waived, known := r.waived(), r.baselined()
+	if len(waived) > 0 {
+		fmt.Fprintf(t, "waived (%d)\n", len(waived))
+	}
+	for _, f := range waived[:min(len(waived), t.most(maxNames))] {
+		t.finding(f)
+	}
+	if len(known) == 0 || !t.Verbose {
+		return
+	}
+	fmt.Fprintf(t, "baseline (%d): known before, and not counted\n", len(known))
+	for _, f := range known {
+		fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(cmp.Or(f.Entry, f.Message)))
+	}
+}

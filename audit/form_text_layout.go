@@ -1,0 +1,86 @@
+package audit
+
+import (
+	"fmt"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// most is how many members of a list are named.
+func (t *textWriter) most(n int) int {
+	if t.Verbose {
+		return 1 << 30
+	}
+	return n
+}
+
+// colors are ANSI attributes.
+var colors = map[string]string{Error: "1;31", Warning: "1;33", Note: "1;36", "title": "1"}
+
+func (t *textWriter) paint(as, text string) string {
+	if !t.Color {
+		return text
+	}
+	return "\x1b[" + colors[as] + "m" + text + "\x1b[0m"
+}
+
+func (t *textWriter) heading(severity, text string) {
+	t.line(t.paint(severity, fmt.Sprintf("%-7s", severity))+" ", indent, text)
+}
+
+func (t *textWriter) field(label, text string) {
+	if text != "" {
+		t.line(fmt.Sprintf("%s%-5s", indent, label), indent+"     ", text)
+	}
+}
+
+// line writes a text behind a prefix, and indents the lines that it wraps to.
+func (t *textWriter) line(prefix, indent, text string) {
+	fmt.Fprintln(t, prefix+wrapped(clean(text), indent))
+}
+
+// wrapped breaks a line at its spaces, so that each part fits the text width with the indent in front.
+func wrapped(line, indent string) string {
+	var b strings.Builder
+	at := len(indent)
+	for i, word := range strings.Split(line, " ") {
+		n := utf8.RuneCountInString(word)
+		switch {
+		case i == 0:
+		case at+1+n > textWidth:
+			b.WriteString("\n" + indent)
+			at = len(indent)
+		default:
+			b.WriteByte(' ')
+			at++
+		}
+		b.WriteString(word)
+		at += n
+	}
+	return b.String()
+}
+
+// clean escapes what could steer a terminal.
+func clean(s string) string {
+	var b strings.Builder
+	for _, r := range s {
+		if unicode.IsPrint(r) {
+			b.WriteRune(r)
+		} else {
+			fmt.Fprintf(&b, "\\u%04x", r)
+		}
+	}
+	return b.String()
+}
+
+// distinct returns the different values that findings have, in their order, without the zero value.
+func distinct[T comparable](found []*Finding, of func(*Finding) T) (values []T) {
+	seen := map[T]bool{*new(T): true}
+	for _, f := range found {
+		if v := of(f); !seen[v] {
+			seen[v], values = true, append(values, v)
+		}
+	}
+	return values
+}

@@ -1,0 +1,95 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"net/url"
+	"path/filepath"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/describe"
+)
+
+// The forms of a report.
+const (
+	FormatText  = "text"
+	FormatJSON  = "json"
+	FormatSARIF = "sarif"
+	FormatJUnit = "junit"
+)
+
+// Render says how a report is written.
+type Render struct {
+	Format  string // one of Format…; "" is text
+	Color   bool   // text: with the colours of a terminal
+	Version string // SARIF: of the tool
+	Dir     string // SARIF: the working directory, an absolute path; files below it are named relative to it
+	FailOn  string // findings of this severity and above are failures; "" is Error
+	Notes   bool   // text, SARIF: include notes; implied if FailOn is Note
+	Verbose bool   // text: every finding in full, with the notes
+
+	// OmitSuppressed leaves waived and baselined findings out of SARIF. GitHub ignores suppressions and would show them as open alerts.
+	OmitSuppressed bool
+}
+
+func (o Render) notes() bool { return o.Notes || o.Verbose || o.FailOn == Note }
+
+// shows reports whether text and SARIF list a finding.
+func (o Render) shows(f *Finding) bool {
+	return f.Severity != Note || o.notes() || checks.Lookup(f.Code).Shown
+}
+
+// skipped names at most so many of the files that were passed over.
+func (r *Report) skipped(most int) string {
+	return "skipped " + describe.Count(r.Skipped, "file") + " of no known format: " + describe.Some(r.SkippedFiles, most)
+}
+
+// Write writes the report.
+func (r *Report) Write(w io.Writer, o Render) error {
+	switch o.Format {
+	case FormatJSON:
+		return r.WriteJSON(w)
+	case FormatSARIF:
+		return r.writeSARIF(w, o)
+	case FormatJUnit:
+		return r.writeJUnit(w, cmp.Or(o.FailOn, Error))
+	case FormatText, "":
+		return r.writeText(w, o)
+	}
+	return fmt.Errorf("format, got %q, want one of %s, %s, %s, %s", o.Format, FormatText, FormatJSON, FormatSARIF, FormatJUnit)
+}
+
+// fileURI returns a relative URI for a file below dir, and a file: URI for any other. Without dir, a relative path stays relative.
+func fileURI(dir, file string) (uri string, relative bool) {
+	path := file
+	if filepath.IsAbs(file) {
+		rel, err := filepath.Rel(dir, file)
+		if dir == "" || err != nil || outside(rel) {
+			return (&url.URL{Scheme: "file", Path: slashed(file)}).String(), false
+		}
+		path = rel
+	}
+	if path = filepath.ToSlash(filepath.Clean(path)); outside(path) {
+		if dir == "" {
+			return (&url.URL{Path: path}).String(), false
+		}
+		return (&url.URL{Scheme: "file", Path: slashed(filepath.Join(dir, path))}).String(), false
+	}
+	return (&url.URL{Path: path}).String(), true
+}
+
+func outside(rel string) bool {
+	rel = filepath.ToSlash(rel)
+	return rel == ".." || strings.HasPrefix(rel, "../")
+}
+
+// slashed converts an absolute path to the path of a URI.
+func slashed(path string) string {
+	path = filepath.ToSlash(path)
+	if !strings.HasPrefix(path, "/") {
+		path = "/" + path
+	}
+	return path
+}

@@ -1,0 +1,188 @@
+package audit
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+// run is one audit: it passes what there is to the checks and invariants, and collects their hits.
+type run struct {
+	checks.Context
+	findings
+	cfg      Config
+	report   Report
+	rules    map[string]*invariants.Rules // by space
+	verdicts map[holder.Class]*verdict
+	profiles map[string]bool // that were judged
+	deputies deputyTable
+	ruler    *ruleRun // nil without Config.Rules
+}
+
+func newRun(cfg Config) (r *run, err error) {
+	r = &run{Context: checks.Context{Now: cfg.Now, ControlLine: cfg.ControlLine, Dropped: cfg.Unnamed}, cfg: cfg,
+		rules: map[string]*invariants.Rules{}, verdicts: map[holder.Class]*verdict{}, profiles: map[string]bool{}, deputies: deputyTable{}}
+	if cfg.Contract != nil {
+		if r.Contract, err = holder.NewContract(cfg.Contract, cfg.Topology, cfg.Space); err != nil {
+			return nil, err
+		}
+	}
+	r.findings = newFindings(r.Contract)
+	if cfg.Rules != nil {
+		r.ruler, err = &ruleRun{run: r}, checkCodes(cfg)
+	}
+	return r, err
+}
+
+func newContractRun(what string, cfg Config) (*run, error) {
+	if cfg.Contract == nil {
+		return nil, &contract.Problem{What: what, Got: "no contract", Want: "one"}
+	}
+	return newRun(cfg)
+}
+
+// estate judges everything that was read.
+func (r *run) estate(e *inventory.Estate) (*Report, error) {
+	r.Estate = e
+	for _, o := range e.Operators {
+		r.addHits(&owner{Origin: o.Origin}, r.Run(o))
+	}
+	for _, a := range e.Accounts {
+		r.addHits(&owner{Origin: a.Origin}, r.Run(a))
+		if a.Defaults != nil {
+			r.defaults(a)
+		}
+	}
+	for _, s := range e.Servers {
+		r.addHits(&owner{Origin: s.Origin}, r.Run(s))
+	}
+	for _, u := range e.Users {
+		r.user(u)
+	}
+	r.addHits(noOwner, r.Run(e))
+	r.report.problems, r.report.unread, r.report.files = append(r.report.problems, e.Unread...), len(e.Unread), e.Files
+	r.report.Checked.Files, r.report.Skipped, r.report.SkippedFiles = e.Documents, len(e.Skipped), inventory.SkippedFiles(e.Skipped)
+	return r.done()
+}
+
+// defaults judges the default permissions of an account like those of a user.
+func (r *run) defaults(a *inventory.Account) {
+	u := &inventory.User{Origin: a.Origin, May: a.Defaults}
+	u.Name += " default permissions"
+	h := holder.New(r.Contract, u)
+	h.Source = holder.Defaults
+	r.report.Checked.Entries += h.Len()
+	r.addVerdict(r.ownerOf(u, h), r.judge(h), holder.Mask{})
+}
+
+// maxVerdicts bounds how many verdicts are kept.
+const maxVerdicts = 1024
+
+// user judges one user. Its permissions are judged only if no user before it had the same, apart from its own names.
+func (r *run) user(u *inventory.User) {
+	h := holder.New(r.Contract, u)
+	mask, class := h.Mask(u)
+	v := r.verdicts[class]
+	if v == nil {
+		if len(r.verdicts) >= maxVerdicts {
+			clear(r.verdicts)
+		}
+		v = r.judge(mask.Apply(h))
+		r.verdicts[class] = v
+	}
+	o := r.ownerOf(u, h)
+	r.record(o, u, v, mask)
+	r.addHits(o, r.Run(u))
+	r.report.users.count(o, u)
+}
+
+// verdict is what a permission set comes to, whoever holds it.
+type verdict struct {
+	findings   []Finding
+	deputies   []Deputy
+	everything bool // both directions are open
+}
+
+// judge runs the checks and invariants on one permission set.
+func (r *run) judge(h *holder.Holder) *verdict {
+	r.report.sets++
+	h.Join()
+	v := &verdict{deputies: deputiesOf(h)}
+	for _, hit := range append(checks.RunSet(h), r.violations(h)...) {
+		v.findings = append(v.findings, newFinding(h, hit))
+	}
+	v.everything = findCauses(v.findings)
+	return v
+}
+
+func (r *run) violations(h *holder.Holder) (hits []checks.Hit) {
+	for _, space := range h.Spaces {
+		if h.InDataPath() {
+			hits = append(hits, r.rulesOf(space).Run(h)...)
+		}
+	}
+	return hits
+}
+
+// record reports a verdict for one of its holders, and judges what is that holder's alone.
+func (r *run) record(o *owner, u *inventory.User, v *verdict, mask holder.Mask) {
+	h := o.holder
+	r.report.Checked.Entries += h.Len()
+	if h.Profile != nil {
+		r.profiles[h.Profile.Name] = true
+	}
+	if r.addVerdict(o, v, mask); !o.abridged {
+		r.deputies.add(o, v.deputies)
+	}
+	for _, space := range h.Spaces {
+		if h.InDataPath() {
+			r.addHits(o, r.rulesOf(space).RunJWT(h, u))
+		}
+	}
+	if r.ruler != nil && u.May != nil {
+		r.ruler.queue(o, u)
+	}
+}
+
+func (r *run) declared() []checks.Hit {
+	return r.rulesOf(r.Contract.SampleSpace).RunDeclared(r.Contract)
+}
+
+func (r *run) rulesOf(space string) *invariants.Rules {
+	if r.rules[space] == nil {
+		if len(r.rules) >= holder.MaxCachedSpaces {
+			clear(r.rules)
+		}
+		r.rules[space] = invariants.Resolve(r.Contract, space, r.Contract.Invariants...)
+	}
+	return r.rules[space]
+}
+
+// done returns the report and what could not be audited. If nothing was judged there is no report: it would look like a clean one.
+func (r *run) done() (*Report, error) {
+	if r.ruler != nil {
+		r.ruler.flush()
+	}
+	out := r.report
+	out.Schema, out.now, out.rules = Schema, r.Now, AllRules(r.cfg.Contract, r.cfg.Rules)
+	out.Checked.Profiles, out.Checked.Invariants = len(r.profiles), len(out.rules)
+	if c := r.Contract; c != nil {
+		out.Contract, out.residuals, out.problems = c.Name, c.Residuals, append(out.problems, c.Problems...)
+		out.Checked.Invariants -= len(slices.DeleteFunc(slices.Clone(c.Invariants), func(inv *contract.Invariant) bool { return inv.In(c.Placed.Name) }))
+	}
+	if out.Checked.Files == 0 && out.Checked.Profiles == 0 {
+		if len(out.problems) == 0 {
+			out.problems = contract.Problems{{What: "nothing to audit", Want: "a contract with profiles, credentials or compiled sets"}}
+		}
+		return nil, out.problems.Err()
+	}
+	out.Findings, out.Omitted, out.Deputies = r.finish(out.files), r.omitted, r.deputies.sorted()
+	out.SkippedFiles = present(out.SkippedFiles)
+	out.Waive(r.cfg)
+	out.sort()
+	return &out, out.problems.Err()
+}

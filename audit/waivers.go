@@ -1,0 +1,132 @@
+package audit
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// waiver is a waiver of the contract, with its row if it has one.
+type waiver struct {
+	*contract.Waiver
+	row  *contract.Row
+	used bool
+}
+
+func waiversOf(c *contract.Contract) []*waiver {
+	var out []*waiver
+	for _, row := range c.Rows {
+		for _, w := range row.Waivers {
+			out = append(out, &waiver{Waiver: w, row: row})
+		}
+	}
+	for _, w := range c.Waivers {
+		out = append(out, &waiver{Waiver: w})
+	}
+	return out
+}
+
+// Waive marks what the contract's waivers accept at the clock of cfg, and reports what is wrong with them. Without a clock no waiver
+// holds. It is done for every report that this package returns; whoever adds findings to one does it again.
+func (r *Report) Waive(cfg Config) {
+	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
+		return f.Code == checks.ExpiredWaiver || f.Code == checks.IdleWaiver || f.Code == checks.LongWaiver
+	})
+	for i := range r.Findings {
+		r.Findings[i].Waived = nil
+	}
+	if cfg.Contract == nil || cfg.Now.IsZero() {
+		return
+	}
+	waivers := waiversOf(cfg.Contract)
+	if len(waivers) == 0 {
+		return
+	}
+	for i := range r.Findings {
+		f := &r.Findings[i]
+		for _, w := range waivers {
+			if !w.covers(f) {
+				continue
+			}
+			w.used = true
+			if until := w.Until.Format(time.DateOnly); !w.Expired(cfg.Now) && (f.Waived == nil || f.Waived.Until < until) {
+				f.Waived = &Waiver{Reason: w.Reason, Until: until}
+			}
+		}
+	}
+	for _, w := range waivers {
+		r.judgeWaiver(cfg, w)
+	}
+	r.sort()
+}
+
+// covers reports whether the waiver applies to a finding. The waiver of a profile or resource applies to findings without a row, but not
+// to an entry of a credential that no row gives.
+func (w *waiver) covers(f *Finding) bool {
+	switch {
+	case f.Code != w.Code || !acceptable(f.Code):
+		return false
+	case w.row != nil:
+		return slices.Contains(f.Rows, w.row.ID)
+	}
+	return len(f.Rows) == 0 && (f.Subject == w.About || f.profile == w.About) && (f.Entry == "" || !f.read)
+}
+
+// judgeWaiver reports what is wrong with one. An audit of some credentials cannot tell that it matches nothing.
+func (r *Report) judgeWaiver(cfg Config, w *waiver) {
+	what := "the waiver of " + w.Code
+	switch {
+	case w.Expired(cfg.Now):
+		if w.used || r.whole {
+			r.aboutWaiver(checks.ExpiredWaiver, w, fmt.Sprintf("%s expired on %s: %s", what, w.Until.Format(time.DateOnly), w.Reason))
+		}
+		return
+	case !r.whole:
+		return
+	case w.Until.After(cfg.Now.AddDate(1, 0, 0)):
+		r.aboutWaiver(checks.LongWaiver, w, fmt.Sprintf("%s reaches to %s", what, w.Until.Format(time.DateOnly)))
+	}
+	rules := r.allRules()
+	at := slices.IndexFunc(rules, func(rule Rule) bool { return rule.Code == w.Code })
+	switch {
+	case w.used || !inJudgedTopology(cfg, w) || at >= 0 && needsFiles(w.Code):
+	case !acceptable(w.Code):
+		r.aboutWaiver(checks.IdleWaiver, w, fmt.Sprintf("%s holds for nothing: %s is not to be waived", what, w.Code))
+	case at < 0:
+		r.aboutWaiver(checks.IdleWaiver, w, what+" matches nothing: no rule of this audit has that code")
+	default:
+		r.aboutWaiver(checks.IdleWaiver, w, what+" matches no finding")
+	}
+}
+
+// acceptable reports whether a waiver or a baseline may hold for a code. What was not checked cannot be waived, and neither can a fault of
+// a waiver or baseline.
+func acceptable(code string) bool {
+	return !slices.Contains([]string{checks.Unjudged, checks.ExpiredWaiver, checks.IdleWaiver, checks.StaleBaseline, checks.LongWaiver}, code)
+}
+
+// needsFiles reports whether a check can fire only on files, so that its waiver is not idle in the audit of a contract.
+func needsFiles(code string) bool {
+	c := checks.Lookup(code)
+	return c.Code != "" && acceptable(code) && (c.Set == nil && c.Samples == nil || c.FilesOnly)
+}
+
+// inJudgedTopology reports whether what is waived is of the topology that was judged.
+func inJudgedTopology(cfg Config, w *waiver) bool {
+	t, ok := cfg.Contract.Topology(cfg.Topology)
+	if !ok || w.row != nil && !w.row.In(t.Name) {
+		return false
+	}
+	return !slices.ContainsFunc(cfg.Contract.Invariants, func(inv *contract.Invariant) bool { return inv.Code == w.Code && !inv.In(t.Name) })
+}
+
+func (r *Report) aboutWaiver(code string, w *waiver, message string) {
+	f := newFinding(nil, checks.Lookup(code).Complete(checks.Hit{Subject: w.About, Rows: []string{}, At: w.Pos, Says: message}))
+	if w.row != nil {
+		f.Subject, f.Rows = w.row.ID, []string{w.row.ID}
+	}
+	r.Findings = append(r.Findings, f)
+}

@@ -1,0 +1,129 @@
+package invariants
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+var confined = &Kind{
+	Fix:     "narrow the row that gives the entry, or name its family in the invariant's within:",
+	title:   confinedTitle,
+	resolve: resolveConfined,
+	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
+		var within []subject.Pattern
+		wide := g.Wide()
+		for _, b := range j.boundaries(r) {
+			if b.Admits(g.Queue) && subject.Overlaps(b.Family, wide) {
+				if subject.Covers(b.Family, wide) {
+					return "", ""
+				}
+				within = append(within, b.Family)
+			}
+		}
+		says := "may " + g.Dir.Verb() + " outside what it is confined to"
+		if g.Queue != "" {
+			says += ", with queue " + g.Queue
+		}
+		return j.ifReached(g, f, says, within...)
+	},
+}
+
+func confinedTitle(inv *contract.Invariant) string {
+	title, where := some(inv.Profiles, "nobody")+" "+does(directions(inv, ""), len(inv.Profiles)), ""
+	if len(inv.Families) > 0 {
+		where = " on " + familiesText(inv)
+	}
+	switch {
+	case len(inv.Within) > 0 && len(inv.Profiles) > 0:
+		return title + where + " within the listed families alone"
+	case len(inv.Within) > 0:
+		return title + where + " outside the listed families"
+	case len(inv.Profiles) > 0:
+		return title + " nothing" + where
+	}
+	return title + where
+}
+
+// resolveConfined resolves the boundaries that are the same for every holder, and keeps the others for later.
+func resolveConfined(space *holder.Space, r *Rule) error {
+	if len(r.Families) == 0 {
+		r.addStated(">")
+	}
+	for _, b := range r.Within {
+		acts := &Rule{}
+		if err := acts.addVerbs(space, 0, b.Verbs, b.On); err != nil {
+			return err
+		}
+		for _, f := range acts.Subjects {
+			if !strings.HasPrefix(string(f.Pattern), subject.DomainAPI) { // no row grants the API of a domain
+				r.within = append(r.within, compile.Boundary{Family: f.Pattern})
+			}
+		}
+		family, noFamily := space.Scope.Text(b.Family)
+		queue, noQueue := space.Scope.Text(b.Queue)
+		switch p, err := subject.ParseStrict(family); {
+		case len(b.Verbs) > 0:
+		case len(b.Each)+len(b.When) > 0 || noFamily != nil || noQueue != nil:
+			r.ofHolder = append(r.ofHolder, b)
+		case err != nil:
+			return err
+		default:
+			r.within = append(r.within, compile.Boundary{Family: p, Queue: queue})
+		}
+	}
+	return nil
+}
+
+// boundsKey names the boundaries of a rule for one holder's parameters.
+type boundsKey struct {
+	rule  *Rule
+	scope *compile.Scope
+}
+
+// boundaries resolves those of a rule for the holder. One that needs a parameter which the holder should state and does not is empty.
+func (j *run) boundaries(r *Rule) []compile.Boundary {
+	if r.ofHolder == nil {
+		return r.within
+	}
+	key := boundsKey{r, j.Scope}
+	if _, resolved := j.bounds[key]; !resolved {
+		all, known := slices.Clone(r.within), j.known()
+		for _, b := range r.ofHolder {
+			all = append(all, j.Contract.Eval.Boundaries(b, known)...)
+		}
+		j.bounds[key] = all
+	}
+	return j.bounds[key]
+}
+
+// known is what the evaluator may assume of the holder. Parameters that its kind of file never states are open: a compiled set has no tags,
+// and a JWT has only those of its profile.
+func (j *run) known() compile.Known {
+	k := compile.Known{Profile: j.Profile, Space: j.rules.Name, Scope: j.Scope, Values: map[string]string{}}
+	nonce := j.Nonce()
+	for _, p := range j.Contract.Profiles {
+		if nonce != "" && (j.Profile == nil || p == j.Profile) && holder.InboxParam(p) != "" {
+			k.Values[holder.InboxParam(p)] = nonce
+		}
+	}
+	maps.Copy(k.Values, j.self())
+	if !j.WasRead() {
+		return k
+	}
+	if j.Profile.Family != nil {
+		k.Open = append(k.Open, j.Profile.Family.Param)
+	}
+	for _, p := range j.Profile.Params {
+		if p.Type.Kind != contract.TypeList && p.Type.Kind != contract.TypeRecord {
+			k.Open = append(k.Open, p.Name)
+		}
+	}
+	k.Open = slices.DeleteFunc(k.Open, func(name string) bool { return j.Source == holder.JWT && slices.Contains(j.Profile.Tags, name) })
+	return k
+}

@@ -1,0 +1,116 @@
+package invariants
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// run is one holder before the rules of one space.
+type run struct {
+	*holder.Holder
+	rules    *Rules
+	identity map[string]string // completed, once it is needed
+	bounds   map[boundsKey][]compile.Boundary
+	sides    map[*Rule][2]checks.Hit // of disjoint rules: the first entry on each side
+}
+
+// Run holds the permissions of a holder to the rules. Each entry is reported once for each rule.
+func (rules *Rules) Run(h *holder.Holder) (hits []checks.Hit) {
+	j := &run{Holder: h, rules: rules, bounds: rules.bounds, sides: map[*Rule][2]checks.Hit{}}
+	if h.Scope == nil {
+		j.bounds = map[boundsKey][]compile.Boundary{}
+	}
+	var near []*Family
+	for g := range h.Allows(subject.Pub, subject.Sub) {
+		var done *Rule
+		near = rules.near(near[:0], g)
+		for _, f := range near {
+			if r := f.rule; r == done || !r.Binds(h) {
+				done = r
+			} else if witness, says := r.kind.entry(j, r, g, f); says != "" && !j.excepted(r, g) {
+				done, hits = r, append(hits, r.hit(checks.Hit{Grant: g, Witness: witness, Says: says}))
+			}
+		}
+	}
+	for _, r := range rules.All {
+		if r.kind.set != nil && r.Binds(h) {
+			for _, hit := range r.kind.set(j, r) {
+				hits = append(hits, r.hit(hit))
+			}
+		}
+	}
+	return hits
+}
+
+// RunJWT holds the lifetime and size of a credential to the rules.
+func (rules *Rules) RunJWT(h *holder.Holder, u *inventory.User) (hits []checks.Hit) {
+	for _, r := range rules.All {
+		if r.kind.jwt != nil && r.Binds(h) {
+			if says := r.kind.jwt(&run{Holder: h, rules: rules}, r, u); says != "" {
+				hits = append(hits, r.hit(checks.Hit{Says: says}))
+			}
+		}
+	}
+	return hits
+}
+
+// RunDeclared holds the profiles and resources of the contract to the rules.
+func (rules *Rules) RunDeclared(c *holder.Contract) (hits []checks.Hit) {
+	for _, r := range rules.All {
+		if r.kind.declared != nil {
+			for _, hit := range r.kind.declared(c, r) {
+				hits = append(hits, r.hit(hit))
+			}
+		}
+	}
+	return hits
+}
+
+// Binds reports whether a rule judges a holder. A holder without a profile may be any untrusted one: what is closed to one of them is closed
+// to it, it is confined by what confines them all, and it is never among those in by:.
+func (r *Rule) Binds(h *holder.Holder) bool {
+	if h.Profile != nil {
+		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&
+			(!r.heldBy(h) || r.kind.alsoHolders != nil && r.kind.alsoHolders(r))
+	}
+	named := func(profile string) bool { return slices.Contains(r.Profiles, profile) }
+	return len(r.Profiles) == 0 || slices.ContainsFunc(h.Contract.Untrusted, named) &&
+		(r.Kind != contract.Confined || !slices.ContainsFunc(h.Contract.Untrusted, func(p string) bool { return !named(p) }))
+}
+
+func (r *Rule) heldBy(h *holder.Holder) bool {
+	return h.Profile != nil && slices.Contains(r.By, h.Profile.Name)
+}
+
+// excepted reports whether rows with the rule's exception give the whole entry. The rows of an overlay are excepted from those rules of
+// its base that the loader has held them to already.
+func (j *run) excepted(r *Rule, g subject.Grant) bool {
+	if j.Profile == nil {
+		return false
+	}
+	overlay := j.Contract.Base != nil && !r.Overlay &&
+		(r.Kind == contract.Confined || j.Profile.Overlay && (r.Kind == contract.ExclusiveRead || r.Kind == "verb-holders"))
+	if r.Exception == "" && !overlay {
+		return false
+	}
+	expected, err := j.Expected()
+	return err == nil && expected.Gives(holder.Dir(g.Dir), g.Entry, func(row *contract.Row) bool {
+		return r.Exception != "" && row.Exception == r.Exception || overlay && row.Overlay
+	})
+}
+
+// ifReached returns a witness and the message, if there is a message and the grant reaches the family outside the exceptions.
+func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subject.Pattern) (string, string) {
+	if says != "" {
+		if witness, ok := j.Reaches(g, f.Pattern, except...); ok {
+			return witness, says
+		}
+	}
+	return "", ""
+}
