@@ -1,0 +1,118 @@
+package natsconf
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+var (
+	// includeWord matches wherever the lexer may see an include, and includePath the path after it as the lexer reads it.
+	includeWord = regexp.MustCompile(`[iİI](?i:nclude)[\p{Z}\s\x{85}\v]`)
+	includePath = regexp.MustCompile(`^[ \t]+(?:'([^'\x00]*)'|"([^"\x00]*)"|([^-\p{Nd}\[{(\\"'\s\x00;}][^\r\n\x00;} \t']*)'?)`)
+	// probe is a file name that is too long for any file system.
+	probe = strings.Repeat("include", 60)
+)
+
+// replaceIncludes loads the included files and puts their keys, with placeholders as values, in the place of each include. To tell an
+// include from the same word in a comment or a string, it parses the text up to the word and sees whether the parser asks for a file.
+func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
+	var done strings.Builder
+	from := 0
+	for _, word := range includeWord.FindAllStringIndex(text, -1) {
+		if word[0] < from || u.bytesLeft < 0 { // in a path; or no further parse will run
+			continue
+		}
+		_, err := u.parse(done.String() + text[from:word[0]] + "include '" + probe + "'")
+		if err == nil || !strings.HasPrefix(err.Error(), "error parsing include file '"+probe) {
+			continue
+		}
+		at, m := position(u.path, text, word[0]), includePath.FindStringSubmatch(text[word[1]-1:])
+		if m == nil {
+			return "", problem(at, "include", "no path that the server can read", "a path in quotes", "")
+		}
+		root, p := u.include(cmp.Or(m[1:]...), at)
+		if p != nil {
+			return "", p
+		}
+		done.WriteString(text[from:word[0]] + "'" + u.mark + "':''")
+		for _, c := range root.Children {
+			placeholder := fmt.Sprint(u.mark, len(u.included))
+			u.included[placeholder] = c
+			fmt.Fprintf(&done, ",%s:'%s'", quoteKey(c.Key), placeholder)
+		}
+		from = word[1] - 1 + len(m[0])
+	}
+	return done.String() + text[from:], nil
+}
+
+func (u *unit) include(written string, at contract.Pos) (*Node, *contract.Problem) {
+	path := filepath.Join(filepath.Dir(u.path), written)
+	switch {
+	case u.Read == nil:
+		return nil, problem(at, "include", "a file relative to nothing", "none in a text without a path",
+			"give the path of the configuration in the place of stdin")
+	case slices.Contains(u.open, path):
+		return nil, problem(at, "include", "a file that includes itself", "an end", "")
+	case len(u.includes) == maxIncludes:
+		return nil, problem(at, "include", fmt.Sprintf("more than %d files", maxIncludes), "fewer", "")
+	}
+	data, err := u.Read(path)
+	if err != nil {
+		why, hint := path+": "+cmp.Or(errors.Unwrap(err), err).Error(), ""
+		if p, ok := errors.AsType[*contract.Problem](err); ok {
+			why = p.What
+		}
+		if strings.HasPrefix(written, "/") || filepath.IsAbs(written) {
+			hint = "the server joins even an absolute include to the folder of the configuration: write the path relative to that folder"
+		}
+		return nil, problem(at, "include", "a file that cannot be read ("+contract.Redact(why)+")", "a readable file", hint)
+	}
+	u.includes = append(u.includes, path)
+	return u.file(path, data)
+}
+
+func position(path, text string, offset int) contract.Pos {
+	before := text[:offset]
+	return contract.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
+}
+
+var blockKey = regexp.MustCompile(`^\s*"?(authorization|accounts|users|permissions|publish|subscribe|allow|deny|tls)"?\s*[:={\[]`)
+
+// blockKeys finds the lines that start with a key that matters for access. The parser keeps only the last of two equal keys, and does
+// not say so.
+func blockKeys(path, text string) (out []*Node) {
+	number := 0
+	for line := range strings.Lines(text) {
+		number++
+		if m := blockKey.FindStringSubmatchIndex(line); m != nil {
+			out = append(out, &Node{Key: line[m[2]:m[3]], At: contract.Pos{File: path, Line: number, Col: m[2] + 1}})
+		}
+	}
+	return out
+}
+
+// overwritten returns the written keys that are missing from the tree. Of several in a row, the first is taken to contain the others.
+func overwritten(root *Node, written []*Node) (out []*Node) {
+	kept := map[contract.Pos]bool{}
+	for n := range root.All() {
+		for i := range 1 + strings.Count(n.Text(), "\n") { // a string may span lines
+			kept[contract.Pos{File: n.At.File, Line: n.At.Line + i}] = true
+		}
+	}
+	lost := func(i int) bool {
+		return i >= 0 && !kept[contract.Pos{File: written[i].At.File, Line: written[i].At.Line}]
+	}
+	for i, n := range written {
+		if lost(i) && !lost(i-1) {
+			out = append(out, n)
+		}
+	}
+	return out
+}

@@ -1,0 +1,108 @@
+package natsconf
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Unknown is something that the configuration refers to and that was not read.
+type Unknown struct {
+	At      contract.Pos
+	What    string // "$NAME", or the path of a file
+	Matters bool   // it may change who gets in, or with which permissions
+}
+
+// neutralKeys are the keys whose value decides neither who may do what nor whether the server accepts another value.
+var neutralKeys = strings.Fields(`password token key prev_key server_name store_dir host port listen http http_port advertise
+	client_advertise cluster_advertise cert_file key_file ca_file credentials pid_file log_file server_tags debug trace timeout dir
+	max_mem max_file max_memory_store max_file_store max_connections`)
+
+// accessKeys are the top-level keys, and the keys of listeners, below which a value decides who may do what.
+var accessKeys = strings.Fields(`authorization accounts no_auth_user system_account system operator trusted resolver_preload mappings
+	default_sentinel verify verify_and_map account`)
+
+// Unknowns lists the unset variables, and the operator JWTs and certificates that cannot be read here.
+func (c *Config) Unknowns() (out []Unknown) {
+	for n := range c.Root.All() {
+		switch {
+		case n.Unset && n.Used && !c.isOption(n): // listed where it is used
+		case n.Unset && usualVariable.MatchString(n.Text()):
+			out = append(out, Unknown{n.At, n.Text(), decidesAccess(n)})
+		case n.Unset:
+			out = append(out, Unknown{n.At, "the variable of " + strings.TrimSuffix(n.Name, "/"), decidesAccess(n)})
+		case n.Text() != "" && (n.Name == "cert_file" || n.Name == "ca_file"): // private keys are never opened
+			if _, data := c.readBeside(n.Text()); data == nil {
+				out = append(out, Unknown{n.At, n.Text(), false})
+			}
+		}
+	}
+	for _, op := range c.Operators() {
+		if op.Missing && !op.Unset {
+			out = append(out, Unknown{op.At, op.Text(), true})
+		}
+	}
+	return out
+}
+
+func (c *Config) isOption(n *Node) bool { return n.Parent == c.Root && KnownKey(n.Key) }
+
+func decidesAccess(n *Node) bool {
+	if _, block := spellings[n.Name]; block && n.Name != "jetstream" {
+		return true
+	}
+	for p := n; p != nil; p = p.Parent {
+		if slices.Contains(accessKeys, p.Name) {
+			return !slices.Contains(neutralKeys, n.Name) && !slices.Contains([]string{"user", "nkey", "issuer", "xkey"}, n.Name)
+		}
+	}
+	return false
+}
+
+// maxFiles bounds how many operators and certificates of one configuration are read.
+const maxFiles = 32
+
+// Operator is an entry of the operator key.
+type Operator struct {
+	*Node
+	File    string // that holds the JWT; "" if the JWT stands in the configuration
+	JWT     string // "" unless it is a valid operator JWT
+	Missing bool   // its file or variable is not here
+}
+
+// Operators returns the operators that the configuration trusts.
+func (c *Config) Operators() (out []Operator) {
+	for _, n := range c.Root.Get("operator").Items() {
+		op, data := Operator{Node: n}, []byte(n.Text())
+		if n.Text() != "" && !strings.HasPrefix(n.Text(), "eyJ") {
+			op.File, data = c.readBeside(n.Text())
+			op.Missing = data == nil
+		}
+		token, _ := jwt.ParseDecoratedJWT(data)
+		if _, err := jwt.DecodeOperatorClaims(token); err == nil {
+			op.JWT = token
+		}
+		out = append(out, op)
+	}
+	return out
+}
+
+// readBeside reads a file that the server would open from its working directory: from ours, or else beside the configuration.
+func (c *Config) readBeside(name string) (path string, data []byte) {
+	for _, path := range []string{name, filepath.Join(filepath.Dir(c.path), name)} {
+		data, tried := c.files[path]
+		if !tried && c.read != nil && len(c.files) < 2*maxFiles {
+			data, _ = c.read(path)
+			data = slices.Clone(data[:min(len(data), jwt.MaxTokenSize)])
+			c.files[path] = data
+		}
+		if data != nil {
+			return path, data
+		}
+	}
+	return "", nil
+}
