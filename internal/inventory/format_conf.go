@@ -1,12 +1,156 @@
 package inventory
 
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
 // confState keeps the configurations until the last file is read: one that another includes is not listed alone.
-type confState struct{}
+type confState struct {
+	loaded   []loadedConf
+	includes []string
+}
 
-func isConf(f *file) bool { return false }
+type loadedConf struct {
+	*natsconf.Config
+	name  string // of the server in findings
+	named bool
+}
 
-func readConf(r *reader, f *file) error { return errForeign }
+// natsKeys are top-level keys that hardly any other program's configuration has.
+const natsKeys = "authorization|accounts|operator|no_auth_user|system_account|resolver_preload|leafnodes|jetstream|mqtt|" +
+	"max_control_line|max_payload"
 
-// finishConfs adds to r.Servers, r.Accounts, r.Users (Origin, Label, Account, May, Types, Login, Places), r.Files and r.Documents.
-// Preloaded accounts go through r.addJWT, operators through decodeJWT and r.knowOperator. link sets the flags of Powers afterwards.
-func finishConfs(r *reader) { _ = r.confs }
+var (
+	natsKeyInText = regexp.MustCompile(`(?i)(?:^|[\n{;,])[ \t\r]*["']?(?:` + natsKeys + `)["']?[ \t]*[:={ ]`)
+	natsKey       = regexp.MustCompile(`^(?:` + natsKeys + `|cluster|gateway|websocket)$`)
+	commonKey     = regexp.MustCompile(`^(?:port|host|listen|debug|trace|log_?file|pid_?file|syslog|server_name|max_connections)$`)
+)
+
+// isConf reports whether a file is worth parsing as a nats-server configuration.
+func isConf(f *file) bool {
+	switch {
+	case bytes.IndexByte(f.text, 0) >= 0:
+		return false
+	case filepath.Ext(f.name) == ".conf":
+		return true
+	}
+	return !bytes.HasPrefix(bytes.TrimSpace(f.text), []byte(tokenStart)) && !bytes.Contains(f.text, []byte("-----BEGIN ")) &&
+		utf8.Valid(f.text) && natsKeyInText.Match(f.text) && !isCompiled(f)
+}
+
+func readConf(r *reader, f *file) error {
+	o := natsconf.Options{Env: os.LookupEnv}
+	if f.dir != "" {
+		o.Read = natsconf.ReadFile
+	}
+	c, err := loadConf(o, f)
+	if err == nil {
+		r.confs.loaded = append(r.confs.loaded, loadedConf{c, "server", f.named})
+		r.confs.includes = append(r.confs.includes, c.Includes...)
+	}
+	return err
+}
+
+// loadConf parses a file and decides by its name and its top-level keys whether it is for nats-server.
+func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
+	dotConf := filepath.Ext(f.name) == ".conf"
+	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats"))
+	c, err := natsconf.Load(o, f.name, f.text)
+	ours := expected || dotConf && natsKeyInText.Match(f.text)
+	if err == nil {
+		var known, foreign, telling, uncommon bool
+		for _, n := range c.Root.Fields() {
+			ok := natsconf.KnownKey(n.Key)
+			known, foreign = known || ok, foreign || !ok && !n.Used
+			telling, uncommon = telling || natsKey.MatchString(n.Name), uncommon || ok && !commonKey.MatchString(n.Name)
+		}
+		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign
+	}
+	switch {
+	case !ours:
+		return nil, errors.Join(err, errForeign)
+	case len(f.raw) != len(f.text): // Load reports the byte order mark
+		return natsconf.Load(o, f.name, f.raw)
+	}
+	return c, err
+}
+
+// finishConfs lists the servers with their accounts and users.
+func finishConfs(r *reader) {
+	included := map[string]bool{}
+	for _, path := range r.confs.includes {
+		r.Files[path], included[realPath(path)] = true, true
+	}
+	r.Skipped = slices.DeleteFunc(r.Skipped, func(s Skipped) bool { return len(included) > 0 && included[realPath(s.File)] })
+	for _, c := range r.confs.loaded {
+		if !c.named && included[realPath(c.Root.At.File)] {
+			continue
+		}
+		s := newServer(c.name, c.Config)
+		r.Documents++
+		r.Files[s.At.File] = true
+		r.Servers, r.Accounts = append(r.Servers, s), append(r.Accounts, s.Accounts...)
+		r.Users = append(r.Users, slices.DeleteFunc(slices.Clone(s.Users), func(u *User) bool { return u.May == nil })...)
+		r.readOperators(s)
+		r.readPreloads(s)
+	}
+	for _, s := range r.Servers {
+		if s.Sentinel != nil {
+			r.join(s.Sentinel)
+		}
+	}
+}
+
+func realPath(path string) string {
+	abs, _ := filepath.Abs(path)
+	real, _ := filepath.EvalSymlinks(abs)
+	return cmp.Or(real, abs)
+}
+
+// readOperators makes the server's operators known to the estate, without listing them.
+func (r *reader) readOperators(s *Server) {
+	if key := s.Conf.SystemAccount(); s.OperatorMode && !strings.HasPrefix(key, "$") {
+		s.SystemKey = key
+	}
+	missing := false
+	for _, n := range s.Conf.Root.Get("trusted").Items() {
+		s.TrustedKeys, missing = append(s.TrustedKeys, n.Text()), missing || n.Unset
+	}
+	for _, op := range s.Conf.Operators() {
+		claims, err := jwt.DecodeOperatorClaims(op.JWT)
+		if err != nil {
+			missing = true
+			continue
+		}
+		r.knowOperator(Origin{At: contract.Pos{File: cmp.Or(op.File, s.At.File)}}, claims)
+		s.TrustedKeys = append(append(s.TrustedKeys, claims.Subject), claims.SigningKeys...)
+		s.SystemKey = cmp.Or(s.SystemKey, claims.SystemAccount)
+	}
+	if missing {
+		s.TrustedKeys = nil
+	}
+}
+
+// readPreloads lists the accounts of resolver_preload. An entry that is no account JWT is among the server's refusals.
+func (r *reader) readPreloads(s *Server) {
+	for _, n := range s.Conf.Root.Get("resolver_preload").Fields() {
+		if claims, err := jwt.DecodeAccountClaims(n.Text()); err == nil {
+			if err := r.addClaims(Origin{At: s.At, Server: s}, n.Text(), claims); err != nil {
+				r.fail(s.At.File, err)
+			}
+		}
+	}
+}

@@ -136,7 +136,7 @@ func (c *Config) duplicateUsers() (out []Refusal) {
 // complete reports whether every value that another one may depend on is known.
 func (c *Config) complete() bool {
 	for n := range c.Root.All() {
-		if n.Unset && (!n.Used || c.isOption(n)) && !slices.Contains(neutralKeys, n.Name) {
+		if n.Unset && !c.isVariable(n) && !slices.Contains(neutralKeys, n.Name) {
 			return false
 		}
 	}

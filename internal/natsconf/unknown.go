@@ -22,19 +22,19 @@ var neutralKeys = strings.Fields(`password token key prev_key server_name store_
 	client_advertise cluster_advertise cert_file key_file ca_file credentials pid_file log_file server_tags debug trace timeout dir
 	max_mem max_file max_memory_store max_file_store max_connections`)
 
-// accessKeys are the top-level keys, and the keys of listeners, below which a value decides who may do what.
-var accessKeys = strings.Fields(`authorization accounts no_auth_user system_account system operator trusted resolver_preload mappings
-	default_sentinel verify verify_and_map account`)
+// accessKeys are the keys whose value decides who gets in, or with which permissions.
+var accessKeys = strings.Fields(`authorization accounts accounts/ users permissions default_permissions publish subscribe allow deny
+	allow_responses no_auth_user default_sentinel exports imports mappings cluster gateway leafnodes websocket mqtt`)
 
 // Unknowns lists the unset variables, and the operator JWTs and certificates that cannot be read here.
 func (c *Config) Unknowns() (out []Unknown) {
 	for n := range c.Root.All() {
 		switch {
-		case n.Unset && n.Used && !c.isOption(n): // listed where it is used
+		case n.Unset && c.isVariable(n): // listed where it is used
 		case n.Unset && usualVariable.MatchString(n.Text()):
-			out = append(out, Unknown{n.At, n.Text(), decidesAccess(n)})
+			out = append(out, Unknown{n.At, n.Text(), slices.Contains(accessKeys, n.Name)})
 		case n.Unset:
-			out = append(out, Unknown{n.At, "the variable of " + strings.TrimSuffix(n.Name, "/"), decidesAccess(n)})
+			out = append(out, Unknown{n.At, "the variable of " + strings.TrimSuffix(n.Name, "/"), slices.Contains(accessKeys, n.Name)})
 		case n.Text() != "" && (n.Name == "cert_file" || n.Name == "ca_file"): // private keys are never opened
 			if _, data := c.readBeside(n.Text()); data == nil {
 				out = append(out, Unknown{n.At, n.Text(), false})
@@ -43,25 +43,14 @@ func (c *Config) Unknowns() (out []Unknown) {
 	}
 	for _, op := range c.Operators() {
 		if op.Missing && !op.Unset {
-			out = append(out, Unknown{op.At, op.Text(), true})
+			out = append(out, Unknown{op.At, op.Text(), false})
 		}
 	}
 	return out
 }
 
-func (c *Config) isOption(n *Node) bool { return n.Parent == c.Root && KnownKey(n.Key) }
-
-func decidesAccess(n *Node) bool {
-	if _, block := spellings[n.Name]; block && n.Name != "jetstream" {
-		return true
-	}
-	for p := n; p != nil; p = p.Parent {
-		if slices.Contains(accessKeys, p.Name) {
-			return !slices.Contains(neutralKeys, n.Name) && !slices.Contains([]string{"user", "nkey", "issuer", "xkey"}, n.Name)
-		}
-	}
-	return false
-}
+// isVariable reports whether n defines a variable and is no setting as well.
+func (c *Config) isVariable(n *Node) bool { return n.Used && (n.Parent != c.Root || !KnownKey(n.Key)) }
 
 // maxFiles bounds how many operators and certificates of one configuration are read.
 const maxFiles = 32
