@@ -41,7 +41,7 @@ func TestConfSecrets(t *testing.T) {
 		{"A096", `authorization { user: u, password: $Hidden1 }`},
 	} {
 		r := confAudit(t, confText(tt.text))
-		got := slices.DeleteFunc(confCodes(r), func(code string) bool { return code != "A062" && code < "A068" })
+		got := slices.DeleteFunc(confCodes(r), func(code string) bool { return code != "A062" && code != "A068" && code < "A090" })
 		var out strings.Builder
 		if err := r.Write(&out, audit.Render{Format: audit.FormatJSON}); err != nil || strings.Contains(out.String(), "Hidden") {
 			t.Errorf("%s: got %v, or a secret:\n%s", tt.text, err, &out)

@@ -1,6 +1,7 @@
 package checks_test
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"regexp"
@@ -14,6 +15,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
 // confFatal keeps the fatal error of a server.
@@ -100,7 +103,7 @@ func TestConfIgnoredSettings(t *testing.T) {
 		{"", "HOST: 127.0.0.1, host: $HOST\nauthorization {\nLIMITS\nusers: [{user: u, password: p}] }", false},
 	} {
 		text := confText(tt.text)
-		got := slices.DeleteFunc(confCodes(confAudit(t, text)), func(code string) bool { return code < "A066" })
+		got := slices.DeleteFunc(confCodes(confAudit(t, text)), func(code string) bool { return !strings.Contains("A066 A068 A099", code) })
 		s := confServer(t, text)
 		if strings.Join(got, " ") != tt.code || tt.unlimited && !confMay(t, s, confAs("u"), func(nc *nats.Conn) error { return nc.Publish("other", nil) }) {
 			t.Errorf("%s: got %v, want %q, and unlimited: %v", tt.text, got, tt.code, tt.unlimited)
@@ -108,5 +111,32 @@ func TestConfIgnoredSettings(t *testing.T) {
 	}
 	if !confFires(t, "A099", "listen: 4222, port: 4223") || confFires(t, "A099", `listen: "h:4222", port: 4222`) {
 		t.Error("want A099 only where listen and port differ")
+	}
+}
+
+// Released baselines and fingerprints know the findings of the fixtures by the texts of testdata/conf-keys.txt.
+func TestConfKeysOfFindings(t *testing.T) {
+	t.Parallel()
+	got := map[string]bool{}
+	for _, f := range confFixtures() {
+		ctx := &checks.Context{Estate: inventory.ReadBytes("server.conf", []byte(f.text)), ControlLine: 40000}
+		run := func(name string, on any) {
+			for _, h := range ctx.Run(on) {
+				got[fmt.Sprintf("%s %s | %s | %s\n", h.Code, f.name, cmp.Or(h.Subject, name), cmp.Or(h.Was, h.Says))] = true
+			}
+		}
+		run("server", ctx.Estate.Servers[0])
+		for _, u := range ctx.Estate.Users {
+			run(u.Name, u)
+		}
+	}
+	want, err := os.ReadFile("testdata/conf-keys.txt")
+	if len(want) == 0 {
+		t.Fatal(err)
+	}
+	for line := range strings.Lines(string(want)) {
+		if !got[line] {
+			t.Errorf("lost: %s", line)
+		}
 	}
 }

@@ -40,7 +40,7 @@ var topics = [][2]string{{"no_auth_user", "no_auth_user"}, {"mqtt", "mqtt"}, {"l
 	{"cookie", "websocket"}, {"gateway", "gateway"}, {"cluster", "cluster"}, {"leaf", "leafnodes"}, {"sentinel", "default_sentinel"},
 	{"resolver", "resolver"}, {"on the system", "accounts"}, {"system", "system_account"}, {"system", "system"}, {"operator", "operator"},
 	{"max_payload", "max_payload"}, {"max_pending", "max_pending"}, {"lame duck", "lame_duck_grace_period"}, {"https", "https_port"},
-	{"https", "https"}, {"store_dir", "store_dir"}, {"jetstream", "jetstream"}, {"domain", "jetstream"}, {"can not have a single", "leafnodes"},
+	{"https", "https"}, {"store_dir", "store_dir"}, {"jetstream", "jetstream"}, {"domain", "jetstream"},
 	{"not have a", "authorization"}, {"callout", "authorization"}, {"account", "accounts"}}
 
 // refusal gives an error of the server its position and its final wording. w wrote the text that the server read.
@@ -100,8 +100,7 @@ func isEntry(n *Node) bool {
 func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	words, topic := strings.ToLower(quoted.ReplaceAllString(said, "")), c.Root
 	for _, t := range topics {
-		// The reader says "Can not have" about the authorization block, NewServer says "can not have" about leafnodes.
-		if n := c.Root.Get(t[1]); n != nil && strings.Contains(words, t[0]) && !(t[1] == "leafnodes" && globalReason.MatchString(said)) {
+		if n := c.Root.Get(t[1]); n != nil && strings.Contains(words, t[0]) {
 			topic = n
 			break
 		}
