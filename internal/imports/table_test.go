@@ -136,7 +136,7 @@ var table = map[string]rule{
 	"internal/greeting": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf,
 		"os/exec": "a connection starts nothing"}},
 	"internal/trust": {
-		may: []string{"internal/contract", "internal/greeting", jwt, nkeys, yaml, flock},
+		may: []string{"internal/contract", "internal/greeting", "internal/source", jwt, nkeys, yaml, flock},
 		never: map[string]string{opa: whyNoOPA, natsServer: "the directory outlives the broker that runs on it", natsGo: "it holds the keys; it never speaks to a broker with them",
 			"os/exec": "no other program handles seeds", module + "/compile": "keys do not depend on what is compiled with them"},
 		mayNotName: map[string]string{"net/http": "of the network it only asks whether the recorded broker still listens"},

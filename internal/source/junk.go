@@ -1,6 +1,7 @@
 package source
 
 import (
+	"os"
 	"slices"
 	"strings"
 )
@@ -15,4 +16,10 @@ func Junk(name string) bool {
 		}
 	}
 	return slices.Contains([]string{".DS_Store", ".AppleDouble", ".directory", "@eaDir", "Thumbs.db", "desktop.ini", "Icon\r"}, name)
+}
+
+// ReadDir is [os.ReadDir] without the entries that are [Junk].
+func ReadDir(dir string) ([]os.DirEntry, error) {
+	entries, err := os.ReadDir(dir)
+	return slices.DeleteFunc(entries, func(e os.DirEntry) bool { return Junk(e.Name()) }), err
 }

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // claim is a file that says that a process runs a stock nats-server on the directory. The server writes its pid file before
@@ -33,7 +35,7 @@ func (d *Dir) claims() ([]claim, error) {
 	} else if !errors.Is(err, fs.ErrNotExist) && !isDir(d.join(pidFile)) {
 		return nil, fmt.Errorf("pid file: %w", err)
 	}
-	entries, err := os.ReadDir(d.path)
+	entries, err := source.ReadDir(d.path)
 	if err != nil {
 		return nil, fmt.Errorf("ports files: %w", err)
 	}

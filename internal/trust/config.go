@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // What a server configuration says where the caller says nothing.
@@ -114,12 +115,13 @@ func (d *Dir) WriteServerConfig(o ServerOptions) (path string, changed bool, err
 func quote(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
+	valid := utf8.ValidString(s)
 	for _, c := range []byte(s) {
 		switch {
 		case c == '"' || c == '\\':
 			b.WriteByte('\\')
 			b.WriteByte(c)
-		case c < ' ' || c == 0x7f:
+		case c < ' ' || c == 0x7f || c > 0x7f && !valid:
 			fmt.Fprintf(&b, `\x%02x`, c)
 		default:
 			b.WriteByte(c)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // SystemIssuer signs users of a new system account. Its seed exists in memory only, for the length of the call it is given to.
@@ -72,7 +74,7 @@ func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err
 
 // checkOurs refuses to make a space directory out of one that holds something else.
 func (d *Dir) checkOurs() error {
-	entries, err := os.ReadDir(d.path)
+	entries, err := source.ReadDir(d.path)
 	if err != nil {
 		return fmt.Errorf("directory: %w", err)
 	}

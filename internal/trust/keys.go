@@ -11,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 const keySuffix = ".nk"
@@ -89,7 +91,7 @@ func (d *Dir) checkKeys() error {
 		if err != nil {
 			return fmt.Errorf("keys: %w", err)
 		}
-		if e.IsDir() || !strings.HasSuffix(e.Name(), keySuffix) {
+		if e.IsDir() || source.Junk(e.Name()) || !strings.HasSuffix(e.Name(), keySuffix) {
 			return nil
 		}
 		if err := checkKeyFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {

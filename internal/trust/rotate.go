@@ -9,6 +9,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // rotatingSuffix is of the note that a signing key is being replaced; it stands from before the first change to after the last.
@@ -43,6 +45,9 @@ func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 // readNote reads a note; an absent one is false.
 func (d *Dir) readNote(rel string, into any) (bool, error) {
 	text, err := d.readFile(rel)
+	if err == nil {
+		text, err = source.Text(d.join(rel), text) // people edit servers.json
+	}
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}

@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 const (
@@ -176,7 +177,7 @@ func (d *Dir) AccountIDs(space string) ([]string, error) {
 
 // list is the entries of a directory by name, none where it does not exist.
 func (d *Dir) list(rel string) ([]string, error) {
-	entries, err := os.ReadDir(d.join(rel))
+	entries, err := source.ReadDir(d.join(rel))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list: %w", err)
 	}
