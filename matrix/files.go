@@ -215,7 +215,8 @@ func (b *bundle) need(given bool, fsys fs.FS, dir, name string) {
 }
 
 func (b *bundle) profileFiles(fsys fs.FS, dir, label string) {
-	for _, name := range b.yamlNames(fsys, dir, label) {
+	names := b.yamlNames(fsys, dir, label)
+	for _, name := range names {
 		if !strings.HasSuffix(name, ".yaml") {
 			b.fail(path.Join(label, name), fmt.Sprintf("file %q is not part of a contract", name), "a name that ends in .yaml")
 			continue
@@ -228,7 +229,7 @@ func (b *bundle) profileFiles(fsys fs.FS, dir, label string) {
 			b.fail(path.Join(label, e.Name()), "a directory among the profiles is not read", "profiles/*.yaml")
 		}
 	}
-	if len(b.profiles) == 0 && !b.overlay() {
+	if len(names) == 0 && !b.overlay() {
 		b.fail(label, "no profile files", "profiles/*.yaml")
 	}
 }

@@ -8,7 +8,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 //go:embed scaffold overlays schema/contract.schema.json
@@ -55,15 +58,19 @@ func scaffold(dir, from string) (err error) {
 	if err != nil {
 		return err
 	}
-	var written []string
+	var written, made []string // files, and directories with each parent before its children
 	defer func() {
 		if err != nil {
 			for _, file := range written {
 				err = errors.Join(err, os.Remove(file))
 			}
+			for _, dir := range slices.Backward(made) {
+				_ = os.Remove(dir) // the error may be that it could not be made
+			}
 		}
 	}()
 	put := func(file string, data []byte) error {
+		made = append(made, missingDirs(filepath.Dir(file))...)
 		if err := writeFile(file, data); err != nil {
 			return err
 		}
@@ -91,8 +98,16 @@ func scaffold(dir, from string) (err error) {
 	return put(filepath.Join(dir, "contract.schema.json"), Schema())
 }
 
+// missingDirs lists the directories of a path that do not exist, the outermost first.
+func missingDirs(dir string) []string {
+	if _, err := os.Lstat(dir); !errors.Is(err, fs.ErrNotExist) || filepath.Dir(dir) == dir {
+		return nil
+	}
+	return append(missingDirs(filepath.Dir(dir)), dir)
+}
+
 func emptyDir(dir string) error {
-	entries, err := os.ReadDir(dir)
+	entries, err := source.ReadDir(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -86,7 +87,7 @@ func lines(err error) []messageLine {
 	var problems contract.Problems
 	if errors.As(err, &problems) {
 		out := make([]messageLine, 0, min(len(problems), mostLines+1))
-		for i, p := range problems {
+		for i, p := range source.CausesFirst(problems) {
 			if i == mostLines {
 				return append(out, messageLine{fmt.Sprintf("and %d more", len(problems)-i), ""})
 			}

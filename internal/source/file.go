@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -58,6 +59,9 @@ func (f *Files) Text(path string, most int64) ([]byte, error) {
 	text, err := Text(path, data)
 	if err != nil {
 		return nil, err
+	}
+	if fence := codeFence(path, text); fence != nil {
+		return nil, fence
 	}
 	return text, nil
 }
@@ -134,6 +138,9 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 		r.Add(*p)
 		return Node{}
 	}
+	if !utf8.ValidString(name) { // an fs.FS opens no such file
+		return fail(&contract.Problem{What: "name is not UTF-8", Hint: "rename it"})
+	}
 	info, err := fs.Stat(fsys, name)
 	if err != nil {
 		return fail(unreadable(err))
@@ -178,7 +185,8 @@ func irregular(mode fs.FileMode) *fault {
 }
 
 func tooLarge(most int64) *fault {
-	return &fault{contract.Problem{What: "is too large", Got: fmt.Sprintf("more than %d bytes", most), Want: "less", Hint: "split it"}}
+	return &fault{contract.Problem{What: "is too large", Got: fmt.Sprintf("more than %d bytes", most), Want: "less",
+		Hint: "check that it is the right file; cotalctl explain files lists the limits"}}
 }
 
 func readRegular(path string, most int64) ([]byte, error) {

@@ -2,6 +2,8 @@ package source
 
 import (
 	"errors"
+	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -41,3 +43,24 @@ func (r *Report) AddErr(err error) {
 
 // Err returns all errors sorted by position as [Errors], or nil.
 func (r *Report) Err() error { return r.errs.Err() }
+
+// screenful is how many errors a reader takes in at once.
+const screenful = 10
+
+// CausesFirst orders a long list of errors for printing. A misspelt key drops everything that is declared below it, and each use of those
+// names is another error. So unknown keys come first, and names that are not declared last. A short list keeps its order.
+func CausesFirst(errs Errors) Errors {
+	if len(errs) <= screenful {
+		return errs
+	}
+	rank := func(e *Error) int {
+		switch {
+		case strings.HasPrefix(e.What, "unknown key "):
+			return 0
+		case strings.HasSuffix(e.What, " is not declared"):
+			return 2
+		}
+		return 1
+	}
+	return slices.SortedStableFunc(slices.Values(errs), func(a, b *Error) int { return rank(a) - rank(b) })
+}

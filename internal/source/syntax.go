@@ -155,13 +155,21 @@ func (u unseen) cause(file string, text []byte, err error) Error {
 	if !ok {
 		return Error{Pos: At(file, nil, 0), What: "not valid YAML: " + err.Error()}
 	}
-	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
-		return Error{Pos: At(file, nil, 0), What: "a code fence (```) around the text", Want: "the text alone", Hint: "remove the lines that begin with ```"}
+	if fence := codeFence(file, text); fence != nil {
+		return *fence
 	}
 	if i := slices.IndexFunc(u.blanks, func(b blank) bool { return b.compare(e.at) <= 0 && b.separates(text) }); i >= 0 {
 		return u.blanks[i].wrong(file)
 	}
 	return Error{Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
+}
+
+// codeFence reports a text that was copied from Markdown with its fence.
+func codeFence(file string, text []byte) *Error {
+	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
+		return &Error{Pos: At(file, nil, 0), What: "a code fence (```) around the text", Want: "the text alone", Hint: "remove the lines that begin with ```"}
+	}
+	return nil
 }
 
 var blankNames = map[rune]string{0xA0: "no-break space", 0x202F: "narrow no-break space", 0x3000: "ideographic space", 0x200B: "zero-width space",
