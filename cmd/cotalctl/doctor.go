@@ -75,7 +75,7 @@ func (c *doctorCmd) Run(a *app) error {
 		return err
 	}
 	if c.From != "" {
-		snapshot, err := readSnapshot(c.From)
+		snapshot, err := a.readSnapshot(c.From)
 		if err != nil {
 			return err
 		}

@@ -80,8 +80,8 @@ const maxSnapshot = 256 << 20
 
 const hintSnapshot = "name a file that cotalctl doctor --snapshot wrote"
 
-func readSnapshot(path string) (*doctor.Snapshot, error) {
-	data, err := source.ReadFileUpTo(path, maxSnapshot)
+func (a *app) readSnapshot(path string) (*doctor.Snapshot, error) {
+	data, err := a.files.Read(path, maxSnapshot)
 	if err != nil {
 		return nil, err
 	}
@@ -147,6 +147,7 @@ func snapshotTarget(path string) error {
 	if err != nil {
 		return err
 	}
+	data, _ = source.Text(path, data) // a file that is not text is refused below
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil || !strings.HasPrefix(head.Schema, "cotalctl/snapshot/") {
 		return &contract.Problem{What: what, Got: "a file that holds something else", Want: "a name that is free, or a snapshot to replace",

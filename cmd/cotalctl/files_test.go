@@ -94,6 +94,7 @@ func TestFileLimits(t *testing.T) {
 	}
 	for _, row := range []string{
 		fmt.Sprintf("| parameters, serve file, each file of a contract | %d MiB, %d levels |", source.MaxBytes>>20, source.MaxDepth),
+		fmt.Sprintf("| registry of commands; credential to connect with or to revoke | %d MiB |", source.MaxBytes>>20),
 		fmt.Sprintf("| capability handle | %d KiB |", wire.MaxHandleBytes>>10),
 		fmt.Sprintf("| snapshot of the doctor | %d MiB |", maxSnapshot>>20),
 	} {

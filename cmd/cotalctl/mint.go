@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -116,8 +118,11 @@ func checkTarget(path string) error {
 		return err
 	}
 	defer f.Close()
-	head := make([]byte, len(credsHead))
-	if n, err := io.ReadFull(f, head); n > 0 && (err != nil || string(head) != credsHead) {
+	head, err := io.ReadAll(io.LimitReader(f, int64(4*(1+len(credsHead))))) // a byte order mark and the line, in UTF-32 too
+	if err != nil {
+		return err
+	}
+	if text, _ := source.Text(path, head); len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) {
 		return exit.Refused(fmt.Errorf("%s holds something else than a credential", show.Path(path)), "name another file, or remove it first")
 	}
 	return nil

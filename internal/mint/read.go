@@ -106,6 +106,9 @@ func splitCreds(data []byte) (token string, seed []byte, err error) {
 		found[name] = body
 		n += 2 // content and END line
 	}
+	if len(found) == 0 && bytes.Contains(data, []byte(sectionJWT+"-----\rey")) { // every JWT begins with ey
+		return "", nil, fault(FaultTruncated, "line ends", "CR alone", "LF or CRLF", "save it with other line ends: NATS clients cannot read it either")
+	}
 	return whole(found)
 }
 
