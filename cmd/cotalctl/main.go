@@ -75,6 +75,16 @@ func waiting(stderr io.Writer) func(name string) (over func()) {
 	}
 }
 
+// settleTime is how long a file must be unchanged to count as complete.
+const settleTime = 25 * time.Millisecond
+
+// settle waits until the last change of a file is settleTime old. A time in the future comes from another clock.
+func settle(changed time.Time) {
+	if age := time.Since(changed); age >= 0 {
+		time.Sleep(settleTime - age)
+	}
+}
+
 type cli struct {
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
@@ -122,7 +132,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	})()
 	result := &output{to: stdout}
 	a := &app{ctx: ctx, stdin: stdin, stdout: result, stderr: stderr, now: time.Now, rand: rand.Reader,
-		files: &source.Files{Context: ctx, Stdin: stdin, Waiting: waiting(stderr)}}
+		files: &source.Files{Context: ctx, Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
 	exited := -1
 	parser, err := kong.New(&cli{},
 		kong.Name("cotalctl"),

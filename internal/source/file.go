@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"time"
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -25,6 +26,9 @@ type Files struct {
 	Stdin   io.Reader
 	// Waiting is told what a wait begins for, and returns what is called at its end. It may be nil.
 	Waiting func(name string) (over func())
+	// Settle is called after a regular file was read, with the time of its last change. It may wait, so that a program that is still
+	// writing is noticed: a small file is read faster than a writer adds to it. It may be nil.
+	Settle func(changed time.Time)
 
 	read bool // of standard input
 }
@@ -43,7 +47,7 @@ func (f *Files) Read(path string, most int64) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case info.Mode().IsRegular():
-		return readRegular(path, most)
+		return readRegular(path, most, f.Settle)
 	case Streams(info.Mode()):
 		return f.wait(path, func() (io.ReadCloser, error) { return os.Open(path) }, most)
 	}
@@ -128,7 +132,7 @@ func ReadFileUpTo(path string, most int64) ([]byte, error) {
 	if !info.Mode().IsRegular() {
 		return nil, irregular(info.Mode()).of(path)
 	}
-	return readRegular(path, most)
+	return readRegular(path, most, nil)
 }
 
 // ParseFile is [Parse] of a regular file that a directory holds. Its errors, and those of reading it, name it by label.
@@ -153,7 +157,7 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 		return fail(unreadable(err))
 	}
 	defer file.Close()
-	data, fault := readWhole(file, MaxBytes)
+	data, fault := readWhole(file, MaxBytes, nil)
 	if fault != nil {
 		return fail(&fault.Problem)
 	}
@@ -189,13 +193,13 @@ func tooLarge(most int64) *fault {
 		Hint: "check that it is the right file; cotalctl explain files lists the limits"}}
 }
 
-func readRegular(path string, most int64) ([]byte, error) {
+func readRegular(path string, most int64, settle func(time.Time)) ([]byte, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	data, fault := readWhole(file, most)
+	data, fault := readWhole(file, most, settle)
 	if fault != nil {
 		return nil, fault.of(path)
 	}
@@ -203,7 +207,7 @@ func readRegular(path string, most int64) ([]byte, error) {
 }
 
 // readWhole reads a regular file. One that changes meanwhile is refused: half of what a program is writing could mean something else.
-func readWhole(file fs.File, most int64) ([]byte, *fault) {
+func readWhole(file fs.File, most int64, settle func(time.Time)) ([]byte, *fault) {
 	before, err := file.Stat()
 	if err != nil {
 		return nil, &fault{*unreadable(err)}
@@ -214,6 +218,9 @@ func readWhole(file fs.File, most int64) ([]byte, *fault) {
 	data, fail := readUpTo(file, most, before.Size())
 	if fail != nil {
 		return nil, fail
+	}
+	if settle != nil {
+		settle(before.ModTime())
 	}
 	after, err := file.Stat()
 	if err != nil {

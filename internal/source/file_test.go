@@ -85,8 +85,24 @@ func (g *growing) IsDir() bool                { return false }
 func (g *growing) Sys() any                   { return nil }
 
 func TestGrowingFile(t *testing.T) {
-	data, fault := readWhole(&growing{Reader: bytes.NewReader([]byte("ab"))}, 9)
+	data, fault := readWhole(&growing{Reader: bytes.NewReader([]byte("ab"))}, 9, nil)
 	if data != nil || fault == nil || fault.of("f").Error() != "f is being written while it is read" {
 		t.Errorf("got %q and %v", data, fault)
+	}
+}
+
+// TestSlowWriter: a write after the read, while the file settles, is noticed.
+func TestSlowWriter(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "f")
+	write := func(text string) {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write("a: b\n")
+	files := Files{Settle: func(time.Time) { write("a: b\nc: d\n") }}
+	want := path + " is being written while it is read"
+	if _, err := files.Read(path, MaxBytes); err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
 	}
 }
