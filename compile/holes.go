@@ -1,6 +1,7 @@
 package compile
 
 import (
+	"math/bits"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -85,3 +86,34 @@ func width(g *contract.Grammar) string {
 // isToken reports whether text is one token without wildcard characters. Unlike literalToken it admits control characters, as the
 // server does.
 func isToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }
+
+// alignment says what the tokens of a grant match besides themselves.
+type alignment int
+
+const (
+	covering  alignment = 1 << iota // "*" matches any one token, and a final ">" the rest
+	literally                       // no hole matches a wildcard
+)
+
+// align matches the tokens of a grant against at most maxTokens tokens of an entry.
+func align(own, tokens []string, how alignment) bool {
+	all := uint64(1)<<len(tokens) - 1
+	at := uint64(1) // bit n: the match so far may end before token n
+	for _, o := range own {
+		wild := o == wildTokens && how&literally == 0 || o == ">" && how&covering != 0
+		var next uint64
+		for rest := at & all; rest != 0; rest &= rest - 1 {
+			n := bits.TrailingZeros64(rest)
+			if t := tokens[n]; wild || o == t || isHole(o) && isToken(t) || o == "*" && how&covering != 0 && t != ">" {
+				next |= 2 << n
+				if wild || o == someTokens || o == wildTokens {
+					rest |= 2 << n & all // it may match the next token too
+				}
+			}
+		}
+		if at = next; at == 0 {
+			return false
+		}
+	}
+	return at>>len(tokens) == 1
+}

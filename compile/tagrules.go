@@ -31,9 +31,7 @@ func (r *TagRule) Fits(value string) bool {
 func TagRules(c *contract.Contract, topology *contract.Topology, p *contract.Profile) map[string]*TagRule {
 	out := map[string]*TagRule{}
 	tags := newTags(c, topology, p, Input{})
-	x := &tagExpr{c: c, profile: p, params: map[string]*contract.Type{}}
 	for _, param := range parameters(c, p) {
-		x.params[param.Name] = param.Type
 		if param.Type.Kind == contract.TypeScalar && param.Name != SpaceParam {
 			out[param.Name] = &TagRule{About: "parameter " + param.Name, Optional: param.Optional, gram: param.Type.Grammar}
 		}
@@ -41,7 +39,7 @@ func TagRules(c *contract.Contract, topology *contract.Topology, p *contract.Pro
 	for name, tag := range tags.byName {
 		switch {
 		case tag.joined != nil:
-			expr := x.template(tag.joined.span, x.iterated(tag.joined.row.Each))
+			expr := tag.joined.expr(NewEvaluator(c, topology), p)
 			out[name] = &TagRule{About: tag.Text, Optional: true, expr: regexp.MustCompile("^(?:" + expr + ")$")}
 		case len(tag.gram.AsToken) > 0:
 			expr := regexp.MustCompile("^(?:" + grammarExpr(tag.gram) + ")$")
@@ -53,123 +51,26 @@ func TagRules(c *contract.Contract, topology *contract.Topology, p *contract.Pro
 	return out
 }
 
-// tagExpr writes templates as regular expressions over what their placeholders may be.
-type tagExpr struct {
-	c       *contract.Contract
-	profile *contract.Profile
-	params  map[string]*contract.Type
-}
-
-// anyToken is a token of which only that is known.
+// anyToken matches any literal token.
 const anyToken = `[^.*>\s{}]+`
 
-// names are the types of what is iterated, nil where it is only known to be text.
-type names map[string]*contract.Type
-
-func (x *tagExpr) iterated(each []contract.Each) names {
-	out := names{}
-	for _, e := range each {
-		t := x.typeOf(e.Path, out)
-		if out[e.As] = nil; t != nil && t.Kind == contract.TypeList {
-			out[e.As] = t.Elem
-		}
-	}
-	return out
-}
-
-// typeOf is the type at the end of a path; nil where it has none.
-func (x *tagExpr) typeOf(path []string, in names) *contract.Type {
-	if len(path) == 0 {
-		return nil
-	}
-	t, ok := in[path[0]]
-	if !ok {
-		t = x.params[path[0]]
-	}
-	for _, field := range path[1:] {
-		if t == nil || t.Kind != contract.TypeRecord {
-			return nil
-		}
-		t = fieldType(t.Record, field)
-	}
-	return t
-}
-
-func fieldType(r *contract.Record, name string) *contract.Type {
-	fields := r.Fields
-	for _, of := range contract.Sorted(r.Cases) {
-		fields = append(fields[:len(fields):len(fields)], of...)
-	}
-	for _, f := range fields {
-		if f.Name == name {
-			return f.Type
-		}
-	}
-	return nil
-}
-
-func (x *tagExpr) template(t contract.Template, in names) string {
-	out := ""
-	for _, p := range t.Parts {
-		switch {
-		case p.Path == nil:
-			out += regexp.QuoteMeta(p.Lit)
-		case !p.Splice:
-			out += "(?:" + x.placeholder(p.Path, in) + ")"
-		default:
-			// Where a case has no tokens, the "." before the splice goes with it.
-			before, dot := strings.CutSuffix(out, `\.`)
-			some, none := x.splice(p.Path, in)
+// expr is a regular expression for the values of a joined tag.
+func (j *joinedRow) expr(e *Evaluator, p *contract.Profile) string {
+	forms, _ := e.Forms(Site{Profile: p, Each: j.row.Each}, j.span) // without a form, no text fits
+	all := make([]string, len(forms))
+	for i, form := range forms {
+		for _, seg := range form {
 			switch {
-			case dot && none:
-				out = before + `(?:\.(?:` + some + "))?"
-			case none:
-				out += "(?:" + some + ")?"
+			case seg.Name == "":
+				all[i] += regexp.QuoteMeta(seg.Text)
+			case seg.Type == nil:
+				all[i] += anyToken
 			default:
-				out += "(?:" + some + ")"
+				all[i] += "(?:" + typeExpr(seg.Type) + ")"
 			}
 		}
 	}
-	return out
-}
-
-func (x *tagExpr) placeholder(path []string, in names) string {
-	_, iterated := in[path[0]]
-	if t := x.typeOf(path, in); t != nil {
-		return typeExpr(t)
-	}
-	s := Scope{c: x.c, profile: x.profile}
-	if def, ok := s.definition(path[0]); ok && !iterated && len(path) == 1 {
-		return x.template(def, nil)
-	}
-	return anyToken
-}
-
-// splice is every case of a one-of record that has tokens, and whether one has none.
-func (x *tagExpr) splice(path []string, in names) (some string, none bool) {
-	t := x.typeOf(path, in)
-	if t == nil || t.Kind != contract.TypeRecord || x.c.Variants[t.Record.Name] == nil {
-		return anyToken + `(?:\.` + anyToken + ")*", true
-	}
-	cases := x.c.Variants[t.Record.Name].Cases
-	var all []string
-	for _, name := range contract.SortedKeys(cases) {
-		inner := names{}
-		for k, v := range in {
-			inner[k] = v
-		}
-		for _, f := range t.Record.Cases[name] {
-			inner[f.Name] = f.Type
-		}
-		var tokens []string
-		for _, token := range cases[name] {
-			tokens = append(tokens, x.template(token, inner))
-		}
-		if none = none || len(tokens) == 0; len(tokens) > 0 {
-			all = append(all, strings.Join(tokens, `\.`))
-		}
-	}
-	return strings.Join(all, "|"), none
+	return strings.Join(all, "|")
 }
 
 func typeExpr(t *contract.Type) string {

@@ -148,6 +148,9 @@ func (v *value) asToken() string { return v.grammar.OneToken(v.text) }
 // splice writes the tokens of a one-of value's variant; its fields are visible to them, and so is the scope around it.
 func (s *Scope) splice(part *contract.Part) error {
 	v, err := s.path(part.Path)
+	if err == nil && v != nil && v.open != nil && v.open.branch != nil {
+		v, err = v.open.branch()
+	}
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ type value struct {
 
 // openValue makes the parts of an unknown value when a template asks for them.
 type openValue struct {
-	field func(name string) (*value, error)
+	field  func(name string) (*value, error) // nil: no such field
+	branch func() (*value, error)            // of a one-of record: one of its cases
 }
 
 func textValue(s string) *value { return &value{text: s} }

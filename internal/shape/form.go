@@ -24,7 +24,6 @@ type seg struct {
 	text  string
 	path  string         // of a place: its name in the contract, "r.endpoint"
 	typ   *contract.Type // of a place; nil: anything
-	empty bool           // a splice of no tokens at the beginning
 	open  string         // what stands there for a value that is absent, or ""
 	holds bool           // the path is a parameter of the holder, to which the holder's own subtrees are held
 }
@@ -38,6 +37,10 @@ func (f form) equal(other form) bool {
 		a.typ, b.typ = nil, nil
 		return same && a == b
 	})
+}
+
+func sameScalar(a, b *contract.Type) bool {
+	return a.Kind == contract.TypeScalar && b.Kind == contract.TypeScalar && a.Grammar == b.Grammar
 }
 
 // reading is one reading of a text by a form: values by path.

@@ -15,7 +15,7 @@ func (s *Space) Open() []string {
 		if row.Op.Kind != contract.OpAPI {
 			return
 		}
-		forms, err := at.forms(row.Op.Subject, len(at.each))
+		forms, err := at.forms(row.Op.Subject)
 		if err != nil {
 			return // of no form: nothing is left open by it
 		}

@@ -264,13 +264,13 @@ func (s *Space) each(do func(*contract.Row, site)) {
 
 // add adds the forms of a name, with those of its filter, at one site; a nil filter leaves it open.
 func (n *naming) add(at *site, name contract.Template, text *contract.Template) error {
-	names, err := at.forms(name, len(at.each))
+	names, err := at.forms(name)
 	if err != nil {
 		return err
 	}
 	var filters []form
 	if text != nil {
-		if filters, err = at.forms(*text, len(at.each)); err != nil {
+		if filters, err = at.forms(*text); err != nil {
 			return fmt.Errorf("filter: %w", err)
 		}
 	}
