@@ -113,6 +113,9 @@ func (e *Evaluator) wildcards(text string) (out []string) {
 		}
 		return out
 	}
+	if !strings.Contains(text, oneToken) && !strings.Contains(text, someTokens) {
+		return []string{text}
+	}
 	tokens := strings.Split(text, ".")
 	for i, token := range tokens {
 		switch {

@@ -16,7 +16,8 @@ import (
 // grammar of what the row writes there admits just that: so that no residual of a row makes a note of what the row does not grant.
 func TestWiderIsNoRow(t *testing.T) {
 	t.Parallel()
-	admitted := map[string][]string{ // row → prefixes of what it gives beside the sample: by the grammar of a channel or an event topic, or of a whole endpoint
+	// By row, the prefixes below which it may give wildcards: for a channel, an event topic or a whole endpoint.
+	admitted := map[string][]string{
 		"CHAT-HISTORY": {"$JS.API.CONSUMER.CREATE.CHAT_main."}, "CHAT-LIVE": {"cotal.main.chat.*.*."}, "CHAT-POST": {"cotal.main.chat."},
 		"EP-EVENTS": {"cotal.main.epe."}, "PROV-EVE": {"$JS.API.CONSUMER.CREATE.EPE_main."},
 		"EP-ONE-WHOLE": {"cotal.main.ep.one.delivery.*.self.", "cotal.main.ep.one.manager.*.self."},
@@ -92,7 +93,8 @@ func widerThan(e subject.Entry) []subject.Entry {
 
 func TestWiderThan(t *testing.T) {
 	got := widerThan(subject.Entry{Pattern: "a.*.b", Queue: "q"})
-	want := []subject.Entry{{Pattern: "*.*.b", Queue: "q"}, {Pattern: ">", Queue: "q"}, {Pattern: "a.>", Queue: "q"}, {Pattern: "a.*.*", Queue: "q"}, {Pattern: "a.*.>", Queue: "q"}}
+	want := []subject.Entry{{Pattern: "*.*.b", Queue: "q"}, {Pattern: ">", Queue: "q"}, {Pattern: "a.>", Queue: "q"},
+		{Pattern: "a.*.*", Queue: "q"}, {Pattern: "a.*.>", Queue: "q"}}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
