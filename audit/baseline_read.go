@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
@@ -127,13 +128,13 @@ func (e *baselineEntry) fault(rules []Rule) (what, got, want string) {
 		return "entry of " + e.Code, "", "a finding: what could not be judged, and what is said of waivers and baselines, is in no baseline"
 	case e.Code == "" || e.Count < 1:
 		return "entry", fmt.Sprintf("code %q, count %d", e.Code, e.Count), "a code, and a count of 1 or more"
-	case rank(e.Severity) < 0: // one of before severities were kept would know what became worse
+	case rank(e.Severity) < 0:
 		return "entry", fmt.Sprintf("severity %q", e.Severity), "error, warning or note"
 	case len(rules) > 0 && !slices.ContainsFunc(rules, func(r Rule) bool { return r.Code == e.Code }):
 		return "entry", fmt.Sprintf("code %q", e.Code), "the code of a rule, see --list"
-	case e.Dir != "" && e.Dir != dirPub && e.Dir != dirSub:
+	case e.Dir != "" && e.Dir != "pub" && e.Dir != "sub":
 		return "entry", fmt.Sprintf("dir %q", e.Dir), "pub, sub or none"
-	case e.File == "" && ofFile(e.Code):
+	case e.File == "" && needsFiles(e.Code) && checks.Lookup(e.Code).Set == nil:
 		return "entry of " + e.Code, "no file", "the file that it was found in"
 	}
 	return "", "", ""
@@ -147,15 +148,9 @@ func offset(err error) int64 {
 	case errors.As(err, &kind):
 		return max(kind.Offset-1, 0)
 	case errors.As(err, &at):
-		return max(at.at-1, 0)
+		return max(at.Offset-1, 0)
 	}
 	return 0
-}
-
-// ofFile reports whether the findings of a code stand in files that were read: a compiled contract has none of them.
-func ofFile(code string) bool {
-	is := func(c Check) bool { return c.Code == code }
-	return slices.ContainsFunc(confChecks(), is) || slices.ContainsFunc(accountChecks(), is)
 }
 
 func strictly(data []byte, into any) error {

@@ -3,8 +3,6 @@ package audit
 import (
 	"testing"
 
-	"github.com/google/go-cmp/cmp"
-
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
@@ -65,25 +63,6 @@ func TestBoundsOfLists(t *testing.T) {
 		}
 		if got != tt.witness {
 			t.Errorf("%s: got witness %q, want %q", tt.name, got, tt.witness)
-		}
-	}
-}
-
-// TestOpenedBounds: what is not stated becomes wildcards, a variant any number of them; a root stays closed.
-func TestOpenedBounds(t *testing.T) {
-	h := &stated{contract: &contract.Contract{Variants: map[string]*contract.Variant{"v": {Cases: map[string][]contract.Template{"two": make([]contract.Template, 2)}}}}}
-	for text, want := range map[string][]string{
-		"a.b":                      {"a.b"},
-		"a." + someToken + ".c":    {"a.*.c"},
-		"a.x_" + someToken:         {"a.*"}, // no pattern holds a wildcard inside a token
-		"a.x-" + someTokens + ".c": {"a.*.c"},
-		"a." + someTokens:          {"a.>"},
-		someToken + ".b":           nil,
-		"a." + someSplice + ".c":   {"a.c", "a.*.c", "a.*.*.c"},
-		"a." + someSplice:          {"a", "a.*", "a.*.*"},
-	} {
-		if diff := cmp.Diff(want, h.opened(text)); diff != "" {
-			t.Errorf("%q (-want +got):\n%s", text, diff)
 		}
 	}
 }

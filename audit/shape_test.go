@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -9,63 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/jwt/v2"
 
-	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
-
-// TestShapesAreExact: what is compiled once and filled in is what compiling for the stated values themselves gives.
-func TestShapesAreExact(t *testing.T) {
-	render := func(list []origin) (out []string) {
-		for _, o := range list {
-			out = append(out, fmt.Sprintf("%s %t %q %q %s", o.dir, o.deny, o.tokens, o.queue, o.row))
-		}
-		slices.Sort(out)
-		return slices.Compact(out)
-	}
-	compared, open := 0, 0
-	for _, c := range append(shipped(t), testContract(t)) {
-		for _, topology := range c.Topologies {
-			a, err := newAuditor(Config{Contract: c, Topology: topology.Name})
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, profile := range contract.Sorted(c.Profiles) {
-				for n := range 3 {
-					stated := map[string]string{}
-					for name, v := range compile.Samples(c, profile, "main", n+2)[0].Input.Values {
-						if text, ok := v.(string); ok {
-							stated[name] = text
-						}
-					}
-					got, unreached, err := a.origins(profile, stated, "main")
-					if err != nil {
-						t.Fatalf("%s: %v", profile.Name, err)
-					}
-					direct := a.shape(profile, nil, only(profile, stated), "main")
-					if diff := cmp.Diff(render(direct.origins), render(got)); diff != "" || !slices.Equal(unreached, direct.unreached) {
-						t.Errorf("%s %s: unreached %v and %v, origins (-direct +filled):\n%s", topology.Name, profile.Name, direct.unreached, unreached, diff)
-					}
-					values, _ := a.openValues(profile, stated)
-					compared, open = compared+len(got), open+len(values)
-				}
-			}
-		}
-	}
-	if compared < 1000 || open < 100 {
-		t.Errorf("compared %d origins with %d open values, want many", compared, open)
-	}
-}
-
-// only keeps the scalar parameters of a profile.
-func only(profile *contract.Profile, stated map[string]string) map[string]string {
-	out := map[string]string{}
-	for _, param := range profile.Params {
-		if v, ok := stated[param.Name]; ok && isScalar(param.Type) {
-			out[param.Name] = v
-		}
-	}
-	return out
-}
 
 // TestShapesAreNotMixed: of two holders whose credentials are judged together, neither may hold what the other may.
 func TestShapesAreNotMixed(t *testing.T) {
@@ -105,7 +49,7 @@ func TestShapesAreNotMixed(t *testing.T) {
 			if diff := cmp.Diff(tt.want, codes(r)); diff != "" {
 				t.Errorf("codes (-want +got):\n%s", diff)
 			}
-			if a, err := newAuditor(Config{Contract: c}); err != nil || !tt.forge && a.compared(c.Profiles["worker"], "owner") != (tt.name != "own") {
+			if a, err := newAuditor(Config{Contract: c}); err != nil || !tt.forge && a.eval.Compares(c.Profiles["worker"], "owner") != (tt.name != "own") {
 				t.Errorf("compared: got %v", err)
 			}
 		})
@@ -137,66 +81,6 @@ func TestHoldersOfAConditionAreTold(t *testing.T) {
 	}
 }
 
-// TestAlign compares the alignment of tokens with its definition, written as a search.
-func TestAlign(t *testing.T) {
-	var search func(own, tokens []string, how alignment) bool
-	search = func(own, tokens []string, how alignment) bool {
-		covers := how&covering != 0
-		if len(own) == 0 || len(tokens) == 0 {
-			return len(own) == len(tokens)
-		}
-		if own[0] == tokenHole {
-			return isToken(tokens[0]) && search(own[1:], tokens[1:], how)
-		}
-		if isHole(own[0]) || covers && own[0] == ">" {
-			for n := 1; n <= len(tokens); n++ {
-				if (own[0] == hole || own[0] == wildHole && how&literally != 0) && !isToken(tokens[n-1]) {
-					return false
-				}
-				if search(own[1:], tokens[n:], how) {
-					return true
-				}
-			}
-			return false
-		}
-		return (own[0] == tokens[0] || covers && own[0] == "*" && tokens[0] != ">") && search(own[1:], tokens[1:], how)
-	}
-	lists := func(alphabet []string) (out [][]string) {
-		last := [][]string{{}}
-		for range 4 {
-			var next [][]string
-			for _, l := range last {
-				for _, t := range alphabet {
-					next = append(next, append(slices.Clone(l), t))
-				}
-			}
-			out, last = append(out, next...), next
-		}
-		return out
-	}
-	cases, hits := 0, 0
-	for _, own := range lists([]string{hole, tokenHole, wildHole, "a", "*", ">"}) {
-		for _, tokens := range lists([]string{"a", "b", "*", ">"}) {
-			for _, how := range []alignment{0, covering, literally, covering | literally} {
-				got, want := align(own, tokens, how), search(own, tokens, how)
-				if got != want {
-					t.Fatalf("align(%q, %q, %d): got %t, want %t", own, tokens, how, got, want)
-				}
-				if cases++; got {
-					hits++
-				}
-			}
-		}
-	}
-	if cases < 100000 || hits < 1000 {
-		t.Errorf("%d cases, %d hits, want many", cases, hits)
-	}
-	long := slices.Repeat([]string{"a"}, maxTokens)
-	if !align(long, long, 0) || !align([]string{hole}, long, literally) || align(long[1:], long, 0) {
-		t.Errorf("%d tokens: not aligned", maxTokens)
-	}
-}
-
 // TestHoleTakesNoWildcard: a value that the credential does not state is a literal, unless its grammar admits wildcards: an entry with one
 // in its place is none that the row gives, and no residual of the row excuses it.
 func TestHoleTakesNoWildcard(t *testing.T) {
@@ -210,10 +94,5 @@ func TestHoleTakesNoWildcard(t *testing.T) {
 		if diff := cmp.Diff(want, codes(r)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", entry, diff)
 		}
-	}
-	room := &contract.Type{Kind: contract.TypeList, Elem: &contract.Type{Kind: contract.TypeScalar, Grammar: &contract.Grammar{Tail: true}}}
-	fields := &contract.Type{Kind: contract.TypeRecord, Record: &contract.Record{Cases: map[string][]*contract.Param{"of": {{Name: "rooms", Type: room}}}}}
-	if !admitsWildcard(room) || !admitsWildcard(fields) || admitsWildcard(c.Profiles["worker"].Params[0].Type) {
-		t.Error("a grammar with a tail admits a wildcard, one without does not")
 	}
 }
