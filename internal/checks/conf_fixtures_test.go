@@ -176,7 +176,8 @@ func TestConfiguredAccounts(t *testing.T) {
 	}{
 		{"mapping into the API", `mappings { x: "$JS.API.STREAM.DELETE.X" }`, "A065", audit.Error},
 		{"mapping of the application", `mappings { x: a.y }`, "A065", audit.Warning},
-		{"mapping that a user has", `mappings { z.z: a.x }`, "A040", audit.Error},
+		{"mapping of what a user is denied", `mappings { z.z: a.x }`, "A040", audit.Error},
+		{"mapping onto what is granted anyway", `mappings { y.y: a.x }`, "A040", ""},
 		{"mapping that no user has", `mappings { z.z: a.q }`, "A040", ""},
 		{"API to one", `exports: [{service: "$JS.API.>", accounts: [B]}]`, "A066", audit.Error},
 		{"buckets to all", `exports: [{stream: "$KV.>"}]`, "A066", audit.Error},
@@ -187,7 +188,8 @@ func TestConfiguredAccounts(t *testing.T) {
 		{"pull under another name", `imports: [{service: {account: B, subject: "$JS.API.CONSUMER.MSG.NEXT.S.c"}, to: "far.next"}]`, "A042", audit.Warning},
 		{"import of the application", `imports: [{stream: {account: B, subject: "b.x"}}]`, "A042", ""},
 	} {
-		text := confAccounts("A { users: ["+plainUser+"]\n"+tt.block+" }", `B { exports: [{stream: "b.x", accounts: [A]}] }`)
+		user := strings.Replace(plainUser, `publish: "a.x"`, `publish: {allow: "a.x", deny: "z.z"}`, 1)
+		text := confAccounts("A { users: ["+user+"]\n"+tt.block+" }", `B { exports: [{stream: "b.x", accounts: [A]}] }`)
 		r, err := audit.Bytes(audit.Config{}, "server.conf", []byte(text))
 		if err != nil {
 			t.Fatal(err)

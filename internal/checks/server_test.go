@@ -74,9 +74,10 @@ func TestConfWithoutJetStream(t *testing.T) {
 		{"accounts { A { users: [{user: z, password: p}] } }, leafnodes { PORT }", false, false},
 	} {
 		text := confText(tt.text)
-		_, err := confDial(t, confServer(t, text+"jetstream {}"), confAs("z")).Request("$JS.API.STREAM.NAMES", nil, 10*time.Second)
-		if got := confRead(t, text)[0].May.NoJetStream; got != tt.marked || (err == nil) != tt.answers {
-			t.Errorf("%s: marked: %v, the server answers %v", tt.text, got, err)
+		m, err := confDial(t, confServer(t, text+"jetstream {}"), confAs("z")).Request("$JS.API.STREAM.NAMES", nil, 10*time.Second)
+		answers := err == nil && !strings.Contains(string(m.Data), `"code":503`)
+		if got := confRead(t, text)[0].May.NoJetStream; got != tt.marked || answers != tt.answers {
+			t.Errorf("%s: marked: %v, the server answers %v", tt.text, got, answers)
 		}
 	}
 }

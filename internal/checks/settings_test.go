@@ -60,7 +60,6 @@ func TestConfRefusals(t *testing.T) {
 			if (i >= 0) != (why != nil) || i >= 0 && found[i].Line == 0 {
 				t.Errorf("%s: the server says %v, the audit %+v", text, why, found)
 			} else if i >= 0 {
-				t.Log(found[i].Message)
 				n++
 			}
 		}
@@ -100,6 +99,7 @@ func TestConfIgnoredSettings(t *testing.T) {
 		{"A099", export + "accounts: [C], account_token_position: 2}] } }", false},
 		{"A066", export + "accounts: []}] } }", false},
 		{"A066", export + "account_token_position: 0}] } }", false},
+		{"", "authorization { USERS: [{user: u, password: p}], users: $USERS }", false},
 		{"", "HOST: 127.0.0.1, host: $HOST\nauthorization {\nLIMITS\nusers: [{user: u, password: p}] }", false},
 	} {
 		text := confText(tt.text)

@@ -3,6 +3,7 @@ package natsconf
 import (
 	"cmp"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -90,6 +91,10 @@ func (n *Node) walk(yield func(*Node) bool) bool {
 	return more
 }
 
+func (n *Node) sameValue(o *Node) bool {
+	return n.Value == o.Value && slices.EqualFunc(n.Children, o.Children, func(a, b *Node) bool { return a.Key == b.Key && a.sameValue(b) })
+}
+
 func (n *Node) within(outer *Node) bool { return n != nil && (n == outer || n.Parent.within(outer)) }
 
 // spellings lists, by the name of a block, the keys that are looked up in it and have several spellings. The main one stands first.
@@ -150,7 +155,7 @@ func (n *Node) link() {
 			c.Name = cmp.Or(names[lower], lower)
 			if other := first[c.Name]; other == nil {
 				first[c.Name] = c
-			} else if known && !(c.Used && other.Used) && (c.Value == nil || c.Value != other.Value) {
+			} else if known && !(c.Used && other.Used) && !c.sameValue(other) {
 				c.Shadowed = true
 			}
 		}

@@ -118,9 +118,9 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	}), topic)
 }
 
-// findQuoted returns the first acceptable value that equals a text which the reason quotes.
+// findQuoted returns the first acceptable value that equals a text which the reason quotes, after "got" if it has that.
 func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) *Node {
-	for _, q := range quoted.FindAllString(said, -1) {
+	for _, q := range quoted.FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
 		text, err := strconv.Unquote(q)
 		if err != nil {
 			text = q[1 : len(q)-1]

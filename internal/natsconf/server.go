@@ -42,7 +42,7 @@ func (c *Config) Refusals() []Refusal {
 // takes too long.
 func (c *Config) options(index map[string][]*Node) (opts *server.Options, wrong, relations []Refusal) {
 	e := c.offline()
-	for round, read := 0, 0; round < maxRounds && read < maxParsed; round++ {
+	for round, read := 0, 0; round < maxRounds && read < 2*MaxBytes; round++ {
 		w := &writer{edits: e, written: map[*Node]bool{}}
 		w.children(c.Root)
 		opts, relations, read = &server.Options{}, nil, read+w.Len()

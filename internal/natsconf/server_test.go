@@ -99,7 +99,8 @@ func TestReasons(t *testing.T) {
 		"accounts { A { exports: [{stream: a\nservice: b}] } }":             "1: Detected both a stream and a service",
 		"authorization { permissions { publish: {\nalow: a} } }": `2: Unknown field name "alow" parsing subject permissions, ` +
 			`only 'allow' or 'deny' are permitted`,
-		"port: 4222\nhttp_port: 4222": "1: two listeners have the port '4222': address already in use",
+		"jetstream: enabled\naccounts { A { jetstream: maybe } }":                     "2: Expected 'enabled' or 'disabled' for string value",
+		"port: 4222\nhttp_port: 4222":                                                 "1: two listeners have the port '4222': address already in use",
 		"max_connect_line: 64KB\nping_interval: 5\nmax_closed_clients: 1000000000000": "",
 	} {
 		c := mustLoad(t, Options{}, "n", text)

@@ -41,10 +41,12 @@ func (c *Config) start(o *server.Options) (err error) {
 	return cmp.Or(c.resolverError(o), c.startError(o), portError(o))
 }
 
-// resolverError repeats the server's checks of a directory resolver, which it cannot run without creating the directory.
+// resolverError repeats the server's checks of a resolver, which it cannot run without creating a directory or making a request.
 func (c *Config) resolverError(o *server.Options) error {
 	r := c.Root.Get("resolver")
 	switch full := strings.EqualFold(r.Get("type").Text(), "full"); {
+	case r == nil && len(o.TrustedOperators) == 1 && o.TrustedOperators[0].AccountServerURL == "": // it would fetch an empty URL
+		return errors.New("operators require an account resolver to be configured")
 	case !storesAccounts(r.Get("type")):
 	case r.Get("dir").Text() == "":
 		return errors.New("resolver: dir has no value and needs to point to a directory")
