@@ -4,10 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -206,9 +204,5 @@ func (f *Finding) within(e *baselineEntry) bool {
 
 // gone reports whether a file below the baseline's directory is no longer there.
 func (b *Baseline) gone(key string) bool {
-	if key == "" || strings.HasPrefix(key, elsewhere) {
-		return false
-	}
-	_, err := os.Stat(filepath.Join(b.dir, filepath.FromSlash(key)))
-	return errors.Is(err, os.ErrNotExist)
+	return key != "" && !strings.HasPrefix(key, elsewhere) && !exists(filepath.Join(b.dir, filepath.FromSlash(key)))
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -276,7 +277,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 // of a built-in contract is relative and begins with the name of this tool's repository.
 func physical(dir, file string, line, col int) *sarifPhysical {
 	out := &sarifPhysical{Region: sarifRegion{StartLine: max(line, 1), StartColumn: max(col, 0)}}
-	if source, ok := matrix.EmbeddedSource(file); ok {
+	if source, ok := matrix.EmbeddedSource(file); ok && !exists(filepath.Join(dir, file)) {
 		out.Artifact.URI, out.Artifact.BaseID = strings.TrimPrefix(checks.PagesURL, embeddedHost)+source, embeddedRoot
 		return out
 	}

@@ -20,7 +20,30 @@ var recordReleased = flag.Bool("record-released", false, "write the missing reco
 
 // releasedCorrections lists the recorded findings that were wrong and are deliberately no longer reported as they were.
 // The key is the run and the first 12 digits of the fingerprint, as a failure prints it; the value is the reason.
-var releasedCorrections = map[string]string{}
+var releasedCorrections = map[string]string{
+	"users 43a4ee4feefc":     "A006: > is no name of a consumer",
+	"store 7690b3bbac4d":     mappedOntoGrant,
+	"store 8c494b3852a1":     mappedOntoGrant,
+	"conf 24d9ca27c979":      mappedOntoGrant,
+	"app-conf 24d9ca27c979":  mappedOntoGrant,
+	"app-users 2d2f405173a9": idleDeny,
+	"app-users 7fc7ebcf9df4": idleDeny,
+	"app-users 0c4fd6359bf9": idleDeny,
+	"cotal fb9bc35eb1d8":     idleDeny,
+	"cotal 5d4c0a552a7d":     idleDeny,
+	"cotal 2d29002589ec":     idleDeny,
+	"cotal 2a72ef82c323":     idleDeny,
+	"cotal c71cb71499f2":     idleDeny,
+	"cotal 47ecc68b6974":     idleDeny,
+	"cotal dc9bbbe1d19e":     idleDeny,
+	"cotal 211bb3bc4cd0":     idleDeny,
+	"cotal a6eea7649a8a":     idleDeny,
+}
+
+const (
+	mappedOntoGrant = "A040: the message lands where the user may publish anyway"
+	idleDeny        = "A011: the missing deny would withhold nothing"
+)
 
 // releasedRun is one audit of files in testdata/released. Its records are NAME.tsv and NAME.baseline.json.
 type releasedRun struct {

@@ -91,7 +91,7 @@ func describeRule(r *invariants.Rule) InputInvariant {
 // describe adds a user to the input, with the spaces that it is judged in.
 func (r *ruleRun) describe(o *owner, u *inventory.User) {
 	h := o.holder
-	p := InputPrincipal{shown: o.show, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),
+	p := InputPrincipal{shown: o.Server.Hide, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),
 		Spaces: []InputMember{}, Unnamed: h.Fresh(), Pub: describeDirection(h, subject.Pub), Sub: describeDirection(h, subject.Sub)}
 	if nonce := h.Nonce(); nonce != "" {
 		p.Inbox = holder.OwnInbox + nonce

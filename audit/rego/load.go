@@ -70,11 +70,11 @@ func (s *source) loadDir(dir string, tests bool) {
 		case e.IsDir():
 		case linksDirectory(file, e):
 			s.fail(contract.Pos{File: file, Line: 1, Col: 1}, "a linked directory below the directory of the rules is not read", "name it with --rules too")
-		case strings.HasSuffix(e.Name(), testSuffix):
+		case strings.HasSuffix(strings.ToLower(e.Name()), testSuffix):
 			if tests {
 				s.read(file, s.parse)
 			}
-		case strings.HasSuffix(e.Name(), ".rego"):
+		case strings.EqualFold(filepath.Ext(file), ".rego"):
 			rules++
 			s.read(file, s.parse)
 		case slices.Contains([]string{"data.json", "data.yaml", "data.yml"}, e.Name()):

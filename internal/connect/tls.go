@@ -6,6 +6,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // TLS is what a connection needs beside its credential; "" is no file.
@@ -17,6 +18,11 @@ type TLS struct {
 
 // Options are those of a connection.
 func (f TLS) Options() ([]nats.Option, error) {
+	for _, path := range []string{f.CA, f.Cert, f.Key} { // nats.go reads them at each connect, with no bound and no end
+		if _, err := source.ReadFileUpTo(path, source.MaxBytes); path != "" && err != nil {
+			return nil, err
+		}
+	}
 	var opts []nats.Option
 	if f.CA != "" {
 		opts = append(opts, nats.RootCAs(f.CA))

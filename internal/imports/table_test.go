@@ -43,12 +43,13 @@ type rule struct {
 // Reasons that several rows share.
 const (
 	whyPureIO     = "the same input gives the same bytes: no file, process or network decides what is compiled"
-	whyNoYAML     = "values come resolved from matrix; a second reader of YAML would accept what the strict one refuses (H4)"
-	whyNoOPA      = "OPA brings 183 packages (H6); only the audit's own rules need a policy engine"
-	whyNoServer   = "the broker is judged from outside; only the embedded broker links it"
+	whyNoYAML     = "values come resolved from matrix; a second reader of YAML would accept what the strict one refuses"
+	whyNoOPA      = "OPA brings 183 packages; only the audit's own rules need a policy engine"
+	whyNoServer   = "the broker is judged from outside; only the embedded broker and the reader of configurations link it"
+	whyOffline    = "the audit reads files: it connects to nothing and starts nothing"
 	whyLeaf       = "every package may import it, so it imports none"
 	whyAlgebra    = "the algebra is compared with the broker in tests; using the broker would compare it with itself"
-	whyH1         = "jwt.Subject.IsContainedIn says that foo.> lies in foo.* (H1)"
+	whyNoJWT      = "jwt.Subject.IsContainedIn says that foo.> lies in foo.*"
 	whyAuthPath   = "the authentication path must not link a policy engine"
 	whyAuthYAML   = "a broker-side service takes compiled values; at run time no file may change authority"
 	whyTestServer = "it starts servers for tests and fails through testing.TB"
@@ -57,7 +58,13 @@ const (
 // pureIO bans what would make a pure package depend on its surroundings.
 var pureIO = map[string]string{"os": whyPureIO, "os/exec": whyPureIO, "net": whyPureIO, "net/http": whyPureIO, "plugin": whyPureIO}
 
-// table has one row per package of the module: the design's import table as amended by ADR 0001. A row may precede its package.
+// The packages of the audit link the server for its option reader, and start nothing.
+var (
+	noEngine = map[string]string{opa: whyNoOPA, natsGo: whyOffline}
+	offline  = map[string]string{"os/exec": whyOffline, "net": whyOffline, "net/http": whyOffline}
+)
+
+// table has one row per package of the module: see ADR 0001. A row may precede its package.
 var table = map[string]rule{
 	"internal/contract": {
 		never:      map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf},
@@ -85,7 +92,7 @@ var table = map[string]rule{
 	},
 	"internal/junit/junittest": {test: true},
 	"internal/subject": {
-		never: map[string]string{natsServer: whyAlgebra, jwt: whyH1, natsGo: whyAlgebra, yaml: whyNoYAML, opa: whyNoOPA,
+		never: map[string]string{natsServer: whyAlgebra, jwt: whyNoJWT, natsGo: whyAlgebra, yaml: whyNoYAML, opa: whyNoOPA,
 			"regexp": "patterns are tokens, not expressions; decisions must be exact"},
 		mayNotName: pureIO,
 	},
@@ -146,22 +153,43 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA},
 		mayNotName: map[string]string{"os/exec": "the embedded broker runs in this process"},
 	},
-	"audit": {
-		may: []string{"internal/contract", "internal/junit", "internal/mint", "internal/source", "internal/subject", "compile", "matrix", jwt, nkeys, natsConf},
-		never: map[string]string{opa: whyNoOPA, natsServer: "the audit reads credentials offline, and configurations by the server's parser alone",
-			natsGo: "the audit reads credentials offline", "os/exec": "the audit runs in every CI and starts nothing"},
-		mayNotName: map[string]string{"net": "the audit reads credentials offline", "net/http": "the audit reads credentials offline"},
+	"internal/natsconf": {may: []string{"internal/contract", "internal/source", jwt, nkeys, natsConf, natsServer}, never: noEngine, mayNotName: offline},
+	"internal/inventory": {
+		may: []string{"compile", "internal/contract", "internal/describe", "internal/mint", "internal/natsconf", "internal/source", "internal/subject",
+			jwt, nkeys, natsServer, yaml},
+		never: noEngine, mayNotName: offline,
 	},
+	"internal/deputy": {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/holder": {
+		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/checks": {
+		may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/inventory", "internal/mint",
+			"internal/natsconf", "internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/invariants": {
+		may: []string{"compile", "internal/checks", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/inventory",
+			"internal/mint", "internal/subject"},
+		never: noEngine, mayNotName: offline,
+	},
+	"audit": {
+		may: []string{"compile", "internal/checks", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/invariants",
+			"internal/inventory", "internal/junit", "internal/source", "internal/subject", "matrix"},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/audittest": {may: []string{all}, test: true},
 	"internal/page": {
 		may: []string{"audit", "compile", "internal/contract", "internal/describe", "internal/subject", "matrix"},
-		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": whyPureIO,
+		never: map[string]string{opa: whyNoOPA,
 			natsGo:                     "a page says what a contract declares; what a broker holds is for the doctor",
 			module + "/internal/trust": "a page is the same on every machine: it knows a contract, and no space, key or directory"},
-		mayNotName: map[string]string{"net": whyPureIO, "net/http": whyPureIO},
+		mayNotName: map[string]string{"os/exec": whyPureIO, "net": whyPureIO, "net/http": whyPureIO},
 	},
 	"audit/rego": {
 		may:   []string{"audit", "internal/contract", "internal/source", "internal/subject", "compile", "matrix", jwt, opa},
-		never: map[string]string{natsServer: whyNoServer, natsGo: "rules judge values, they gather none"},
+		never: map[string]string{natsGo: "rules judge values, they gather none"},
 	},
 	"doctor": {
 		may:   []string{"internal/contract", "internal/greeting", "internal/junit", "internal/shape", "internal/trust", "audit", "compile", "matrix", jwt, nkeys, natsGo, semver},
@@ -218,7 +246,7 @@ var table = map[string]rule{
 	},
 	"internal/mutants": {
 		may: []string{"audit", "internal/contract", "internal/subject", "compile", "matrix"},
-		never: map[string]string{opa: whyNoOPA, natsServer: "equivalence is proven by the algebra, which is itself compared with the broker", natsGo: whyNoServer,
+		never: map[string]string{opa: whyNoOPA, natsGo: whyNoServer,
 			"testing": "a program of its own; the testing package would bring its flags"},
 		mayNotName: map[string]string{"os/exec": "one process: the faults are values, not files"},
 	},
@@ -246,7 +274,9 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
-		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl"}},
+		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl",
+		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
+		"internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", nil},
@@ -257,5 +287,5 @@ var everywhere = []struct {
 	{apidiff, "a tool, never a library", nil},
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
-	{"testing", whyTestServer, []string{"internal/natstest", "internal/spacetest"}},
+	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest"}},
 }
