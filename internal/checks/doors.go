@@ -177,7 +177,8 @@ func calloutDecides(u *inventory.User) bool {
 
 func noPasswords(_ *Context, s *inventory.Server) (hits []Hit) {
 	report := func(name, says string, login inventory.Login, ports ...*inventory.Listener) {
-		h := Hit{Subject: name, At: login.ID.At, Says: says + ": whoever gives the name is in", Headline: "A user name alone is enough to log in."}
+		h := Hit{Subject: name, At: login.ID.At, Says: says + ": whoever gives the name is in",
+			Headline: "A user name alone is enough to log in."}
 		if !slices.ContainsFunc(ports, func(l *inventory.Listener) bool { return !l.Certificates }) {
 			h.Severity, h.Says, h.Headline = Warning, says+": whoever holds a certificate of the CA and gives the name is in", ""
 		}
@@ -209,7 +210,8 @@ func sentinel(ctx *Context, s *inventory.Server) []Hit {
 		return nil
 	}
 	u := s.Sentinel
-	if u.May == nil || u.Account != nil && u.Account.JWT.HasExternalAuthorization() && !u.Account.JWT.Authorization.AuthUsers.Contains(u.JWT.Subject) {
+	if u.May == nil || u.Account != nil && u.Account.JWT.HasExternalAuthorization() &&
+		!u.Account.JWT.Authorization.AuthUsers.Contains(u.JWT.Subject) {
 		return nil
 	}
 	_, publishes := u.May.MaySome(subject.Pub, ">")

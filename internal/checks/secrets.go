@@ -35,7 +35,8 @@ var secretChecks = []*Check{{
 	Fix:    "write $NAME without quotes and braces; for a URL, put the whole URL into the variable",
 	Limits: "A template that `envsubst` or a similar tool fills in before the server starts looks the same. Audit the rendered file.",
 }, {
-	Code: "A095", Severity: Warning, Title: "a secret of the server itself stands in plain text", Cite: confFact("secrets"), Server: plainSecrets,
+	Code: "A095", Severity: Warning, Title: "a secret of the server itself stands in plain text", Cite: confFact("secrets"),
+	Server: plainSecrets,
 	Why: "Whoever reads the password of a route or gateway can join as a server, with access to every account. The password or seed of " +
 		"a leaf node opens its account, and the JetStream key decrypts the stored messages.",
 	Fix:    "take the value, or the whole URL, from the environment ($NAME), or use certificates or a credentials file",
@@ -119,7 +120,9 @@ func calloutInClear(_ *Context, s *inventory.Server) []Hit {
 		}
 	}
 	if len(readers) < 2 {
-		return []Hit{{At: block.At, Severity: Warning, Fix: "set xkey", Says: "auth_callout has no xkey: every password reaches the service unencrypted"}}
+		return []Hit{{At: block.At, Severity: Warning, Fix: "set xkey",
+			Says: "auth_callout has no xkey: every password reaches the service unencrypted"}}
 	}
-	return []Hit{{At: block.At, Says: "auth_callout has no xkey: " + describe.Some(readers, 5) + " can read the name and password of every login"}}
+	return []Hit{{At: block.At,
+		Says: "auth_callout has no xkey: " + describe.Some(readers, 5) + " can read the name and password of every login"}}
 }

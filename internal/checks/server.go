@@ -53,13 +53,15 @@ var serverChecks = append([]*Check{{
 	Fix:    "set the variables, or audit the file where the server runs",
 	Limits: "Whether the server has them is not known. While a name or a limit is unknown, A068 reports single wrong values only.",
 }, {
-	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("open-doors"), Server: accountsElsewhere,
+	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("open-doors"),
+	Server: accountsElsewhere,
 	Why: "Under an operator, accounts and users are JWTs that a resolver or the clients hold. The configuration alone says nothing about " +
 		"their permissions, so an audit of it without findings would mean little.",
 	Fix:    "audit the nsc store, or the resolver's directory and the credentials, together with this file",
 	Limits: "One account beside the system account is enough. Whether all accounts and users were given is not known.",
 }, {
-	Code: "A098", Severity: Warning, Title: "no listener serves the connection types of a user", Cite: confFact("ignored-settings"), User: unserved,
+	Code: "A098", Severity: Warning, Title: "no listener serves the connection types of a user", Cite: confFact("ignored-settings"),
+	User: unserved,
 	Why: "The user's `allowed_connection_types` name only ports that the server does not open, so it cannot log in. `MQTT_WS` and " +
 		"`LEAFNODE_WS` need the `websocket` port too, and a `leafnodes` block with users of its own admits no others.",
 	Fix:    "open the listener, correct allowed_connection_types, or remove the user",
@@ -122,7 +124,8 @@ func leafRemotes(_ *Context, s *inventory.Server) (hits []Hit) {
 		if len(in.Items()) > 0 && len(out.Items()) > 0 {
 			h.Severity = Note
 		}
-		hits = append(hits, when(remote.IsBlock() && limited[account] && !remote.Get("disabled").True() && !(lists(in, ">") && lists(out, ">")), h)...)
+		hits = append(hits, when(remote.IsBlock() && limited[account] && !remote.Get("disabled").True() && !(lists(in, ">") &&
+			lists(out, ">")), h)...)
 	}
 	return hits
 }
@@ -143,7 +146,8 @@ func systemData(_ *Context, u *inventory.User) (hits []Hit) {
 func systemJetStream(_ *Context, s *inventory.Server) (hits []Hit) {
 	system := s.Conf.SystemAccount()
 	for _, n := range s.Conf.Accounts() {
-		if n.Key == system && n.Get("jetstream").Enabled() && !slices.ContainsFunc(s.Refusals, func(r natsconf.Refusal) bool { return r.Node == n }) {
+		if n.Key == system && n.Get("jetstream").Enabled() &&
+			!slices.ContainsFunc(s.Refusals, func(r natsconf.Refusal) bool { return r.Node == n }) {
 			hits = append(hits, Hit{Subject: "account " + system, At: n.At, Fix: "remove jetstream from the system account",
 				Says: "the system account has JetStream enabled: a server with JetStream does not start like this",
 				Was:  "the system account has JetStream enabled: data is kept where the server reports about itself"})

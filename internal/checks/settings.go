@@ -12,7 +12,8 @@ import (
 )
 
 var settingChecks = []*Check{{
-	Code: "A068", Severity: Error, Title: "the server refuses the configuration", Cite: confFact("what-the-server-refuses"), Server: refusedSettings,
+	Code: "A068", Severity: Error, Title: "the server refuses the configuration", Cite: confFact("what-the-server-refuses"),
+	Server: refusedSettings,
 	Why: "The server does not start with an unknown key, a value of the wrong type, an invalid subject, two users of one name, or " +
 		"settings that contradict each other. After a failed reload it keeps its old configuration, which is not the one that was " +
 		"audited. The finding has the server's reason and the line.",
@@ -46,7 +47,8 @@ func repeatedKeys(s *inventory.Server) (hits []Hit) {
 		}
 	}
 	for _, n := range s.Conf.Overwritten {
-		hits = append(hits, Hit{At: n.At, Says: fmt.Sprintf("%q is ignored: a later key of the same name replaces it, or the block around it", n.Key)})
+		hits = append(hits, Hit{At: n.At,
+			Says: fmt.Sprintf("%q is ignored: a later key of the same name replaces it, or the block around it", n.Key)})
 	}
 	for _, l := range s.Listeners {
 		listen, port := l.Block.Get("listen"), l.Block.Get("port")
@@ -88,7 +90,8 @@ func idleSettings(s *inventory.Server) (hits []Hit) {
 	top := s.Conf.Root
 	for _, n := range top.Fields() {
 		if n.Name != strings.ToLower(n.Name) && !n.Used {
-			hits = append(hits, Hit{At: n.At, Severity: Error, Says: n.Key + " is not in lower case: the server ignores it", Fix: "write system_account"})
+			hits = append(hits, Hit{At: n.At, Severity: Error, Says: n.Key + " is not in lower case: the server ignores it",
+				Fix: "write system_account"})
 		}
 	}
 	for _, kind := range []string{"websocket", "mqtt"} {
@@ -102,7 +105,8 @@ func idleSettings(s *inventory.Server) (hits []Hit) {
 	off := top.Get("no_system_account")
 	return slices.Concat(hits,
 		idle(off, off.True() && s.Conf.SystemAccount() != "", "is ignored: "+s.Conf.SystemAccount()+" is the system account", ""),
-		idle(top.Get("authorization"), s.OperatorMode && len(s.Listener("client").Logins) > 0, "is ignored: only JWTs log in under an operator", ""))
+		idle(top.Get("authorization"), s.OperatorMode && len(s.Listener("client").Logins) > 0,
+			"is ignored: only JWTs log in under an operator", ""))
 }
 
 // refusalKeys give the texts by which released baselines know a refusal. {key} is the value's name and {block} that of its block.

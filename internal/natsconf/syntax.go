@@ -90,7 +90,8 @@ func badVariable(at contract.Pos, text, name string) *contract.Problem {
 		if inner, _, _ = strings.Cut(inner, ":"); !usualVariable.MatchString("$" + inner) {
 			inner = "NAME"
 		}
-		return problem(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner, "write $"+inner+", without braces and without quotes")
+		return problem(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner,
+			"write $"+inner+", without braces and without quotes")
 	}
 	return problem(at, "a variable", "one that is neither set above nor in the environment", "its value",
 		"quote what is no variable, such as a bcrypt hash or a subject that starts with $")
