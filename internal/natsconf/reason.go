@@ -18,7 +18,7 @@ var (
 	blockReason = regexp.MustCompile(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
 		`|duplicate remote|Remote leafnode can not have both|Detected )`)
 	lateReason   = regexp.MustCompile(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
-	globalReason = regexp.MustCompile(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a`)
+	globalReason = regexp.MustCompile(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a|^runtime error`)
 	goTypes      = strings.NewReplacer("map[string]interface {}", "a block", "[]interface {}", "a list", "int64", "a number",
 		"float64", "a fraction", "time.Time", "a date", "string", "a string", "bool", "true or false")
 )

@@ -100,6 +100,7 @@ func TestReasons(t *testing.T) {
 		"authorization { permissions { publish: {\nalow: a} } }": `2: Unknown field name "alow" parsing subject permissions, ` +
 			`only 'allow' or 'deny' are permitted`,
 		"jetstream: enabled\naccounts { A { jetstream: maybe } }":                     "2: Expected 'enabled' or 'disabled' for string value",
+		"cluster { authorization: x }":                                                "1: authorization is a string, not a block",
 		"port: 4222\nhttp_port: 4222":                                                 "1: two listeners have the port '4222': address already in use",
 		"max_connect_line: 64KB\nping_interval: 5\nmax_closed_clients: 1000000000000": "",
 	} {
