@@ -133,7 +133,8 @@ func shortAcks(s *Set) (hits []Hit) {
 		}
 		long := "$JS." + t[1] + ".*.*." + t[2] + ".>"
 		granted := slices.ContainsFunc(s.allowed(), func(p subject.Pattern) bool {
-			return !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && !subject.ShortAck(p) && subject.Overlaps(p, subject.Pattern(long))
+			short := subject.ShortAck(subject.Pattern(strings.Replace(string(p), "$JS.FC.", subject.Ack, 1)))
+			return !short && !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && subject.Overlaps(p, subject.Pattern(long))
 		})
 		hits = append(hits, when(!granted, Hit{Grant: g,
 			Says: "the server has js_ack_fc_v2, so these go to $JS." + t[1] + ".<domain>.<hash>." + t[2] + ".… and are refused"})...)

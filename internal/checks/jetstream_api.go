@@ -63,11 +63,11 @@ func (r request) misshapen() bool {
 	return r.verb != "" && !subject.Overlaps(r.Pattern, r.below(r.verb+apiArgs[r.verb]))
 }
 
-// verbsReached returns one request of each verb that a grant reaches.
+// verbsReached returns one request of each verb that a grant reaches, with any number of tokens: a wildcard in the verb is A004.
 func (s *Set) verbsReached(g subject.Grant) (witnesses []string) {
 	if r, ok := parseRequest(subject.Allow(g.Dir, s.Admits(g))); ok {
 		for _, verb := range apiVerbs {
-			if witness, ok := s.Reaches(g, r.below(verb+apiArgs[verb])); ok {
+			if witness, ok := s.ReachesAny(g, r.below(verb+".>"), r.below(verb)); ok {
 				witnesses = append(witnesses, witness)
 			}
 		}

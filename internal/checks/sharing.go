@@ -1,7 +1,6 @@
 package checks
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -86,9 +85,8 @@ func mappedDenies(_ *Context, u *inventory.User) (hits []Hit) {
 		for _, m := range a.Mappings {
 			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
 				denied, _ := subject.Intersect(m.From, deny)
-				mapped, ok := m.Apply(denied.Witness())
-				if d := u.May.CanPublish(mapped); ok && d.Allowed {
-					hits = append(hits, Hit{Grant: subject.Allow(subject.Pub, cmp.Or(cmp.Or(d.By...).Pattern, ">")), Witness: denied.Witness(),
+				if g, witness := m.Admitting(&u.May.Permissions, denied); witness != "" {
+					hits = append(hits, Hit{Grant: g, Witness: witness,
 						Says: fmt.Sprintf("the deny %s does not hold: %s maps %s to %s, which the entry grants", deny, a.Name, m.From, m.To)})
 				}
 			}

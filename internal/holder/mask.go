@@ -23,8 +23,8 @@ type Mask struct{ own, standIns []string }
 // Class identifies a masked holder.
 type Class [sha256.Size]byte
 
-// standInLetters has one letter for each word that a mask can hide.
-const standInLetters = "qxjzvkwpm"
+// standInLetters has one letter for each word that a mask can hide. Tests empty it to turn masks off.
+var standInLetters = "qxjzvkwpm"
 
 // natsWord matches the words that checks and witnesses use as tokens. The server's own are short and in upper case, but for MQTT's.
 var natsWord = regexp.MustCompile(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
@@ -112,7 +112,7 @@ func (h *Holder) meaningful(word string) bool {
 		c.words = map[string]bool{}
 		collectWords(c.words, reflect.ValueOf(c.Contract), map[uintptr]bool{})
 	}
-	return c != nil && (c.words[word] || strings.Contains(h.Space, word) || strings.Contains(h.Spaces[0], word))
+	return c != nil && (c.words[anyWord] || c.words[word] || strings.Contains(h.Space, word) || strings.Contains(h.Spaces[0], word))
 }
 
 func notLetter(c rune) bool {
@@ -161,6 +161,12 @@ func (m Mask) Undo(text string) string {
 	return text
 }
 
+// glued matches a placeholder that touches a letter, a digit or another placeholder. It builds words that stand nowhere in the contract.
+var glued = regexp.MustCompile(`[\pL\d}]\{|\}[\pL\d]`)
+
+// anyWord is among the words of a contract with a glued placeholder. Such a contract gets no masks.
+const anyWord = "*"
+
 // collectWords adds the words of every string below a value.
 func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool) {
 	switch v.Kind() {
@@ -176,6 +182,9 @@ func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool)
 	case reflect.Interface:
 		collectWords(words, v.Elem(), seen)
 	case reflect.Struct:
+		if v.Type() == reflect.TypeFor[contract.Template]() && glued.MatchString(v.FieldByName("Source").String()) {
+			words[anyWord] = true
+		}
 		for i := range v.NumField() {
 			collectWords(words, v.Field(i), seen)
 		}

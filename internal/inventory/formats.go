@@ -59,5 +59,8 @@ func (r *reader) decode(f *file) (err error) {
 			return format.read(r, f)
 		}
 	}
+	if len(f.raw) > MaxCredential {
+		return errTooLarge
+	}
 	return errForeign
 }

@@ -2,6 +2,8 @@ package inventory
 
 import (
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -32,8 +34,39 @@ func (m Mapping) Lands() subject.Pattern {
 	return Pattern(strings.Join(tokens, "."))
 }
 
-// Apply maps one literal subject as the server does.
-func (m Mapping) Apply(literal string) (string, bool) {
+// Admitting returns a subject of source, which is a part of From, and the publish grant that admits it once it is mapped; or "".
+func (m Mapping) Admitting(may *subject.Permissions, source subject.Pattern) (subject.Grant, string) {
+	// Map the source with a marker for each wildcard, to see where each one lands.
+	marked, markers := source.Tokens(), []string(nil)
+	for i, token := range marked {
+		if !subject.IsToken(token) {
+			marked[i] = "\x00" + strconv.Itoa(i) + "\x00"
+			markers = append(markers, marked[i], token)
+		}
+	}
+	image, ok := m.apply(strings.Join(marked, "."))
+	family, landed := Pattern(strings.NewReplacer(markers...).Replace(image)), strings.Split(image, ".")
+	for g := range may.Allows(subject.Pub) {
+		target, reached := may.Reaches(g, family)
+		if !ok || !reached {
+			continue
+		}
+		tokens := strings.Split(source.Witness(), ".")
+		for at, value := range strings.SplitN(target, ".", len(landed)) {
+			if i := slices.Index(marked, landed[at]); i >= 0 {
+				tokens[i] = value
+			}
+		}
+		witness := strings.Join(tokens, ".")
+		if mapped, ok := m.apply(witness); ok && g.Pattern.Matches(mapped) && may.CanPublish(mapped).Allowed {
+			return g, witness
+		}
+	}
+	return subject.Grant{}, ""
+}
+
+// apply maps one literal subject as the server does.
+func (m Mapping) apply(literal string) (string, bool) {
 	transform, err := server.NewSubjectTransform(string(m.From), m.To)
 	if err != nil || m.To == "" || strings.Contains(strings.ToLower(m.To), "random") {
 		return "", false
