@@ -2,12 +2,14 @@ package audit_test
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/audit/rego"
+	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -43,7 +45,8 @@ func BenchmarkShipped(b *testing.B) {
 		for _, r := range rulers(b) {
 			b.Run(topology.Name+"/"+r.name, func(b *testing.B) {
 				for b.Loop() {
-					if report, err := audit.Contract(audit.Config{Contract: c, Topology: topology.Name, Now: audit.Now(), Rules: r.Ruler}); err != nil || report.Errors() > 0 {
+					if report, err := audit.Contract(audit.Config{Contract: c, Topology: topology.Name, Now: Now(), Rules: r.Ruler}); err != nil ||
+						report.Errors() > 0 {
 						b.Fatal(err)
 					}
 				}
@@ -56,7 +59,7 @@ func BenchmarkShipped(b *testing.B) {
 // One operation is all of them: the checks are to stay below two seconds.
 func BenchmarkThousandHolders(b *testing.B) {
 	const holders = 1000
-	cfg, files := audit.Holders(b, holders)
+	cfg, files := mintHolders(b, holders)
 	dir := b.TempDir()
 	for i, data := range files {
 		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%d.jwt", i)), data, 0o600); err != nil {
@@ -74,4 +77,17 @@ func BenchmarkThousandHolders(b *testing.B) {
 			}
 		})
 	}
+}
+
+// mintHolders mints the credentials of n holders of one profile, each with one capability of many rows, and says what they are judged by.
+func mintHolders(b testing.TB, n int) (audit.Config, [][]byte) {
+	m, values := newMinter(b)
+	capabilities := values["capabilities"].([]any)
+	files := make([][]byte, n)
+	for i := range files {
+		own := maps.Clone(values)
+		own["space"], own["actor"], own["capabilities"] = "main", fmt.Sprintf("actor_%d", i), capabilities[i%len(capabilities):][:1]
+		files[i] = m.mint(b, own)
+	}
+	return m.cfg, files
 }

@@ -1,4 +1,4 @@
-package audit
+package audit_test
 
 import (
 	"bytes"
@@ -18,7 +18,9 @@ import (
 	"github.com/nats-io/nats-server/v2/conf"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
+	. "github.com/cotalctl/cotalctl/internal/audittest"
 )
 
 // seedText is a seed as nkeys writes it.
@@ -29,7 +31,7 @@ const fuzzTime = 20 * time.Second
 
 // audited judges a text and holds what comes of it to what holds for every input: an end, no panic, the same twice, and no
 // secret of the input, or of what stands within it, in any form of the output.
-func audited(t *testing.T, data []byte, run func() (*Report, error)) {
+func audited(t *testing.T, data []byte, run func() (*audit.Report, error)) {
 	t.Helper()
 	start := time.Now()
 	r, err := run()
@@ -40,7 +42,7 @@ func audited(t *testing.T, data []byte, run func() (*Report, error)) {
 		t.Fatalf("got report %v and error %v, want one", r, err)
 	}
 	again, errAgain := run()
-	out, outAgain := rendered(t, r, err), rendered(t, again, errAgain)
+	out, outAgain := Rendered(t, r, err), Rendered(t, again, errAgain)
 	if diff := cmp.Diff(out, outAgain); diff != "" {
 		t.Fatalf("not the same twice:\n%s", diff)
 	}
@@ -59,35 +61,14 @@ func audited(t *testing.T, data []byte, run func() (*Report, error)) {
 	}
 }
 
-// rendered is all that a person or a program is shown.
-func rendered(t *testing.T, r *Report, err error) string {
-	t.Helper()
-	var b bytes.Buffer
-	if err != nil {
-		b.WriteString(err.Error())
-	}
-	if r == nil {
-		return b.String()
-	}
-	for _, o := range []Render{{}, {Notes: true}, {Format: FormatJSON}, {Format: FormatSARIF, Notes: true}, {Format: FormatJUnit, FailOn: Note}} {
-		if err := r.Write(&b, o); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if err := r.WriteDeputies(&b); err != nil {
-		t.Fatal(err)
-	}
-	return b.String()
-}
-
-// TestRenderedIsWhole: what the tests on leaks look through holds the notes, in every form.
+// The text in which tests look for leaks includes the notes, in every form.
 func TestRenderedIsWhole(t *testing.T) {
 	t.Parallel()
-	r := &Report{Schema: Schema, Checked: Checked{Files: 1}, Findings: []Finding{
-		{Code: codeHalf, Severity: Note, Subject: "k", Message: "to be seen"},
-		{Code: codeResidual, Severity: Note, Subject: "k", Rows: []string{"ROW"}, Message: "seen too", residuals: []string{"ID"}},
-	}, residuals: map[string]string{"ID": "ID: seen too"}}
-	out := rendered(t, r, nil)
+	c := AppContract(t)
+	c.Residuals["ECHO"].Can = "be seen too"
+	r := Judged(t, c, User(t, c, "worker", Worker()))
+	r.Findings = append(r.Findings, audit.Finding{Code: "A046", Severity: audit.Note, Subject: "k", Message: "to be seen"})
+	out := Rendered(t, r, nil)
 	for _, text := range []string{"to be seen", "seen too"} {
 		if n := strings.Count(out, text); n < 4 {
 			t.Errorf("%q stands %d times in the output, want it in text, JSON, SARIF and JUnit:\n%s", text, n, out)
@@ -123,7 +104,8 @@ func fuzzPasswords(data []byte) (out []string) {
 			}
 		case string:
 			names[v] = names[v] || key == "user" || key == "username"
-			if (key == "password" || key == "pass" || key == "token") && len(v) >= 8 && strings.ContainsAny(v, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") {
+			if (key == "password" || key == "pass" || key == "token") && len(v) >= 8 &&
+				strings.ContainsAny(v, "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789") {
 				out = append(out, v)
 			}
 		}
@@ -146,30 +128,30 @@ func FuzzConfig(f *testing.F) {
 	if len(seeds) < 50 {
 		f.Fatalf("%d seeds", len(seeds))
 	}
-	cfg := Config{Contract: testContract(f), Now: now(), ControlLine: 5000}
+	cfg := audit.Config{Contract: AppContract(f), Now: Now(), ControlLine: 5000}
 	for _, text := range seeds[:3] {
-		if r, err := Bytes(cfg, "server.conf", []byte(text)); err != nil || len(r.Findings) == 0 {
+		if r, err := audit.Bytes(cfg, "server.conf", []byte(text)); err != nil || len(r.Findings) == 0 {
 			f.Fatalf("a known configuration gives %v and no finding, want some", err)
 		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		for _, name := range []string{"server.conf", "stdin"} {
-			audited(t, data, func() (*Report, error) { return Bytes(cfg, name, data) })
+			audited(t, data, func() (*audit.Report, error) { return audit.Bytes(cfg, name, data) })
 		}
 	})
 }
 
 // FuzzJWT feeds the audit credentials: files, bare JWTs, compiled sets, and the claims of a JWT.
 func FuzzJWT(f *testing.F) {
-	c := testContract(f)
-	cfg := Config{Contract: c, Now: now()}
+	c := AppContract(f)
+	cfg := audit.Config{Contract: c, Now: Now()}
 	issuer, _ := nkeys.CreateAccount()
-	holder, _ := nkeys.CreateUser()
-	public, _ := holder.PublicKey()
-	seed, _ := holder.Seed()
+	userKey, _ := nkeys.CreateUser()
+	public, _ := userKey.PublicKey()
+	seed, _ := userKey.Seed()
 	known := 0
 	for _, profile := range []string{"worker", "server", "writer", "scanner"} {
-		uc := user(f, c, profile, values(profile))
+		uc := User(f, c, profile, Values(profile))
 		uc.Subject = public
 		token, err := uc.Encode(issuer)
 		if err != nil {
@@ -180,7 +162,7 @@ func FuzzJWT(f *testing.F) {
 			f.Fatal(err)
 		}
 		for _, data := range [][]byte{[]byte(token), creds} {
-			if r, err := Bytes(cfg, "u.creds", data); err == nil && r.Checked.Files == 1 && r.Checked.Entries > 0 && r.Errors() == 0 {
+			if r, err := audit.Bytes(cfg, "u.creds", data); err == nil && r.Checked.Files == 1 && r.Checked.Entries > 0 && r.Errors() == 0 {
 				known++
 			}
 			f.Add(data)
@@ -190,8 +172,8 @@ func FuzzJWT(f *testing.F) {
 		f.Fatalf("%d known credentials are judged without an error, want 8", known)
 	}
 	found := 0
-	for _, fx := range fixtures() {
-		token := signed(f, user(f, c, "worker", worker(), fx.edit))
+	for _, edit := range faultyEdits() {
+		token := Signed(f, User(f, c, "worker", Worker(), edit))
 		claims, err := base64.RawURLEncoding.DecodeString(strings.Split(string(token), ".")[1])
 		if err != nil {
 			f.Fatal(err)
@@ -202,34 +184,36 @@ func FuzzJWT(f *testing.F) {
 		f.Add(claims)
 	}
 	if found < 30 {
-		f.Fatalf("%d signed claims have findings, want those of the fixtures", found)
+		f.Fatalf("%d signed claims have findings, want those of all edits", found)
 	}
-	leaky := user(f, c, "worker", worker(), pubAllow(string(seed)+".x", "x"+string(seed)), func(uc *jwt.UserClaims) { uc.Name = string(seed) })
-	claims, _ := base64.RawURLEncoding.DecodeString(strings.Split(string(signed(f, leaky)), ".")[1])
+	leaky := User(f, c, "worker", Worker(), PubAllow(string(seed)+".x", "x"+string(seed)),
+		func(uc *jwt.UserClaims) { uc.Name = string(seed) })
+	claims, _ := base64.RawURLEncoding.DecodeString(strings.Split(string(Signed(f, leaky)), ".")[1])
 	f.Add(claims)
 	account := jwt.NewAccountClaims(must(issuer.PublicKey())(f))
 	account.Mappings = jwt.Mapping{"other": {{Subject: "a.x"}}}
-	f.Add(signed(f, account))
-	set, err := json.Marshal(map[string]any{"schema": compile.DocumentSchema, "contract": c.Name, "profile": "worker", "space": "main", "topology": "one", "account": "main",
+	f.Add(Signed(f, account))
+	set, err := json.Marshal(map[string]any{"schema": compile.DocumentSchema, "contract": c.Name, "profile": "worker", "space": "main",
+		"topology": "one", "account": "main",
 		"pub": map[string]any{"mode": "patterns", "allow": []any{map[string]any{"pattern": "a.>", "rows": []string{"POST"}}}, "deny": []any{}},
 		"sub": map[string]any{"mode": "none"}})
 	if err != nil {
 		f.Fatal(err)
 	}
-	if r, err := Bytes(cfg, "set.json", set); err != nil || len(r.Findings) == 0 {
+	if r, err := audit.Bytes(cfg, "set.json", set); err != nil || len(r.Findings) == 0 {
 		f.Fatalf("a known set gives %v and no finding", err)
 	}
 	f.Add(set)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		audited(t, data, func() (*Report, error) { return Bytes(cfg, "stdin", data) })
+		audited(t, data, func() (*audit.Report, error) { return audit.Bytes(cfg, "stdin", data) })
 		if json.Unmarshal(data, &jwt.UserClaims{}) == nil {
-			audited(t, data, func() (*Report, error) { return judgedClaims(cfg, data) })
+			audited(t, data, func() (*audit.Report, error) { return judgedClaims(cfg, data) })
 		}
 	})
 }
 
 // judgedClaims signs the claims of a user and audits the JWT. A fuzzer that mutated signed JWTs would only reach the signature check.
-func judgedClaims(cfg Config, claims []byte) (*Report, error) {
+func judgedClaims(cfg audit.Config, claims []byte) (*audit.Report, error) {
 	uc := &jwt.UserClaims{}
 	key, err := nkeys.FromRawSeed(nkeys.PrefixByteAccount, make([]byte, 32))
 	if err := errors.Join(err, json.Unmarshal(claims, uc)); err != nil {
@@ -241,7 +225,7 @@ func judgedClaims(cfg Config, claims []byte) (*Report, error) {
 	encode := base64.RawURLEncoding.EncodeToString
 	token := encode([]byte(`{"typ":"JWT","alg":"ed25519-nkey"}`)) + "." + encode(claims)
 	signature, _ := key.Sign([]byte(token))
-	return Bytes(cfg, "u.jwt", []byte(token+"."+encode(signature)))
+	return audit.Bytes(cfg, "u.jwt", []byte(token+"."+encode(signature)))
 }
 
 // confSeeds are the configurations that the checks and the reader are tested with.
@@ -267,4 +251,13 @@ func must[T any](v T, err error) func(testing.TB) T {
 		}
 		return v
 	}
+}
+
+// faultyEdits seed FuzzJWT with entries for each group of checks, in each of the four lists.
+func faultyEdits() []func(*jwt.UserClaims) {
+	edits := []func(*jwt.UserClaims){Untagged, Expires(-time.Hour), func(uc *jwt.UserClaims) { uc.SetScoped(true) }}
+	for _, entry := range []string{">", "_INBOX.>", "*.x.>", "$JS.API.>", "$JS.hub.API.CONSUMER.CREATE.S", "$JS.API.DIRECT.GET.KV_b.$KV.b.*", "$JS.API.CONSUMER.MSG.NEXT.S.c", "$JS.ACK.*.*.S.c.>", "$KV.b.>", "$SYS.REQ.>", "$MQTT.>", "_R_.>", "a.* q", "a.>.x", "x.b*", "app.*.log.x", "app.main.talk.alice.*.team"} {
+		edits = append(edits, PubAllow(entry), SubAllow(entry), PubDeny(entry), Edits(Untagged, SubDeny(entry)))
+	}
+	return edits
 }

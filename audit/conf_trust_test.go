@@ -1,19 +1,22 @@
-package audit
+package audit_test
 
 import (
 	"fmt"
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"github.com/cotalctl/cotalctl/audit"
+	. "github.com/cotalctl/cotalctl/internal/audittest"
 )
 
 // TestConfVouches: a user is joined to the account that a configuration preloads, and that to the operator that it names, in its text or
 // as a file, whatever the order of the paths.
 func TestConfVouches(t *testing.T) {
 	t.Parallel()
-	h := newHouse(t)
-	h.scoped(t, "app.own")
-	files := h.files(t)
+	h := NewHierarchy(t)
+	h.Scoped(t, "app.own")
+	files := h.Files(t)
 	for _, tt := range []struct {
 		name, operator, account string
 		vouched                 bool
@@ -25,21 +28,21 @@ func TestConfVouches(t *testing.T) {
 		dir := t.TempDir()
 		text := "max_control_line: 40000\n"
 		if tt.account != "" {
-			text += fmt.Sprintf("operator: %q\nresolver: MEMORY\nresolver_preload: { %s: %q }\n", tt.operator, h.account.Subject, tt.account)
+			text += fmt.Sprintf("operator: %q\nresolver: MEMORY\nresolver_preload: { %s: %q }\n", tt.operator, h.Account.Subject, tt.account)
 		}
 		conf, user := filepath.Join(dir, "server.conf"), filepath.Join(dir, "users", "u.jwt")
-		write(t, conf, []byte(text))
-		write(t, user, files["user"])
+		WriteFile(t, conf, []byte(text))
+		WriteFile(t, user, files["user"])
 		if tt.operator == "op.jwt" {
-			write(t, filepath.Join(dir, "op.jwt"), files["operator"])
+			WriteFile(t, filepath.Join(dir, "op.jwt"), files["operator"])
 		}
 		for _, paths := range [][]string{{conf, user}, {user, conf}} {
-			r, err := Paths(Config{Now: now()}, paths)
+			r, err := audit.Paths(audit.Config{Now: Now()}, paths)
 			if err != nil {
 				t.Fatal(err)
 			}
-			got := codes(r)
-			if missing := slices.Contains(got, codeProvenance) || slices.Contains(got, codeUnjudged); missing == tt.vouched {
+			got := Codes(r)
+			if missing := slices.Contains(got, "A053") || slices.Contains(got, "A013"); missing == tt.vouched {
 				t.Errorf("%s: got %v, want it vouched for: %v", tt.name, got, tt.vouched)
 			}
 		}

@@ -1,23 +1,38 @@
 package audit
 
 import (
-	"fmt"
-	"maps"
-	"testing"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// Now is the clock of the fixtures.
-var Now = now
+// Helpers and unexported state for package audit_test.
+var (
+	BaselineText = baselineText
+	States       = states
+)
 
-// Holders mints the credentials of n holders of one profile, each with one capability of many rows, and says what they are judged by.
-func Holders(b testing.TB, n int) (Config, [][]byte) {
-	m, values := newMinter(b)
-	capabilities := values["capabilities"].([]any)
-	files := make([][]byte, n)
-	for i := range files {
-		own := maps.Clone(values)
-		own["space"], own["actor"], own["capabilities"] = "main", fmt.Sprintf("actor_%d", i), capabilities[i%len(capabilities):][:1]
-		files[i] = m.mint(b, own)
+func (f *Finding) Key(dir string) known      { return f.known(dir) }
+func (f *Finding) Fingerprint() string       { return f.fingerprint("") }
+func (f *Finding) Limits() []string          { return f.limits() }
+func (f *Finding) Residuals() []string       { return append(strings.Fields(f.declaredBy), f.residuals...) }
+func (f *Finding) Holder() []any             { return []any{f.read, f.profile, f.identity, f.nonce} }
+func (b *Baseline) Entries() []baselineEntry { return b.entries }
+
+// MovedTo returns the baseline as if its file were in another directory.
+func (b Baseline) MovedTo(dir string) *Baseline {
+	b.dir = dir
+	return &b
+}
+
+// BytesWithCaches is Bytes, and also returns what the run keeps by space.
+func BytesWithCaches(cfg Config, data []byte) (*Report, map[string]*invariants.Rules, *holder.Contract, error) {
+	r, err := newRun(cfg)
+	if err != nil {
+		return nil, nil, nil, err
 	}
-	return m.cfg, files
+	report, err := r.estate(inventory.ReadBytes("x", data))
+	return report, r.rules, r.Contract, err
 }

@@ -8,11 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -87,7 +88,7 @@ func TestSARIFOfContract(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, topology := range c.Topologies {
-		r, err := Contract(Config{Contract: c, Topology: topology.Name, Now: now()})
+		r, err := Contract(Config{Contract: c, Topology: topology.Name, Now: time.Now()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,7 +127,7 @@ func TestSARIFOfContract(t *testing.T) {
 			if at == nil || at.Region.StartLine < 1 || at.Artifact.BaseID != embeddedRoot {
 				t.Fatalf("result %d has no place in the contract: %+v", i, at)
 			}
-			if _, err := os.Stat("../" + strings.TrimPrefix(run.Bases[embeddedRoot].URI+at.Artifact.URI, pagesURL)); err != nil {
+			if _, err := os.Stat("../" + strings.TrimPrefix(run.Bases[embeddedRoot].URI+at.Artifact.URI, checks.PagesURL)); err != nil {
 				t.Fatalf("result %d is in a file that is not there: %v", i, err)
 			}
 		}
@@ -175,7 +176,7 @@ func TestSARIFStates(t *testing.T) {
 	}
 }
 
-// TestRulesGiven: rules that somebody brings are listed, and a code that nobody described is too.
+// The user's own rules are listed, and so is a code without a rule.
 func TestRulesGiven(t *testing.T) {
 	t.Parallel()
 	r := &Report{Findings: []Finding{{Code: "Z001", Severity: Warning, Rows: []string{}}}}
@@ -187,46 +188,5 @@ func TestRulesGiven(t *testing.T) {
 	}
 	if len(got) != len(Checks())+2 || !slices.IsSorted(got) || !slices.Contains(got, "R001") || !slices.Contains(got, "Z001") {
 		t.Errorf("got %v", got)
-	}
-}
-
-func TestInvariantTitles(t *testing.T) {
-	t.Parallel()
-	c := testContract(t)
-	kinds := map[string]bool{}
-	for _, inv := range c.Invariants {
-		kinds[inv.Kind] = true
-		if title := InvariantTitle(inv); title == "" || strings.HasPrefix(title, inv.Kind+":") || len(title) > 200 {
-			t.Errorf("%s: title %q", inv.Kind, title)
-		}
-	}
-	for _, kind := range Kinds() {
-		if !kinds[kind] {
-			t.Errorf("no invariant of kind %s", kind)
-		}
-	}
-	on := []contract.Template{tmpl(t, "t.x.>")}
-	within := []contract.Bound{{Family: on[0]}}
-	for _, tc := range []struct {
-		want string
-		inv  contract.Invariant
-	}{
-		{"own words", contract.Invariant{Kind: KindNever, Title: "own words"}},
-		{"t.x.> is closed to a, b", contract.Invariant{Kind: KindNever, Families: on, Profiles: []string{"a", "b"}}},
-		{"nobody publishes or subscribes on t.x.>", contract.Invariant{Kind: KindNever, Families: on}},
-		{"nobody subscribes on t.x.>", contract.Invariant{Kind: KindNever, Families: on, Direction: contract.DirSubscribe}},
-		{"nobody publishes outside the listed families", contract.Invariant{Kind: KindConfined, Within: within}},
-		{"nobody publishes on t.x.> outside the listed families", contract.Invariant{Kind: KindConfined, Families: on, Within: within}},
-		{"nobody publishes or subscribes on t.x.>", contract.Invariant{Kind: KindConfined, Families: on, Direction: contract.DirBoth}},
-		{"a publishes within the listed families alone", contract.Invariant{Kind: KindConfined, Within: within, Profiles: []string{"a"}}},
-		{"a, b subscribe on t.x.> within the listed families alone", contract.Invariant{Kind: KindConfined, Families: on, Within: within,
-			Profiles: []string{"a", "b"}, Direction: contract.DirSubscribe}},
-		{"a publishes nothing on t.x.>", contract.Invariant{Kind: KindConfined, Families: on, Profiles: []string{"a"}}},
-		{"nobody can have the server place bytes in FACTS", contract.Invariant{Kind: KindNoDeputy, On: []string{"FACTS"}}},
-		{"a, b cannot have the server place bytes in FACTS", contract.Invariant{Kind: KindNoDeputy, On: []string{"FACTS"}, Profiles: []string{"a", "b"}}},
-	} {
-		if got := InvariantTitle(&tc.inv); got != tc.want {
-			t.Errorf("%s: got %q, want %q", tc.inv.Kind, got, tc.want)
-		}
 	}
 }

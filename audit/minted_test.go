@@ -1,6 +1,7 @@
-package audit
+package audit_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,16 +11,113 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
+	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
+// borne maps "code severity residual" to rows.
+type borne map[string][]string
+
+// looks has the expected findings of the doctor's credentials, by profile and account.
+var looks = map[string]borne{
+	"doctor system": {
+		"A053 note":               nil,
+		"A100 note INBOX-SHARED":  {"OWN-INBOX"},
+		"A100 note SERVER-VIEW":   {"DOCTOR-CLAIMS", "DOCTOR-PING"},
+		"A100 note CLAIMS-SPREAD": {"DOCTOR-CLAIMS"},
+		"A100 note REDIRECT-SYS":  {"DOCTOR-CLAIMS", "DOCTOR-PING", "DOCTOR-USER-INFO"},
+	},
+	"inspector space":     inspects("INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-INGRESS", "INSPECT-STREAM"),
+	"inspector authority": inspects("INSPECT-AUTHORITY", "INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-STREAM"),
+	"inspector space single": inspects("INSPECT-AUTHORITY", "INSPECT-CONSUMER", "INSPECT-CONSUMER-LIST", "INSPECT-INGRESS",
+		"INSPECT-STREAM"),
+}
+
+func inspects(rows ...string) borne {
+	return borne{"A053 note": nil, "A018 note META": rows, "A100 note INBOX-SHARED": {"OWN-INBOX"}, "A100 note META": rows,
+		"A100 note REDIRECT-API": rows}
+}
+
+// The doctor's credentials have exactly the listed residuals and deputy classes.
+func TestDoctorCredentials(t *testing.T) {
+	m, _ := newMinter(t)
+	judged := map[string]bool{}
+	for _, top := range m.cfg.Contract.Topologies {
+		for profile, class := range map[string]string{"doctor": contract.DeputySystem, "inspector": contract.DeputyAPI} {
+			m.topology, m.profile = top, m.cfg.Contract.Profiles[profile]
+			for _, m.account = range compile.Accounts(m.cfg.Contract, top, m.profile) {
+				name := profile + " " + m.account
+				if profile == "inspector" && top.Name == "single" {
+					name += " single"
+				}
+				file := filepath.Join(t.TempDir(), profile+".creds")
+				if err := os.WriteFile(file, m.mint(t, map[string]any{"space": "main"}), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				report, err := audit.Paths(audit.Config{Contract: m.cfg.Contract, Topology: top.Name, Now: m.cfg.Now}, []string{file})
+				if err != nil {
+					t.Fatal(err)
+				}
+				if d := cmp.Diff(looks[name], bears(report)); d != "" {
+					t.Errorf("%s, %s (-want +got):\n%s", name, top.Name, d)
+				}
+				if d := cmp.Diff([]string{class}, classes(report)); d != "" {
+					t.Errorf("%s, %s: classes of bytes (-want +got):\n%s", name, top.Name, d)
+				}
+				judged[name] = true
+			}
+		}
+	}
+	if d := cmp.Diff(contract.SortedKeys(looks), contract.SortedKeys(judged)); d != "" {
+		t.Errorf("credentials (-want +judged):\n%s", d)
+	}
+}
+
+func bears(r *audit.Report) borne {
+	rows := map[string]map[string]bool{}
+	for _, f := range r.Findings {
+		ids := f.Residuals()
+		if len(ids) == 0 {
+			ids = []string{""}
+		}
+		for _, id := range ids {
+			key := f.Code + " " + f.Severity
+			if id != "" {
+				key += " " + id
+			}
+			if rows[key] == nil {
+				rows[key] = map[string]bool{}
+			}
+			for _, row := range f.Rows {
+				rows[key][row] = true
+			}
+		}
+	}
+	out := borne{}
+	for key, of := range rows {
+		out[key] = slices.Sorted(maps.Keys(of))
+	}
+	return out
+}
+
+func classes(r *audit.Report) []string {
+	found := map[string]bool{}
+	for _, d := range r.Deputies {
+		found[d.Class] = true
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
 // minter mints credentials of one profile, as the command line does.
 type minter struct {
-	cfg      Config
+	cfg      audit.Config
 	topology *contract.Topology
 	profile  *contract.Profile
 	account  string // "": the profile's home
@@ -46,11 +144,11 @@ func newMinter(t testing.TB) (minter, map[string]any) {
 		t.Fatal(err)
 	}
 	name := filepath.Base(files[0])
-	m := minter{cfg: Config{Contract: c, Now: now()}, profile: c.Profiles[name[:len(name)-len(".yaml")]]}
+	m := minter{cfg: audit.Config{Contract: c, Now: Now()}, profile: c.Profiles[name[:len(name)-len(".yaml")]]}
 	if m.topology, _ = c.Topology(""); m.profile == nil {
 		t.Fatalf("%s: no such profile", files[0])
 	}
-	key, account := newKey(t, nkeys.CreateAccount), newKey(t, nkeys.CreateAccount)
+	key, account := NewKey(t, nkeys.CreateAccount), NewKey(t, nkeys.CreateAccount)
 	public, err := account.PublicKey()
 	if err != nil {
 		t.Fatal(err)
@@ -65,19 +163,10 @@ func newMinter(t testing.TB) (minter, map[string]any) {
 	return m, values
 }
 
-func newKey(t testing.TB, create func() (nkeys.KeyPair, error)) nkeys.KeyPair {
-	t.Helper()
-	key, err := create()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return key
-}
-
 // mint returns the text of a .creds file. The gate is left out: it is about sizes.
 func (m minter) mint(t testing.TB, values map[string]any) []byte {
 	t.Helper()
-	key := newKey(t, nkeys.CreateUser)
+	key := NewKey(t, nkeys.CreateUser)
 	public, err := key.PublicKey()
 	if err != nil {
 		t.Fatal(err)
@@ -117,7 +206,7 @@ func (m minter) mint(t testing.TB, values map[string]any) []byte {
 // note, and every row is found again.
 func TestMintedCredentials(t *testing.T) {
 	m, values := newMinter(t)
-	found := map[string]bool{}
+	found, placed := map[string]bool{}, Placed(t, m.cfg.Contract, "")
 	for _, reads := range []string{"direct", "mediated"} {
 		for _, capability := range values["capabilities"].([]any) {
 			one := map[string]any{"space": "main", "reads": reads}
@@ -125,27 +214,21 @@ func TestMintedCredentials(t *testing.T) {
 				one[name] = v
 			}
 			one["capabilities"] = []any{capability}
-			a, err := newAuditor(m.cfg)
-			if err != nil {
-				t.Fatal(err)
-			}
-			judged, err := a.principals("x.creds", m.mint(t, one))
-			if err != nil || len(judged) != 1 {
-				t.Fatalf("got %d principals and %v, want one", len(judged), err)
-			}
-			p := judged[0]
-			a.join(p)
-			a.judge(p)
-			for _, f := range a.out.Findings {
-				if f.Severity != Note {
+			data := m.mint(t, one)
+			r, err := audit.Bytes(m.cfg, "x.creds", data)
+			Must(t, err)
+			h := holder.New(placed, inventory.ReadBytes("x.creds", data).Users[0])
+			h.Join()
+			for _, f := range r.Findings {
+				if f.Severity != audit.Note {
 					t.Errorf("%s %v: %s %s %s", reads, capability, f.Code, f.Entry, f.Message)
 				}
 			}
-			for _, e := range slices.Concat(p.Pub.Allow, p.Pub.Deny, p.Sub.Allow, p.Sub.Deny) {
-				if len(e.Rows) == 0 {
+			for e := range h.Written() {
+				if len(h.Rows[e]) == 0 {
 					t.Errorf("%s %v: no row for %s", reads, capability, e)
 				}
-				for _, row := range e.Rows {
+				for _, row := range h.Rows[e] {
 					found[row] = true
 				}
 			}

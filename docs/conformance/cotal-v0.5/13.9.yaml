@@ -192,7 +192,7 @@ sentences:
     words: "grants come from the classified matrix"
     answers:
       - {test: matrix.TestLoadErrors}
-      - {test: audit.TestShippedRowsAreReached}
+      - {test: holder.TestShippedRowsAreReached}
       - {script: matrix}
       - {hygiene: A011}
   - id: "13.9-017"
@@ -389,7 +389,7 @@ sentences:
       - {invariant: C310}
       - {invariant: C312}
       - {test: audit.TestShippedContracts}
-      - {test: audit.TestShippedInvariantsFire}
+      - {test: invariants.TestShippedInvariantsFire}
       - {script: audit}
   - id: "13.9-029"
     digest: "2385ba1f448e"

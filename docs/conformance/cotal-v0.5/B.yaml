@@ -302,7 +302,7 @@ sentences:
     words: "host grants come from the matrix"
     answers:
       - {test: compile.TestHostProfiles}
-      - {test: audit.TestShippedRowsAreReached}
+      - {test: holder.TestShippedRowsAreReached}
       - {script: matrix}
       - {hygiene: A004}
       - {hygiene: A011}

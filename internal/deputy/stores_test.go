@@ -1,0 +1,53 @@
+package deputy_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/compile"
+	. "github.com/cotalctl/cotalctl/internal/audittest"
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// A stream share carries messages to the importer, a service share to the exporter. The importer gets the acknowledgement.
+func TestDeputyShares(t *testing.T) {
+	for _, tt := range []struct {
+		kind, publish, in string
+		want              []string // account, class and stores
+	}{
+		{"stream", "app.main.far.x", "main", []string{"away ack FAR"}},      // acknowledged where it is stored
+		{"stream", "app.main.log.x", "main", []string{"main ack FAR,LOG"}},  // an acknowledgement crosses too
+		{"stream", "app.main.far.x", "away", []string{"away ack FAR"}},      // and not back
+		{"service", "app.main.far.x", "main", []string{}},                   // the importer is the other
+		{"service", "app.main.log.x", "main", []string{"main ack LOG"}},     //
+		{"service", "app.main.log.x", "away", []string{"away ack FAR,LOG"}}, // asked for abroad, answered at home
+	} {
+		c := DeputyContract(t)
+		c.Topologies[0].Accounts = append(c.Topologies[0].Accounts, "away")
+		c.Resources["FAR"] = &contract.Resource{ID: "FAR", Name: Tmpl(t, "FAR_{space}"), Home: "away",
+			Subjects: []contract.Template{Tmpl(t, "{P}.far.>")}, Config: map[string]any{}}
+		shared := "{P}.far.>"
+		if tt.kind == "service" {
+			shared = "{P}.log.>"
+		}
+		c.Rows = append(c.Rows, &contract.Row{ID: "SHARE", Op: contract.Op{Kind: contract.OpShare, Type: tt.kind, Subject: Tmpl(t, shared),
+			From: "main", To: []string{"away"}}})
+		set := &compile.PermissionSet{Contract: c.Name, Profile: "worker", Space: "main", Topology: "one", Account: tt.in,
+			Pub: compile.List{Mode: compile.ModePatterns, Allow: []compile.Entry{{Pattern: tt.publish, Rows: []string{}}}},
+			Sub: compile.List{Mode: compile.ModeNone}}
+		deputies, err := audit.SetDeputies(audit.Config{Contract: c}, set)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := []string{}
+		for _, d := range deputies {
+			got = append(got, d.Account+" "+d.Class+" "+strings.Join(d.Stores, ","))
+		}
+		if diff := cmp.Diff(tt.want, got); diff != "" {
+			t.Errorf("%s in %s of %s (-want +got):\n%s", tt.kind, tt.in, tt.publish, diff)
+		}
+	}
+}
