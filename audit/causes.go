@@ -66,13 +66,14 @@ type group struct {
 
 // groups folds the findings that count by cause, and orders them by risk.
 func (r *Report) groups() (groups []*group) {
-	type key struct{ code, severity, hint, everything string }
+	type key struct{ code, severity, hint, everything, follows string }
 	byKey := map[key]*group{}
 	for _, own := range r.causesByOwner() {
 		for i, f := range own.roots {
-			k := key{f.Code, f.Severity, f.Hint, own.everything()}
-			if k.everything != "" && !f.who().abridged { // list no consequence for a user who does not have it
-				k.hint = strings.Join(own.consequenceCodes(), " ")
+			k := key{f.Code, f.Severity, f.Hint, own.everything(), ""}
+			if k.everything != "" { // list no consequence for a user who does not have it
+				k.follows = f.who().follows
+				k.hint = strings.Join(slices.DeleteFunc(own.consequenceCodes(), func(code string) bool { return checks.Lookup(code).Under == "" }), " ")
 			}
 			if byKey[k] == nil {
 				byKey[k] = &group{}

@@ -25,8 +25,9 @@ type owner struct {
 	nonce          string // of its inbox, which differs each time that it is issued
 
 	system, everything bool
-	sample, repeat     bool // a sample of a profile; of its second identity
-	abridged           bool // consequences of its findings were left out
+	sample, repeat     bool   // a sample of a profile; of its second identity
+	follows            string // see verdict
+	abridged           bool   // consequences of its findings were left out
 }
 
 func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
@@ -82,7 +83,7 @@ const maxConsequences = 20_000
 
 // addVerdict reports the findings of a permission set for one of its holders.
 func (l *findings) addVerdict(o *owner, v *verdict, mask holder.Mask) {
-	o.everything = v.everything
+	o.everything, o.follows = v.everything, v.follows
 	full := l.consequences >= maxConsequences
 	for i := range v.findings {
 		f := &v.findings[i]

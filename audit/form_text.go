@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
@@ -85,10 +86,12 @@ func (t *textWriter) group(g *group) {
 	first := g.roots[0]
 	messages := distinct(g.roots, func(f *Finding) string { return f.Message })
 	says, alike := cmp.Or(g.everything(), first.Message), g.everything() != "" || len(messages) == 1
-	if !alike {
-		says = t.rules[first.Code].Title
+	if rule := t.rules[first.Code]; !alike && rule.Kind != "" {
+		says = `breaks "` + rule.Title + `"`
+	} else if !alike {
+		says = rule.Title
 	}
-	t.heading(first.Severity, t.who(g.roots)+": "+says+" ["+first.Code+"]")
+	t.heading(first.Severity, t.who(g.roots, maxNames)+": "+says+" ["+first.Code+"]")
 	switch {
 	case t.Verbose:
 		for _, f := range slices.Concat(g.roots, g.consequences) {
@@ -106,9 +109,13 @@ func (t *textWriter) group(g *group) {
 }
 
 // who names the owners of findings that are sorted by account: "a, b (account X); c".
-func (t *textWriter) who(found []*Finding) string {
+func (t *textWriter) who(found []*Finding, most int) string {
 	owners := distinct(found, func(f *Finding) [2]string { return [2]string{cmp.Or(f.who().label, f.Subject), f.who().account} })
-	shown := owners[:min(len(owners), t.most(maxNames))]
+	n := 0
+	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // long names take the room of several
+		width += len(owners[n][0])
+	}
+	shown := owners[:n]
 	var b strings.Builder
 	for i, o := range shown {
 		b.WriteString(o[0])
@@ -130,7 +137,7 @@ func (t *textWriter) who(found []*Finding) string {
 func (t *textWriter) details(roots []*Finding, messages []string) {
 	for _, message := range messages[:min(len(messages), maxDetails)] {
 		same := slices.DeleteFunc(slices.Clone(roots), func(f *Finding) bool { return f.Message != message })
-		if who := t.who(same); who != t.who(roots) {
+		if who := t.who(same, maxDetails); who != t.who(roots, maxDetails) {
 			message = who + ": " + message
 		}
 		t.field("-", strings.TrimSuffix(message+"; at "+where(same), "; at "))
@@ -153,7 +160,14 @@ func where(found []*Finding) string {
 			return ""
 		}
 		return f.at()
-	}) + some("row ", func(f *Finding) string { return strings.Join(f.Rows, ", ") })
+	})
+	var rows []string
+	for _, f := range found {
+		rows = deputy.Union(rows, f.Rows...)
+	}
+	if rows != nil {
+		text += "row " + describe.Some(rows, maxDetails) + "; "
+	}
 	if first := found[0]; first.Code != checks.AllowAll {
 		text += some("", func(f *Finding) string { return strings.TrimSpace(f.Dir + " " + f.Entry) })
 		if first.Witness != "" && first.Witness != first.Entry {
@@ -168,7 +182,8 @@ func (t *textWriter) consequences(g *group) string {
 	var phrases, broken []string
 	for _, code := range g.consequenceCodes() {
 		if check := checks.Lookup(code); check.Code != "" {
-			phrases = append(phrases, cmp.Or(check.Brief, check.Title))
+			first := g.consequences[slices.IndexFunc(g.consequences, func(f *Finding) bool { return f.Code == code })]
+			phrases = append(phrases, cmp.Or(check.Brief, first.Message+" ["+code+"]"))
 		} else {
 			broken = append(broken, code)
 		}

@@ -2,9 +2,11 @@ package audit
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/inventory"
@@ -104,7 +106,8 @@ func (r *run) user(u *inventory.User) {
 type verdict struct {
 	findings   []Finding
 	deputies   []Deputy
-	everything bool // both directions are open
+	everything bool   // both directions are open
+	follows    string // the codes of the consequences of A001 and A004
 }
 
 // judge runs the checks and invariants on one permission set.
@@ -116,6 +119,13 @@ func (r *run) judge(h *holder.Holder) *verdict {
 		v.findings = append(v.findings, newFinding(h, hit))
 	}
 	v.everything = findCauses(v.findings)
+	var codes []string
+	for i := range v.findings {
+		if f := &v.findings[i]; f.followsFromRawGrant() {
+			codes = deputy.Union(codes, f.Code)
+		}
+	}
+	v.follows = strings.Join(codes, " ")
 	return v
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -42,7 +43,14 @@ func testNSC(t *testing.T, built programs) {
 		call(home, "add", "account", "SHOP")
 		call(home, "add", "user", "--account", "SHOP", "orders", "--allow-pub", "orders.created", "--allow-sub", "_INBOX_orders.>", "--expiry", "30d")
 		call(home, "add", "user", "--account", "SHOP", "admin")
+		call(home, "add", "user", "--account", "SHOP", "reports", "--allow-pub", "reports.ask", "--allow-sub", "_INBOX_reports.>", "--expiry", "30d")
+		call(home, "add", "user", "--account", "SHOP", "old-laptop")
 		p := newProduct(t, built)
+		text := finish(t, p.command(t.Context(), "audit", filepath.Join(home, "nats", "nsc", "stores", "acme")))
+		order := regexp.MustCompile(`^3 of 5 users may do everything.\nerror   sys .*\n( .*\n)*error   admin, old-laptop `)
+		if all := text.stdout + text.stderr; strings.Count(all, "\n") > 15 || !order.MatchString(all) {
+			t.Errorf("cotalctl audit, got\n%s\nwant at most 15 lines, with sys, admin and old-laptop first", all)
+		}
 		r := finish(t, p.command(t.Context(), "audit", "--contract", "none", filepath.Join(home, "nats", "nsc", "stores", "acme"), "-o", "json"))
 		var report struct {
 			Findings []struct{ Code, Subject string }

@@ -74,7 +74,7 @@ func wholeInventory(t testing.TB, d *trust.Dir, url string) map[string]string {
 	top, _ := c.Topology("")
 	out := map[string]string{}
 	for _, account := range top.Accounts {
-		maps.Copy(out, inventory(t, admin(t, d, url, "main", trust.AccountID(top.Accounts, account))))
+		maps.Copy(out, holdings(t, admin(t, d, url, "main", trust.AccountID(top.Accounts, account))))
 	}
 	if len(out) == 0 {
 		t.Fatal("the space is empty")
@@ -150,8 +150,8 @@ func visit(t testing.TB, dir string, fn func(d *trust.Dir, url string)) {
 	fn(d, s.ClientURL())
 }
 
-// inventory is every stream, consumer and KV row of an account.
-func inventory(t testing.TB, js nats.JetStreamContext) map[string]string {
+// holdings is every stream, consumer and KV row of an account.
+func holdings(t testing.TB, js nats.JetStreamContext) map[string]string {
 	t.Helper()
 	out := map[string]string{}
 	for s := range js.StreamsInfo() {

@@ -51,7 +51,7 @@ func TestTinyContract(t *testing.T) {
 // inventoryOf fails where an account of the space holds nothing.
 func inventoryOf(t *testing.T, d *trust.Dir, url, account string) {
 	t.Helper()
-	if got := inventory(t, admin(t, d, url, "main", account)); len(got) == 0 {
+	if got := holdings(t, admin(t, d, url, "main", account)); len(got) == 0 {
 		t.Errorf("account %q is empty", account)
 	}
 }

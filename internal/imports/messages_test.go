@@ -26,7 +26,7 @@ func namesFile(text string) string {
 
 // mayNameFiles are files of the repository that are no message.
 var mayNameFiles = map[string]string{
-	"audit/out_rules.go":         "the field page of the JSON, which is a path below the root of the repository",
+	"audit/catalog.go":           "the field page of the JSON, which is a path below the root of the repository",
 	"internal/fixtures/files.go": "the fixtures have a README.md of their own",
 	"internal/manual/manual.go":  "it finds the pages by their files",
 	"internal/manual/text.go":    "it turns links between the files into commands",
