@@ -46,8 +46,12 @@ func (t *textWriter) residuals(r *Report) {
 		if len(files) > 0 {
 			held += " and in " + describe.Count(len(files), "more file")
 		}
+		text := id // a report that a caller put together has no residuals
+		if residual := r.residuals[id]; residual != nil {
+			text = checks.ResidualText(residual)
+		}
 		if severity := by[id][0].Severity; severity != Note || t.notes() {
-			t.heading(severity, "accepted risk "+checks.ResidualText(r.residuals[id])+" ["+strings.Join(codes, ", ")+"]")
+			t.heading(severity, "accepted risk "+text+" ["+strings.Join(codes, ", ")+"]")
 			t.field("rows", describe.Some(rows, t.most(maxNames)))
 			t.field("who", held)
 		}
