@@ -113,7 +113,9 @@ func TestEmptyJSON(t *testing.T) {
     "profiles": 0,
     "entries": 2,
     "files": 1
-  }
+  },
+  "skipped": [],
+  "omitted": 0
 }
 `, len(audit.Checks()))
 	if diff := cmp.Diff(want, b.String()); diff != "" {

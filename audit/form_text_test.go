@@ -13,59 +13,47 @@ import (
 
 func TestText(t *testing.T) {
 	r := sampleReport()
-	r.Skipped, r.problems = 2, contract.Problems{{What: "x"}}
+	r.Skipped, r.SkippedFiles, r.problems = 2, []string{"a.nk", "b.png"}, contract.Problems{{What: "x"}}
 	r.Findings = append(r.Findings, Finding{Code: "A016", Severity: Note, Subject: "server", Entry: "y", Rows: []string{"R", "Q"},
 		Cite: "J4", declaredBy: "ECHO"})
 	r.sort()
 	var b bytes.Buffer
-	if err := r.Write(&b, Render{Notes: true}); err != nil {
+	if err := r.Write(&b, Render{Verbose: true}); err != nil {
 		t.Fatal(err)
 	}
-	want := `failed: 2 errors, 1 warnings, 4 notes; 1 could not be judged
-
-error (2)
-  A002: a subscription hears other connections' inboxes (2)
-    cite     §2
-    see      cotalctl explain A002
+	fmt.Fprintln(&b, r.Verdict(Render{}))
+	want := `These files hold no user. Not all could be judged, so this is a part.
+error   worker: m [A002]
   A002 worker: m
     entry    a
+    cite     §2
+error   worker: hears\u001b[2J <all> [A002]
   A002 worker: hears\u001b[2J <all>
     entry    b
     witness  b.c
     at       rows.yaml:3
-    hint     do not
-
-warning (1)
-  A010: allow_responses widens publish (1)
-    cite     §3
-    see      cotalctl explain A010
+    cite     §2
+        do   do not
+warning worker: m [A010]
   A010 worker: m
-
-note (1)
-  T100 (1)
-    cite     §1
+    cite     §3
+note    worker: m [T100]
   T100 worker: m
     entry    z
     rows     R
-
-note (1): powers that residuals of their rows declare
-  A016: a consumer grant leaves the consumer's name open
-    see      cotalctl explain A016
-  A016 declared by ECHO
-    rows Q, R; held by server
-
-note (2): A100, the 2 declared residuals of these rows
-  ECHO: any poster can flood (bounded by a room)
-    rows Q, R; held by server, worker
-  OTHER
-    rows Q; held by server
-
+    cite     §1
+note    accepted risk ECHO: any poster can flood (bounded by a room) [A016, A100]
+        rows Q, R
+        who  server, worker
+note    accepted risk OTHER: a server can answer late (bounded by one request) [A100]
+        rows Q
+        who  server
 waived (1)
   A001 worker: m
     waived   until the move (until 2031-01-01)
-
-skipped 2 files that are neither credentials nor compiled sets nor configurations
-checked 14 invariants, 1 profiles, 4 entries, 1 files; 2 errors, 1 warnings, 4 notes; 1 waived; 1 could not be judged
+skipped 2 files of no known format: a.nk, b.png
+checked 14 invariants, 1 profiles, 4 entries, 1 files; judged 0 permission sets
+failed: 2 errors, 1 warning, 3 notes; 1 waived; 1 could not be judged
 `
 	if diff := cmp.Diff(want, b.String()); diff != "" {
 		t.Errorf("text (-want +got):\n%s", diff)
@@ -81,20 +69,23 @@ func TestNotesAreCounted(t *testing.T) {
 		{Code: "A046", Severity: Note, Subject: "k", Message: "has no scope"},
 	}}
 	for _, tt := range []struct {
-		o    Render
-		want string
+		o     Render
+		want  string
+		shown bool
 	}{
-		{Render{}, "clean: 0 errors, 0 warnings, 4 notes (--notes shows them)\n\nnote (4)\n  declared residuals: 1 A100\n  generic: 1 A046\n  powers that a residual declares: 1 A016, 1 A018\n\nchecked "},
-		{Render{FailOn: Warning}, "clean: 0 errors, 0 warnings, 4 notes (--notes shows them)\n"},
-		{Render{Notes: true}, "clean: 0 errors, 0 warnings, 4 notes\n\nnote (1)\n  A046: "},
-		{Render{FailOn: Note}, "failed: 0 errors, 0 warnings, 4 notes\n\nnote (1)\n  A046: "},
+		{Render{}, "clean", false},
+		{Render{FailOn: Warning}, "clean", false},
+		{Render{Notes: true}, "clean", true},
+		{Render{FailOn: Note}, "failed", true},
 	} {
 		var b bytes.Buffer
 		if err := r.Write(&b, tt.o); err != nil {
 			t.Fatal(err)
 		}
-		if !strings.HasPrefix(b.String(), tt.want) {
-			t.Errorf("%+v: got\n%s\nwant it to begin with\n%s", tt.o, b.String(), tt.want)
+		want := []any{tt.want + ": 0 errors, 0 warnings, 2 notes", tt.shown, tt.shown}
+		got := []any{r.Verdict(tt.o), strings.Contains(b.String(), "[A046]"), strings.Contains(b.String(), "ECHO [A016, A018, A100]")}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Errorf("%+v (-want +got):\n%s", tt.o, diff)
 		}
 	}
 }
@@ -116,8 +107,12 @@ func TestResidualsAreShort(t *testing.T) {
 			t.Errorf("line of %d columns: %s", len(line), line)
 		}
 	}
-	if strings.Count(b.String(), "ECHO") != 1 || strings.Count(b.String(), "A-ROW-") != 30 || len(lines) > 14 ||
-		!strings.Contains(b.String(), "holder-011 and 288 more") || !strings.HasPrefix(lines[len(lines)-1], "checked ") {
+	if strings.Count(b.String(), "ECHO") != 1 || !strings.Contains(b.String(), "and 18 more") || len(lines) > 14 ||
+		!strings.Contains(b.String(), "and 288 more") || !strings.HasPrefix(lines[len(lines)-1], "Checked ") {
 		t.Errorf("got %d lines:\n%s", len(lines), b.String())
+	}
+	b.Reset()
+	if err := r.Write(&b, Render{Verbose: true}); err != nil || strings.Count(b.String(), "A-ROW-") != 30 {
+		t.Errorf("verbose: want all 30 rows, got %v and\n%s", err, b.String())
 	}
 }

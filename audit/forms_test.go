@@ -35,8 +35,7 @@ func fixedReport() *Report {
 		Finding{Code: "C101", Severity: Error, Subject: "agent", Entry: "x.*", Rows: []string{"POST"}, Cite: "§3",
 			Message: "publishes as anybody \x00\x1b[2J\u202e]]>", Witness: "x.y",
 			File: "cotal-v0.5/rows-caller.yaml", Line: 12})
-	r.sort()
-	return r
+	return ownCauses(r)
 }
 
 func TestGoldenReports(t *testing.T) {

@@ -29,6 +29,14 @@ func sampleReport() *Report {
 		{Code: "A010", Severity: Warning, Subject: "worker", Rows: []string{}, Cite: "§3", Message: "m"},
 	}, Deputies: []Deputy{}, Checked: Checked{Invariants: 14, Profiles: 1, Entries: 4, Files: 1}, SkippedFiles: []string{},
 		residuals: sampleResiduals}
+	return ownCauses(r)
+}
+
+// ownCauses makes each finding its own cause, and sorts the report.
+func ownCauses(r *Report) *Report {
+	for i := range r.Findings {
+		r.Findings[i].Cause = r.Findings[i].Code
+	}
 	r.sort()
 	return r
 }
