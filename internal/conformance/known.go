@@ -91,7 +91,7 @@ func addAll[V any](k *Known, kind string, m map[string]V) {
 
 var (
 	testFunc  = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)[A-Za-z0-9_]+)\(\w+ \*testing\.`)
-	codeText  = regexp.MustCompile(`= "(A\d{3})"`)
+	codeText  = regexp.MustCompile(`(?:=|Code:) "(A\d{3})"`)
 	checkHead = regexp.MustCompile(`\A# (D\d{3}) `)
 	adrFile   = regexp.MustCompile(`^(\d{4})-.*\.md$`)
 )
@@ -108,7 +108,7 @@ func (k *Known) tree(tree fs.FS) error {
 			return nil
 		case strings.HasSuffix(name, "_test.go"):
 			return k.grep(tree, file, testFunc, func(m string) { k.add("test", path.Base(path.Dir(file))+"."+m, file) })
-		case strings.HasPrefix(file, "audit/") && path.Ext(name) == ".go":
+		case strings.HasPrefix(file, "internal/checks/") && path.Ext(name) == ".go":
 			return k.grep(tree, file, codeText, func(m string) { k.add("hygiene", m, file) })
 		case path.Dir(file) == "docs/doctor": // each check has a page, which a test of the doctor holds
 			return k.grep(tree, file, checkHead, func(m string) { k.add("check", m, file) })
