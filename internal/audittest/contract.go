@@ -157,7 +157,7 @@ func testRows(t testing.TB) []*contract.Row {
 	log := row(6, "LOG", "writer", contract.OpPublish, "{P}.log.>")
 	log.Residuals = []string{"ANSWER-ACK"}
 	return []*contract.Row{
-		row(1, "INBOX", "*", contract.OpSubscribe, "_INBOX_{conn}.>"),
+		row(1, "REPLIES", "*", contract.OpSubscribe, "_INBOX_{conn}.>"),
 		post, hear,
 		row(4, "STATUS", "worker", contract.OpPublish, "{P}.status.{owner}.{actor}"),
 		deny,

@@ -10,7 +10,10 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	. "github.com/cotalctl/cotalctl/internal/audittest"
+	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
 // deputyCodes lists the distinct codes of a report that are about the confused deputy.
@@ -137,5 +140,24 @@ func TestUndeclaredRow(t *testing.T) {
 				t.Errorf("findings (-want +got):\n%s", diff)
 			}
 		})
+	}
+}
+
+// Of two rows of one entry, only the one that gives a power must declare it. If the rows do not resolve, both must.
+func TestGrantsThatDoNotResolve(t *testing.T) {
+	for _, broken := range []bool{false, true} {
+		c := DeputyContract(t)
+		placed, err := holder.NewContract(c, "", "main")
+		Must(t, err)
+		scope, set := Compiled(t, c, "writer", map[string]any{})
+		set.Pub.Allow[0].Rows = []string{"LOG", "STATUS"}
+		if broken {
+			RowOf(c, "LOG").Op.Subject = Tmpl(t, "{undeclared}")
+		}
+		hits := checks.RunSet(placed.OfScope(holder.Sample, inventory.Compiled(set), scope, nil))
+		found := slices.ContainsFunc(hits, func(h checks.Hit) bool { return h.Code == "A070" })
+		if found != broken || (len(placed.Problems) > 0) != broken {
+			t.Errorf("broken %t: A070 %t, problems %v", broken, found, placed.Problems)
+		}
 	}
 }

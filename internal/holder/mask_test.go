@@ -18,6 +18,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
 // Where a contract glues a name to other text, an entry that spells a stand-in there must not pass as the user's own.
@@ -155,4 +156,24 @@ func reportLines(t *testing.T, cfg audit.Config, dir string) (*audit.Report, []s
 func counts(r *audit.Report) (users, sets int) {
 	v := reflect.ValueOf(r).Elem()
 	return v.FieldByName("users").FieldByName("seen").Len(), int(v.FieldByName("sets").Int())
+}
+
+// Masking keeps all of a holder but its names, and every flag of its powers is a part of its class.
+func TestMaskedHolder(t *testing.T) {
+	c := AppContract(t)
+	u := inventory.ReadBytes("u.jwt", Signed(t, User(t, c, "worker", Worker()))).Users[0]
+	h := holder.New(Placed(t, c, ""), u)
+	if got := (holder.Mask{}).Apply(h); !reflect.DeepEqual(h, got) {
+		t.Errorf("the empty mask: got %+v, want %+v", got, h)
+	}
+	_, before := h.Mask(u)
+	for field, v := range reflect.ValueOf(&h.Powers).Elem().Fields() {
+		if v.Kind() == reflect.Bool {
+			v.SetBool(!v.Bool())
+			if _, class := h.Mask(u); class == before {
+				t.Errorf("%s does not change the class", field.Name)
+			}
+			v.SetBool(!v.Bool())
+		}
+	}
 }

@@ -30,3 +30,19 @@ func TestAckShapes(t *testing.T) {
 		}
 	}
 }
+
+func TestReaches(t *testing.T) {
+	for _, tt := range []struct{ allow, deny, want string }{
+		{"a.*", "x", "a.b.rest"},
+		{"a.*", "a.*.>", ""},
+		{"a.*", "a.b.rest", "a.b.rest2"},
+		{"a.> q", "a.> q", ""},
+		{"a.> q", "a.> r", "a.b.rest"},
+		{"a.>", "a.> q", "a.b.rest"},
+	} {
+		p, _ := subject.Read(subject.Texts{}, subLists([]string{tt.allow}, tt.deny))
+		if got, _ := p.MaySome(subject.Sub, "a.b.>"); got != tt.want {
+			t.Errorf("allow %q, deny %q: got %q, want %q", tt.allow, tt.deny, got, tt.want)
+		}
+	}
+}
