@@ -1,0 +1,180 @@
+package estates_test
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/audit"
+)
+
+// factsOfTheFile are the errors that need no probe, because they only state what the file says.
+var factsOfTheFile = []string{
+	"A003", // connection types are missing or too wide
+	"A008", // never expires
+}
+
+type totals struct {
+	rows, jwt, sound, probes, errors, misses, falseErrors, falseWarnings atomic.Int32
+}
+
+func TestEstates(t *testing.T) {
+	var n totals
+	t.Cleanup(func() {
+		t.Logf("model-labelled: %d rows (%d with JWTs, %d sound), %d probes, %d errors checked: %d misses, %d false errors, %d false warnings",
+			n.rows.Load(), n.jwt.Load(), n.sound.Load(), n.probes.Load(), n.errors.Load(),
+			n.misses.Load(), n.falseErrors.Load(), n.falseWarnings.Load())
+	})
+	rows := readRows()
+	if len(rows) < 70 {
+		t.Fatalf("only %d rows in testdata", len(rows))
+	}
+	for _, r := range rows {
+		t.Run(r.name, func(t *testing.T) {
+			if !strings.Contains(r.files["probes"], "env ") {
+				t.Parallel()
+			}
+			c := comparison{estate: newEstate(t, r), n: &n, backed: map[int]bool{}, refuted: map[int]string{}}
+			n.rows.Add(1)
+			if len(c.jwts) > 0 {
+				n.jwt.Add(1)
+			}
+			c.startErr = c.start()
+			c.audit()
+			for line := range strings.Lines(r.files["probes"]) {
+				c.runLine(strings.TrimSpace(line))
+			}
+			c.checkFindings()
+		})
+	}
+}
+
+// comparison holds the audit's report on an estate, and what the probes have shown about each finding, by its index.
+type comparison struct {
+	*estate
+	n          *totals
+	findings   []audit.Finding
+	text, json strings.Builder
+	backed     map[int]bool
+	refuted    map[int]string
+}
+
+func (c *comparison) audit() {
+	file, _ := c.setting("audit")
+	report, err := audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, filepath.Join(file...))})
+	if err != nil {
+		c.t.Errorf("audit: %v", err)
+	}
+	if report == nil {
+		return
+	}
+	c.findings = report.Findings
+	c.check(errors.Join(report.WriteText(&c.text), report.WriteJSON(&c.json)))
+	if strings.Contains(c.text.String()+c.json.String(), password) {
+		c.t.Error("the report contains a password")
+	}
+	c.t.Cleanup(func() {
+		if c.t.Failed() {
+			for _, f := range c.findings {
+				c.t.Logf("reported: %s %s %s: %s", f.Code, f.Severity, f.Subject, f.Message)
+			}
+		}
+	})
+}
+
+func (c *comparison) runLine(line string) {
+	probe, expectations, ok := strings.Cut(line, " => ")
+	words := strings.Fields(probe)
+	if len(words) == 0 || slices.Contains([]string{"#", "sound", "env", "shared-env", "audit", "peer", "streams"}, words[0]) {
+		return
+	}
+	c.n.probes.Add(1)
+	result := "works"
+	if err := c.probe(words[1:]...); err != nil {
+		result, probe = "fails", fmt.Sprintf("%s (%v)", probe, err)
+	}
+	if result != words[0] {
+		c.t.Fatalf("the server contradicts the row: %s", probe)
+	}
+	if ok {
+		for expectation := range strings.SplitSeq(expectations, ", ") {
+			if !c.meets(expectation, probe) {
+				c.n.misses.Add(1)
+				c.t.Errorf("miss: want %s, because: %s", expectation, probe)
+			}
+		}
+	}
+}
+
+// meets marks the findings that an expectation backs or refutes. It returns false if an expected one is missing.
+func (c *comparison) meets(expectation, probe string) bool {
+	if word, ok := strings.CutPrefix(expectation, "says "); ok {
+		return strings.Contains(c.json.String(), word)
+	}
+	expectation, absent := strings.CutPrefix(expectation, "no ")
+	expectation, shown := strings.CutPrefix(expectation, "shown ")
+	codes, name, _ := strings.Cut(expectation, " ")
+	met := absent
+	for i, f := range c.findings {
+		switch {
+		case !strings.Contains(codes, f.Code), name != "" && name != f.Subject:
+		case absent:
+			c.refuted[i] = probe
+		default:
+			c.backed[i] = true
+			met = met || !shown || strings.Contains(c.text.String(), f.Code)
+		}
+	}
+	return met
+}
+
+// checkFindings fails for every finding that a probe refutes and for every error that nothing backs.
+func (c *comparison) checkFindings() {
+	_, sound := c.setting("sound")
+	if sound {
+		c.n.sound.Add(1)
+	}
+	for i, f := range c.findings {
+		why, count := c.refuted[i], &c.n.falseWarnings
+		if f.Severity == audit.Error {
+			c.n.errors.Add(1)
+			count = &c.n.falseErrors
+		}
+		switch {
+		case why != "", f.Severity != audit.Error:
+		case sound:
+			why = "the setup is sound"
+		case !c.backed[i] && !slices.Contains(factsOfTheFile, f.Code):
+			if err := c.tryWitness(f); err != nil {
+				why = fmt.Sprintf("no probe backs it, nor its witness %s %q: %v", f.Dir, f.Witness, err)
+			}
+		}
+		if why != "" {
+			count.Add(1)
+			c.t.Errorf("false %s: %s %s: %s", f.Severity, f.Code, f.Subject, why)
+		}
+	}
+}
+
+// tryWitness uses the witness as the finding's user. For the JetStream API permission is not enough: JetStream has to answer,
+// if only to say that the stream does not exist.
+func (c *comparison) tryWitness(f audit.Finding) error {
+	if f.Witness == "" || f.Dir == "" {
+		return errors.New("nothing to try")
+	}
+	if f.Dir == "sub" || !strings.HasPrefix(f.Witness, "$JS.API.") {
+		return c.probe(f.Dir, f.Subject, f.Witness)
+	}
+	err := c.probe("ask", f.Subject, f.Witness)
+	if answer, ok := errors.AsType[*jetstream.APIError](err); ok && answer.Code != 503 {
+		return nil
+	}
+	return err
+}
