@@ -18,7 +18,7 @@ var (
 	blockReason = regexp.MustCompile(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
 		`|duplicate remote|Remote leafnode can not have both|Detected )`)
 	lateReason   = regexp.MustCompile(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
-	globalReason = regexp.MustCompile(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a`)
+	globalReason = regexp.MustCompile(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a|^runtime error`)
 	goTypes      = strings.NewReplacer("map[string]interface {}", "a block", "[]interface {}", "a list", "int64", "a number",
 		"float64", "a fraction", "time.Time", "a date", "string", "a string", "bool", "true or false")
 )
@@ -118,9 +118,9 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	}), topic)
 }
 
-// findQuoted returns the first acceptable value that equals a text which the reason quotes.
+// findQuoted returns the first acceptable value that equals a text which the reason quotes, after "got" if it has that.
 func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) *Node {
-	for _, q := range quoted.FindAllString(said, -1) {
+	for _, q := range quoted.FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
 		text, err := strconv.Unquote(q)
 		if err != nil {
 			text = q[1 : len(q)-1]
