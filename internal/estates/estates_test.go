@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/cotalctl/cotalctl/audit"
 )
 
@@ -61,6 +59,7 @@ type comparison struct {
 	*estate
 	n          *totals
 	findings   []audit.Finding
+	auditErr   error
 	text, json strings.Builder
 	backed     map[int]bool
 	refuted    map[int]string
@@ -69,7 +68,7 @@ type comparison struct {
 func (c *comparison) audit() {
 	file, _ := c.setting("audit")
 	report, err := audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, filepath.Join(file...))})
-	if err != nil {
+	if c.auditErr = err; err != nil && !strings.Contains(c.files["probes"], "=> rejected ") {
 		c.t.Errorf("audit: %v", err)
 	}
 	if report == nil {
@@ -96,6 +95,10 @@ func (c *comparison) runLine(line string) {
 		return
 	}
 	c.n.probes.Add(1)
+	c.wait = patience
+	if words[0] == "fails" {
+		c.wait = 200 * time.Millisecond // the server does not answer some malformed API subjects at all
+	}
 	result := "works"
 	if err := c.probe(words[1:]...); err != nil {
 		result, probe = "fails", fmt.Sprintf("%s (%v)", probe, err)
@@ -118,21 +121,31 @@ func (c *comparison) meets(expectation, probe string) bool {
 	if word, ok := strings.CutPrefix(expectation, "says "); ok {
 		return strings.Contains(c.json.String(), word)
 	}
+	if text, ok := strings.CutPrefix(expectation, "rejected "); ok {
+		return c.auditErr != nil && strings.Contains(c.auditErr.Error(), text)
+	}
 	expectation, absent := strings.CutPrefix(expectation, "no ")
 	expectation, shown := strings.CutPrefix(expectation, "shown ")
 	codes, name, _ := strings.Cut(expectation, " ")
 	met := absent
 	for i, f := range c.findings {
 		switch {
-		case !strings.Contains(codes, f.Code), name != "" && name != f.Subject:
+		case !strings.Contains(codes, f.Code), name != "" && name != userOf(f):
 		case absent:
 			c.refuted[i] = probe
 		default:
 			c.backed[i] = true
-			met = met || !shown || strings.Contains(c.text.String(), f.Code)
+			met = met || !shown || c.shows(f.Code)
 		}
 	}
 	return met
+}
+
+// shows reports whether the text form has the code, or the check's title among the consequences of another finding.
+func (c *comparison) shows(code string) bool {
+	return strings.Contains(c.text.String(), code) || slices.ContainsFunc(audit.Checks(), func(check audit.Check) bool {
+		return check.Code == code && strings.Contains(c.text.String(), check.Title)
+	})
 }
 
 // checkFindings fails for every finding that a probe refutes and for every error that nothing backs.
@@ -161,20 +174,4 @@ func (c *comparison) checkFindings() {
 			c.t.Errorf("false %s: %s %s: %s", f.Severity, f.Code, f.Subject, why)
 		}
 	}
-}
-
-// tryWitness uses the witness as the finding's user. For the JetStream API permission is not enough: JetStream has to answer,
-// if only to say that the stream does not exist.
-func (c *comparison) tryWitness(f audit.Finding) error {
-	if f.Witness == "" || f.Dir == "" {
-		return errors.New("nothing to try")
-	}
-	if f.Dir == "sub" || !strings.HasPrefix(f.Witness, "$JS.API.") {
-		return c.probe(f.Dir, f.Subject, f.Witness)
-	}
-	err := c.probe("ask", f.Subject, f.Witness)
-	if answer, ok := errors.AsType[*jetstream.APIError](err); ok && answer.Code != 503 {
-		return nil
-	}
-	return err
 }

@@ -36,7 +36,7 @@ func (e *estate) probe(words ...string) (err error) {
 	case "leaf":
 		return e.leaf(user, subject)
 	case "mqtt":
-		return e.mqttSubscribe(user, subject)
+		return e.mqtt("sub", user, subject)
 	case "websocket":
 		_, err = e.dial("ws://"+address(e.opts.Websocket.Port), e.credentials(user))
 	case "bearer": // the JWT without its seed
@@ -69,9 +69,9 @@ func (e *estate) call(c *client, verb, subject, arg string) error {
 		peer := must(e.connect("peer"))
 		_, err := peer.Subscribe(subject, func(m *nats.Msg) { _ = m.Respond(nil) })
 		e.check(peer.settle(err))
-		return c.ask(subject)
+		return c.ask(subject, e.wait)
 	case "ask": // the server answers
-		return c.ask(subject)
+		return c.ask(subject, e.wait)
 	case "open", "get", "put":
 		return c.settle(c.useBucket(verb))
 	case "fetch", "ack":
@@ -92,7 +92,8 @@ func (e *estate) dial(url string, opts ...nats.Option) (*client, error) {
 	if strings.HasPrefix(url, "tls:") {
 		opts = append(opts, nats.RootCAs(filepath.Join(e.scratch, "cert.pem")))
 	}
-	opts = append(opts, nats.NoReconnect(), nats.Timeout(patience), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { cancel() }))
+	opts = append(opts, nats.NoReconnect(), nats.Timeout(patience),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) { cancel() }))
 	nc, err := nats.Connect(url, opts...)
 	if err != nil {
 		return nil, err
@@ -151,9 +152,8 @@ func (c *client) settle(err error) error {
 }
 
 // ask sends an empty request. An error in the answer is returned as a *jetstream.APIError.
-// The server does not answer some malformed API subjects at all, hence the short timeout.
-func (c *client) ask(subject string) error {
-	ctx, cancel := context.WithTimeout(c.ctx, time.Second)
+func (c *client) ask(subject string, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(c.ctx, wait)
 	defer cancel()
 	m, err := c.RequestWithContext(ctx, subject, nil)
 	if err != nil {

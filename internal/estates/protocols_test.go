@@ -60,8 +60,8 @@ func (e *estate) leaf(user, subject string) error {
 	})
 }
 
-// mqttSubscribe logs in with MQTT 3.1.1 and subscribes to a topic with QoS 0.
-func (e *estate) mqttSubscribe(user, topic string) error {
+// mqtt logs in with MQTT 3.1.1 and subscribes to a topic ("sub") or sends the peer a message on it ("pub"), with QoS 0.
+func (e *estate) mqtt(dir, user, topic string) error {
 	conn := e.socket(e.opts.MQTT.Port)
 	defer conn.Close()
 	flags, login := "\x02", "" // clean session
@@ -71,6 +71,12 @@ func (e *estate) mqttSubscribe(user, topic string) error {
 	if err := mqttExchange(conn, 0x10, mqttString("MQTT")+"\x04"+flags+"\x00\x00"+mqttString("")+login, 4); err != nil {
 		return err
 	}
+	if dir == "pub" {
+		return e.peerHears(strings.ReplaceAll(topic, "/", "."), func() error {
+			mqttSend(conn, 0x30, mqttString(topic))
+			return mqttExchange(conn, 0xc0, "", 2) // ping
+		})
+	}
 	return mqttExchange(conn, 0x82, "\x00\x01"+mqttString(topic)+"\x00", 5)
 }
 
@@ -78,9 +84,13 @@ func mqttString(s string) string {
 	return string(binary.BigEndian.AppendUint16(nil, uint16(len(s)))) + s
 }
 
+func mqttSend(conn net.Conn, kind byte, body string) {
+	must(conn.Write(append(binary.AppendUvarint([]byte{kind}, uint64(len(body))), body...)))
+}
+
 // mqttExchange sends a packet and reads its acknowledgement, whose last byte is the return code.
 func mqttExchange(conn net.Conn, kind byte, body string, ackSize int) error {
-	must(conn.Write(append(binary.AppendUvarint([]byte{kind}, uint64(len(body))), body...)))
+	mqttSend(conn, kind, body)
 	ack := make([]byte, ackSize)
 	if _, err := io.ReadFull(conn, ack); err != nil {
 		return err
