@@ -21,6 +21,7 @@ var recordReleased = flag.Bool("record-released", false, "write the missing reco
 // releasedCorrections lists the recorded findings that were wrong and are deliberately no longer reported as they were.
 // The key is the run and the first 12 digits of the fingerprint, as a failure prints it; the value is the reason.
 var releasedCorrections = map[string]string{
+	"conf dd1d923cd539":      "A067: the server does not start with JetStream in the system account, which is A068",
 	"users 43a4ee4feefc":     "A006: > is no name of a consumer",
 	"store 7690b3bbac4d":     mappedOntoGrant,
 	"store 8c494b3852a1":     mappedOntoGrant,
