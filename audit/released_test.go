@@ -26,7 +26,6 @@ var releasedCorrections = map[string]string{
 	"store 7690b3bbac4d":     mappedOntoGrant,
 	"store 8c494b3852a1":     mappedOntoGrant,
 	"conf 24d9ca27c979":      mappedOntoGrant,
-	"app-conf 24d9ca27c979":  mappedOntoGrant,
 	"app-users 2d2f405173a9": idleDeny,
 	"app-users 7fc7ebcf9df4": idleDeny,
 	"app-users 0c4fd6359bf9": idleDeny,

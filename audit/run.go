@@ -62,10 +62,10 @@ func (r *run) estate(e *inventory.Estate) (*Report, error) {
 	for _, s := range e.Servers {
 		r.addHits(&owner{Origin: s.Origin}, r.Run(s))
 	}
+	r.addHits(noOwner, r.Run(e))
 	for _, u := range e.Users {
 		r.user(u)
 	}
-	r.addHits(noOwner, r.Run(e))
 	r.report.problems, r.report.unread, r.report.files = append(r.report.problems, e.Unread...), len(e.Unread), e.Files
 	r.report.Checked.Files, r.report.Skipped, r.report.SkippedFiles = e.Documents, len(e.Skipped), inventory.SkippedFiles(e.Skipped)
 	return r.done()
@@ -100,6 +100,7 @@ func (r *run) user(u *inventory.User) {
 	r.record(o, u, v, mask)
 	r.addHits(o, r.Run(u))
 	r.report.users.count(o, u)
+	u.May, o.holder = nil, nil // permissions are most of the memory, and are not needed again
 }
 
 // verdict is what a permission set comes to, whoever holds it.

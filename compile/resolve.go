@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Bounds of any subject that a row may name (design §3).
+// Bounds of any subject that a row may name.
 const (
 	MaxSubjectBytes  = 1024
 	MaxSubjectTokens = 16 // of an application subject or KV subject, and of a filter behind an API prefix

@@ -27,6 +27,9 @@ var clientChecks = []*Check{{
 	Fix: "enable JetStream for the account and audit again, or remove the grants",
 }}
 
+// inboxLike matches the usual names of inbox prefixes. A contract may choose any.
+var inboxLike = regexp.MustCompile(`(?i)^[_*>]|inbox|repl|resp|answer`)
+
 func uselessGrants(s *Set) (hits []Hit) {
 	hasInbox := s.Pub.Open()
 	for g := range s.Allows(subject.Pub, subject.Sub) {
@@ -38,14 +41,15 @@ func uselessGrants(s *Set) (hits []Hit) {
 			hits = append(hits, Hit{Grant: g, Says: "grants nothing: the denies of " + g.Dir.Verb() + " withhold all of it"})
 		}
 		// Clients wait for answers on a subject that ends in a wildcard.
-		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">")
+		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">") &&
+			(s.Profile != nil || inboxLike.MatchString(string(g.Pattern)))
 	}
 	for g := range s.Allows(subject.Pub) {
 		if hasInbox || !begins(g, "$") {
 			continue
 		}
 		if witness, ok := s.ReachesAny(g, subject.API+">", subject.DomainAPI+">", "$SYS.REQ.>"); ok {
-			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that could be an inbox: no answer is heard"})
+			return append(hits, Hit{Grant: g, Witness: witness, Says: "sends requests and has no subscription that looks like an inbox: no answer is heard"})
 		}
 	}
 	return hits
@@ -99,11 +103,22 @@ func misspelt(s *Set) (hits []Hit) {
 
 var lostDollar = regexp.MustCompile(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
 
+// lacksDollar takes KV.<bucket> and O.<store> for the server's only if another entry names that bucket.
+func (s *Set) lacksDollar(g subject.Grant) bool {
+	if begins(g, "KV.") || begins(g, "O.") {
+		stream := bucketStream("$" + g.Pattern)
+		return !s.Aliases && slices.ContainsFunc(s.requests, func(r request) bool { return slices.Contains(r.Pattern.Tokens(), stream) })
+	}
+	return !s.Aliases && lostDollar.MatchString(string(g.Pattern))
+}
+
 func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	r, _ := parseRequest(g)
 	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
-	case lostDollar.MatchString(string(g.Pattern)):
-		return "lacks its $, so it matches nothing of the server", "write $" + first + "…, in single quotes where a shell reads it"
+	case s.lacksDollar(g):
+		return "lacks its $, so it matches nothing of the server", "write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
+	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
+		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
 	case r.misshapen():
 		return "no request has this number of tokens: the server listens on " + string(r.below(r.verb+apiArgs[r.verb])), ""
 	case g.Dir == subject.Pub && begins(g, subject.Ack) && ackTooShort(g):

@@ -148,7 +148,7 @@ func redirects(s *Set) []Hit {
 	}
 	var powers []deputy.Power
 	for g := range s.Allows(subject.Pub) {
-		if r, _ := parseRequest(g); !r.misshapen() {
+		if r, _ := parseRequest(g); !r.misshapen() && !s.inOwnDomain(g) {
 			powers = append(powers, new(deputy.Stores).Powers(&s.Permissions, g, "")...)
 		}
 	}

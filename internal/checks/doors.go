@@ -14,7 +14,7 @@ import (
 )
 
 // confFact links to a section of the page on configurations.
-func confFact(anchor string) string { return PagesURL + "docs/audit-configurations.md#" + anchor }
+func confFact(anchor string) string { return page("audit-configurations#" + anchor) }
 
 var doorChecks = []*Check{{
 	Code: "A060", Severity: Error, Title: "the server asks nobody for credentials", Cite: confFact("open-doors"), Door: true, Server: noLogin,
@@ -58,7 +58,9 @@ var doorChecks = []*Check{{
 // noLogin follows the server's configureAuthorization and configureAccounts.
 func noLogin(_ *Context, s *inventory.Server) []Hit {
 	top, client := s.Conf.Root, s.Listener("client")
-	if s.OperatorMode || len(client.Logins) > 0 || top.Get("authorization", "auth_callout") != nil {
+	// An unknown block, such as "authorisation", may be the login that is missing. A068 reports it.
+	misspelt := slices.ContainsFunc(top.Fields(), func(n *natsconf.Node) bool { return n.IsBlock() && !n.Used && !natsconf.KnownKey(n.Key) })
+	if misspelt || s.OperatorMode || len(client.Logins) > 0 || top.Get("authorization", "auth_callout") != nil {
 		return nil
 	}
 	h := Hit{Says: "no operator, user or token",

@@ -22,9 +22,9 @@ var everythingFixtures = []Fixture{
 		}},
 
 	{Name: "JetStream API", Code: "A004", Edit: PubAllow("$JS.API.>"), Also: Excess("T106", "T117", "T119"), Entry: "$JS.API.>",
-		Witness: "$JS.API.ACCOUNT.PURGE.rest"},
+		Witness: "$JS.API.STREAM.DELETE.any"},
 	{Name: "API verb", Code: "A004", Edit: PubAllow("$JS.API.STREAM.*.X"), Also: Excess(), Entry: "$JS.API.STREAM.*.X",
-		Witness: "$JS.API.STREAM.CANCEL_MOVE.X"},
+		Witness: "$JS.API.STREAM.DELETE.X"},
 	{Name: "API by another first token", Code: "A004", Edit: PubAllow("*.API.CONSUMER.>"), Also: Excess(), Entry: "*.API.CONSUMER.>",
 		Witness: "$JS.API.CONSUMER.CREATE.rest"},
 	{Name: "wildcard in a verb", Code: "A004", Edit: api("*.DURABLE.CREATE.S.c"), Also: Excess(),

@@ -28,7 +28,9 @@ var apiArgs = func() map[string]string {
 	return args
 }()
 
-var apiVerbs = contract.SortedKeys(apiArgs)
+// apiVerbs has STREAM.DELETE first: it is the plainest witness of a grant that reaches many.
+var apiVerbs = append([]string{"STREAM.DELETE"},
+	slices.DeleteFunc(contract.SortedKeys(apiArgs), func(verb string) bool { return verb == "STREAM.DELETE" })...)
 
 // request is a grant that reaches the JetStream API.
 type request struct {
@@ -63,11 +65,17 @@ func (r request) misshapen() bool {
 	return r.verb != "" && !subject.Overlaps(r.Pattern, r.below(r.verb+apiArgs[r.verb]))
 }
 
+// inOwnDomain reports whether a grant names the API of its own server's domain. The server maps such requests to $JS.API before it
+// checks permissions, so the grant matches none.
+func (s *Set) inOwnDomain(g subject.Grant) bool {
+	return s.Domain != "" && g.Dir == subject.Pub && begins(g, "$JS."+s.Domain+".API.")
+}
+
 // verbsReached returns one request of each verb that a grant reaches, with any number of tokens: a wildcard in the verb is A004.
 func (s *Set) verbsReached(g subject.Grant) (witnesses []string) {
 	if r, ok := parseRequest(subject.Allow(g.Dir, s.Admits(g))); ok {
 		for _, verb := range apiVerbs {
-			if witness, ok := s.ReachesAny(g, r.below(verb+".>"), r.below(verb)); ok {
+			if witness, ok := s.ReachesAny(g, r.below(verb+apiArgs[verb]), r.below(verb+".>"), r.below(verb)); ok {
 				witnesses = append(witnesses, witness)
 			}
 		}

@@ -205,5 +205,9 @@ func bearer(_ *Context, u *inventory.User) []Hit {
 	if u.Account != nil && u.Account.JWT.Limits.DisallowBearer {
 		return when(u.Limits.BearerToken, Hit{Severity: Warning, Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
 	}
-	return when(u.Limits.BearerToken, Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"})
+	h := Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"}
+	if u.May != nil && u.May.MQTTOnly {
+		h.Severity, h.Fix = Note, "keep the JWT secret: MQTT clients cannot sign a nonce, so they need bearer_token"
+	}
+	return when(u.Limits.BearerToken, h)
 }

@@ -76,7 +76,7 @@ func TestConfWithoutJetStream(t *testing.T) {
 		text := confText(tt.text)
 		m, err := confDial(t, confServer(t, text+"jetstream {}"), confAs("z")).Request("$JS.API.STREAM.NAMES", nil, 10*time.Second)
 		answers := err == nil && !strings.Contains(string(m.Data), `"code":503`)
-		if got := confRead(t, text)[0].May.NoJetStream; got != tt.marked || answers != tt.answers {
+		if got := confRead(t, text)[0].Account.NoJetStream; got != tt.marked || answers != tt.answers {
 			t.Errorf("%s: marked: %v, the server answers %v", tt.text, got, answers)
 		}
 	}

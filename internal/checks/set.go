@@ -38,7 +38,7 @@ func RunSet(h *holder.Holder) (hits []Hit) {
 func newSet(h *holder.Holder) *Set {
 	s := &Set{Holder: h}
 	for g := range h.Allows(subject.Pub, subject.Sub) {
-		if strings.IndexByte("$*>_", g.Pattern[0]) >= 0 {
+		if strings.IndexByte("$*>_", g.Pattern[0]) >= 0 && !s.inOwnDomain(g) {
 			if witness, what := s.rawAuthority(g); what != "" {
 				s.raw = append(s.raw, Hit{Grant: g, Witness: witness, Says: what})
 				continue

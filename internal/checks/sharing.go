@@ -16,7 +16,7 @@ import (
 // The checks of this file judge exports, imports and mappings. Accounts of a configuration have codes of their own for two of them.
 var sharingChecks = []*Check{{
 	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on", Cite: fact("mappings-and-exports"),
-	Account: ofAccountJWT(jwtMappings), User: mappedDenies,
+	Account: ofAccountJWT(jwtMappings), User: mappedPast,
 	Fix: "remove the mapping, or write grants and denies for its destination",
 }, {
 	Code: "A041", Severity: Error, Title: "an account exports too much", Cite: fact("mappings-and-exports"), Account: ofAccountJWT(jwtExports),
@@ -61,7 +61,8 @@ func (ctx *Context) mappingRisk(a *inventory.Account, m inventory.Mapping) strin
 func jwtMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
 	for _, m := range a.Mappings {
 		risk := ctx.mappingRisk(a, m)
-		hits = append(hits, about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of that subject admits this one"))
+		hits = append(hits, when(risk != "" || !changesNothing(a, m),
+			about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of that subject admits this one"))...)
 	}
 	return hits
 }
@@ -69,26 +70,45 @@ func jwtMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
 func confMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
 	for _, m := range a.Mappings {
 		risk := ctx.mappingRisk(a, m)
-		hits = append(hits, when(a.JWT == nil, Hit{Severity: errorIf(risk != "", Warning), At: m.At,
+		hits = append(hits, when(a.JWT == nil && (risk != "" || !changesNothing(a, m)), Hit{Severity: errorIf(risk != "", Warning), At: m.At,
 			Says: fmt.Sprintf("%s is mapped to %s%s: who may publish the destination may publish the source", m.From, m.To, risk)})...)
 	}
 	return hits
 }
 
-// mappedDenies finds denies that a mapping undoes. A source that is merely not granted is no finding: its message lands where the user
-// may publish anyway.
-func mappedDenies(_ *Context, u *inventory.User) (hits []Hit) {
+// changesNothing reports whether a mapping is used, and only by users who may publish both of its ends.
+func changesNothing(a *inventory.Account, m inventory.Mapping) bool {
+	from, to := string(m.From), string(m.Lands())
+	used := false
+	for _, u := range a.Users {
+		if s := (&Set{Holder: &holder.Holder{Powers: *u.May}}); s.publishes(from, to) {
+			if used = s.publishesAll(from) && s.publishesAll(to); !used {
+				break
+			}
+		}
+	}
+	return used
+}
+
+// mappedPast finds denies that a mapping undoes. A source that is merely not granted counts only under a contract, which has no mappings:
+// its message lands where the user may publish anyway.
+func mappedPast(ctx *Context, u *inventory.User) (hits []Hit) {
 	if u.Account == nil || u.May == nil {
 		return nil
 	}
 	for _, a := range append([]*inventory.Account{u.Account}, u.Account.SameSecond...) {
 		for _, m := range a.Mappings {
+			try := func(source subject.Pattern, why string) {
+				if g, witness := m.Admitting(&u.May.Permissions, source); witness != "" && !u.May.CanPublish(witness).Allowed {
+					hits = append(hits, Hit{Grant: g, Witness: witness, Says: fmt.Sprintf("%s: %s maps %s to %s, which the entry grants", why, a.Name, m.From, m.To)})
+				}
+			}
 			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
 				denied, _ := subject.Intersect(m.From, deny)
-				if g, witness := m.Admitting(&u.May.Permissions, denied); witness != "" {
-					hits = append(hits, Hit{Grant: g, Witness: witness,
-						Says: fmt.Sprintf("the deny %s does not hold: %s maps %s to %s, which the entry grants", deny, a.Name, m.From, m.To)})
-				}
+				try(denied, "the deny "+string(deny)+" does not hold")
+			}
+			if ctx.governs(a) {
+				try(m.From, "no grant names this subject")
 			}
 		}
 	}

@@ -22,7 +22,7 @@ var signerChecks = []*Check{{
 	Code: "A054", Severity: Warning, Title: "the operator's keys are used loosely", Cite: "jwt/v2 OperatorClaims.DidSign", Operator: operatorKeys,
 	Fix: "set strict signing key usage and a system account, and keep the operator's own key offline",
 }, {
-	Code: "A059", Severity: Error, Title: "anybody can sign with the key", Cite: PagesURL + "docs/adr/0028-fixtures.md", Door: true,
+	Code: "A059", Severity: Error, Title: "anybody can sign with the key", Cite: page("adr/0028-fixtures"), Door: true,
 	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
 		return append(fixtureKeys("is signed by", u.JWT.Issuer), fixtureKeys("is of account", u.AccountKey())...)
 	}),

@@ -3,6 +3,7 @@ package checks
 import (
 	"cmp"
 
+	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -19,7 +20,7 @@ var systemChecks = []*Check{{
 	Fix: "remove it: MQTT clients need the subjects of their topics, and the server does the rest",
 }, {
 	Code: "A034", Severity: Error, Title: "a grant reaches subjects that servers use among themselves", Power: true, Set: serverSubjects,
-	Cite: PagesURL + "docs/adr/0030-subjects-of-servers.md", Brief: "reaches the servers' own subjects",
+	Cite: page("adr/0030-subjects-of-servers"), Brief: "reaches the servers' own subjects",
 	Fix: "remove it, or replace the wildcard by the application's own subjects: no client needs these",
 }}
 
@@ -38,6 +39,11 @@ func systemGrants(s *Set) (hits []Hit) {
 			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "asks the servers about more than this user" + doubt})
 		} else if witness, ok := s.Reaches(g, "$SYS.>", "$SYS.REQ.USER.INFO"); ok {
 			hits = append(hits, Hit{Grant: g, Witness: witness, Says: "can imitate the servers' events in this account" + doubt})
+		}
+	}
+	for i := range hits {
+		if s.Source == holder.Configured && !s.SystemKnown { // an unset variable names the system account
+			hits[i].Severity = Warning
 		}
 	}
 	return hits

@@ -127,8 +127,14 @@ func call[T any](check func(*Context, T) []Hit, ctx *Context, on any) []Hit {
 // PagesURL is where the files of the project are published.
 const PagesURL = "https://github.com/cotalctl/cotalctl/blob/main/"
 
+// page links to a page of the manual, and to a heading of it if the name has one after "#".
+func page(name string) string {
+	name, anchor, _ := strings.Cut(name, "#")
+	return strings.TrimSuffix(PagesURL+"docs/"+name+".md#"+anchor, "#")
+}
+
 // fact links to a measured fact about nats-server.
-func fact(anchor string) string { return PagesURL + "docs/broker-facts.md#" + anchor }
+func fact(anchor string) string { return page("broker-facts#" + anchor) }
 
 // when returns the hit if the condition holds.
 func when(condition bool, h Hit) []Hit {

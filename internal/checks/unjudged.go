@@ -67,7 +67,7 @@ func doubts(ctx *Context, u *inventory.User) (hits []Hit) {
 		}
 	}
 	for _, name := range tags {
-		if u.DoubledTags[name] {
+		if slices.Contains(u.DoubledTags, name) {
 			hits = append(hits, Hit{Says: fmt.Sprintf("the tag %q has two values: both are ignored", name),
 				Was: fmt.Sprintf("the tag %q is given with two values and counts as not given", name)})
 		}

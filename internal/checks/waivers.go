@@ -8,7 +8,7 @@ const (
 	LongWaiver    = "A083"
 )
 
-const citeWaivers = PagesURL + "docs/contract-format.md#waivers"
+var citeWaivers = page("contract-format#waivers")
 
 // These checks have no function here: they judge a finished report, in waivers.go and baseline.go of package audit.
 var waiverChecks = []*Check{{
@@ -18,7 +18,7 @@ var waiverChecks = []*Check{{
 	Code: IdleWaiver, Severity: Warning, Title: "a waiver matches no finding", Cite: citeWaivers,
 	Fix: "remove it, or correct its code",
 }, {
-	Code: StaleBaseline, Severity: Note, Title: "an entry of the baseline matches no finding", Cite: PagesURL + "docs/ci.md#baseline",
+	Code: StaleBaseline, Severity: Note, Title: "an entry of the baseline matches no finding", Cite: page("ci#baseline"),
 	Fix: "write the baseline anew, so that the finding cannot come back unseen",
 }, {
 	Code: LongWaiver, Severity: Warning, Title: "a waiver reaches more than a year ahead", Cite: citeWaivers,

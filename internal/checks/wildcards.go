@@ -63,7 +63,7 @@ func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
 // filterStars looks at keys and filters alone: in the place of a stream or consumer, > names nothing.
 func filterStars(s *Set) (hits []Hit) {
 	for g := range s.Allows(subject.Pub) {
-		if s.NoJetStream || !strings.HasSuffix(string(g.Pattern), ".*") {
+		if s.NoJetStream || s.inOwnDomain(g) || !strings.HasSuffix(string(g.Pattern), ".*") {
 			continue
 		}
 		r, _ := parseRequest(g)

@@ -13,6 +13,7 @@
 // file "probes". Inputs may call macros such as @jwt(APP) (see macro). The lines of "probes" are:
 //
 //	sound                  the audit must report no error at all
+//	-js                    the server runs with this flag
 //	env NAME=VALUE...      variables that only the server has; with shared-env the audit has them too
 //	audit FILE             audit this file instead of the whole directory
 //	peer ACCOUNT           add an unrestricted user "peer", which the audit does not see, as the other end of probes

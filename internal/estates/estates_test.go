@@ -91,7 +91,7 @@ func (c *comparison) audit() {
 func (c *comparison) runLine(line string) {
 	probe, expectations, ok := strings.Cut(line, " => ")
 	words := strings.Fields(probe)
-	if len(words) == 0 || slices.Contains([]string{"#", "sound", "env", "shared-env", "audit", "peer", "streams"}, words[0]) {
+	if len(words) == 0 || slices.Contains([]string{"#", "-js", "sound", "env", "shared-env", "audit", "peer", "streams"}, words[0]) {
 		return
 	}
 	c.n.probes.Add(1)

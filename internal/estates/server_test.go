@@ -32,6 +32,9 @@ func (e *estate) start() (err error) {
 	if e.opts, err = server.ProcessConfigFile(e.configFile()); err != nil {
 		return err
 	}
+	if _, ok := e.setting("-js"); ok {
+		e.opts.JetStream = true
+	}
 	e.confine()
 	if account, ok := e.setting("peer"); ok {
 		e.addPeer(account[0])

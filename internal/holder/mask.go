@@ -140,6 +140,7 @@ func (m Mask) hidden(text string) string { return string(m.hide([]byte(text))) }
 // Apply returns the masked holder.
 func (m Mask) Apply(h *Holder) *Holder {
 	masked := *h
+	masked.Domain = m.hidden(h.Domain)
 	for _, list := range []*[]subject.Entry{&masked.Pub.Allow, &masked.Pub.Deny, &masked.Sub.Allow, &masked.Sub.Deny} {
 		*list = slices.Clone(*list)
 		for i, e := range *list {

@@ -16,16 +16,18 @@ func label(c *jwt.ClaimsData) string { return contract.Redact(cmp.Or(c.Name, c.S
 
 func newUser(o Origin, c *jwt.UserClaims, size int) *User {
 	o.Name = label(&c.ClaimsData)
-	u := &User{Origin: o, Label: o.Name, JWT: c, Size: size, Tags: map[string]string{}, DoubledTags: map[string]bool{}}
+	u := &User{Origin: o, Label: o.Name, JWT: c, Size: size, Tags: map[string]string{}}
 	for _, tag := range c.Tags {
 		if name, value, ok := strings.Cut(tag, ":"); ok {
 			if first, given := u.Tags[name]; given && first != value {
-				u.DoubledTags[name] = true
+				u.DoubledTags = append(u.DoubledTags, name)
 			}
 			u.Tags[name] = value
 		}
 	}
-	maps.DeleteFunc(u.Tags, func(name, _ string) bool { return u.DoubledTags[name] })
+	for _, name := range u.DoubledTags {
+		delete(u.Tags, name)
+	}
 	return u
 }
 

@@ -63,6 +63,7 @@ type Account struct {
 	Origin
 	Label    string // its bare name
 	System   bool
+	Users    []*User // of the estate
 	Exports  []Export
 	Imports  []Import
 	Mappings []Mapping
@@ -107,10 +108,10 @@ type User struct {
 	Login  Login                          // of a user of a configuration
 	Places map[subject.Grant]contract.Pos // of its entries in a configuration
 
-	JWT         *jwt.UserClaims
+	JWT         *jwt.UserClaims           // without its permissions, which May has
 	Size        int                       // of the encoded JWT
 	Tags        map[string]string         // its name:value tags
-	DoubledTags map[string]bool           // names with two values, which Tags leaves out
+	DoubledTags []string                  // names with two values, which Tags leaves out
 	Limits      *jwt.UserPermissionLimits // in force: its own, or those of its scoped key
 	Scope       *jwt.UserScope            // of its signing key, or nil
 	Expansion   *Expansion                // of that scope's template, or nil

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"maps"
@@ -20,11 +21,34 @@ func unknownFields(token string, claims jwt.Claims) []string {
 	// Neither step can fail: the JWT was decoded before.
 	payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
 	var tree any
-	_ = json.Unmarshal(payload, &tree)
+	_ = json.Unmarshal(withoutStringValues(payload), &tree)
 	unknown := appendUnknown(nil, tree, reflect.TypeOf(claims), "")
 	slices.Sort(unknown)
 	unknown = slices.Compact(unknown)
 	return unknown[:min(len(unknown), maxUnknown)]
+}
+
+// withoutStringValues empties the strings of valid JSON that are no keys, in place. Subjects are most of a JWT, and decoding them again
+// would take a sixth of an audit's time.
+func withoutStringValues(text []byte) []byte {
+	out := text[:0]
+	for {
+		start := bytes.IndexByte(text, '"')
+		if start < 0 {
+			return append(out, text...)
+		}
+		end := start + 1
+		for ; text[end] != '"'; end++ {
+			if text[end] == '\\' {
+				end++
+			}
+		}
+		keep := start + 1
+		if bytes.HasPrefix(bytes.TrimSpace(text[end+1:]), []byte(":")) {
+			keep = end
+		}
+		out, text = append(append(out, text[:keep]...), '"'), text[end+1:]
+	}
 }
 
 // appendUnknown walks a JSON value beside the Go type that it is decoded into.

@@ -35,6 +35,7 @@ const natsKeys = "authorization|accounts|operator|no_auth_user|system_account|re
 
 var (
 	natsKeyInText = regexp.MustCompile(`(?i)(?:^|[\n{;,])[ \t\r]*["']?(?:` + natsKeys + `)["']?[ \t]*[:={ ]`)
+	natsPort      = regexp.MustCompile(`(?m)^\s*(?:port|listen)\b.*\b4222["']?\s*$`)
 	natsKey       = regexp.MustCompile(`^(?:` + natsKeys + `|cluster|gateway|websocket)$`)
 	commonKey     = regexp.MustCompile(`^(?:port|host|listen|debug|trace|log_?file|pid_?file|syslog|server_name|max_connections)$`)
 )
@@ -67,7 +68,7 @@ func readConf(r *reader, f *file) error {
 // loadConf parses a file and decides by its name and its top-level keys whether it is for nats-server.
 func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 	dotConf := filepath.Ext(f.name) == ".conf"
-	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats"))
+	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats") || natsPort.Match(f.text))
 	c, err := natsconf.Load(o, f.name, f.text)
 	ours := expected || dotConf && natsKeyInText.Match(f.text)
 	if err == nil {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -35,6 +36,9 @@ func (e *Estate) link() {
 		}
 		if u.May == nil {
 			continue
+		}
+		if u.Account != nil {
+			u.Account.Users = append(u.Account.Users, u)
 		}
 		may := u.inPlace(system)
 		key = may.AppendKey(key[:0])
@@ -82,6 +86,7 @@ func (e *Estate) join(u *User) {
 		u.May = NewPowers(perms)
 		u.May.Unknown = !signed && u.JWT.IssuerAccount != "" && u.JWT.HasEmptyPermissions()
 	}
+	u.JWT.Permissions = jwt.Permissions{}
 }
 
 // SignedByAccount reports whether the account of a user JWT is known and has the key that signed it.
@@ -97,9 +102,10 @@ func (u *User) inPlace(system map[string]bool) *Powers {
 	if u.JWT != nil {
 		may.System, may.SystemKnown = system[u.AccountKey()], len(system) > 0
 	} else if u.Account != nil {
-		may.System, may.SystemKnown = u.Account.System, true
+		may.System, may.SystemKnown, may.Domain = u.Account.System, u.Server.systemKnown(), u.Server.Domain
 	}
-	may.NoJetStream = u.Account != nil && u.Account.withoutJetStream(&may)
+	may.NoJetStream = u.Account != nil && u.Account.withoutJetStream(&may) || !may.System && u.serversLackJetStream()
+	may.Aliases = u.Account != nil && u.Account.hasAliases()
 	may.MQTTOnly = !u.Admits(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket, jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS,
 		jwt.ConnectionTypeInProcess) && u.Admits(jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS)
 	may.LongAcks = slices.ContainsFunc(u.Servers, func(s *Server) bool { return s.LongAcks })
@@ -111,8 +117,24 @@ func (u *User) inPlace(system map[string]bool) *Powers {
 func (a *Account) withoutJetStream(may *Powers) bool {
 	return a.NoJetStream && !a.System &&
 		!slices.ContainsFunc(a.SameSecond, func(other *Account) bool { return !other.withoutJetStream(may) }) &&
-		!slices.ContainsFunc(a.Imports, func(in Import) bool {
-			return subject.Overlaps(in.Subject, "$JS.>") || subject.Overlaps(in.Subject, "$KV.>") || subject.Overlaps(in.Subject, "$O.>")
-		}) &&
+		!slices.ContainsFunc(a.Imports, func(in Import) bool { return ofJetStream(in.Subject) }) &&
 		!slices.ContainsFunc(may.Pub.Allow, func(e subject.Entry) bool { return subject.Covers(subject.DomainAPI+">", e.Pattern) })
+}
+
+// serversLackJetStream reports whether none of the user's servers configures JetStream. A grant that names JetStream suggests the flag
+// -js, and is judged as if it were set.
+func (u *User) serversLackJetStream() bool {
+	return len(u.Servers) > 0 && !slices.ContainsFunc(u.Servers, func(s *Server) bool { return !s.NoJetStream }) &&
+		!slices.ContainsFunc(slices.Concat(u.May.Pub.Allow, u.May.Sub.Allow), func(e subject.Entry) bool {
+			return e.Pattern != ">" && ofJetStream(e.Pattern)
+		})
+}
+
+func ofJetStream(p subject.Pattern) bool {
+	return slices.ContainsFunc([]subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$JSC.>", "$NRG.>"}, func(root subject.Pattern) bool { return subject.Overlaps(p, root) })
+}
+
+func (a *Account) hasAliases() bool {
+	return slices.ContainsFunc(a.Imports, func(in Import) bool { return in.Subject[0] == '$' && in.Local != in.Subject }) ||
+		slices.ContainsFunc(a.Mappings, func(m Mapping) bool { return strings.HasPrefix(m.To, "$") })
 }

@@ -19,7 +19,9 @@ type Powers struct {
 	SystemKnown bool // some file says which account that is
 	NoJetStream bool // no JetStream answers this user
 	MQTTOnly    bool
-	LongAcks    bool // one of its servers has js_ack_fc_v2
+	LongAcks    bool   // one of its servers has js_ack_fc_v2
+	Aliases     bool   // its account imports or maps a subject of the server under another name
+	Domain      string // the JetStream domain of the server that configures it
 }
 
 // NewPowers reads permissions as the server does.
@@ -37,7 +39,8 @@ func NewPowers(p jwt.Permissions) *Powers {
 
 // AppendKey appends a text that is equal for equal powers, and for no others.
 func (p *Powers) AppendKey(key []byte) []byte {
-	for _, flag := range []bool{p.Pub.AllowNone, p.Sub.AllowNone, p.Responses, p.Unknown, p.System, p.SystemKnown, p.NoJetStream, p.MQTTOnly, p.LongAcks} {
+	for _, flag := range []bool{p.Pub.AllowNone, p.Sub.AllowNone, p.Responses, p.Unknown, p.System, p.SystemKnown, p.NoJetStream,
+		p.MQTTOnly, p.LongAcks, p.Aliases} {
 		if key = append(key, '-'); flag {
 			key = append(key, '+')
 		}
@@ -49,5 +52,5 @@ func (p *Powers) AppendKey(key []byte) []byte {
 			key = append(append(key, e.Queue...), '\t')
 		}
 	}
-	return fmt.Appendf(key, "\n%q", p.Ignored)
+	return fmt.Appendf(key, "\n%q %q", p.Ignored, p.Domain)
 }

@@ -29,7 +29,9 @@ type Server struct {
 	ConnectLine int    // the longest CONNECT that it takes, in bytes; 0 where that is not known
 	ConnectKey  string // the setting that says so: max_connect_line or max_control_line
 	ConnectAt   contract.Pos
-	LongAcks    bool // js_ack_fc_v2
+	LongAcks    bool   // js_ack_fc_v2
+	Domain      string // of its JetStream
+	NoJetStream bool   // it has no jetstream block and joins no other server; the flag -js may still turn JetStream on
 }
 
 // Listener is a port of a server.

@@ -17,6 +17,7 @@ func (s *Server) readAccounts() {
 	top, system := s.Conf.Root, s.Conf.SystemAccount()
 	// Another server, whose configuration is not this one, may give an account JetStream.
 	alone := cmp.Or(top.Get("cluster"), top.Get("gateway"), top.Get("leafnodes")) == nil
+	s.NoJetStream, s.Domain = alone && top.Get("jetstream") == nil, top.Get("jetstream", "domain").Text()
 	add := func(name string, n *natsconf.Node, noJetStream bool) {
 		a := &Account{Origin: Origin{Name: "account " + name, At: n.At, Server: s}, Label: name, System: name != "" && name == system,
 			NoJetStream: alone && noJetStream}
@@ -36,8 +37,13 @@ func (s *Server) readAccounts() {
 	}
 	if !s.OperatorMode { // the flag -js gives the global account JetStream, unless there are other accounts
 		others := slices.ContainsFunc(s.Accounts, func(a *Account) bool { return !a.System })
-		add(natsconf.GlobalAccount, top, others && !cmp.Or(top.Get("system_account"), top.Get("system")).Unknown())
+		add(natsconf.GlobalAccount, top, others && s.systemKnown())
 	}
+}
+
+// systemKnown is false if a variable that is not set here names the system account.
+func (s *Server) systemKnown() bool {
+	return !cmp.Or(s.Conf.Root.Get("system_account"), s.Conf.Root.Get("system")).Unknown()
 }
 
 func hasUnknown(n *natsconf.Node) bool {

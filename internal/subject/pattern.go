@@ -17,6 +17,9 @@ const spaces = "\t\n\f\r "
 // Parse accepts exactly what nats-server's IsValidSubject accepts: no empty token, none of tab, newline, form feed, carriage
 // return and space, ">" as a token only in the last place. A "*" or ">" inside a longer token is a literal character.
 func Parse(s string) (Pattern, error) {
+	if plain(s) {
+		return Pattern(s), nil
+	}
 	if s == "" {
 		return "", fmt.Errorf("empty subject, want at least one token")
 	}

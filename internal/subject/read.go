@@ -1,6 +1,9 @@
 package subject
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // Texts is one direction of a permission set as a JWT or a configuration writes it. Nil and empty differ for Allow.
 type Texts struct {
@@ -34,7 +37,7 @@ func (r *reader) entries(list string, texts []string, parse func(string) (Entry,
 			r.ignored = append(r.ignored, fmt.Errorf("%s: the broker ignores this: %w", list, err))
 			continue
 		}
-		out = append(out, e)
+		out = append(slices.Grow(out, len(texts)-len(out)), e)
 	}
 	return out
 }
