@@ -31,8 +31,6 @@ var (
 	byCall    = regexp.MustCompile(`fact\(("[^"]*"(?:, "[^"]*")*)\)`)
 
 	sourceFile = regexp.MustCompile(`\.(go|md|ya?ml|rego|tmpl)$`)
-	// unchecked matches the files whose citations are not checked.
-	unchecked = regexp.MustCompile(`^(audit/|docs/invariants/A\d+\.md$|docs/audit\.md$|internal/brokerfacts/page_test\.go$)`)
 )
 
 func page(t *testing.T) string {
@@ -127,7 +125,7 @@ func TestCitationsLeadToThePage(t *testing.T) {
 	t.Parallel()
 	have, checked := anchors(t), 0
 	eachSource(t, func(path, text string) {
-		if unchecked.MatchString(path) {
+		if path == "internal/brokerfacts/page_test.go" { // its citations are made up
 			return
 		}
 		for _, a := range cited(text) {

@@ -13,17 +13,29 @@ import (
 var accountChecks = []*Check{{
 	Code: "A043", Severity: Warning, Title: "a user without permissions of its own gets some", Cite: fact("default-permissions"),
 	Account: ofAccountJWT(defaults),
-	Fix:     `set default_permissions to deny [">"] in both directions, and give each user its own`,
+	Why: "A user without permissions gets the account's defaults, or everything if there are none. Missing defaults are a note without a " +
+		"contract. Under a contract, defaults that grant something are an error.",
+	Fix:    `set default_permissions to deny [">"] in both directions, and give each user its own`,
+	Limits: "Only account JWTs are checked. Defaults do not protect a user that has any permission of its own, even `resp` alone.",
 }, {
 	Code: "A044", Severity: Note, Title: "an account limit is off", Cite: "jwt/v2 OperatorLimits", Account: ofAccountJWT(limits),
-	Fix: "set the limit to what the deployment allows, and disallow_bearer; push the account anew if it has expired",
+	Why: "Without a storage limit, one account can fill the server's disk. `leaf: 0` keeps out leaf nodes, and `disallow_bearer` users " +
+		"without a key. An expired account is reported too. JetStream in the system account is an error.",
+	Fix:    "set the limit to what the deployment allows, and disallow_bearer; push the account anew if it has expired",
+	Limits: "The right numbers depend on the deployment. The server's own limits and listeners are not in the JWT.",
 }, {
 	Code: "A045", Severity: Warning, Title: "an auth callout decides who gets in", Cite: fact("auth-callout"), Account: ofAccountJWT(callout),
-	Fix: "name the accounts that it may bind, and guard its users and its curve key like signing keys",
+	Why: "The callout service decides who connects, and with which permissions. Allowing it all accounts (`*`) is an error. With `xkey`, " +
+		"the server does not check who signed an encrypted response; the user JWT inside still needs a key of its account.",
+	Fix:    "name the accounts that it may bind, and guard its users and its curve key like signing keys",
+	Limits: "What the service answers is not known. The users in `auth_users` bypass it, and are judged by their own JWTs.",
 }, {
 	Code: "A057", Severity: Warning, Title: "message traces are published on a subject of the account", Cite: "nats-server: message tracing",
 	Account: ofAccountJWT(traces),
-	Fix:     "send traces to a subject that no stream captures and no other user reads",
+	Why: "A `traceparent` header makes the server publish an event on this subject, with its own rights and with content that the sender " +
+		"partly chooses. A stream may store it. It is an error under a contract, and on subjects of the server, buckets or inboxes.",
+	Fix:    "send traces to a subject that no stream captures and no other user reads",
+	Limits: "Traces requested by the header `Nats-Trace-Dest` are not reported: the server checks that the sender may publish there.",
 }}
 
 // ofAccountJWT runs a check on account JWTs alone.
@@ -101,7 +113,9 @@ func callout(_ *Context, a *inventory.Account) []Hit {
 	return slices.Concat(
 		[]Hit{{Says: "the users " + strings.Join(x.AuthUsers, ", ") + " decide who else connects to this account, and with which permissions"}},
 		when(x.AllowedAccounts.Contains(jwt.AnyAccount), Hit{Severity: Error, Says: "the callout may bind a user to every account of the operator"}),
-		when(x.XKey != "", Hit{Says: "an answer encrypted by the curve key " + x.XKey + " skips the checks of its issuer: the key is a trust root"}))
+		when(x.XKey != "", Hit{Says: "the server does not check who signed a response that is encrypted with the curve key " + x.XKey +
+			"; the user JWT inside still needs a key of its account",
+			Was: "an answer encrypted by the curve key " + x.XKey + " skips the checks of its issuer: the key is a trust root"}))
 }
 
 func traces(ctx *Context, a *inventory.Account) []Hit {

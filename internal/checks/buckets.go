@@ -8,12 +8,20 @@ import (
 )
 
 var bucketChecks = []*Check{{
-	Code: "A024", Severity: Warning, Title: "message headers reach beyond the granted subject", Cite: fact("headers"), Power: true, Set: headers,
+	Code: "A024", Severity: Warning, Title: "message headers reach beyond the granted subject", Cite: fact("headers"), Power: true,
+	Set: headers,
+	Why: "Permissions do not cover headers. With `Nats-Rollup: all`, the writer of one key empties a bucket as clients create it. Schedules " +
+		"publish on other subjects, others' batches can be joined or aborted, and marker TTLs turn roll-up on and `deny_purge` off.",
 	Fix: "turn off allow_rollup_hdrs, allow_atomic, allow_batched, allow_msg_counter, allow_msg_schedules and marker TTLs unless they are needed",
+	Limits: "A contract's stream settings are believed; `cotalctl doctor` compares them with the server. Of other stores only `$KV.` and " +
+		"`$O.` are known.",
 }, {
-	Code: "A029", Severity: Warning, Title: "hears every write of a bucket or object store", Power: true, Set: bucketListeners,
-	Cite: "nats-server: what a stream captures is also delivered to subscribers",
-	Fix:  "subscribe the keys that it may read, or leave the reading to the key-value client",
+	Code: "A029", Severity: Warning, Title: "hears every write of a bucket or object store",
+	Cite: fact("subscribers-receive-the-writes-of-a-bucket"), Power: true, Set: bucketListeners,
+	Why: "A write is a publish on `$KV.<bucket>.<key>`, so a plain subscription receives every new value without any API grant. A key-value " +
+		"client watches through a consumer and does not need this entry.",
+	Fix:    "subscribe the keys that it may read, or leave the reading to the key-value client",
+	Limits: "An entry for some of the keys passes, although it receives their values.",
 }}
 
 // headerKeys are the stream settings that give a publisher's headers power over other messages.

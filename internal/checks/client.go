@@ -10,21 +10,39 @@ import (
 
 // The checks of this file find grants that do not let a client do what they seem to.
 var clientChecks = []*Check{{
-	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("p3"), Set: uselessGrants,
-	Fix: "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
+	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
+	Set: uselessGrants,
+	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests and has no " +
+		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072).",
+	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
+	Limits: "Inboxes are guessed from their names. Requests to the application's own services are not recognised.",
 }, {
 	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
 	Shown: true, Set: missingHalves,
-	Fix: "grant what is missing, or remove this entry",
+	Why: "A client looks up a consumer before it pulls, looks up a bucket (`STREAM.INFO`) before it uses it, and acknowledges what it " +
+		"pulls. Without these grants the call times out, or messages are delivered again.",
+	Fix:    "grant what is missing, or remove this entry",
+	Limits: "Users with a profile of the contract are not checked. A program that uses no client library may need less.",
 }, {
-	Code: "A036", Severity: Warning, Title: "an entry does not match what it seems to name", Cite: fact("permissions"), Set: misspelt,
-	Fix: "correct the entry, or remove it",
+	Code: "A036", Severity: Warning, Title: "an entry does not match what it seems to name", Cite: fact("grants-that-do-not-work"),
+	Set: misspelt,
+	Why: "The server accepts the entry, but what clients send does not match it. As an allow it makes calls time out; as a deny it protects " +
+		"nothing.",
+	Fix:    "correct the entry, or remove it",
+	Limits: "Only known mistakes are found, and none in entries that a contract gives. The server's domain is known only from its configuration.",
 }, {
-	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant", Cite: fact("acknowledgements"), Set: shortAcks,
-	Fix: "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.>, and the same below $JS.FC",
+	Code: "A037", Severity: Warning, Title: "js_ack_fc_v2 moves acknowledgements out of their grant",
+	Cite: fact("acknowledgement-subjects-have-two-forms"), Set: shortAcks,
+	Why: "With this feature flag, acknowledgement and flow control subjects have a domain and an account hash before the stream. A grant of " +
+		"the short form no longer matches, so acknowledgements are refused and messages are delivered again.",
+	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.>, and the same below $JS.FC",
+	Limits: "The server's configuration must be in the same run. A user with `allow_responses` is not reported.",
 }, {
-	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream", Cite: fact("jetstream-grants"), Set: withoutJetStream,
-	Fix: "enable JetStream for the account and audit again, or remove the grants",
+	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream",
+	Cite: fact("jetstream-grants-need-an-account-with-jetstream"), Set: withoutJetStream,
+	Why:    "The grants do nothing today, so the JetStream checks skip them. They take effect as soon as the account gets JetStream.",
+	Fix:    "enable JetStream for the account and audit again, or remove the grants",
+	Limits: "The account must be in the same run. JetStream that a leaf node brings to an account JWT is not seen.",
 }}
 
 // inboxLike matches the usual names of inbox prefixes. A contract may choose any.
@@ -116,7 +134,8 @@ func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	r, _ := parseRequest(g)
 	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
 	case s.lacksDollar(g):
-		return "lacks its $, so it matches nothing of the server", "write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
+		return "lacks its $, so it matches nothing of the server",
+			"write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
 	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
 		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
 	case r.misshapen():
@@ -127,9 +146,11 @@ func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	case (first == "$KV" || first == "$O") && subject.IsToken(rest):
 		return "names a bucket and no key, so it matches no write", "add the keys, or .> for all"
 	case g.Dir == subject.Pub && (g.Pattern == "*" || g.Pattern == "$JS.*") && !s.publishes(subject.API+">"):
-		return "* is one token: this grants no deeper subject, so the user cannot create a stream or answer a request", "list the subjects; > matches any depth"
+		return "* is one token: this grants no deeper subject, so the user cannot create a stream or answer a request",
+			"list the subjects; > matches any depth"
 	case strings.HasPrefix(first, subject.Inbox) && (rest == "*" || rest == ""):
-		if g.Dir == subject.Sub && !s.CanSubscribe(first+"."+s.Fresh()+".*", "").Allowed || g.Dir == subject.Pub && !s.publishes(first+".*.*") && !s.Responses {
+		if g.Dir == subject.Sub && !s.CanSubscribe(first+"."+s.Fresh()+".*", "").Allowed ||
+			g.Dir == subject.Pub && !s.publishes(first+".*.*") && !s.Responses {
 			return "clients wait on " + first + ".<id>.*, which this does not admit: requests time out", "end the entry in .>"
 		}
 	}

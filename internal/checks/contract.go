@@ -19,11 +19,17 @@ const (
 )
 
 var contractChecks = []*Check{{
-	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to", Set: notAsCompiled, FilesOnly: true,
-	Cite: "a credential holds what its contract compiles, no more", Brief: "differs from its profile",
-	Fix: "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
+	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to",
+	Cite: page("audit-contracts#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
+	Why: "The credential has an allow entry that no row of its profile gives, or lacks a deny of the profile that would withhold something. " +
+		"It was edited by hand, tampered with, or minted under an earlier contract.",
+	Fix:    "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
+	Limits: "A parameter that is not in the tags may have any value, so another channel passes. The contract's invariants still apply.",
 }, {
-	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: "the contract's residuals", Set: residuals,
+	Code: Residual, Severity: Note, Title: "a risk that the contract accepts", Cite: page("audit-contracts#accepted-risks"), Set: residuals,
+	Why: "The contract says that holders of a row can still do this, and operators should know. It is reported once per profile and row, " +
+		"and is a warning in the topologies that the residual lists in `warn:`.",
+	Limits: "A residual belongs to a row, so its text may state a condition that this user does not meet. Compare it with the entry in the finding.",
 }}
 
 func notAsCompiled(s *Set) (hits []Hit) {

@@ -16,16 +16,25 @@ import (
 
 var deputyChecks = []*Check{{
 	Code: "A070", Severity: Error, Title: "can make the server write where no residual says so", Cite: fact("redirected-replies"),
-	Set: undeclaredWrites, Brief: "can make the server write into the contract's stores",
-	Fix: "give the row a residual that declares the class (deputy:), remove the entry, or move the stores to an account without this user",
+	Brief: "can make the server write into the contract's stores", Set: undeclaredWrites,
+	Why: "Permissions do not cover the reply subject, and the server publishes its answer there with its own rights. So any API request, " +
+		"pull or publish into a stream can write into another store. The contract must declare this at each row that allows it.",
+	Fix:    "give the row a residual that declares the class (deputy:), remove the entry, or move the stores to an account without this user",
+	Limits: "Streams outside the contract, and services that answer to any reply subject, are not seen. A JWT's account is inferred from its entries.",
 }, {
 	Code: "A071", Severity: Warning, Title: "a residual declares a deputy class that its row does not give", Cite: fact("redirected-replies"),
 	Samples: staleClasses,
-	Fix:     "take the residual off the row, or the class off the residual",
+	Why: "The contract lists a risk that does not exist, which misleads its readers. Often the row was narrowed, or its stream became " +
+		"`no_ack` or lost `allow_direct`, and the residual stayed.",
+	Fix:    "take the residual off the row, or the class off the residual",
+	Limits: "Only rows that a sample reaches in the audited topology count. An entry of several rows counts for each, which can hide a stale class.",
 }, {
 	Code: "A072", Severity: Warning, Title: "can make the server publish stored messages anywhere", Cite: fact("redirected-replies"),
-	Set: redirects, Brief: "can copy stored messages anywhere",
-	Fix: "read through a trusted service, or keep what this user must not write in another account",
+	Brief: "can copy stored messages anywhere", Set: redirects,
+	Why: "Direct gets, snapshots and push consumers send stored messages to a subject that the requester chooses, and a stream can be " +
+		"configured to republish and source. Permissions restrict none of this. For users of a contract, A070 names the stores instead.",
+	Fix:    "read through a trusted service, or keep what this user must not write in another account",
+	Limits: "Pulls pass, since their messages keep their subject. So do other API replies and acknowledgements, which can be redirected too.",
 }}
 
 // undeclaredWrites reports a sample row by row, and a credential only if it is untrusted and a store would take the messages.
@@ -113,7 +122,8 @@ func staleClasses(ctx *Context, samples []*holder.Holder) (hits []Hit) {
 		for r := range ctx.Contract.ResidualsOf(row.ID) {
 			for _, class := range r.Deputy {
 				hits = append(hits, when(sampled && !slices.Contains(classes, class), Hit{Subject: strings.Join(row.Profiles, ", "), Rows: []string{row.ID},
-					Says: "its residual " + r.ID + " declares that the server can be made to place " + class + "; no entry of the row does that"})...)
+					Says: "its residual " + r.ID + " declares the deputy class " + class + ", which no entry of the row gives",
+					Was:  "its residual " + r.ID + " declares that the server can be made to place " + class + "; no entry of the row does that"})...)
 			}
 		}
 	}

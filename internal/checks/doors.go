@@ -46,8 +46,8 @@ var doorChecks = []*Check{{
 	Fix:    "give it a password (nats server passwd) or an nkey",
 	Limits: "A variable that is empty only on the server's machine is not seen.",
 }, {
-	Code: "A091", Severity: Error, Title: "connections without a JWT become the default sentinel", Cite: confFact("open-doors"),
-	Door: true, Server: sentinel,
+	Code: "A091", Severity: Error, Title: "connections without a JWT become the default sentinel", Cite: confFact("open-doors"), Door: true,
+	Server: sentinel,
 	Why: "The server uses the JWT of `default_sentinel` for every client that sends none. That is meant to lead into an account with an " +
 		"auth callout. In any other account, everybody gets the sentinel's permissions. The finding is a warning if the sentinel has " +
 		"allow lists in both directions, or if the JWT of its account was not given.",

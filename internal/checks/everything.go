@@ -15,11 +15,17 @@ const (
 
 var everythingChecks = []*Check{{
 	Code: AllowAll, Severity: Error, Title: "may publish or subscribe everything", Cite: fact("p11"), Set: allowAll,
-	Fix: `list the subjects that it needs; for none at all write deny [">"]`,
+	Why: "A missing or empty allow list allows everything that is not denied, as `>` does. The two directions are independent: a user with " +
+		"only a subscribe list may publish anywhere.",
+	Fix:    `list the subjects that it needs; for none at all write deny [">"]`,
+	Limits: "A user JWT does not show the default permissions of its account. Audit the two together.",
 }, {
 	Code: RawAuthority, Severity: Error, Title: "a grant covers all of JetStream, all buckets or all of $SYS", Cite: fact("jetstream-grants"),
-	Set: rawGrants, Brief: "controls every stream and bucket",
-	Fix: "name the verb, the stream or bucket, and the consumer or key",
+	Brief: "controls every stream and bucket", Set: rawGrants,
+	Why: "The entry covers `>`, `$JS.>`, `$JS.ACK.>`, `$SYS.>` or `$SYS.REQ.>`, several verbs of the JetStream API, or every bucket. So it " +
+		"grants verbs, streams and consumers that were never reviewed, and those that a later server adds.",
+	Fix:    "name the verb, the stream or bucket, and the consumer or key",
+	Limits: "Finer checks, such as A014 to A024, skip the entry. In an account without JetStream only `$SYS` counts, and `>` is left to A001.",
 }}
 
 func allowAll(s *Set) (hits []Hit) {

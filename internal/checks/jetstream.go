@@ -10,35 +10,64 @@ import (
 )
 
 var jetStreamChecks = []*Check{{
-	Code: "A014", Severity: Error, Title: "can create a consumer with any filter", Cite: fact("j2"), Power: true, Set: anyFilter,
-	Fix: "grant CONSUMER.CREATE.<stream>.<consumer>.<filter> with a literal name and a filter that covers only what it may read",
+	Code: "A014", Severity: Error, Title: "can create a consumer with any filter",
+	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: anyFilter,
+	Why: "The server enforces a filter only if it is in the subject of the create request. Otherwise the body chooses any filters, and the " +
+		"user can read the whole stream. Denying one filter does not help: a wider one includes it.",
+	Fix:    "grant CONSUMER.CREATE.<stream>.<consumer>.<filter> with a literal name and a filter that covers only what it may read",
+	Limits: "A named filter passes even if it covers all subjects of the stream. The body still chooses `deliver_subject` and durability.",
 }, {
-	Code: "A015", Severity: Error, Title: "can create a durable by the old request, which has no filter", Cite: fact("jetstream-grants"),
-	Power: true, Set: oldDurables,
-	Fix: "grant the extended create, CONSUMER.CREATE.<stream>.<consumer>.<filter>; clients of 2.9 and later use it",
+	Code: "A015", Severity: Error, Title: "can create a durable by the old request, which has no filter",
+	Cite: fact("a-create-grant-without-a-filter-covers-the-whole-stream"), Power: true, Set: oldDurables,
+	Why:    "`CONSUMER.DURABLE.CREATE` has no filter in its subject, so the body chooses any. The consumer outlives the credential.",
+	Fix:    "grant the extended create, CONSUMER.CREATE.<stream>.<consumer>.<filter>; clients of 2.9 and later use it",
+	Limits: "Client libraries from before nats-server 2.9 need this request and are reported too. Upgrade them, or give them their own stream.",
 }, {
 	Code: "A016", Severity: Error, Title: "can act on the consumers of others", Cite: fact("j4"), Power: true, Set: foreignConsumers,
-	Fix: "write out the names of the stream and of a consumer that only this user has",
+	Why: "Consumers have no owner. A create request for an existing name changes that consumer, and pull, acknowledge, delete, pause, reset " +
+		"and unpin act on it too. With a wildcard as the consumer or stream, a user can stop, drain or redirect the work of others.",
+	Fix:    "write out the names of the stream and of a consumer that only this user has",
+	Limits: "Each credential is judged alone, so two users with the same literal consumer name pass.",
 }, {
-	Code: "A017", Severity: Error, Title: "can read a whole stream", Cite: fact("jetstream-grants"), Power: true, Set: wholeStreams,
-	Fix: "grant DIRECT.GET.<stream>.<subject> for what it may read, on a stream with allow_direct",
+	Code: "A017", Severity: Error, Title: "can read a whole stream", Cite: fact("a-get-grant-without-a-subject-covers-the-whole-stream"),
+	Power: true, Set: wholeStreams,
+	Why: "The body of the request selects the message, or the key is a wildcard that matches all. `STREAM.MSG.GET` has no form with a " +
+		"subject. Denying one key does not help: a request with a wildcard returns it anyway.",
+	Fix:    "grant DIRECT.GET.<stream>.<subject> for what it may read, on a stream with allow_direct",
+	Limits: "A key other than `>` or a whole bucket passes even if it covers the stream. So does a bucket's consumer that a contract row gives.",
 }, {
-	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("jetstream-grants"), Power: true, Set: metadata,
-	Fix: "remove it where the client does not need it; a key-value client needs STREAM.INFO of its bucket",
+	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("stream-info-lists-every-subject"),
+	Power: true, Set: metadata,
+	Why: "`STREAM.INFO` lists the stored subjects, which often name tenants and users. Consumer lists show filters, and stream lists the " +
+		"whole account. A subscription below `$JS.API` is an error: it receives the requests of others, with their inboxes.",
+	Fix:    "remove it where the client does not need it; a key-value client needs STREAM.INFO of its bucket",
+	Limits: "Whether the names are confidential is not known.",
 }, {
 	Code: "A019", Severity: Warning, Title: "can pull messages by acknowledging", Cite: fact("j4c"), Power: true, Set: pullingAcks,
-	Fix: "grant MSG.NEXT too if the user may pull, else drop the acknowledgement grant; a push consumer refuses the pull anyway",
+	Why: "An acknowledgement with the payload `+NXT` has the next messages sent to its reply subject. So the user can pull although " +
+		"`CONSUMER.MSG.NEXT` is denied or not granted. This holds for both forms of the acknowledgement subject.",
+	Fix:    "grant MSG.NEXT too if the user may pull, else drop the acknowledgement grant; a push consumer refuses the pull anyway",
+	Limits: "The user of a push consumer is reported too: permissions do not show the kind of a consumer.",
 }, {
 	Code: "A020", Severity: Error, Title: "a grant names an unknown verb of the JetStream API", Cite: "nats-server 2.15.3 jetstream_api.go",
 	Power: true, Set: unknownVerbs,
-	Fix: "correct the verb: a later server may give it a meaning",
+	Why:    "The server has no such request. The entry grants nothing today, and an unreviewed power if a later server adds the verb.",
+	Fix:    "correct the verb: a later server may give it a meaning",
+	Limits: "The verbs are those of nats-server 2.15. A known verb with the wrong number of tokens is A036.",
 }, {
-	Code: "A021", Severity: Error, Title: "can change or delete streams or consumers", Cite: fact("jetstream-grants"), Power: true, Set: management,
-	Fix: "leave it to a provisioning credential that lives for minutes",
+	Code: "A021", Severity: Error, Title: "can change or delete streams or consumers", Cite: fact("jetstream-grants"), Power: true,
+	Set: management,
+	Why: "A user who creates, updates or restores a stream can make it capture any subject, source any stream and republish anywhere. Purge " +
+		"and delete destroy data, leader and peer requests move it, and pause, reset and unpin disturb a consumer.",
+	Fix:    "leave it to a provisioning credential that lives for minutes",
+	Limits: "Creating and deleting consumers is not reported here, since clients do that with their own. See A016.",
 }, {
 	Code: "A028", Severity: Warning, Title: "can read every JetStream request of the account", Cite: "nats-server 2.15.3 JSAuditAdvisory",
 	Power: true, Set: advisories,
-	Fix: "name the advisories that are needed, such as $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.<stream>.<consumer>",
+	Why: "The server reports JetStream API requests on `$JS.EVENT.ADVISORY.API`: who asked, from where, the body and the answer. That " +
+		"includes the configurations and filters of streams and consumers.",
+	Fix:    "name the advisories that are needed, such as $JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES.<stream>.<consumer>",
+	Limits: "Other advisories, which show names and times, pass. So does a publish grant, with which a user can forge advisories.",
 }}
 
 func anyFilter(s *Set) []Hit {
@@ -191,7 +220,8 @@ func unknownVerbs(s *Set) (hits []Hit) {
 			known = append(known, r.below(verb), r.below(verb+".>"))
 		}
 		witness, ok := s.Reaches(r.Grant, r.below(">"), known...)
-		hits = append(hits, when(ok, Hit{Grant: r.Grant, Witness: witness, Says: "reaches a verb of the JetStream API that nats-server 2.15 does not have"})...)
+		hits = append(hits, when(ok, Hit{Grant: r.Grant, Witness: witness,
+			Says: "reaches a verb of the JetStream API that nats-server 2.15 does not have"})...)
 	}
 	return hits
 }

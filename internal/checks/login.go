@@ -17,37 +17,63 @@ import (
 )
 
 var loginChecks = []*Check{{
-	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"), User: ofJWT(connectionTypes),
-	Brief: "may connect as a leaf node", Under: AllowAll,
-	Fix: "set allowed_connection_types to STANDARD and WEBSOCKET; give leaf nodes and MQTT users of their own",
+	Code: "A003", Severity: Error, Title: "connection types are missing or too wide", Cite: fact("connection-types"),
+	Brief: "may connect as a leaf node", Under: AllowAll, User: ofJWT(connectionTypes),
+	Why: "A user without connection types may connect as a leaf node, with a whole server behind it. Its permissions hold there, except " +
+		"below `_R_.`, where replies of imported services travel. An MQTT login makes the server create streams in the account.",
+	Fix:    "set allowed_connection_types to STANDARD and WEBSOCKET; give leaf nodes and MQTT users of their own",
+	Limits: "Which listeners the server has is not considered. The types of a scoped user are seen only with the account's JWT.",
 }, {
-	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", User: ofJWT(neverExpires),
-	Brief: "never expires", Under: AllowAll,
-	Fix: "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
+	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", Brief: "never expires",
+	Under: AllowAll, User: ofJWT(neverExpires),
+	Why:    "A JWT without `exp`, and every leaked copy of it, is valid until the user is revoked or the signing key is removed.",
+	Fix:    "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
+	Limits: "Any expiry passes. A032 judges the length of the lifetime.",
 }, {
 	Code: "A009", Severity: Error, Title: "the credential was issued in the future", Cite: fact("revocation"), User: ofJWT(issuedInFuture),
-	Fix: "set the clock of the machine that issued it, and issue it anew",
+	Why:    "A revocation covers the JWTs that were issued up to its time. A JWT whose `iat` is in the future survives a revocation made now.",
+	Fix:    "set the clock of the machine that issued it, and issue it anew",
+	Limits: "The clock of the auditing machine is trusted.",
 }, {
 	Code: "A027", Severity: Error, Title: "the credential is too long for the server", Cite: fact("sizes"), User: ofJWT(tooLong),
-	Fix: "raise max_control_line (from 2.15.4 max_connect_line), list fewer entries, or use a scoped signing key",
+	Why: "The server refuses a CONNECT line above its limit, which is 4096 bytes by default. nats.go sends the JWT, 261 more bytes and the " +
+		"client's name. The JWT of a scoped user does not grow with its permissions.",
+	Fix:    "raise max_control_line (from 2.15.4 max_connect_line), list fewer entries, or use a scoped signing key",
+	Limits: "It needs `--control-line`, or the server's configuration in the same run. Client names and compiled sets are not measured.",
 }, {
-	Code: "A031", Severity: Note, Title: "the credential has expired", Cite: "jwt/v2: exp", Shown: true, User: ofJWT(expired),
-	Fix: "delete it, or issue it anew if it is still needed",
+	Code: "A031", Severity: Note, Title: "the credential has expired", Cite: fact("refused-logins-look-alike"), Shown: true,
+	User:   ofJWT(expired),
+	Why:    "The server refuses an expired JWT, so its other findings matter only if it is issued again.",
+	Fix:    "delete it, or issue it anew if it is still needed",
+	Limits: "The clock is that of the auditing machine. A server whose clock is behind still admits the user.",
 }, {
-	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: fact("revocation"), User: ofJWT(longLived),
-	Brief: "lives very long", Under: AllowAll,
-	Fix: "issue it for days and renew it",
+	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: fact("revocation"), Brief: "lives very long",
+	Under: AllowAll, User: ofJWT(longLived),
+	Why: "A leaked credential works until it expires or is revoked. More than a year from now is a warning. A longer life than its profile " +
+		"allows (`max`, else `default`) is an error: the contract did not mint it.",
+	Fix:    "issue it for days and renew it",
+	Limits: "A JWT without `exp` is left to A008. A profile of lifetime class `none` is held to the year if its JWT has one.",
 }, {
-	Code: "A035", Severity: Note, Title: "the server refuses the login now, or from some clients", Cite: fact("revocation"), Shown: true,
-	User: ofJWT(refusedLogins),
-	Fix:  "nothing, if that is meant; a client that is refused sees only \"Authorization Violation\"",
+	Code: "A035", Severity: Note, Title: "the server refuses the login now, or from some clients",
+	Cite: fact("a-jwt-can-restrict-when-and-how-its-user-logs-in"), Shown: true, User: ofJWT(refusedLogins),
+	Why: "A note says that the user can log in only from some addresses, at some times or by some connection types. A warning says that it " +
+		"cannot log in: it is not valid yet, `src` lacks a mask, or its account has expired, is not valid yet or allows 0 connections.",
+	Fix:    "nothing, if that is meant; a client that is refused sees only \"Authorization Violation\"",
+	Limits: "The addresses of clients and the server's time zone are not known. Expired and revoked users are A031 and A047.",
 }, {
 	Code: "A047", Severity: Note, Title: "the credential is revoked, or a revocation misses it", Cite: fact("revocation"), Shown: true,
 	User: ofJWT(revoked), Account: ofAccountJWT(futureRevocations),
-	Fix: "revoke at the later of now and iat",
+	Why: "The server refuses a user whose `iat` is not later than the revocation of its key or of `*`. A user that escapes by an `iat` in " +
+		"the future is an error. A revoked key that was signed again, and a revocation dated in the future, are warnings.",
+	Fix:    "revoke at the later of now and iat",
+	Limits: "The clock is that of the auditing machine. A server may hold an older account JWT without the revocation.",
 }, {
-	Code: "A058", Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token", User: ofJWT(bearer),
-	Fix: "issue it without bearer_token; set disallow_bearer in the account",
+	Code: "A058", Severity: Error, Title: "the JWT alone connects", Cite: "nats-server does not verify the nonce of a bearer token",
+	User: ofJWT(bearer),
+	Why: "With `bearer_token` in the user or its scope, the server asks for no signature, so a JWT copied from a log or the network logs " +
+		"in. It is a warning if the account disallows bearer tokens, and otherwise a note for an MQTT-only user, which needs one.",
+	Fix:    "issue it without bearer_token; set disallow_bearer in the account",
+	Limits: "How secrets are stored is not judged. A seed that is kept beside its JWT leaks with it.",
 }}
 
 // ofJWT runs a check on user JWTs alone.
@@ -93,11 +119,14 @@ func issuedInFuture(ctx *Context, u *inventory.User) []Hit {
 func tooLong(ctx *Context, u *inventory.User) []Hit {
 	n := mint.ConnectBytes(u.Size, "")
 	if ctx.ControlLine > 0 {
-		return when(n > ctx.ControlLine, Hit{Says: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
+		return when(n > ctx.ControlLine,
+			Hit{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and max_control_line is %d", n, ctx.ControlLine),
+				Was: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
 	}
 	for _, s := range u.Servers {
 		if s.ConnectLine > 0 && n > s.ConnectLine {
-			return []Hit{{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d", n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
+			return []Hit{{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d",
+				n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
 		}
 	}
 	return nil
@@ -184,7 +213,8 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 			return append(hits, Hit{Says: "cannot log in: the account revoked " + r.of + " at " + clock(at), Fix: "delete the credential",
 				Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
 		case ctx.future(u.JWT.IssuedAt):
-			hits = append(hits, Hit{Severity: Error, Says: "its iat is in the future, so that the revocation of " + r.of + " at " + clock(at) + " does not meet it"})
+			hits = append(hits, Hit{Severity: Error, Says: "the revocation of " + r.of + " at " + clock(at) + " misses it: its iat is in the future",
+				Was: "its iat is in the future, so that the revocation of " + r.of + " at " + clock(at) + " does not meet it"})
 		case r.key != jwt.All:
 			hits = append(hits, Hit{Severity: Warning, Says: "its key was revoked at " + clock(at) + ", and it was signed anew since"})
 		}
@@ -195,7 +225,8 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
 	for _, key := range contract.SortedKeys(a.JWT.Revocations) {
 		if at := a.JWT.Revocations[key]; ctx.future(at) {
-			hits = append(hits, Hit{Severity: Warning, Says: "the revocation of " + key + " is dated " + clock(at) + ": users minted until then are refused too"})
+			hits = append(hits, Hit{Severity: Warning,
+				Says: "the revocation of " + key + " is dated " + clock(at) + ": users minted until then are refused too"})
 		}
 	}
 	return hits

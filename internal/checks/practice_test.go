@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-var update = flag.Bool("update", false, "rewrite docs/practice.md")
+var update = flag.Bool("update", false, "rewrite the generated pages in docs")
 
 // recipe is a credential from public NATS documentation, with questions about it.
 type recipe struct {

@@ -18,23 +18,36 @@ import (
 var scopedChecks = []*Check{{
 	Code: "A046", Severity: Note, Title: "a signing key without a scope can issue any permission", Cite: fact("scoped-signing-keys"),
 	Account: ofAccountJWT(unscopedKeys),
+	Why:     "The holder of such a key can issue any user of the account. A scoped key issues only users with the permissions of its template.",
 	Fix:     "give the key a scope if it issues one kind of user, and keep the others offline",
+	Limits:  "The account's own key can always sign users without a scope. A scope does not restrict the values of tags (A049).",
 }, {
-	Code: "A048", Severity: Error, Title: "a scope's template loses entries", Cite: fact("scoped-signing-keys"),
+	Code: "A048", Severity: Error, Title: "a scope's template loses entries", Cite: fact("templates-can-lose-entries"),
 	User: ofScoped(lostEntries), Account: ofAccountJWT(badTemplates),
-	Fix: "keep queue entries out of a list that holds a template, and give each user every tag that its scope names",
+	Why: "In a list that holds a template, the server cannot use a queue entry, or an entry whose tag the user lacks. It drops such an " +
+		"allow, and refuses the login for such a deny. An unknown template function also fails the login.",
+	Fix:    "keep queue entries out of a list that holds a template, and give each user every tag that its scope names",
+	Limits: "Missing tags are found only for the users that were given.",
 }, {
-	Code: "A049", Severity: Error, Title: "a tag or name puts wildcards or tokens into a template", Cite: fact("scoped-signing-keys"),
-	User: ofScoped(injected),
-	Fix:  "revoke the user, and check tag values wherever users of the key are issued",
+	Code: "A049", Severity: Error, Title: "a tag or name puts wildcards or tokens into a template",
+	Cite: fact("tags-and-names-can-contain-wildcards"), User: ofScoped(injected),
+	Why: "The server inserts tags and names as they are, and the holder of the scoped key chooses them. A wildcard or template in a value " +
+		"widens the entry. Dots shift the tokens that follow, which is a warning.",
+	Fix:    "revoke the user, and check tag values wherever users of the key are issued",
+	Limits: "Another tenant's name is a valid value, and passes. The other checks judge the user with the values inserted.",
 }, {
-	Code: "A050", Severity: Warning, Title: "tags with several values multiply in a template", Cite: fact("scoped-signing-keys"),
-	User: ofScoped(multiplied),
-	Fix:  "use at most one tag with several values in an entry",
+	Code: "A050", Severity: Warning, Title: "tags with several values multiply in a template",
+	Cite: fact("a-template-expands-once-for-each-tag-value"), User: ofScoped(multiplied),
+	Why: "Two tags with several values in one entry grant every combination, although often only some pairs are meant. Above 4,096 subjects " +
+		"in a list the server refuses the user, which is an error.",
+	Fix:    "use at most one tag with several values in an entry",
+	Limits: "The same template function twice in one entry does not multiply, and is not reported.",
 }, {
 	Code: "A051", Severity: Error, Title: "a user of a scoped key has permissions or limits of its own", Cite: fact("scoped-signing-keys"),
-	User: ownPermissions,
-	Fix:  "issue it with empty permissions and limits: the server refuses it otherwise",
+	User:   ownPermissions,
+	Why:    "The server refuses such a user, even if the limits are set to unlimited. If the key loses its scope, the user's own permissions apply.",
+	Fix:    "issue it with empty permissions and limits: the server refuses it otherwise",
+	Limits: "The other checks judge the user's own permissions, although it cannot log in today.",
 }}
 
 // ofScoped runs a check on users whose template was expanded, with the rules that their profile has for tags.
@@ -50,7 +63,8 @@ func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) fu
 func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
 	for _, key := range contract.SortedKeys(a.JWT.SigningKeys) {
 		first := hits == nil // provisioning makes one
-		hits = append(hits, when(a.JWT.SigningKeys[key] == nil, Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
+		hits = append(hits, when(a.JWT.SigningKeys[key] == nil,
+			Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
 	}
 	return hits
 }
@@ -111,7 +125,8 @@ func lostEntries(u *inventory.User, rules map[string]*compile.TagRule) []Hit {
 
 func refusals(u *inventory.User, tooMany bool) (hits []Hit) {
 	for _, err := range u.Expansion.Refused {
-		hits = append(hits, when(errors.Is(err, inventory.ErrTooMany) == tooMany, Hit{Severity: Error, Says: "the broker refuses the user: " + err.Error()})...)
+		hits = append(hits, when(errors.Is(err, inventory.ErrTooMany) == tooMany,
+			Hit{Severity: Error, Says: "the broker refuses the user: " + err.Error()})...)
 	}
 	return hits
 }
@@ -145,5 +160,7 @@ func multiplied(u *inventory.User, _ map[string]*compile.TagRule) []Hit {
 }
 
 func ownPermissions(_ *Context, u *inventory.User) []Hit {
-	return when(u.Scope != nil && u.Expansion == nil, Hit{Says: "its issuer has a scope: the broker refuses the user"})
+	return when(u.Scope != nil && u.Expansion == nil,
+		Hit{Says: "cannot log in: its signing key has a scope, and it has permissions or limits of its own",
+			Was: "its issuer has a scope: the broker refuses the user"})
 }

@@ -16,7 +16,7 @@ import (
 
 var serverChecks = append([]*Check{{
 	Code: "A063", Severity: Error, Title: "a leaf node or MQTT listener serves an account with limited users", Cite: fact("connection-types"),
-	User: sideEntrances, Server: leafLogins, Brief: "may connect as a leaf node or by MQTT",
+	Brief: "may connect as a leaf node or by MQTT", User: sideEntrances, Server: leafLogins,
 	Why: "A user of the `leafnodes` block has an account and no permissions, so it publishes and hears everything there (error). A limited " +
 		"user that connects as a leaf node can publish below `_R_`, where replies of services travel between accounts; the rest of its " +
 		"permissions holds. An MQTT session makes the server create and fill streams in the account (both warnings).",
@@ -45,8 +45,8 @@ var serverChecks = append([]*Check{{
 	Fix:    "limit the remote with deny_imports and deny_exports, or bind it to an account of its own and export what it needs",
 	Limits: "The other server may limit the connection; its configuration is not compared. With both deny lists set, the finding is a note.",
 }, {
-	Code: "A096", Severity: Note, Shown: true, Title: "variables or files of a configuration are not available here",
-	Cite: confFact("variables-and-files"), Server: unknownValues,
+	Code: "A096", Severity: Note, Title: "variables or files of a configuration are not available here", Cite: confFact("variables-and-files"),
+	Shown: true, Server: unknownValues,
 	Why: "The server takes variables from its environment, and certificates and operator JWTs from its disk. The audit lists those that " +
 		"it lacks and judges the rest. The finding is an error if a variable stands for users, permissions or a whole listener, because " +
 		"they could be anything.",

@@ -15,22 +15,39 @@ import (
 
 // The checks of this file judge exports, imports and mappings. Accounts of a configuration have codes of their own for two of them.
 var sharingChecks = []*Check{{
-	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on", Cite: fact("mappings-and-exports"),
-	Account: ofAccountJWT(jwtMappings), User: mappedPast,
-	Fix: "remove the mapping, or write grants and denies for its destination",
+	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on",
+	Cite: fact("publish-permissions-apply-after-a-mapping"), User: mappedPast, Account: ofAccountJWT(jwtMappings),
+	Why: "The server maps a subject first, and checks publish permissions on the result. A user who may publish the destination may " +
+		"therefore publish the source, even if that is denied.",
+	Fix:    "remove the mapping, or write grants and denies for its destination",
+	Limits: "Destinations with `partition`, `split` and the like are reported only at the account. A weighted mapping counts as always applied.",
 }, {
-	Code: "A041", Severity: Error, Title: "an account exports too much", Cite: fact("mappings-and-exports"), Account: ofAccountJWT(jwtExports),
-	Fix: "require activation tokens; under a contract, export only what its share rows name",
+	Code: "A041", Severity: Error, Title: "an account exports too much", Cite: fact("any-account-can-import-a-public-export"),
+	Account: ofAccountJWT(jwtExports),
+	Why: "Every account of the operator can import a public export, and then receive the stream or publish to the service under any " +
+		"sender's name. A private export is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
+	Fix:    "require activation tokens; under a contract, export only what its share rows name",
+	Limits: "A holder of the account's signing key can activate any importer. `account_token_position` is taken to confine each importer (a note).",
 }, {
 	Code: "A042", Severity: Error, Title: "an account imports what it should not", Cite: fact("mappings-and-exports"), Account: imports,
-	Fix: "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
+	Why: "A stream import lets another account publish here, even into a bucket. A service import sends requests there, and can rename " +
+		"them: with `$JS.API.>` imported as `far.>`, a grant of `far.>` can delete the other account's streams.",
+	Fix:    "import onto subjects that no store and no inbox uses; under a contract, only what its share rows name",
+	Limits: "Whether a stream captures the local subject is not known. The signer of a token is checked only if the exporter is given.",
 }, {
 	Code: "A065", Severity: Warning, Title: "a mapping in a configuration changes which subject permissions are checked on",
-	Cite: fact("mappings-and-exports"), Account: confMappings,
-	Fix: "write grants and denies for the destination of the mapping",
+	Cite: fact("publish-permissions-apply-after-a-mapping"), Account: confMappings,
+	Why: "The server checks a publish against the destination of a mapping. A grant of the destination admits every source, and a grant of " +
+		"the source alone admits nothing. It is an error under a contract, and onto subjects of the server, buckets or inboxes.",
+	Fix:    "write grants and denies for the destination of the mapping",
+	Limits: "Weights and clusters are ignored. Denies that a mapping bypasses, and mappings of JWTs in `resolver_preload`, are A040.",
 }, {
-	Code: "A066", Severity: Error, Title: "an account of a configuration exports too much", Cite: fact("mappings-and-exports"), Account: confExports,
-	Fix: "list the accounts that may import it; an empty list admits all",
+	Code: "A066", Severity: Error, Title: "an account of a configuration exports too much",
+	Cite: fact("any-account-can-import-a-public-export"), Account: confExports,
+	Why: "Any account may import an export that lists no accounts, and the permissions of the exporter's users do not apply to it. An " +
+		"export with a list is reported if it covers subjects such as `$JS.API.>`, or if the contract has no share row for it.",
+	Fix:    "list the accounts that may import it; an empty list admits all",
+	Limits: "What a listed account does with the export, and which data a stream shows, is not judged. Imports are A042.",
 }}
 
 // about is a hit on a subject that is no permission entry.
@@ -62,7 +79,7 @@ func jwtMappings(ctx *Context, a *inventory.Account) (hits []Hit) {
 	for _, m := range a.Mappings {
 		risk := ctx.mappingRisk(a, m)
 		hits = append(hits, when(risk != "" || !changesNothing(a, m),
-			about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of that subject admits this one"))...)
+			about(m.From, errorIf(risk != "", Warning), "is mapped to "+m.To+risk+": a grant of the destination also admits the source"))...)
 	}
 	return hits
 }
@@ -100,7 +117,8 @@ func mappedPast(ctx *Context, u *inventory.User) (hits []Hit) {
 		for _, m := range a.Mappings {
 			try := func(source subject.Pattern, why string) {
 				if g, witness := m.Admitting(&u.May.Permissions, source); witness != "" && !u.May.CanPublish(witness).Allowed {
-					hits = append(hits, Hit{Grant: g, Witness: witness, Says: fmt.Sprintf("%s: %s maps %s to %s, which the entry grants", why, a.Name, m.From, m.To)})
+					hits = append(hits, Hit{Grant: g, Witness: witness,
+						Says: fmt.Sprintf("%s: %s maps %s to %s, which the entry grants", why, a.Name, m.From, m.To)})
 				}
 			}
 			for _, deny := range u.May.Denied(subject.Allow(subject.Pub, m.From)) {
@@ -152,9 +170,9 @@ func rawExport(p subject.Pattern, kind jwt.ExportType) string {
 
 func jwtExports(ctx *Context, a *inventory.Account) (hits []Hit) {
 	for _, x := range a.Exports {
-		does := "hears it"
+		does := "can receive it"
 		if x.Kind == jwt.Service {
-			does = "publishes it here, as any sender that it names"
+			does = "can publish it here, under any sender's name"
 		}
 		switch raw := rawExport(x.Subject, x.Kind); {
 		case ctx.unshared(a, x.Subject, x.Kind, true):
@@ -172,7 +190,8 @@ func jwtExports(ctx *Context, a *inventory.Account) (hits []Hit) {
 			hits = append(hits, about(to, errorIf(ctx.governs(a) || serverFamily(to) != "", Note),
 				"the server publishes latency measurements of the service "+string(x.Subject)+" on this subject"))
 		}
-		hits = append(hits, when(x.JWT.AllowTrace, Hit{Severity: Note, Says: "importers of " + string(x.Subject) + " trace messages through this account"})...)
+		hits = append(hits, when(x.JWT.AllowTrace,
+			Hit{Severity: Note, Says: "importers of " + string(x.Subject) + " trace messages through this account"})...)
 		hits = append(hits, when(x.JWT.IsStreamResponse() || x.JWT.IsChunkedResponse(),
 			Hit{Severity: Note, Says: "a responder of " + string(x.Subject) + " may answer many times to one request"})...)
 	}
@@ -231,11 +250,11 @@ func (ctx *Context) importRisk(a *inventory.Account, in inventory.Import) (sever
 	case serverFamily(in.Subject) != "":
 		severity, says = renamedPower(in)
 		if in.JWT != nil && ctx.Estate.AccountByKey[in.From] == nil {
-			says += "; that account was not given, so that what it lets through is not known"
+			says += "; that account was not given, so what it exports is not known"
 		}
 		return severity, "a grant on this subject is one on " + string(in.Subject) + " of the account " + in.From + ": it " + says
 	case in.JWT != nil && in.JWT.Share:
-		return Note, "the importer's connections are told to the account " + in.From
+		return Note, "shares details of its connections with the account " + in.From
 	}
 	return "", ""
 }
@@ -249,7 +268,8 @@ func renamedPower(in inventory.Import) (severity, says string) {
 		return Warning, "hears " + serverFamily(in.Subject)
 	}
 	for _, v := range managingVerbs {
-		if tail := subject.Pattern(v.API + apiArgs[v.API]); subject.Overlaps(in.Subject, subject.API+tail) || subject.Overlaps(in.Subject, subject.DomainAPI+tail) {
+		tail := subject.Pattern(v.API + apiArgs[v.API])
+		if subject.Overlaps(in.Subject, subject.API+tail) || subject.Overlaps(in.Subject, subject.DomainAPI+tail) {
 			return Error, "is " + v.API
 		}
 	}

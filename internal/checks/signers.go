@@ -13,14 +13,25 @@ import (
 
 var signerChecks = []*Check{{
 	Code: "A052", Severity: Error, Title: "signed by a key that the account or operator does not have",
-	Cite: "nats-server: a user's issuer is its account or one of its signing keys", User: ofJWT(userSigner), Account: ofAccountJWT(accountSigner),
-	Fix: "find out who issued it; issue it anew with a key that the account or operator names",
+	Cite: "nats-server: a user's issuer is its account or one of its signing keys", User: ofJWT(userSigner),
+	Account: ofAccountJWT(accountSigner),
+	Why: "A signature proves only which key signed. The account lists the keys that may sign its users, and the operator those that may " +
+		"sign accounts: with strict signing key usage, not its own. A JWT in the wrong folder of an nsc store is reported too.",
+	Fix:    "find out who issued it; issue it anew with a key that the account or operator names",
+	Limits: "A listed key may still be stolen. Of several JWTs of one account the newest counts; a server may hold another.",
 }, {
-	Code: "A053", Severity: Note, Title: "the signer's JWT was not given", Cite: "a check that could not look says so", Estate: missingSigners,
-	Fix: "add the JWT of the account or operator, or audit the store that holds both",
+	Code: "A053", Severity: Note, Title: "the signer's JWT was not given", Cite: page("audit#what-is-read"), Estate: missingSigners,
+	Why: "Without the signer's JWT, the audit cannot tell whether the key is trusted, and does not see the account's mappings, defaults and " +
+		"revocations. Each signer is reported once. A missing account is a warning if other accounts were given.",
+	Fix:    "add the JWT of the account or operator, or audit the store that holds both",
+	Limits: "The given JWTs may be older than those that the server holds.",
 }, {
-	Code: "A054", Severity: Warning, Title: "the operator's keys are used loosely", Cite: "jwt/v2 OperatorClaims.DidSign", Operator: operatorKeys,
-	Fix: "set strict signing key usage and a system account, and keep the operator's own key offline",
+	Code: "A054", Severity: Warning, Title: "the operator's keys are used loosely", Cite: "jwt/v2 OperatorClaims.DidSign",
+	Operator: operatorKeys,
+	Why: "A key that signs accounts controls everything. Strict signing key usage lets the operator's own key stay offline. If the operator " +
+		"names no system account, the server's configuration chooses it. Over plain HTTP, an attacker can serve an old account JWT.",
+	Fix:    "set strict signing key usage and a system account, and keep the operator's own key offline",
+	Limits: "Which keys a server trusts is set in its configuration, and is not checked here.",
 }, {
 	Code: "A059", Severity: Error, Title: "anybody can sign with the key", Cite: page("adr/0028-fixtures"), Door: true,
 	User: ofJWT(func(_ *Context, u *inventory.User) []Hit {
@@ -29,7 +40,10 @@ var signerChecks = []*Check{{
 	Account: ofAccountJWT(func(_ *Context, a *inventory.Account) []Hit {
 		return append(fixtureKeys("is", a.JWT.Subject), fixtureKeys("trusts signing key", a.JWT.SigningKeys.Keys()...)...)
 	}),
-	Fix: "remove the key from the account, issue its users anew, and keep fixtures out of every space",
+	Why: "The account key and the signing key of the fixtures are derived from published labels, so that every machine builds the same " +
+		"bytes. Anybody can derive them, and issue users of an account that trusts one.",
+	Fix:    "remove the key from the account, issue its users anew, and keep fixtures out of every space",
+	Limits: "Only these two keys are known. A key derived from other public text looks like any other.",
 }}
 
 func userSigner(ctx *Context, u *inventory.User) []Hit {
@@ -56,7 +70,8 @@ func (ctx *Context) issuerOwner(u *inventory.User) (owner string) {
 func accountSigner(ctx *Context, a *inventory.Account) []Hit {
 	switch issuer, operators := a.JWT.Issuer, ctx.Estate.OperatorByKey; {
 	case issuer == a.JWT.Subject:
-		return []Hit{{Says: "the account is signed by itself: no broker of an operator takes it"}}
+		return []Hit{{Says: "the account is signed by itself, so a server with an operator refuses it",
+			Was: "the account is signed by itself: no broker of an operator takes it"}}
 	case a.Operator != nil:
 		return misfiled(a.Origin, "stands in the store of operator %s and is signed for operator %s", a.Operator.JWT.Subject)
 	case operators[issuer] != nil:
@@ -118,7 +133,8 @@ func operatorKeys(ctx *Context, o *inventory.Operator) []Hit {
 		when(c.SystemAccount == "", Hit{Says: "names no system account: a broker takes whichever its configuration names"}),
 		when(system != nil && !c.DidSign(system.JWT), Hit{Severity: Error, Says: "did not sign its system account"}),
 		when(strings.HasPrefix(strings.ToLower(c.AccountServerURL), "http:"),
-			Hit{Says: "accounts are fetched over plain http: who stands between can hold back a revocation"}))
+			Hit{Says: "accounts are fetched over plain HTTP: an attacker on the network can hide a revocation",
+				Was: "accounts are fetched over plain http: who stands between can hold back a revocation"}))
 }
 
 func fixtureKeys(how string, keys ...string) (hits []Hit) {

@@ -8,20 +8,32 @@ import (
 )
 
 var systemChecks = []*Check{{
-	Code: "A022", Severity: Error, Title: "a user outside the system account has a $SYS grant", Cite: fact("system-requests"), Power: true,
-	Set: systemGrants, Brief: "sees the connections of others",
-	Fix: "remove it: all but $SYS.REQ.USER.INFO tells of other connections",
+	Code: "A022", Severity: Error, Title: "a user outside the system account has a $SYS grant", Cite: fact("system-requests"),
+	Brief: "sees the connections of others", Power: true, Set: systemGrants,
+	Why:    "The server answers some `$SYS` requests in every account. `CONNZ` lists the subscriptions of all its users, inboxes included.",
+	Fix:    "remove it: applications need only $SYS.REQ.USER.INFO",
+	Limits: "A user counts as a system user only if its profile or the given files say so. Requests that get no answer today are reported too.",
 }, {
-	Code: "A023", Severity: Error, Title: "a system user can answer in the place of the servers", Cite: fact("cluster"), Power: true,
-	Set: systemUsers, Brief: "can answer for every server",
-	Fix: "give it the requests that it sends, and an inbox of its own",
+	Code: "A023", Severity: Error, Title: "a system user can answer in the place of the servers",
+	Cite: fact("a-system-user-can-answer-in-a-servers-place"), Brief: "can answer for every server", Power: true, Set: systemUsers,
+	Why: "A system user that receives requests to the servers can answer before they do, and so forge the state of the cluster. An " +
+		"unrestricted one can also disconnect clients and push account JWTs.",
+	Fix:    "give it the requests that it sends, and an inbox of its own",
+	Limits: "A request that is granted by name, such as `KICK` or `CLAIMS.UPDATE`, is not judged.",
 }, {
-	Code: "A030", Severity: Error, Title: "a grant reaches the server's own MQTT subjects", Cite: "nats-server 2.15.3 mqtt.go", Power: true, Set: mqttSubjects,
-	Fix: "remove it: MQTT clients need the subjects of their topics, and the server does the rest",
+	Code: "A030", Severity: Error, Title: "a grant reaches the server's own MQTT subjects", Cite: "nats-server 2.15.3 mqtt.go", Power: true,
+	Set: mqttSubjects,
+	Why: "The server keeps MQTT sessions, retained messages and messages of QoS 1 and 2 in streams below `$MQTT.`. A grant there writes or " +
+		"receives them for every topic, whatever the user's grants on the topics are.",
+	Fix:    "remove it: MQTT clients need the subjects of their topics, and the server does the rest",
+	Limits: "Whether the account has MQTT clients is not known. Reads of these streams through `$JS.API` are left to A017 and others.",
 }, {
-	Code: "A034", Severity: Error, Title: "a grant reaches subjects that servers use among themselves", Power: true, Set: serverSubjects,
-	Cite: page("adr/0030-subjects-of-servers"), Brief: "reaches the servers' own subjects",
-	Fix: "remove it, or replace the wildcard by the application's own subjects: no client needs these",
+	Code: "A034", Severity: Error, Title: "a grant reaches subjects that servers use among themselves",
+	Cite: page("adr/0030-subjects-of-servers"), Brief: "reaches the servers' own subjects", Power: true, Set: serverSubjects,
+	Why: "Servers send their own traffic over subjects of an account, and ordinary permissions apply to them. A grant there can read or " +
+		"forge answers to other accounts, or read streams while they are replicated, mirrored or restored.",
+	Fix:    "remove it, or replace the wildcard by the application's own subjects: no client needs these",
+	Limits: "Whether the account has exported services, replicated streams or gateways is not considered.",
 }}
 
 func systemGrants(s *Set) (hits []Hit) {
@@ -70,7 +82,8 @@ func mqttSubjects(s *Set) (hits []Hit) {
 		}
 		families := []subject.Pattern{"$MQTT.>"}
 		if !begins(g, "$") { // a leading wildcard counts only where it reaches a subject that is in use
-			families = []subject.Pattern{"$MQTT.msgs.>", "$MQTT.sess.>", "$MQTT.rmsgs.>", "$MQTT.out.>", "$MQTT.qos2.>", "$MQTT.sub.>", "$MQTT.JSA.>", "$MQTT.deliver.>"}
+			families = []subject.Pattern{"$MQTT.msgs.>", "$MQTT.sess.>", "$MQTT.rmsgs.>", "$MQTT.out.>", "$MQTT.qos2.>",
+				"$MQTT.sub.>", "$MQTT.JSA.>", "$MQTT.deliver.>"}
 		}
 		witness, ok := s.ReachesAny(g, families...)
 		hits = append(hits, when(ok, Hit{Grant: g, Witness: witness,

@@ -1,7 +1,7 @@
 // Package checks is the table of generic checks: those that hold for any NATS estate, with a contract or without one.
 //
 // Each file holds one group: its entries, and below them the functions that run them. Every word of a finding stands there. To add a
-// check, add an entry with a new code to a group, and an example to testdata/examples; its page is made from the two.
+// check, add an entry with a new code to a group, and an example to testdata/examples; go generate makes its page from the two.
 package checks
 
 import (
@@ -16,6 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
+
+//go:generate go test . -count=1 -run ^TestPages$ -update
 
 // Severities.
 const (

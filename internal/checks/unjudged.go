@@ -17,16 +17,26 @@ import (
 const Unjudged = "A013"
 
 var unjudgedChecks = []*Check{{
-	Code: Unjudged, Severity: Warning, Title: "something could not be judged", Cite: "a check that could not look says so",
-	Set: notCompared, User: doubts, Server: calloutUsers, Estate: untagged,
-	Fix: "give what is missing: the tags that minting writes, the contract, or the account's JWT",
+	Code: Unjudged, Severity: Warning, Title: "something could not be judged", Cite: page("audit#what-is-read"), Set: notCompared,
+	User: doubts, Server: calloutUsers, Estate: untagged,
+	Why: "The audit lacks something that it needs, and silence would look like a pass. Examples are an unknown profile, a tag with two " +
+		"values, a set of another contract or topology, and the users of an auth callout. No waiver or baseline covers this finding.",
+	Fix:    "give what is missing: the tags that minting writes, the contract, or the account's JWT",
+	Limits: "Tags are believed: they are whatever the signer of the JWT wrote.",
 }, {
 	Code: "A055", Severity: Note, Title: "a JWT has a field that is not known", Cite: "jwt/v2 drops unknown fields",
 	User:     func(_ *Context, u *inventory.User) []Hit { return unknownFields(u.Origin) },
 	Account:  func(_ *Context, a *inventory.Account) []Hit { return unknownFields(a.Origin) },
 	Operator: func(_ *Context, o *inventory.Operator) []Hit { return unknownFields(o.Origin) },
+	Why:      "A newer tool may have written a limit or permission that a newer server honours. The audit cannot take it into account.",
+	Fix:      "audit with a release that knows the field, or issue the JWT without it",
+	Limits:   "At most 16 fields of a JWT are named. Names are compared without regard to case, as the server does.",
 }, {
 	Code: "A056", Severity: Note, Title: "a JWT of a type that is not judged", Cite: "jwt/v2 claim types", Estate: otherJWTs,
+	Why: "Activations, authorization requests and responses, and generic JWTs are not credentials. In a directory they are skipped with " +
+		"this note. Naming such a file on the command line is an error.",
+	Fix:    "nothing, if the file is there on purpose",
+	Limits: "An activation is judged where an account imports with it (A042). The user JWT inside an authorization response must be given separately.",
 }}
 
 // notCompared reports errors: what was not held to the contract might be anything.
@@ -43,7 +53,8 @@ func notCompared(s *Set) []Hit {
 	rows := strings.Join(expected.Unreached(), ", ")
 	for _, g := range s.withoutRow() {
 		hits = append(hits, when(rows != "", Hit{Severity: Error,
-			Says: fmt.Sprintf("the %s entry %s matches no row that the samples tell about; it may come from %s", g.Dir, g.Entry, rows)})...)
+			Says: fmt.Sprintf("the %s entry %s matches no sampled row; it may come from %s", g.Dir, g.Entry, rows),
+			Was:  fmt.Sprintf("the %s entry %s matches no row that the samples tell about; it may come from %s", g.Dir, g.Entry, rows)})...)
 	}
 	return hits
 }
@@ -80,9 +91,11 @@ func setDoubts(ctx *Context, u *inventory.User) []Hit {
 	if set == nil {
 		return nil
 	}
-	hits := when(u.Reads > 0, Hit{Says: fmt.Sprintf("%d reads stand beside the entries, and not in them: they are not judged", u.Reads)})
+	hits := when(u.Reads > 0, Hit{Says: fmt.Sprintf("the set lists %d reads apart from its permissions: they were not judged", u.Reads),
+		Was: fmt.Sprintf("%d reads stand beside the entries, and not in them: they are not judged", u.Reads)})
 	if c == nil {
-		return append(hits, when(ctx.Dropped && set.Contract != "", Hit{Says: fmt.Sprintf("was compiled from contract %q, is judged without one", set.Contract)})...)
+		return append(hits, when(ctx.Dropped && set.Contract != "",
+			Hit{Says: fmt.Sprintf("was compiled from contract %q, is judged without one", set.Contract)})...)
 	}
 	return slices.Concat(hits,
 		when(set.Contract != c.Name, Hit{Says: fmt.Sprintf("was compiled from contract %q, is judged by %s", set.Contract, c.Name)}),

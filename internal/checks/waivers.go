@@ -13,14 +13,23 @@ var citeWaivers = page("contract-format#waivers")
 // These checks have no function here: they judge a finished report, in waivers.go and baseline.go of package audit.
 var waiverChecks = []*Check{{
 	Code: ExpiredWaiver, Severity: Error, Title: "a waiver has expired", Cite: citeWaivers,
-	Fix: "fix what it waived and remove it, or decide again and give it a new date",
+	Why: "A waiver holds through its last day, in UTC. After that its findings count again, and this error shows the missed date even if " +
+		"they are only warnings. An audit of credentials reports it only if it would have covered one of them.",
+	Fix:    "fix what it waived and remove it, or decide again and give it a new date",
+	Limits: "A clock that is behind keeps a waiver valid. If a library caller passes no clock, no waiver holds and none expires.",
 }, {
 	Code: IdleWaiver, Severity: Warning, Title: "a waiver matches no finding", Cite: citeWaivers,
-	Fix: "remove it, or correct its code",
+	Why:    "An unused waiver would hide the next finding of its code, unreviewed. The finding was fixed, or the code is wrong or cannot be waived.",
+	Fix:    "remove it, or correct its code",
+	Limits: "Only the audit of the contract itself reports this, and not for checks that need files, or rows and invariants of another topology.",
 }, {
 	Code: StaleBaseline, Severity: Note, Title: "an entry of the baseline matches no finding", Cite: page("ci#baseline"),
-	Fix: "write the baseline anew, so that the finding cannot come back unseen",
+	Why:    "The finding was fixed, occurs less often, or its file is gone. While the baseline lists it, it can come back without failing the audit.",
+	Fix:    "write the baseline anew, so that the finding cannot come back unseen",
+	Limits: "Files that were not audited are ignored. Files outside the baseline's directory are known by name only, so equal names share entries.",
 }, {
 	Code: LongWaiver, Severity: Warning, Title: "a waiver reaches more than a year ahead", Cite: citeWaivers,
-	Fix: "date it within a year; a risk that is accepted for ever belongs in a residual of the contract",
+	Why:    "A waiver only silences CI for a while. A lasting risk belongs in a residual, which tells operators who can do what, and what bounds it.",
+	Fix:    "date it within a year; a risk that is accepted for ever belongs in a residual of the contract",
+	Limits: "A waiver that is renewed every year is never reported.",
 }}

@@ -9,16 +9,27 @@ import (
 
 var wildcardChecks = []*Check{{
 	Code: "A005", Severity: Error, Title: "a subscribe allow that ends in * admits deeper subjects", Cite: fact("p1"), Set: finalStars,
-	Fix: "list the last tokens, write > where the subtree is meant, or close it with deny <entry>.> where nothing else overlaps that",
+	Why: "The server matches the text of a subscription against the allow list, so a final `*` also matches the token `>`, and all deeper " +
+		"subjects are delivered. A closing deny prevents that, but is reported if it also blocks what another entry grants.",
+	Fix:    "list the last tokens, write > where the subtree is meant, or close it with deny <entry>.> where nothing else overlaps that",
+	Limits: "A closing deny can also withhold messages pulled from JetStream. That is seen only if their subjects are subscribe entries too.",
 }, {
 	Code: "A006", Severity: Error, Title: "a key or filter that ends in * admits >", Cite: fact("j1"), Set: filterStars,
-	Fix: "write the last token out; no deny can take back only the > form",
+	Why: "A final `*` in the key of a direct get or the filter of a consumer also matches the token `>`. The JetStream API reads that as a " +
+		"wildcard, and returns deeper keys or subjects than the grant names.",
+	Fix:    "write the last token out; no deny can take back only the > form",
+	Limits: "Whether deeper keys exist is not known. A final `*` in place of a stream or consumer is not reported here: `>` names nothing there.",
 }, {
 	Code: "A007", Severity: Error, Title: "a wildcard stands inside a token", Cite: fact("p13"), Set: starsInTokens,
-	Fix: "make the wildcard a whole token, or list the names; as a deny this entry does not deny what was meant",
+	Why: "`*` and `>` are wildcards only as whole tokens. Inside a token they are ordinary characters, so the entry does not allow or deny " +
+		"what was meant. Spaces, control characters and invalid UTF-8 are reported too.",
+	Fix:    "make the wildcard a whole token, or list the names; as a deny this entry does not deny what was meant",
+	Limits: "A name that contains `*` on purpose is also reported.",
 }, {
-	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), Set: ignoredEntries, FilesOnly: true,
-	Fix: "correct the entry: an ignored deny denies nothing",
+	Code: "A012", Severity: Error, Title: "the server ignores an entry", Cite: fact("p15"), FilesOnly: true, Set: ignoredEntries,
+	Why:    "The server skips an entry that is no valid subject. Such a deny denies nothing, and a list of only such allows admits nothing.",
+	Fix:    "correct the entry: an ignored deny denies nothing",
+	Limits: "This is how nats-server 2.15 reads entries. Another version may differ.",
 }}
 
 // finalStars leaves out deeper subjects that plain entries grant anyway.
