@@ -47,7 +47,7 @@ var loginChecks = []*Check{{
 	Fix:    "delete it, or issue it anew if it is still needed",
 	Limits: "The clock is that of the auditing machine. A server whose clock is behind still admits the user.",
 }, {
-	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: fact("revocation"), Brief: "lives very long",
+	Code: "A032", Severity: Warning, Title: "the credential lives very long", Cite: "jwt/v2: exp", Brief: "lives very long",
 	Under: AllowAll, User: ofJWT(longLived),
 	Why: "A leaked credential works until it expires or is revoked. More than a year from now is a warning. A longer life than its profile " +
 		"allows (`max`, else `default`) is an error: the contract did not mint it.",

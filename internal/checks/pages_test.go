@@ -26,7 +26,7 @@ const (
 
 The [audit](audit.md) runs these checks beside the [invariants of a contract](audit-contracts.md). The severity is the usual one; the page
 of a check says when it differs. The examples on a page are tested. They show only what matters to that check, so other checks may still
-report a good one.
+report a good one. Claims are written as YAML, with dates for times and names in angle brackets for keys and JWTs.
 
 | code | severity | finding |
 |---|---|---|
@@ -72,8 +72,11 @@ func TestKindsAreDocumented(t *testing.T) {
 
 func checkPage(t *testing.T, c *checks.Check) string {
 	a, severity := readExample(t, c.Code), "Severity: "+c.Severity+"."
+	if c.Power && c.Severity != checks.Error {
+		severity += " Under a contract it is an error."
+	}
 	if c.Power {
-		severity += " Under a contract it is an error, or a note if a residual of the row lists " + c.Code + " in `covers:`."
+		severity += " It is a note if a residual of the contract's row lists " + c.Code + " in `covers:`."
 	}
 	if c.Shown {
 		severity += " It is shown without `--notes`."

@@ -16,7 +16,7 @@ import (
 )
 
 var scopedChecks = []*Check{{
-	Code: "A046", Severity: Note, Title: "a signing key without a scope can issue any permission", Cite: fact("scoped-signing-keys"),
+	Code: "A046", Severity: Note, Title: "a signing key without a scope can issue any permission", Cite: "jwt/v2 SigningKeys",
 	Account: ofAccountJWT(unscopedKeys),
 	Why:     "The holder of such a key can issue any user of the account. A scoped key issues only users with the permissions of its template.",
 	Fix:     "give the key a scope if it issues one kind of user, and keep the others offline",

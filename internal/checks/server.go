@@ -24,7 +24,7 @@ var serverChecks = append([]*Check{{
 	Limits: "A user that may connect only as a leaf node, or only by MQTT, is taken to be meant for that and is not reported. " +
 		"Remotes are the subject of A092. Certificates are not read.",
 }, {
-	Code: "A067", Severity: Error, Title: "a user of the system account stands in the data path", Cite: fact("system-requests"),
+	Code: "A067", Severity: Error, Title: "a user of the system account stands in the data path", Cite: "nats-server events.go",
 	User: systemData, Server: systemJetStream,
 	Why: "The system account hears about every account and commands the server. Data published there reaches no other account, and a " +
 		"program that handles it holds an operator's powers. Without `system_account`, an account named `$SYS` is the system account. " +
