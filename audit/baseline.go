@@ -23,7 +23,7 @@ const baselineFamily = "cotalctl/baseline/"
 // Baseline holds the findings that an estate had when it adopted the audit. They do not count.
 type Baseline struct {
 	file    string // as it was named
-	dir     string // of the file, absolute: what is audited below it is known by its path from there
+	dir     string // the file's directory, absolute; paths in the baseline are relative to it
 	entries []baselineEntry
 }
 
@@ -33,7 +33,7 @@ type baselineEntry struct {
 	known
 	Severity string   `json:"severity"`
 	Denies   []string `json:"denies,omitempty"` // what denies withheld of the entry
-	Reach    []string `json:"reach,omitempty"`  // of a finding about several entries: what they reached, with the classes of it
+	Reach    []string `json:"reach,omitempty"`  // of a no-deputy finding: its classes and stores
 	Count    int      `json:"count"`
 	// Abridged says that the report left out the consequences of this finding: they are known with it.
 	Abridged bool `json:"abridged,omitempty"`
@@ -177,7 +177,7 @@ func (r *Report) know(b *Baseline) (left []int) {
 	return left
 }
 
-// limits are the denies that withhold a part of the finding's entry, without what differs in each minting.
+// limits returns the finding's denies, sorted, with keys and nonces removed.
 func (f *Finding) limits() []string {
 	var out []string
 	if f.shared() {

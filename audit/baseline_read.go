@@ -18,8 +18,8 @@ import (
 // maxBaseline bounds what is read of a baseline.
 const maxBaseline = 256 << 20
 
-// ReadBaseline reads a baseline from a file. Where rules are given, every entry is of one of them. What it does not know, and what stands
-// twice, is refused with its position.
+// ReadBaseline reads a baseline from a file. Unknown keys, duplicate entries and, if rules are given, codes of no rule are
+// refused with their position.
 func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	b, err := emptyBaseline(file)
 	if err != nil {

@@ -53,7 +53,7 @@ func causeUnderEverything(f *Finding) string {
 	return cmp.Or(check.Under, f.Code)
 }
 
-// followsFromRawGrant reports whether a finding is a consequence of A001 or A004 that no waiver of a row can be about.
+// followsFromRawGrant reports whether a finding is a consequence of A001 or A004 and has no row, so that it cannot be waived.
 func (f *Finding) followsFromRawGrant() bool {
 	return f.Cause != f.Code && len(f.Rows) == 0 && (f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority)
 }
@@ -130,13 +130,16 @@ func (g *group) everything() string {
 	if f.who().system {
 		says += " in the system account"
 	}
+	if f.who().ended {
+		return "expired or revoked, but was issued to" + strings.TrimPrefix(says, "may")
+	}
 	return says
 }
 
 // risk is lowest for open doors, then for who may do everything, in the system account first.
 func (g *group) risk() int {
 	f := g.roots[0]
-	all := f.Code == checks.AllowAll
+	all := f.Code == checks.AllowAll && !f.who().ended
 	return slices.Index([]bool{checks.Lookup(f.Code).Door, all && f.who().everything && f.who().system, all && f.who().everything, all, true}, true)
 }
 
@@ -164,6 +167,6 @@ func (c *userCount) count(o *owner, u *inventory.User) {
 		c.seen = map[userPlace]bool{}
 	}
 	if key := (userPlace{o.At, o.Name}); !c.seen[key] {
-		c.seen[key], c.everything, c.unknown = true, c.everything+one(o.everything), c.unknown+one(u.May != nil && u.May.Unknown)
+		c.seen[key], c.everything, c.unknown = true, c.everything+one(o.everything && !o.ended), c.unknown+one(u.May != nil && u.May.Unknown)
 	}
 }

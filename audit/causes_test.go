@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -86,6 +89,27 @@ func TestAbridgedReport(t *testing.T) {
 		small := judge(user, 1)
 		if small.Known(baseline); small.Omitted != 0 || (small.Errors() > 0) != fails {
 			t.Errorf("user %d: got %d errors and %d omitted, want errors: %t", user, small.Errors(), small.Omitted, fails)
+		}
+	}
+}
+
+func TestExpiredUserIsNotCounted(t *testing.T) {
+	t.Parallel()
+	account, err := nkeys.CreateAccount()
+	noError(t, err)
+	claims := jwt.NewUserClaims("UDXU4RCSJNZOIQHZNWXHXORDPRTGNJAHAHFRGZNEEJCPQTT2M7NLCNF4")
+	claims.Name, claims.Expires = "old", time.Now().Add(time.Hour).Unix()
+	token, err := claims.Encode(account)
+	noError(t, err)
+	for after, want := range map[time.Duration]string{
+		time.Minute:   "1 of 1 user may do everything.\nerror   old: may do everything",
+		2 * time.Hour: "Nobody may do everything.\nerror   old: expired or revoked, but was issued to do everything",
+	} {
+		r, err := audit.Bytes(audit.Config{Now: time.Now().Add(after)}, "old.jwt", []byte(token))
+		noError(t, err)
+		var text strings.Builder
+		if noError(t, r.WriteText(&text)); !strings.HasPrefix(text.String(), want) {
+			t.Errorf("after %s: got %q, want %q first", after, text.String(), want)
 		}
 	}
 }

@@ -25,6 +25,7 @@ type owner struct {
 	nonce          string // of its inbox, which differs each time that it is issued
 
 	system, everything bool
+	ended              bool   // expired or revoked
 	sample, repeat     bool   // a sample of a profile; of its second identity
 	follows            string // see verdict
 	abridged           bool   // consequences of its findings were left out
@@ -49,7 +50,8 @@ func (o *owner) show(text string) string { return contract.Redact(o.Server.Hide(
 func newFinding(h *holder.Holder, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
-		grant: hit.Grant, was: hit.Was, headline: hit.Headline, residuals: hit.Residuals, declaredBy: hit.DeclaredBy, writes: hit.Writes}
+		grant: hit.Grant, was: hit.Was, headline: hit.Headline, brief: hit.Brief,
+		residuals: hit.Residuals, declaredBy: hit.DeclaredBy, writes: hit.Writes}
 	if h != nil && f.Entry != "" && f.writes == nil {
 		if f.denies = limiting(h, hit.Grant); f.Rows == nil {
 			f.Rows = h.Rows[hit.Grant]
@@ -127,6 +129,9 @@ func unmasked(f Finding, mask holder.Mask) Finding {
 func (l *findings) addHits(o *owner, hits []checks.Hit) {
 	for _, hit := range hits {
 		f := newFinding(o.holder, hit)
+		if hit.Ended {
+			o.ended = true
+		}
 		if o.everything {
 			f.Cause = causeUnderEverything(&f)
 		}
@@ -154,7 +159,7 @@ func (l *findings) add(o *owner, f Finding) {
 		}
 		return
 	}
-	// The other entries of a sampled row differ in sample values alone: count those of the first identity, and report one.
+	// A row gives a sample many entries that differ only in made-up values. Report the first, and count the rest once.
 	if o.sample && len(f.Rows) > 0 {
 		if first := l.remember(findingKey{code: f.Code, subject: f.Subject, about: strings.Join(f.Rows, " "), dir: key.dir, line: -1}, &f); first != nil {
 			first.more += one(!o.repeat)

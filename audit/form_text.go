@@ -105,6 +105,10 @@ func (t *textWriter) group(g *group) {
 	if !t.Verbose {
 		t.field("also", t.consequences(g))
 	}
+	if g.everything() != "" && first.who().ended {
+		t.field("do", "delete the credential")
+		return
+	}
 	t.field("do", first.Hint)
 }
 
@@ -181,9 +185,9 @@ func where(found []*Finding) string {
 func (t *textWriter) consequences(g *group) string {
 	var phrases, broken []string
 	for _, code := range g.consequenceCodes() {
-		if check := checks.Lookup(code); check.Code != "" {
+		if checks.Lookup(code).Code != "" {
 			first := g.consequences[slices.IndexFunc(g.consequences, func(f *Finding) bool { return f.Code == code })]
-			phrases = append(phrases, cmp.Or(check.Brief, first.Message+" ["+code+"]"))
+			phrases = append(phrases, cmp.Or(first.brief, first.Message+" ["+code+"]"))
 		} else {
 			broken = append(broken, code)
 		}
@@ -243,7 +247,7 @@ func (r *Report) Verdict(o Render) string {
 	says += describe.Count(count[Error], Error) + ", " + describe.Count(count[Warning], Warning) + ", " + describe.Count(count[Note], Note)
 	for i, n := range []int{len(r.waived()), len(r.baselined()), len(r.problems)} {
 		if n > 0 {
-			says += fmt.Sprintf("; %d %s", n, []string{"waived", "of the baseline", "could not be judged"}[i])
+			says += fmt.Sprintf("; %d %s", n, []string{"waived", "known to the baseline", "could not be judged"}[i])
 		}
 	}
 	return says

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// The forms of a report.
+// The forms of a report. Each has a file, form_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.
 const (
 	FormatText  = "text"
 	FormatJSON  = "json"

@@ -44,13 +44,13 @@ type Finding struct {
 	// Cause is the code of the finding of the same subject that this one follows from, else its own code.
 	Cause string `json:"cause"`
 
-	owner      *owner // nil for findings about waivers and baselines, and for those that callers add
-	grant      subject.Grant
-	headline   string
-	more       int      // further entries of the same row of a sampled profile
-	residuals  []string // that an A100 is about
-	declaredBy string   // the residual that makes it a note
-	writes     *deputy.Writes
+	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
+	grant           subject.Grant
+	headline, brief string
+	more            int      // further entries of the same row of a sampled profile
+	residuals       []string // that an A100 is about
+	declaredBy      string   // the residual that makes it a note
+	writes          *deputy.Writes
 
 	// What baselines and fingerprints know it by.
 	read                     bool // File was read, and is not where a row stands

@@ -17,7 +17,7 @@ import (
 // Study is what the reference page of a contract says about one invariant.
 type Study struct {
 	*contract.Invariant
-	Holders []Holding // the profiles that it judges or names and that reach its subjects, rightly or not
+	Holders []Holding // the profiles that reach its subjects today, among those that it applies to
 	Example *Example  // nil where no single entry violates it
 }
 

@@ -66,7 +66,7 @@ func found(t *testing.T, dir string) ([]audit.Finding, error) {
 
 func TestFinding(t *testing.T) {
 	dir := rulesDir(t, map[string]string{
-		"r.rego": header + `
+		"R.REGO": header + `
 import data.audit.lib
 import data.limits
 

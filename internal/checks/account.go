@@ -21,7 +21,7 @@ var accountChecks = []*Check{{
 	Code: "A044", Severity: Note, Title: "an account limit is off", Cite: "jwt/v2 OperatorLimits", Account: ofAccountJWT(limits),
 	Why: "Without a storage limit, one account can fill the server's disk. `leaf: 0` keeps out leaf nodes, and `disallow_bearer` users " +
 		"without a key. An expired account is reported too. JetStream in the system account is an error.",
-	Fix:    "set the limit to what the deployment allows, and disallow_bearer; push the account anew if it has expired",
+	Fix:    "limit storage and leaf nodes and disallow bearer tokens (nsc edit account); push the account anew if it has expired",
 	Limits: "The right numbers depend on the deployment. The server's own limits and listeners are not in the JWT.",
 }, {
 	Code: "A045", Severity: Warning, Title: "an auth callout decides who gets in", Cite: fact("auth-callout"), Account: ofAccountJWT(callout),

@@ -134,7 +134,7 @@ func (s *Set) misspelling(g subject.Grant) (says, fix string) {
 	r, _ := parseRequest(g)
 	switch first, rest, _ := strings.Cut(string(g.Pattern), "."); {
 	case s.lacksDollar(g):
-		return "lacks its $, so it matches nothing of the server",
+		return "the entry lacks its $, so it matches nothing of the server",
 			"write $" + first + "." + strings.Split(rest, ".")[0] + "…, in single quotes where a shell reads it"
 	case s.inOwnDomain(g) && s.publishes(subject.API+strings.TrimPrefix(string(g.Pattern), r.root)) == g.Deny:
 		return "the server maps requests to its own domain before it checks them, so none matches", "write $JS.API… without the domain"
@@ -173,7 +173,7 @@ func shortAcks(s *Set) (hits []Hit) {
 			return !short && !subject.Covers(subject.Pattern("$JS."+t[1]+"."+t[2]+".>"), p) && subject.Overlaps(p, subject.Pattern(long))
 		})
 		hits = append(hits, when(!granted, Hit{Grant: g,
-			Says: "the server has js_ack_fc_v2, so these go to $JS." + t[1] + ".<domain>.<hash>." + t[2] + ".… and are refused"})...)
+			Says: "the server has js_ack_fc_v2, so acknowledgements and flow control go to $JS." + t[1] + ".<domain>.<hash>." + t[2] + ".… and are refused"})...)
 	}
 	return hits
 }

@@ -188,7 +188,7 @@ func TestMisspeltEntries(t *testing.T) {
 
 func TestShortAcks(t *testing.T) {
 	says := func(tree string) []string {
-		return []string{"warning: the server has js_ack_fc_v2, so these go to $JS." + tree + ".<domain>.<hash>.S.… and are refused"}
+		return []string{"warning: the server has js_ack_fc_v2, so acknowledgements and flow control go to $JS." + tree + ".<domain>.<hash>.S.… and are refused"}
 	}
 	for _, tt := range []struct {
 		v2    bool

@@ -170,5 +170,5 @@ func redirects(s *Set) []Hit {
 		return nil
 	}
 	return []Hit{{Grant: powers[0].Grant, Witness: powers[0].Request,
-		Says: "can make the server publish stored messages on any subject of the account (" + classesOf(powers) + ")"}}
+		Says: "can make the server publish stored messages on any subject of the account (deputy classes " + classesOf(powers) + ")"}}
 }

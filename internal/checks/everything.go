@@ -17,7 +17,7 @@ var everythingChecks = []*Check{{
 	Code: AllowAll, Severity: Error, Title: "may publish or subscribe everything", Cite: fact("p11"), Set: allowAll,
 	Why: "A missing or empty allow list allows everything that is not denied, as `>` does. The two directions are independent: a user with " +
 		"only a subscribe list may publish anywhere.",
-	Fix:    `list the subjects that it needs; for none at all write deny [">"]`,
+	Fix:    `list the subjects that it needs; an empty list allows all, so for none write deny [">"]`,
 	Limits: "A user JWT does not show the default permissions of its account. Audit the two together.",
 }, {
 	Code: RawAuthority, Severity: Error, Title: "a grant covers all of JetStream, all buckets or all of $SYS", Cite: fact("jetstream-grants"),
@@ -50,6 +50,11 @@ func rawGrants(s *Set) (hits []Hit) {
 		}
 		if s.NoJetStream || begins(h.Grant, "$SYS.") {
 			h.Fix = "name each request and event, such as $SYS.REQ.SERVER.PING.VARZ; outside the system account only $SYS.REQ.USER.INFO is needed"
+		}
+		if s.NoJetStream {
+			h.Brief = "reaches all of $SYS"
+		} else if h.Grant.Dir == subject.Sub {
+			h.Brief = "hears all JetStream requests and bucket writes"
 		}
 		h.Says = h.Grant.Dir.Verb() + " reaches " + h.Says
 		hits = append(hits, h)

@@ -24,7 +24,7 @@ var inboxChecks = []*Check{{
 	Code: "A033", Severity: Warning, Title: "can forge an answer to anybody", Cite: fact("an-inbox-is-an-ordinary-subject"), Set: anyInbox,
 	Why: "This common grant for responders lets the user publish to every inbox with the default prefix, whether it was asked or not. It " +
 		"can forge the answer of another service, or of JetStream.",
-	Fix:    "grant allow_responses in its place, which lets it answer whoever asked, or the reply subjects of its requesters by name",
+	Fix:    "give its requesters inbox prefixes of their own, and grant only those",
 	Limits: "Whether the user can learn the random inbox subject is not checked. Every receiver of a request learns it.",
 }}
 

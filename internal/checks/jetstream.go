@@ -33,14 +33,14 @@ var jetStreamChecks = []*Check{{
 	Power: true, Set: wholeStreams,
 	Why: "The body of the request selects the message, or the key is a wildcard that matches all. `STREAM.MSG.GET` has no form with a " +
 		"subject. Denying one key does not help: a request with a wildcard returns it anyway.",
-	Fix:    "grant DIRECT.GET.<stream>.<subject> for what it may read, on a stream with allow_direct",
+	Fix:    "name the keys or subjects in the DIRECT.GET or the filter; if it may read all, accept it with --write-baseline",
 	Limits: "A key other than `>` or a whole bucket passes even if it covers the stream. So does a bucket's consumer that a contract row gives.",
 }, {
 	Code: "A018", Severity: Warning, Title: "can read metadata of streams or consumers", Cite: fact("stream-info-lists-every-subject"),
 	Power: true, Set: metadata,
 	Why: "`STREAM.INFO` lists the stored subjects, which often name tenants and users. Consumer lists show filters, and stream lists the " +
 		"whole account. A subscription below `$JS.API` is an error: it receives the requests of others, with their inboxes.",
-	Fix:    "remove it where the client does not need it; a key-value client needs STREAM.INFO of its bucket",
+	Fix:    "remove it, unless it is STREAM.INFO of a bucket that the client opens: then keep secrets out of key names",
 	Limits: "Whether the names are confidential is not known.",
 }, {
 	Code: "A019", Severity: Warning, Title: "can pull messages by acknowledging", Cite: fact("j4c"), Power: true, Set: pullingAcks,

@@ -21,7 +21,7 @@ var loginChecks = []*Check{{
 	Brief: "may connect as a leaf node", Under: AllowAll, User: ofJWT(connectionTypes),
 	Why: "A user without connection types may connect as a leaf node, with a whole server behind it. Its permissions hold there, except " +
 		"below `_R_.`, where replies of imported services travel. An MQTT login makes the server create streams in the account.",
-	Fix:    "set allowed_connection_types to STANDARD and WEBSOCKET; give leaf nodes and MQTT users of their own",
+	Fix:    "set allowed_connection_types to STANDARD and WEBSOCKET (nsc --conn-type); give leaf nodes their own user",
 	Limits: "Which listeners the server has is not considered. The types of a scoped user are seen only with the account's JWT.",
 }, {
 	Code: "A008", Severity: Error, Title: "the credential never expires", Cite: "jwt/v2: exp 0 never expires", Brief: "never expires",
@@ -134,7 +134,8 @@ func tooLong(ctx *Context, u *inventory.User) []Hit {
 
 func expired(ctx *Context, u *inventory.User) []Hit {
 	at := clock(u.JWT.Expires)
-	return when(ctx.past(u.JWT.Expires), Hit{Says: "cannot log in: it expired at " + at, Was: "exp is " + at + ": nothing can connect with it"})
+	return when(ctx.past(u.JWT.Expires), Hit{Ended: true, Says: "cannot log in: it expired at " + at,
+		Was: "exp is " + at + ": nothing can connect with it"})
 }
 
 func longLived(ctx *Context, u *inventory.User) []Hit {
@@ -210,7 +211,7 @@ func revoked(ctx *Context, u *inventory.User) (hits []Hit) {
 		switch at, ok := u.Account.JWT.Revocations[r.key]; {
 		case !ok:
 		case u.JWT.IssuedAt <= at:
-			return append(hits, Hit{Says: "cannot log in: the account revoked " + r.of + " at " + clock(at), Fix: "delete the credential",
+			return append(hits, Hit{Ended: true, Says: "cannot log in: the account revoked " + r.of + " at " + clock(at), Fix: "delete the credential",
 				Was: "revoked by " + r.of + " since " + clock(at) + ": the broker refuses it"})
 		case ctx.future(u.JWT.IssuedAt):
 			hits = append(hits, Hit{Severity: Error, Says: "the revocation of " + r.of + " at " + clock(at) + " misses it: its iat is in the future",

@@ -39,7 +39,7 @@ var serverChecks = append([]*Check{{
 	Limits: "The check runs only if a size is given. A proxy in front of the server may have a limit of its own.",
 }, {
 	Code: "A092", Severity: Warning, Title: "a leaf node remote joins an account with limited users to another server",
-	Cite: confFact("open-doors"), Server: leafRemotes,
+	Cite: confFact("open-doors"), Shown: true, Server: leafRemotes,
 	Why: "A remote connects a local account, by default `$G`, with an account of another server. Everybody in that account publishes and " +
 		"subscribes here, and the permissions of the local users do not apply to them.",
 	Fix:    "limit the remote with deny_imports and deny_exports, or bind it to an account of its own and export what it needs",
@@ -50,7 +50,7 @@ var serverChecks = append([]*Check{{
 	Why: "The server takes variables from its environment, and certificates and operator JWTs from its disk. The audit lists those that " +
 		"it lacks and judges the rest. The finding is an error if a variable stands for users, permissions or a whole listener, because " +
 		"they could be anything.",
-	Fix:    "set the variables, or audit the file where the server runs",
+	Fix:    "provide them here, or audit the file where the server runs",
 	Limits: "Whether the server has them is not known. While a name or a limit is unknown, A068 reports single wrong values only.",
 }, {
 	Code: "A097", Severity: Warning, Title: "the accounts of an operator were not given", Cite: confFact("open-doors"),
@@ -122,7 +122,7 @@ func leafRemotes(_ *Context, s *inventory.Server) (hits []Hit) {
 		account, in, out := cmp.Or(remote.Get("account").Text(), natsconf.GlobalAccount), remote.Get("deny_imports"), remote.Get("deny_exports")
 		h := Hit{At: remote.At, Says: "everybody behind the remote server acts in account " + account + ", past the limits of its users"}
 		if len(in.Items()) > 0 && len(out.Items()) > 0 {
-			h.Severity = Note
+			h.Severity, h.Fix = Note, "check that deny_imports and deny_exports cover all that must stay here"
 		}
 		hits = append(hits, when(remote.IsBlock() && limited[account] && !remote.Get("disabled").True() && !(lists(in, ">") &&
 			lists(out, ">")), h)...)
@@ -184,6 +184,7 @@ func unknownValues(_ *Context, s *inventory.Server) []Hit {
 	}
 	h := Hit{At: s.Unknowns[0].At, Says: "not set or not found here: " + join(all)}
 	if len(decisive) > 0 {
+		h.Headline = "Who may do what depends on variables that are not set here."
 		h.Severity, h.Says = Error, h.Says+"; who may do what depends on "+join(decisive)+" and was not judged"
 	}
 	return []Hit{h}

@@ -127,6 +127,7 @@ func operatorKeys(ctx *Context, o *inventory.Operator) []Hit {
 		when(c.Issuer != c.Subject && !byKey, Hit{Severity: Error, Says: "is signed by " + c.Issuer + ", not by itself"}),
 		when(strict && !hasKeys, Hit{Says: "signing keys are required, and there is none: no account can be signed"}),
 		when(!strict && hasKeys, Hit{Says: "has signing keys, but its own key can still sign accounts",
+			Fix: "issue accounts and users anew with signing keys, then: nsc edit operator --require-signing-keys",
 			Was: "it has signing keys, and accounts signed by its own key are taken too: strict signing key usage is off"}),
 		when(!strict && !hasKeys, Hit{Severity: Note, Says: "its own key signs the accounts, so it cannot be kept offline" + asProvisioned(o.Provisioned),
 			Was: "accounts are signed by its own key, which then is in use wherever they are" + asProvisioned(o.Provisioned)}),

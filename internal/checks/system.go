@@ -15,7 +15,7 @@ var systemChecks = []*Check{{
 	Limits: "A user counts as a system user only if its profile or the given files say so. Requests that get no answer today are reported too.",
 }, {
 	Code: "A023", Severity: Error, Title: "a system user can answer in the place of the servers",
-	Cite: fact("a-system-user-can-answer-in-a-servers-place"), Brief: "can answer for every server", Power: true, Set: systemUsers,
+	Cite: fact("a-system-user-can-answer-in-a-servers-place"), Brief: "can forge the servers' answers", Power: true, Set: systemUsers,
 	Why: "A system user that receives requests to the servers can answer before they do, and so forge the state of the cluster. An " +
 		"unrestricted one can also disconnect clients and push account JWTs.",
 	Fix:    "give it the requests that it sends, and an inbox of its own",

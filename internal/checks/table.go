@@ -59,13 +59,14 @@ type Hit struct {
 	Was      string
 	Grant    subject.Grant // zero where the hit is about no entry
 	Witness  string        // a subject that shows it
-	Headline string        // of an open door: the sentence that opens the report
+	Ended    bool          // the credential has expired or is revoked
+	Headline string        // the sentence that opens the report, of an open door or a server that was not judged
 
 	// Where these are empty they are those of the check, and of what it ran on.
-	Code, Severity, Fix, Cite string
-	Subject                   string
-	At                        contract.Pos
-	Rows                      []string
+	Code, Severity, Fix, Cite, Brief string
+	Subject                          string
+	At                               contract.Pos
+	Rows                             []string
 
 	Residuals  []string       // that the hit is about
 	DeclaredBy string         // the residual that makes it a note
@@ -101,6 +102,7 @@ func Lookup(code string) *Check {
 // Complete fills in what a hit leaves to its check.
 func (c *Check) Complete(h Hit) Hit {
 	h.Code, h.Severity, h.Fix, h.Cite = c.Code, cmp.Or(h.Severity, c.Severity), cmp.Or(h.Fix, c.Fix), cmp.Or(h.Cite, c.Cite)
+	h.Brief = cmp.Or(h.Brief, c.Brief)
 	return h
 }
 

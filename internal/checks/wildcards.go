@@ -11,7 +11,7 @@ var wildcardChecks = []*Check{{
 	Code: "A005", Severity: Error, Title: "a subscribe allow that ends in * admits deeper subjects", Cite: fact("p1"), Set: finalStars,
 	Why: "The server matches the text of a subscription against the allow list, so a final `*` also matches the token `>`, and all deeper " +
 		"subjects are delivered. A closing deny prevents that, but is reported if it also blocks what another entry grants.",
-	Fix:    "list the last tokens, write > where the subtree is meant, or close it with deny <entry>.> where nothing else overlaps that",
+	Fix:    "list the last tokens, write > if all depths are meant, or add the deny <entry>.> if no other entry needs those subjects",
 	Limits: "A closing deny can also withhold messages pulled from JetStream. That is seen only if their subjects are subscribe entries too.",
 }, {
 	Code: "A006", Severity: Error, Title: "a key or filter that ends in * admits >", Cite: fact("j1"), Set: filterStars,

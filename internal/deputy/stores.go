@@ -136,7 +136,7 @@ type Reach struct {
 	Routes          []Route
 }
 
-// reachKey is an account, less the subjects of one store or confined to them.
+// reachKey identifies a Reach: all subjects of an account, all but those of the store not, or only those of the store only.
 type reachKey struct {
 	account   string
 	not, only *Store

@@ -86,7 +86,7 @@ type boundsKey struct {
 	scope *compile.Scope
 }
 
-// boundaries resolves those of a rule for the holder. One that needs a parameter which the holder should state and does not is empty.
+// boundaries fills the holder's parameters into the boundaries of a rule. If a tag is missing, the boundary that needs it admits nothing.
 func (j *run) boundaries(r *Rule) []compile.Boundary {
 	if r.ofHolder == nil {
 		return r.within

@@ -1,7 +1,7 @@
 // Package invariants holds permission sets to the invariants that a contract states.
 //
 // Each kind of invariant has a file, kind_NAME.go, with every word of its findings. To add a kind, write such a file, name it in [Kinds],
-// and give the loader its keys in matrix/invariants.go.
+// and give the loader its keys in matrix/invariants.go. Editors learn of it from matrix/schema.
 package invariants
 
 import (

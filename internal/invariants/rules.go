@@ -20,8 +20,8 @@ type Rule struct {
 	QueueName string
 
 	kind     *Kind
-	within   []compile.Boundary // of confined, where they are the same for every holder
-	ofHolder []contract.Bound   // the others
+	within   []compile.Boundary // boundaries of a confined rule that name no parameter
+	ofHolder []contract.Bound   // those that do
 }
 
 // Family is a set of subjects that a rule is about.

@@ -72,8 +72,8 @@ func (rules *Rules) RunDeclared(c *holder.Contract) (hits []checks.Hit) {
 	return hits
 }
 
-// Binds reports whether a rule judges a holder. A holder without a profile may be any untrusted one: what is closed to one of them is closed
-// to it, it is confined by what confines them all, and it is never among those in by:.
+// Binds reports whether a rule judges a holder. A holder without a profile is judged by every rule that names some untrusted profile.
+// A confined rule must name all of them, since the holder could be any.
 func (r *Rule) Binds(h *holder.Holder) bool {
 	if h.Profile != nil {
 		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&
@@ -88,8 +88,8 @@ func (r *Rule) heldBy(h *holder.Holder) bool {
 	return h.Profile != nil && slices.Contains(r.By, h.Profile.Name)
 }
 
-// excepted reports whether rows with the rule's exception give the whole entry. The rows of an overlay are excepted from those rules of
-// its base that the loader has held them to already.
+// excepted reports whether rows with the rule's exception give the whole entry. Rows of an overlay are also exempt from three kinds of rule
+// of the base contract, because the loader has checked them for those.
 func (j *run) excepted(r *Rule, g subject.Grant) bool {
 	if j.Profile == nil {
 		return false

@@ -58,7 +58,7 @@ func (c *Config) options(index map[string][]*Node) (opts *server.Options, wrong,
 			break
 		}
 		for _, r := range innermost(found) {
-			if r.vague { // what else was found in the block so far is a matter of chance
+			if r.vague { // the server reads a block in map order and stopped here, so drop the block's other errors
 				wrong = slices.DeleteFunc(wrong, func(other Refusal) bool { return other.within(r.Node) })
 			}
 			if e[r.Node], opts = nil, nil; !isDefinition(r) {
