@@ -59,6 +59,8 @@ type Contract struct {
 	Invariants []*Invariant
 	Waivers    []*Waiver // of findings that are about no row
 	Fixtures   *Fixtures // nil: the contract declares none
+	Policy     bool      // loaded from a policy file
+	Tests      []Test
 }
 
 // Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.

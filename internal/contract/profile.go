@@ -39,7 +39,13 @@ type Profile struct {
 	Family   *Family
 	Subs     int64 // user JWT "subs" limit; 0: none stated
 	Overlay  bool
-	Cite     string
+	Builtin  bool // supplied by the base contract, for a duty of the tool
+
+	ConnTypes      []string // allowed connection types, as a JWT spells them; empty: STANDARD and WEBSOCKET
+	MaxPayload     int64    // in bytes; 0: no limit
+	SourceNetworks []string // CIDR blocks; empty: any address
+
+	Cite string
 }
 
 // Family makes one profile of every member of a collection; its parameter is bound to the member.

@@ -2,21 +2,23 @@ package contract
 
 // Resource is a stream or a KV bucket with its complete configuration.
 type Resource struct {
-	ID       string
-	Pos      Pos
-	Bucket   bool
-	Name     Template // of the stream, or of the bucket (its stream is KV_<name>)
-	Subjects []Template
-	Home     string         // account
-	Config   map[string]any // NATS stream configuration by JSON name: bool, int64, string; durations in nanoseconds
-	Protect  []string       // configuration keys that may never be weakened
-	Closed   bool           // no row of an overlay reaches it
-	Overlay  bool           // declared by an overlay, as the same field says elsewhere
-	Update   bool           // provisioning may update it; else create-or-verify
-	Delete   bool           // a teardown row may exist for it
-	Sync     string         // [SyncAlways], or "": the server syncs to disk at its interval
-	Initial  []Initial
-	Cite     string
+	ID        string
+	Pos       Pos
+	Bucket    bool
+	Name      Template // of the stream, or of the bucket (its stream is KV_<name>)
+	Subjects  []Template
+	Home      string         // account
+	Config    map[string]any // NATS stream configuration by JSON name: bool, int64, string; durations in nanoseconds
+	Protect   []string       // configuration keys that may never be weakened
+	Closed    bool           // no row of an overlay reaches it
+	Overlay   bool           // declared by an overlay, as the same field says elsewhere
+	Update    bool           // provisioning may update it; else create-or-verify
+	Delete    bool           // a teardown row may exist for it
+	Sync      string         // [SyncAlways], or "": the server syncs to disk at its interval
+	Unmanaged bool           // manage: false. It exists already, and provisioning leaves it alone
+	Domain    string         // the JetStream domain that it is in, or "" for the local one
+	Initial   []Initial
+	Cite      string
 }
 
 // SyncAlways asks that a message is on the disk before it is acknowledged.
