@@ -29,6 +29,12 @@ func subset(text, test string) bool {
 
 // Overlaps reports whether some subject is matched by both. It does not allocate.
 func Overlaps(a, b Pattern) bool {
+	// Most pairs differ before the first wildcard. Comparing bytes finds that faster than cutting tokens.
+	for i := 0; i < len(a) && i < len(b) && a[i] != '*' && a[i] != '>' && b[i] != '*' && b[i] != '>'; i++ {
+		if a[i] != b[i] {
+			return false
+		}
+	}
 	x, y := string(a), string(b)
 	for {
 		s, xRest, xMore := cut(x)
