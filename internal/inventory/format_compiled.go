@@ -23,8 +23,12 @@ type storedSet struct {
 	} `json:"reads"`
 }
 
-// isCompiled recognises JSON that names the schema of compiled sets, however it escapes the slashes.
+// isCompiled recognises JSON that names the schema of compiled sets, however it escapes the slashes. A file that was named, or that
+// ends in .json, also counts if a comment or a Markdown fence comes first: it is then refused, and not skipped.
 func isCompiled(f *file) bool {
+	if (f.named || strings.HasSuffix(f.name, ".json")) && bytes.Contains(f.text, []byte(`"`+compile.DocumentSchema+`"`)) {
+		return true
+	}
 	text := bytes.TrimSpace(f.text)
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[') &&
 		strings.Contains(strings.NewReplacer(`\/`, "/", `\u002f`, "/", `\u002F`, "/").Replace(string(text)), compile.DocumentSchema)
@@ -91,7 +95,7 @@ func readSet(text []byte, path string) ([]*User, error) {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.DisallowUnknownFields()
 	if err := dec.Decode(&d); err != nil {
-		return nil, fmt.Errorf("%sis none that this release can read: %w", at, err)
+		return nil, fmt.Errorf("%sis none that this release can read: %s", at, source.JSONReason(err))
 	}
 	if d.Schema != compile.DocumentSchema {
 		return nil, fmt.Errorf("%sschema, got %q, want %q", at, d.Schema, compile.DocumentSchema)

@@ -101,7 +101,11 @@ func TestUnreadableSets(t *testing.T) {
 	tests := []struct{ name, text, want string }{
 		{"unknown key", add(good, `"queues":[]`), `unknown field "queues"`},
 		{"unknown key of an entry", strings.Replace(good, `"pattern"`, `"max":1,"pattern"`, 1), `unknown field "max"`},
-		{"others are no list", add(good, `"accounts":{}`), "cannot unmarshal object"},
+		{"others are no list", add(good, `"accounts":{}`), "accounts, got an object, want a list"},
+		{"a number as a mode", strings.Replace(good, `"patterns"`, "1", 1), "read: pub.mode, got a number, want a string"},
+		{"a number as a set", "[1," + good + "]", "read: got a number, want an object"},
+		{"fenced", "```json\n" + good + "\n```", ":1:1: compiled set: is not readable JSON"},
+		{"commented", "// worker\n" + good, ":1:1: compiled set: is not readable JSON"},
 		{"unknown key of a read", add(good, `"reads":[{"all":true}]`), `unknown field "all"`},
 		{"another is null", add(good, `"accounts":[null]`), `accounts[0]: schema, got ""`},
 		{"another is a text", add(good, `"accounts":["x"]`), "accounts[0]: is none that this release can read"},

@@ -2,10 +2,12 @@ package source
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 )
 
@@ -20,6 +22,23 @@ func CheckJSON(text []byte) error {
 		return errors.New("got more than one JSON value, want one per file")
 	}
 	return nil
+}
+
+var (
+	// jsonKinds has the words for JSON values and for the Go kinds that take them. All others are numbers.
+	jsonKinds = map[string]string{"object": "an object", "struct": "an object", "map": "an object", "array": "a list", "slice": "a list",
+		"string": "a string", "bool": "true or false"}
+	embeddedStruct = regexp.MustCompile(`\b[A-Z]\w*\.`)
+)
+
+// JSONReason words an error of encoding/json without the names of Go types.
+func JSONReason(err error) string {
+	e, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return err.Error()
+	}
+	return strings.TrimPrefix(fmt.Sprintf("%s, got %s, want %s", strings.ToLower(embeddedStruct.ReplaceAllString(e.Field, "")),
+		cmp.Or(jsonKinds[e.Value], "a "+e.Value), cmp.Or(jsonKinds[e.Type.Kind().String()], "a whole number")), ", ")
 }
 
 // maxJSONDepth bounds how deep a JSON file nests.
