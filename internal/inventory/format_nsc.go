@@ -3,6 +3,7 @@ package inventory
 import (
 	"encoding/json"
 	"path/filepath"
+	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -54,7 +55,8 @@ func (r *reader) misfiled(o *Origin, signer, name string, folderOf func(file str
 	for _, file := range append([]string{o.At.File}, o.Copies...) {
 		folder := folderOf(file)
 		// The first letter of a key is its kind: only accounts own users, and only operators own accounts.
-		if owner := r.owners[filepath.Dir(folder)]; owner != "" && owner != signer && owner[0] == signer[0] && filepath.Base(folder) == name {
+		owner := r.owners[filepath.Dir(folder)]
+		if owner != "" && owner != signer && strings.HasPrefix(signer, owner[:1]) && filepath.Base(folder) == name {
 			if o.Misfiled == nil {
 				o.Misfiled = map[string]string{}
 			}

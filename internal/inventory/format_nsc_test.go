@@ -117,3 +117,13 @@ func TestStores(t *testing.T) {
 		}
 	}
 }
+
+func TestOperatorWithoutSubjectBesideAStore(t *testing.T) {
+	root, h := t.TempDir(), strict(t)
+	nscStore(t, root, "op", h)
+	h.Raw["operator"] = func(claims map[string]any) { delete(claims, "sub") }
+	r := JudgedFiles(t, audit.Config{Now: Now()}, root, map[string]string{"odd.jwt": string(h.Files(t)["operator"])})
+	if diff := cmp.Diff(5, r.Checked.Files); diff != "" {
+		t.Error(diff)
+	}
+}
