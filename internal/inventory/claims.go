@@ -37,6 +37,9 @@ func (r *reader) knowOperator(o Origin, c *jwt.OperatorClaims) *Operator {
 	op := &Operator{Origin: o, JWT: c}
 	if old := r.OperatorByKey[c.Subject]; old == nil || c.IssuedAt > old.JWT.IssuedAt {
 		r.OperatorByKey[c.Subject] = op
+		for _, key := range append([]string{c.Subject}, c.SigningKeys...) {
+			r.signers[key] = append(r.signers[key], op)
+		}
 	}
 	return op
 }
@@ -98,12 +101,12 @@ func (r *reader) provision(texts []string) {
 	}
 }
 
-// signer returns the known operator that signed an account, or nil.
-func (e *Estate) signer(c *jwt.AccountClaims) *Operator {
-	for _, op := range contract.Sorted(e.OperatorByKey) {
-		if op.JWT.DidSign(c) {
-			return op
+// signer returns the known operator that signed an account, or nil. Of several that share the signing key, it is the first by key.
+func (e *Estate) signer(c *jwt.AccountClaims) (first *Operator) {
+	for _, op := range e.signers[c.Issuer] {
+		if key := op.JWT.Subject; e.OperatorByKey[key] == op && op.JWT.DidSign(c) && (first == nil || key < first.JWT.Subject) {
+			first = op
 		}
 	}
-	return nil
+	return first
 }

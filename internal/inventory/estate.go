@@ -31,6 +31,10 @@ type Estate struct {
 	// The newest JWT of each public key. These also hold what is known and not listed above, such as [Options.Provisioned].
 	OperatorByKey map[string]*Operator
 	AccountByKey  map[string]*Account
+
+	KeyOwner map[string]string // signing key of an account → that account's key, the first if several have it
+
+	signers map[string][]*Operator // by their own key and by each signing key; may hold JWTs that a newer one replaced
 }
 
 // Skipped is a file that was passed over.
@@ -67,6 +71,8 @@ type Account struct {
 	Exports  []Export
 	Imports  []Import
 	Mappings []Mapping
+	// Importers are the accounts of the same configuration that import from this one.
+	Importers []*Account
 	// NoJetStream is set where the file says for certain that JetStream is off for the account.
 	NoJetStream bool
 

@@ -16,6 +16,7 @@ import (
 // of files decides nothing.
 func (e *Estate) link() {
 	system := e.systemKeys()
+	e.KeyOwner = e.keyOwners()
 	for _, a := range slices.Concat(e.Accounts, contract.Sorted(e.AccountByKey)) {
 		if a.JWT == nil {
 			continue
@@ -46,6 +47,16 @@ func (e *Estate) link() {
 		u.May = cmp.Or(shared[sum], may)
 		shared[sum] = u.May
 	}
+}
+
+func (e *Estate) keyOwners() map[string]string {
+	owners := map[string]string{}
+	for _, a := range contract.Sorted(e.AccountByKey) {
+		for key := range a.JWT.SigningKeys {
+			owners[key] = cmp.Or(owners[key], a.JWT.Subject)
+		}
+	}
+	return owners
 }
 
 // systemKeys are the accounts that an operator or a server names as its system account. The name SYS says nothing: any account may have it.

@@ -69,7 +69,8 @@ func ReadBytes(name string, data []byte) *Estate {
 
 func newReader(provisioned []string) *reader {
 	r := &reader{
-		Estate:  &Estate{Files: map[string]bool{}, OperatorByKey: map[string]*Operator{}, AccountByKey: map[string]*Account{}},
+		Estate: &Estate{Files: map[string]bool{}, OperatorByKey: map[string]*Operator{}, AccountByKey: map[string]*Account{},
+			signers: map[string][]*Operator{}},
 		visited: map[string]bool{}, tokens: map[[sha256.Size]byte]*Origin{}, owners: map[string]string{}, made: map[string]bool{},
 	}
 	r.provision(provisioned)

@@ -39,6 +39,19 @@ func (s *Server) readAccounts() {
 		others := slices.ContainsFunc(s.Accounts, func(a *Account) bool { return !a.System })
 		add(natsconf.GlobalAccount, top, others && s.systemKnown())
 	}
+	s.linkImporters()
+}
+
+func (s *Server) linkImporters() {
+	importers := map[string][]*Account{}
+	for _, a := range s.Accounts {
+		for _, in := range a.Imports {
+			importers[in.From] = append(importers[in.From], a)
+		}
+	}
+	for _, a := range s.Accounts {
+		a.Importers = slices.Compact(slices.Clone(importers[a.Label]))
+	}
 }
 
 // systemKnown is false if a variable that is not set here names the system account.
