@@ -80,11 +80,11 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		return fail(syntax.Offset-1, "is not readable JSON: "+err.Error(), "", "")
 	}
 	if err := source.CheckJSON(data); err != nil {
-		return fail(offset(err), err.Error(), "", "")
+		return fail(offset(err), source.JSONReason(err), "", "")
 	}
 	var head struct{ Schema string }
 	if err := json.Unmarshal(data, &head); err != nil {
-		return fail(offset(err), err.Error(), "", "")
+		return fail(offset(err), source.JSONReason(err), "", "")
 	}
 	if head.Schema != BaselineSchema {
 		return fail(0, "schema", fmt.Sprintf("%q", head.Schema), fmt.Sprintf("%q", BaselineSchema))
@@ -94,18 +94,19 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		Findings []json.RawMessage `json:"findings"`
 	}
 	if err := strictly(data, &top); err != nil {
-		return fail(offset(err), err.Error(), "", "")
+		return fail(offset(err), source.JSONReason(err), "", "")
 	}
 	if top.Findings == nil {
 		return fail(0, `missing key "findings"`, "", "")
 	}
-	first, at := map[string]int64{}, int64(0)
+	first, at, line := map[string]int64{}, int64(0), 1
 	for _, raw := range top.Findings {
 		// The elements stand in the order of the text, so that each is found behind the one before.
-		at += int64(bytes.Index(data[at:], raw))
-		e := baselineEntry{Count: 1, line: posAt(b.file, data, at).Line}
+		gap, _, _ := bytes.Cut(data[at:], raw)
+		at += int64(len(gap))
+		e := baselineEntry{Count: 1, line: line + bytes.Count(gap, []byte("\n"))}
 		if err := strictly(raw, &e); err != nil {
-			return fail(at+offset(err), err.Error(), "", "")
+			return fail(at+offset(err), strings.TrimPrefix(source.JSONReason(err), "known."), "", "")
 		}
 		key := strings.Join(slices.Concat(e.fields(), []string{e.Severity}, e.Denies, []string{""}, e.Reach), "\x00")
 		if what, got, want := e.fault(rules); what != "" {
@@ -116,7 +117,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		}
 		first[key] = at
 		b.entries = append(b.entries, e)
-		at += int64(len(raw))
+		at, line = at+int64(len(raw)), e.line+bytes.Count(raw, []byte("\n"))
 	}
 	return nil
 }

@@ -87,7 +87,7 @@ type deputyTable map[[4]string]*Deputy
 
 func (t deputyTable) add(o *owner, lines []Deputy) {
 	for _, d := range lines {
-		d.Subject, d.File, d.Profile = o.show(o.Name), o.At.File, o.profile
+		d.Subject, d.File, d.Profile = o.show(o.Name), contract.Redact(o.At.File), o.profile
 		key := [4]string{d.Subject, d.File, d.Account, d.Class}
 		if old := t[key]; old != nil {
 			d.Rows, d.Residuals = deputy.Union(old.Rows, d.Rows...), deputy.Union(old.Residuals, d.Residuals...)

@@ -207,6 +207,10 @@ func (l *findings) finish(read map[string]bool) []Finding {
 			f.Message += fmt.Sprintf(" (and %d more entries of the row)", f.more)
 		}
 		f.edit(o.show)
+		f.File = contract.Redact(f.File)
+		for i, file := range f.Also {
+			f.Also[i] = contract.Redact(file)
+		}
 		out[i] = *f
 	}
 	return out

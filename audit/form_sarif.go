@@ -233,7 +233,7 @@ func (r *Report) sarifInvocation(o Render) sarifInvocation {
 	for _, p := range r.problems {
 		n := sarifNotification{Level: Error, Message: sarifText{clean(p.Error())}}
 		if p.Pos != (contract.Pos{}) {
-			n.Locations = []sarifLocation{{Physical: physical(o.Dir, p.Pos.File, p.Pos.Line, p.Pos.Col)}}
+			n.Locations = []sarifLocation{{Physical: physical(o.Dir, contract.Redact(p.Pos.File), p.Pos.Line, p.Pos.Col)}}
 		}
 		out.Notifications = append(out.Notifications, n)
 	}

@@ -207,7 +207,7 @@ func confExports(ctx *Context, a *inventory.Account) (hits []Hit) {
 		if x.Kind == jwt.Service {
 			does = "publish to "
 		}
-		for _, other := range a.Server.Accounts {
+		for _, other := range a.Importers {
 			if slices.ContainsFunc(other.Imports, func(in inventory.Import) bool { return in.From == a.Label && in.Kind == x.Kind }) {
 				by += ", imported by " + other.Label
 			}

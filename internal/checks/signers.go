@@ -56,15 +56,11 @@ func userSigner(ctx *Context, u *inventory.User) []Hit {
 }
 
 // issuerOwner is the account whose signing key signed a user that names no account, or "".
-func (ctx *Context) issuerOwner(u *inventory.User) (owner string) {
+func (ctx *Context) issuerOwner(u *inventory.User) string {
 	if u.Account == nil && u.JWT.IssuerAccount == "" {
-		for key, a := range ctx.Estate.AccountByKey {
-			if a.JWT.SigningKeys.Contains(u.JWT.Issuer) && (owner == "" || key < owner) {
-				owner = key
-			}
-		}
+		return ctx.Estate.KeyOwner[u.JWT.Issuer]
 	}
-	return owner
+	return ""
 }
 
 func accountSigner(ctx *Context, a *inventory.Account) []Hit {

@@ -6,12 +6,12 @@ import (
 )
 
 // keyMaterial is what a seed or a JWT looks like, also where it was cut, and a whole seed also inside a longer word. A public key is
-// too short to hold one.
-var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
+// too short to hold one. A seed in a tag is in lower case.
+var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
 
-// In URLs a secret stands before the host, or is the content of data:.
+// In URLs a secret stands before the host, or is the content of data:. A password may hold / and @, unless it reads as a port.
 var (
-	userInfo   = regexp.MustCompile(`(://)[^\s/"'@]+@`)
+	userInfo   = regexp.MustCompile(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
 	dataOfURLs = regexp.MustCompile(`(?i)(\bdata:[^\s,"']*,)[^\s"']+`)
 )
 
@@ -32,6 +32,10 @@ func mayHoldKeys(text string) bool {
 		switch text[i] {
 		case 'S':
 			if strings.IndexByte("OACNUX", text[i+1]) >= 0 && seedLetter(text[i+2]) && seedLetter(text[i+3]) {
+				return true
+			}
+		case 's':
+			if text[i+2] == 'a' && strings.IndexByte("oacnux", text[i+1]) >= 0 {
 				return true
 			}
 		case 'e':

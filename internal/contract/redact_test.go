@@ -21,6 +21,9 @@ func TestRedact(t *testing.T) {
 		"nats://secret@n1,tls://ops:secret@n2":                 "nats://n1,tls://n2",
 		"socks5://ops:secret@127.0.0.1:1":                      "socks5://127.0.0.1:1",
 		"see https://example.com/a@b, or write to ops@n1":      "see https://example.com/a@b, or write to ops@n1",
+		"owner:" + strings.ToLower(seed):                       "owner:[key material]",
+		"nats://ops:se/cr@et@n1:4222":                          "nats://n1:4222",
+		"http://n1:80/a@b http://[::1]/a@b":                    "http://n1:80/a@b http://[::1]/a@b",
 		"metadata: a, b":                                       "metadata: a, b",
 		"user U" + strings.Repeat("A", 55) + " of nats://n1:1": "user U" + strings.Repeat("A", 55) + " of nats://n1:1",
 	} {
