@@ -108,8 +108,8 @@ func (r *resolver) rowAccount(s *Scope) string {
 			return s.Account(v.resource.ID)
 		}
 	}
-	if slices.Contains(r.row.Profiles, "*") {
-		return r.account // a row of every profile stands wherever the profile has a credential
+	if r.row.Builtin || slices.Contains(r.row.Profiles, "*") {
+		return r.account // a row of the base or of every profile stands wherever the profile has a credential
 	}
 	return s.topology.Account(s.profile.Name, s.profile.Home)
 }

@@ -203,7 +203,9 @@ func (b *bundle) main(fsys fs.FS, dir, label string) {
 	if b.overlay() {
 		return
 	}
-	b.need(b.resources.Given(), fsys, dir, "resources.yaml")
+	if !b.contract.Has("base") {
+		b.need(b.resources.Given(), fsys, dir, "resources.yaml")
+	}
 	b.need(len(b.rows) > 0, fsys, dir, "rows.yaml")
 }
 

@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -32,33 +33,51 @@ func matching(n source.Node, shape *regexp.Regexp, want string) string {
 // header reads all of contract.yaml but records, variants and lifecycles.
 func (l *loader) header(m source.Map) {
 	l.c.Name = matching(m.Need("contract"), contractName, `a name such as "orders-v1"`)
-	doc := m.Need("document").Map("title", "version", "date")
-	l.c.Document = contract.Document{Title: doc.Need("title").Text(), Version: doc.Need("version").Text(),
+	l.types.Strict, l.defaultInbox = m.Get("strict").Bool(), m.Get("inbox")
+	l.baseParts(m.Get("base"))
+	doc := l.stated(m, "document").Map("title", "version", "date")
+	l.c.Document = contract.Document{Title: cmp.Or(doc.Need("title").Text(), l.c.Name), Version: doc.Need("version").Text(),
 		Date: matching(doc.Need("date"), dateText, `a date such as "2026-01-31"`)}
-	broker := m.Need("broker").Map("floor", "hardened", "max_control_line", "max_payload", "margin")
-	l.c.Broker = contract.Broker{Floor: matching(broker.Need("floor"), versionText, `a version such as "2.12"`),
-		Hardened:       matching(broker.Need("hardened"), versionText, `a version such as "2.15.3"`),
-		MaxControlLine: int(broker.Need("max_control_line").Int(512, math.MaxInt32)), Margin: contract.DefaultMargin}
+	l.broker(m.Get("broker"))
+	l.grammars(m.Get("grammars"))
+	l.defaultGrammar(spaceName)
+	if l.asks(partConnID) {
+		l.types.ConnID = l.defaultGrammar(profiles.ConnID)
+	}
+	l.symbols(m.Get("subjects"))
+	l.placement(l.stated(m, "topologies"), m.Get("accounts"))
+	l.thirdParty(m.Get("third-party"))
+	l.kinds(m.Get("kinds"))
+	l.residuals(l.stated(m, "residuals"))
+	l.choices(m.Get("settings"))
+}
+
+// defaultGrammar declares a grammar of the base, unless the contract has its own of that name.
+func (l *loader) defaultGrammar(name string) *contract.Grammar {
+	if l.c.Grammars[name] == nil {
+		l.c.Grammars[name] = l.builtinGrammar(name)
+	}
+	return l.c.Grammars[name]
+}
+
+// broker reads what the contract needs of a server. The base supplies what it leaves out.
+func (l *loader) broker(n source.Node) {
+	keys := []string{"floor", "hardened", "max_control_line", "max_payload", "margin"}
+	broker, defaults := n.Map(keys...), l.builtin("broker").Map(keys...)
+	get := func(key string) source.Node { return cmp.Or(broker.Get(key), defaults.Get(key)) }
+	l.c.Broker = contract.Broker{Floor: matching(get("floor"), versionText, `a version such as "2.12"`),
+		Hardened:       matching(get("hardened"), versionText, `a version such as "2.15.3"`),
+		MaxControlLine: int(get("max_control_line").Int(512, math.MaxInt32)), Margin: contract.DefaultMargin}
 	if n := broker.Get("margin"); n.Given() {
 		l.c.Broker.Margin = int(n.Int(0, math.MaxInt32))
 	}
-	if n := broker.Get("max_control_line"); l.c.Broker.MaxControlLine > 0 && l.c.Broker.MostGate() <= 0 {
+	if n := cmp.Or(broker.Get("max_control_line"), broker.Get("margin")); l.c.Broker.MaxControlLine > 0 && l.c.Broker.MostGate() <= 0 {
 		n.Fail("max_control_line leaves no room for a credential", fmt.Sprint(l.c.Broker.MaxControlLine),
 			fmt.Sprintf("more than the margin of %d and the %d bytes of a client", l.c.Broker.Margin, contract.ConnectOverhead), "")
 	}
 	if n := broker.Get("max_payload"); n.Given() {
 		l.c.Broker.MaxPayload = int(n.Int(512, math.MaxInt32))
 	}
-	l.grammars(m.Need("grammars"))
-	if _, ok := l.c.Grammars[spaceName]; !ok && m.Get("grammars").IsMap() {
-		m.Get("grammars").Fail(fmt.Sprintf("grammar %q is missing", spaceName), "", "the grammar of a space's name", "")
-	}
-	l.symbols(m.Get("subjects"))
-	l.topologies(m.Need("topologies"))
-	l.thirdParty(m.Get("third-party"))
-	l.kinds(m.Get("kinds"))
-	l.residuals(m.Get("residuals"))
-	l.choices(m.Get("settings"))
 }
 
 // gates refuses a policy gate that the transport would refuse first (§13.9: "the policy gate MUST be the tighter of the two"): what
@@ -109,21 +128,24 @@ func (l *loader) residuals(n source.Node) {
 		return
 	}
 	for _, f := range n.Fields() {
-		if !id(f, l.c.Residuals, "residual") {
-			continue
-		}
-		m := f.Value.Map("who", "can", "bound", "covers", "warn", "reaches", "deputy", "cite")
-		r := &contract.Residual{ID: f.Name, Pos: f.Key.Pos(), Who: m.Need("who").Text(), Can: m.Need("can").Text(),
-			Bound: m.Need("bound").Text(), Covers: checkCodes(m.Get("covers")), Warn: l.declaredTopologies(m.Get("warn")),
-			Deputy: deputyClasses(m.Get("deputy")), Cite: profiles.Cite(m.Get("cite"))}
-		l.c.Residuals[f.Name] = r
-		for _, item := range m.Get("reaches").Items() {
-			if t, ok := profiles.Template(item); ok {
-				r.Reaches = append(r.Reaches, t)
-				l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
-			}
+		if id(f, l.c.Residuals, "residual") {
+			l.c.Residuals[f.Name] = l.residual(f)
 		}
 	}
+}
+
+func (l *loader) residual(f source.Field) *contract.Residual {
+	m := f.Value.Map("who", "can", "bound", "covers", "warn", "reaches", "deputy", "cite")
+	r := &contract.Residual{ID: f.Name, Pos: f.Key.Pos(), Who: m.Need("who").Text(), Can: m.Need("can").Text(),
+		Bound: m.Need("bound").Text(), Covers: checkCodes(m.Get("covers")), Warn: l.declaredTopologies(m.Get("warn")),
+		Deputy: deputyClasses(m.Get("deputy")), Cite: profiles.Cite(m.Get("cite"))}
+	for _, item := range m.Get("reaches").Items() {
+		if t, ok := profiles.Template(item); ok {
+			r.Reaches = append(r.Reaches, t)
+			l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
+		}
+	}
+	return r
 }
 
 // checkCodes reads codes of generic audit checks. Which of them exist is for the audit to say, which a loader cannot import.

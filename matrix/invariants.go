@@ -86,7 +86,7 @@ func (l *loader) invariants(files []source.Node) {
 			k := ruleKinds[kind]
 			m := item.Map(ruleKeys(kind)...)
 			inv := &contract.Invariant{Pos: item.Pos(), Overlay: l.overlay, Kind: m.Need("kind").OneOf(contract.SortedKeys(ruleKinds)...),
-				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(m.Need("cite"))}
+				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
 			inv.Code = matching(m.Need("code"), ruleCode, `a letter and three digits, such as "C101"`)
 			if checkCode.MatchString(inv.Code) {
 				m.Get("code").Fail("code "+inv.Code+": A and digits are the generic checks'", "", "another letter", "take one such as C101")

@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"fmt"
+	"math"
 	"path"
 	"strings"
 
@@ -17,15 +18,17 @@ type loader struct {
 	decls []profiles.Decl
 	envs  map[string]*env // of a profile, by name
 	// symbolText are samples of what each symbol becomes.
-	symbolText map[string][]string
-	overlay    bool // the files read now extend the contract that was read before
-	rowAt      map[string]contract.Pos
-	ruleAt     map[string]contract.Pos // of an invariant, by code
-	symbolAt   map[string]contract.Pos
-	bound      map[string]string // names that settings bind, and which
-	kindAt     map[string]source.Node
-	taken      map[string]bool // names that templates of the base use; nil but in an overlay
-	r          *source.Report  // of the files that are read now
+	symbolText   map[string][]string
+	overlay      bool // the files read now extend the contract that was read before
+	rowAt        map[string]contract.Pos
+	ruleAt       map[string]contract.Pos // of an invariant, by code
+	symbolAt     map[string]contract.Pos
+	bound        map[string]string // names that settings bind, and which
+	kindAt       map[string]source.Node
+	taken        map[string]bool // names that templates of the base use; nil but in an overlay
+	r            *source.Report  // of the files that are read now
+	parts        []string        // of the base contract, that this one asks for
+	defaultInbox source.Node
 	// deferred are checks of early declarations against later ones.
 	deferred []func()
 }
@@ -84,7 +87,8 @@ func (l *loader) done(r *source.Report) (*contract.Contract, error) {
 func (l *loader) own(b *bundle) {
 	// 1. Declarations that name nothing else: grammars, kinds, symbols, accounts, residuals, settings.
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
-		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers")
+		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts")
+	l.r = b.r
 	l.header(root)
 	// 2. Resources and consumers, whose templates name symbols.
 	l.resources(b.resources)
@@ -94,10 +98,10 @@ func (l *loader) own(b *bundle) {
 	// 4. What names all of these.
 	l.rows(b.rows)
 	l.roles(root.Get("roles"))
+	l.addBase()
 	l.lifecycles(root.Get("lifecycles"))
 	l.invariants(b.invariants)
 	l.c.Waivers = l.waivers(root.Get("waivers"), true)
-	l.r = b.r
 	l.fixtures(b.fixtures)
 	l.later(l.gates)
 	l.later(l.kindsApart)
@@ -121,11 +125,25 @@ func (l *loader) profiles(files []source.Node) {
 			l.decls = append(l.decls, d)
 			l.declaredAccount(d.Account, nil)
 			l.needs(d.Params)
+			d.MaxPayload = payloadLimit(d.Payload)
 		}
 	}
 	for _, d := range l.decls { // those of a base again: what an overlay declares is in their scope too
 		l.envs[d.Name] = l.profileEnv(d)
+		l.setInbox(d)
 	}
+}
+
+// payloadLimit reads the max_payload of a profile; 0 where it has none.
+func payloadLimit(n source.Node) int64 {
+	if !n.Given() || n.IsInt() {
+		return n.Int(1, math.MaxInt32)
+	}
+	bytes := size(n)
+	if bytes > math.MaxInt32 { // the server keeps it in 32 bits
+		n.Wrong("less than 2GiB")
+	}
+	return bytes
 }
 
 // roles reads which profile the tool takes for its own duties.

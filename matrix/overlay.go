@@ -27,6 +27,7 @@ func (l *loader) extend(b *bundle) {
 		"settings", "lifecycles", "waivers")
 	was := l.before()
 	l.overlay, l.r, l.taken = true, b.r, was.names
+	l.types.ConnID = nil // an overlay declares all parameters of its profiles
 	l.c.Base = &contract.Base{Name: l.c.Name, Symbols: contract.SortedKeys(l.c.Symbols)}
 	l.c.Name = matching(root.Need("contract"), contractName, `a name such as "acme-v1"`)
 	if slices.Contains(EmbeddedNames(), l.c.Name) {

@@ -54,7 +54,7 @@ func (l *loader) resource(f source.Field, base map[string]any, bucket bool) {
 	}
 	m := f.Value.MapRefusing(refused(streamKeys, own), slices.Concat(own, writable(streamKeys))...)
 	r := &contract.Resource{ID: f.Name, Pos: f.Key.Pos(), Bucket: bucket, Home: l.declaredAccount(m.Get("account"), nil),
-		Closed: m.Get("closed").Bool(), Overlay: l.overlay, Update: m.Get("update").Bool(), Delete: m.Get("delete").Bool(), Cite: profiles.Cite(m.Need("cite")), Config: maps.Clone(base)}
+		Closed: m.Get("closed").Bool(), Overlay: l.overlay, Update: m.Get("update").Bool(), Delete: m.Get("delete").Bool(), Cite: profiles.Cite(l.stated(m, "cite")), Config: maps.Clone(base)}
 	l.c.Resources[f.Name] = r
 	maps.Copy(r.Config, settings(m, streamKeys, alias))
 	complete(r.Config, bucket)
@@ -63,7 +63,9 @@ func (l *loader) resource(f source.Field, base map[string]any, bucket bool) {
 	}
 	r.Sync = syncOf(m.Get("sync"), r.Config)
 	r.Protect = protect(m.Get("protect"))
-	r.Name, _ = profiles.Template(m.Need("name"))
+	if r.Name, _ = profiles.Template(l.stated(m, "name")); !m.Get("name").Given() {
+		r.Name = contract.Lit(f.Name)
+	}
 	l.later(func() { l.checkName(m.Get("name"), r.Name, l.spaceEnv()) })
 	if bucket {
 		r.Initial = l.initial(m.Get("initial"))
@@ -164,7 +166,7 @@ func (l *loader) consumer(f source.Field) {
 	}
 	m := f.Value.MapRefusing(refused(consumerKeys, consumerOwn), slices.Concat(consumerOwn, writable(consumerKeys))...)
 	c := &contract.Consumer{ID: f.Name, Pos: f.Key.Pos(), Resource: declared(m.Need("stream"), l.c.Resources, "resource"),
-		Ephemeral: m.Get("ephemeral").Bool(), Standing: m.Get("standing").Bool(), Unique: m.Need("unique").Text(),
+		Ephemeral: m.Get("ephemeral").Bool(), Standing: m.Get("standing").Bool(), Unique: l.stated(m, "unique").Text(),
 		Cite: profiles.Cite(m.Get("cite")), Start: contract.StartAll}
 	l.c.Consumers[f.Name] = c
 	if t, ok := profiles.Template(m.Need("name")); ok && !notOneToken(m.Get("name"), t, samplesOf(t)) {
@@ -178,8 +180,6 @@ func (l *loader) consumer(f source.Field) {
 	}
 	if pull := m.Get("pull"); pull.Given() && !pull.Bool() {
 		pull.Fail("push consumer", "pull: false", "pull: true", "a push consumer's deliver subject is free in the request body")
-	} else if !pull.Given() && f.Value.IsMap() {
-		f.Value.Fail(`missing key "pull"`, "", "pull: true, as push consumers are refused", "")
 	}
 	c.Config = settings(m, consumerKeys, noAliases)
 	c.Config["ack_policy"] = m.Need("ack").OneOf("none", "explicit", "all")

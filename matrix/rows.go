@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 
@@ -55,8 +56,8 @@ func (r *rowReader) identity() {
 	} else if r.row.ID != "" {
 		r.l.rowAt[r.row.ID] = id.Pos()
 	}
-	r.row.Cite = profiles.Cite(r.m.Need("cite"))
-	r.row.Class = r.m.Need("class").OneOf(contract.ClassMediated, contract.ClassDirect)
+	r.row.Cite = profiles.Cite(r.l.stated(r.m, "cite"))
+	r.row.Class = cmp.Or(r.l.stated(r.m, "class").OneOf(contract.ClassMediated, contract.ClassDirect), contract.ClassDirect)
 	r.row.Deny = r.m.Get("effect").OneOf("deny") != ""
 	r.row.Residuals = declaredList(r.m.Get("residuals"), r.l.c.Residuals, "residual")
 	r.row.Waivers = r.l.waivers(r.m.Get("waivers"), false)

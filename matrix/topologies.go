@@ -1,6 +1,7 @@
 package matrix
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
+
+// placement reads the topologies. A contract without any gets one, of its accounts or of the base's.
+func (l *loader) placement(topologies, names source.Node) {
+	if topologies.Given() {
+		if names.Given() {
+			names.Fail("accounts beside topologies", "", "one of them", "each topology lists its accounts")
+		}
+		l.topologies(topologies)
+		return
+	}
+	base := l.builtin("topology").Map("name", "accounts")
+	names = cmp.Or(names, base.Get("accounts"))
+	t := &contract.Topology{Name: base.Get("name").Text(), Pos: names.Pos(), Default: true, Accounts: accounts(names)}
+	if len(t.Accounts) > 0 {
+		l.types.Home = t.Accounts[0]
+	}
+	t.Place, l.c.Topologies = map[string]string{"*": l.types.Home}, []*contract.Topology{t}
+}
 
 func (l *loader) topologies(n source.Node) {
 	var def string

@@ -1,12 +1,14 @@
 package profiles
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -17,6 +19,9 @@ type Decl struct {
 	*contract.Profile
 	Account source.Node
 	Derives []source.Node // of Profile.Derive, by index
+
+	InboxChoice source.Node
+	Payload     source.Node // max_payload
 }
 
 // Parse reads one profile file: a map of profile names to declarations. A broken declaration is reported and still returned, so
@@ -33,16 +38,41 @@ func Parse(root source.Node, scope *Scope) []Decl {
 	return out
 }
 
-func profile(f source.Field, scope *Scope) Decl {
-	m := f.Value.Map("account", "trust", "lifetime", "gate", "subs", "params", "derive", "tags", "family", "cite")
-	p := &contract.Profile{Name: f.Name, Pos: f.Key.Pos()}
-	d := Decl{Profile: p, Account: m.Need("account")}
-	p.Home = d.Account.Text()
-	p.Trust = m.Need("trust").OneOf(contract.TrustUntrusted, contract.TrustSinglePurpose, contract.TrustProvisioning, contract.TrustSystem, contract.TrustSealed)
-	p.Lifetime = lifetime(m.Need("lifetime"))
+// ConnID is the parameter that names the inbox of one connection. Its default is the user's public key.
+const ConnID = "connId"
+
+const defaultLifetime = 30 * 24 * time.Hour
+
+// Stated returns the value of a key that only a strict contract must state.
+func (s *Scope) Stated(m source.Map, key string) source.Node {
+	if s.Strict {
+		return m.Need(key)
+	}
+	return m.Get(key)
+}
+
+// settings reads what a profile says beside its parameters.
+func settings(f source.Field, m source.Map, scope *Scope) Decl {
+	p := &contract.Profile{Name: f.Name, Pos: f.Key.Pos(), Trust: contract.TrustUntrusted}
+	d := Decl{Profile: p, Account: scope.Stated(m, "account"), InboxChoice: m.Get("inbox"), Payload: m.Get("max_payload")}
+	if p.Home = cmp.Or(d.Account.Text(), scope.Home); p.Home == contract.SystemAccount {
+		p.Trust = contract.TrustSystem
+	}
+	p.Trust = cmp.Or(scope.Stated(m, "trust").OneOf(contract.TrustUntrusted, contract.TrustSinglePurpose, contract.TrustProvisioning,
+		contract.TrustSystem, contract.TrustSealed), p.Trust)
+	p.Lifetime = lifetime(scope.Stated(m, "lifetime"))
 	p.Gate = int(m.Get("gate").Int(1, math.MaxInt32))
 	p.Subs = m.Get("subs").Int(1, math.MaxInt32)
+	p.ConnTypes, p.SourceNetworks = connectionTypes(m.Get("connection_types")), sourceNetworks(m.Get("source_networks"))
 	p.Cite = Cite(m.Get("cite"))
+	return d
+}
+
+func profile(f source.Field, scope *Scope) Decl {
+	m := f.Value.Map("account", "trust", "lifetime", "gate", "subs", "params", "derive", "tags", "family", "cite", "inbox",
+		"connection_types", "max_payload", "source_networks")
+	d := settings(f, m, scope)
+	p := d.Profile
 	p.Family = family(m.Get("family"))
 	names := map[string]bool{"space": true}
 	if p.Family != nil {
@@ -52,6 +82,11 @@ func profile(f source.Field, scope *Scope) Decl {
 		if claim(names, e) {
 			p.Params = append(p.Params, scope.Param(e.Name, e.Value))
 		}
+	}
+	if scope.ConnID != nil && !names[ConnID] {
+		names[ConnID] = true
+		p.Params = slices.Insert(p.Params, 0, &contract.Param{Name: ConnID, Pos: p.Pos, Default: contract.DefaultUserKey,
+			Type: &contract.Type{Kind: contract.TypeScalar, Grammar: scope.ConnID}})
 	}
 	Siblings(m.Get("params"), p.Params)
 	for _, e := range m.Get("derive").Fields() {
@@ -155,7 +190,18 @@ func tags(n source.Node, names map[string]bool) []string {
 	return out
 }
 
+// lifetime reads the class with its durations. A duration alone is a standing lifetime.
 func lifetime(n source.Node) contract.Lifetime {
+	if !n.Given() {
+		return contract.Lifetime{Class: contract.LifetimeStanding, Default: defaultLifetime}
+	}
+	if n.IsText() {
+		l := contract.Lifetime{Class: contract.LifetimeStanding, Default: n.Duration()}
+		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // else it is no duration, which is reported
+			n.Fail("lifetime", "zero", "more than zero", "")
+		}
+		return l
+	}
 	m := n.Map("class", "default", "max")
 	l := contract.Lifetime{Class: m.Need("class").OneOf(contract.LifetimeOneShot, contract.LifetimeStanding, contract.LifetimeNone)}
 	def, most := m.Get("default"), m.Get("max")

@@ -13,6 +13,10 @@ import (
 
 // Scope is what a type may name: declared grammars, records, record kinds and resources by id.
 type Scope struct {
+	Strict bool              // the contract must state what others may leave out
+	Home   string            // the account of a profile that names none
+	ConnID *contract.Grammar // if set, a profile that does not declare the parameter [ConnID] gets it
+
 	Grammars  map[string]*contract.Grammar
 	Records   map[string]*contract.Record
 	Kinds     map[string]*contract.Kind

@@ -181,6 +181,7 @@ type Kind struct {
 type Residual struct {
 	ID              string
 	Pos             Pos
+	Builtin         bool // supplied by the base contract
 	Who, Can, Bound string
 	Covers          []string   // codes of the generic checks whose finding on a row with this residual is declared by it
 	Warn            []string   // topologies in which the residual deserves a warning, and not only a note

@@ -1,6 +1,9 @@
 package contract
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Trust classes of a profile, from least to most trusted with the space.
 const (
@@ -41,11 +44,23 @@ type Profile struct {
 	Overlay  bool
 	Builtin  bool // supplied by the base contract, for a duty of the tool
 
+	Inbox Template // the prefix of its inbox, without ".>"; zero where the contract has inbox rows of its own
+
 	ConnTypes      []string // allowed connection types, as a JWT spells them; empty: STANDARD and WEBSOCKET
 	MaxPayload     int64    // in bytes; 0: no limit
 	SourceNetworks []string // CIDR blocks; empty: any address
 
 	Cite string
+}
+
+// InboxFamily is a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It is "" where the profile has no Inbox, or
+// one without a fixed first token.
+func (p *Profile) InboxFamily() string {
+	fixed, _, _ := strings.Cut(p.Inbox.Source+".", "{")
+	if end := strings.LastIndex(fixed, "."); end > 0 {
+		return fixed[:end] + ".>"
+	}
+	return ""
 }
 
 // Family makes one profile of every member of a collection; its parameter is bound to the member.

@@ -7,6 +7,8 @@ type Row struct {
 	ID         string
 	Pos        Pos
 	Overlay    bool
+	Builtin    bool     // supplied by the base contract
+	Short      string   // the key of a policy that the row was expanded from, such as "kv"; "" for a row in the long form
 	Profiles   []string // names, or "*" for every profile
 	Except     []string // beside "*": profiles that do not have the row
 	Deny       bool     // effect: deny

@@ -4,6 +4,7 @@
 # "(fixed here)" marks a name that the specification leaves to the implementation; this contract is where it is fixed.
 
 contract: cotal-v0.5
+strict: true
 
 document:
   title: Cotal Wire Specification

@@ -1,0 +1,96 @@
+package matrix
+
+import (
+	_ "embed"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/profiles"
+)
+
+//go:embed base.yaml
+var baseText []byte
+
+// baseFile is the file name in positions of the base contract.
+const baseFile = "cotalctl/base.yaml"
+
+var parsedBase = sync.OnceValue(func() source.Node { return source.Parse(&source.Report{}, baseFile, baseText) })
+
+// The parts of the base contract that "base:" can ask for.
+const (
+	partInbox     = "inbox"
+	partUserInfo  = "user-info"
+	partDuties    = "duties"
+	partResiduals = "residuals"
+	partConnID    = "connection-id" // for contracts with an inbox row of their own, so "base: true" leaves it out
+)
+
+// builtin returns a top-level value of the base contract.
+func (l *loader) builtin(key string) source.Node {
+	return parsedBase().Reporting(l.r).Map("broker", "topology", "grammars", "duties", "residuals").Get(key)
+}
+
+func (l *loader) builtinGrammar(name string) *contract.Grammar {
+	n := l.builtin("grammars").Map(spaceName, profiles.ConnID).Get(name)
+	g := profiles.Grammar(name, n)
+	g.Pos = n.Pos()
+	return g
+}
+
+// stated returns the value of a key that only a strict contract must state.
+func (l *loader) stated(m source.Map, key string) source.Node { return l.types.Stated(m, key) }
+
+func (l *loader) asks(part string) bool { return slices.Contains(l.parts, part) }
+
+// baseParts reads which parts of the base the contract asks for. Without the key it gets none.
+func (l *loader) baseParts(n source.Node) {
+	usual := []string{partInbox, partUserInfo, partDuties, partResiduals}
+	switch {
+	case n.IsList():
+		l.parts = verbs(n, append(usual, partConnID))
+	case n.Given() && !n.IsBool():
+		n.Wrong("true, or a list such as [inbox, duties]")
+	case n.Bool():
+		l.parts = usual
+	}
+	if l.types.Strict && l.asks(partResiduals) {
+		n.Fail("a strict contract states its own residuals", "", "", "write base: [inbox, user-info, duties], or leave out strict")
+	}
+}
+
+// addBase adds what the contract asked for. It runs after the contract's own profiles, rows and roles are read.
+func (l *loader) addBase() {
+	l.inboxRows()
+	if own := contract.SortedKeys(l.c.Profiles); l.asks(partUserInfo) && len(own) > 0 {
+		l.addRow("USER-INFO", l.builtin("duties").Pos(), own,
+			contract.Op{Kind: contract.OpSystem, Verbs: []string{"request"}, Subject: contract.Lit("USER.INFO")})
+	}
+	if l.asks(partDuties) {
+		l.duties()
+	}
+	l.baseResiduals()
+}
+
+var notInRowID = regexp.MustCompile(`[^A-Z0-9]+`)
+
+// addRow adds a row of the base. Its id is made from name, with a number where that id is taken.
+func (l *loader) addRow(name string, at contract.Pos, holders []string, op contract.Op) *contract.Row {
+	stem := "BASE-" + strings.Trim(notInRowID.ReplaceAllString(strings.ToUpper(name), "-"), "-")
+	row := &contract.Row{ID: stem, Pos: at, Builtin: true, Profiles: holders, Op: op, Class: contract.ClassDirect}
+	for n := 2; l.rowAt[row.ID] != (contract.Pos{}); n++ {
+		row.ID = fmt.Sprintf("%s-%d", stem, n)
+	}
+	l.rowAt[row.ID], l.c.Rows = at, append(l.c.Rows, row)
+	return row
+}
+
+// joinTemplate parses the concatenation of texts that are each a valid template.
+func joinTemplate(texts ...string) contract.Template {
+	t, _ := contract.ParseTemplate(strings.Join(texts, ""))
+	return t
+}

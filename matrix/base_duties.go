@@ -1,0 +1,124 @@
+package matrix
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/profiles"
+)
+
+// dutyPrefix begins the names of the built-in profiles.
+const dutyPrefix = "cotalctl-"
+
+// duties adds a profile with its rows for each role that the contract does not fill itself.
+func (l *loader) duties() {
+	for _, d := range l.decls {
+		if strings.HasPrefix(strings.ToLower(d.Name), dutyPrefix) { // names become file names, which may ignore case
+			l.fail(d.Pos, "", fmt.Sprintf("profile name %q is reserved", d.Name), "", "a name that does not begin with "+dutyPrefix, "")
+		}
+	}
+	own, rows := *l.types, len(l.c.Rows)
+	l.types.Strict, l.types.ConnID = false, l.builtinGrammar(profiles.ConnID)
+	for _, f := range l.builtin("duties").Fields() {
+		if _, filled := l.c.Roles[f.Name]; !filled {
+			l.duty(f.Name, f.Value.Map("profile", "rows"))
+		}
+	}
+	*l.types = own
+	for _, row := range l.c.Rows[rows:] {
+		row.Builtin = true
+	}
+}
+
+func (l *loader) duty(role string, m source.Map) {
+	d := profiles.Parse(m.Get("profile"), l.types)[0]
+	d.Builtin, d.Inbox = true, joinTemplate(subject.Inbox, "_{", profiles.ConnID, "}")
+	l.c.Profiles[d.Name], l.c.Roles[role], l.envs[d.Name] = d.Profile, d.Name, l.profileEnv(d)
+	for _, row := range l.c.Rows {
+		if slices.Contains(row.Profiles, "*") { // the author means the contract's own profiles
+			row.Except = append(row.Except, d.Name)
+		}
+	}
+	l.inboxRow(d.Profile, d.Pos)
+	l.rows([]source.Node{m.Get("rows")})
+	switch role {
+	case contract.RoleProvision:
+		d.Gate = l.c.Broker.MostGate() // it grows with the number of streams
+		l.provisionAccounts(d.Profile)
+		l.provisionStores(d.Profile)
+		l.provisionConsumers(d.Profile)
+	case contract.RoleInspect:
+		d.Gate = l.c.Broker.MostGate()
+		for _, r := range contract.Sorted(l.c.Resources) {
+			l.storeRequest("INSPECT-"+r.ID, d.Profile, r.ID, "STREAM.INFO", "")
+			l.storeRequest("INSPECT-CONSUMERS-"+r.ID, d.Profile, r.ID, "CONSUMER.LIST", "")
+		}
+	}
+}
+
+// storeRequest grants the API request VERB.<stream>TAIL in the account of a resource.
+func (l *loader) storeRequest(name string, p *contract.Profile, resource, verb, tail string) {
+	row := l.addRow(name, p.Pos, []string{p.Name}, contract.Op{Kind: contract.OpAPI, Subject: joinTemplate(verb, ".{baseStore.name}", tail)})
+	row.Each = []contract.Each{{As: "baseStore", Literals: []contract.Literal{{Resource: resource}}}}
+}
+
+// provisionAccounts lets the provisioner read the limits and list the streams of every account, also of one without declared streams.
+func (l *loader) provisionAccounts(p *contract.Profile) {
+	var all []string
+	for _, t := range l.c.Topologies {
+		all = append(all, t.Accounts...)
+	}
+	slices.Sort(all)
+	for _, account := range slices.Compact(all) {
+		for _, request := range []string{"INFO", "STREAM.LIST", "STREAM.NAMES"} {
+			op := contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}
+			l.addRow(request+"-"+account, p.Pos, []string{p.Name}, op).Account = account
+		}
+	}
+}
+
+func (l *loader) provisionStores(p *contract.Profile) {
+	for _, r := range contract.Sorted(l.c.Resources) {
+		add := func(name string, op contract.Op) *contract.Row {
+			op.Resource = r.ID
+			return l.addRow(name+"-"+r.ID, p.Pos, []string{p.Name}, op)
+		}
+		if r.Unmanaged {
+			add("LOOK", contract.Op{Kind: contract.OpStream, Verbs: []string{"info"}})
+			continue
+		}
+		verbs := []string{"create", "info"}
+		if r.Update {
+			verbs = append(verbs, "update")
+		}
+		add("PROVISION", contract.Op{Kind: contract.OpStream, Verbs: verbs}).Residuals = []string{provisioning}
+		for _, record := range r.Initial {
+			add("INITIAL-PUT", contract.Op{Kind: contract.OpKV, Verbs: []string{"put"}, Key: l.initialKey(record.Key)})
+		}
+		if len(r.Initial) > 0 {
+			add("INITIAL-GET", contract.Op{Kind: contract.OpRead, How: "msg-get", Why: "fencing"}).Residuals = []string{provisioning}
+		}
+	}
+}
+
+// initialKey is the key of an initial record, or all keys where it depends on a setting, which a row cannot name.
+func (l *loader) initialKey(key contract.Template) *contract.Template {
+	if slices.ContainsFunc(key.Paths(), func(path []string) bool { return l.bound[path[0]] != "" }) {
+		key = contract.Lit(">")
+	}
+	return &key
+}
+
+func (l *loader) provisionConsumers(p *contract.Profile) {
+	for _, c := range contract.Sorted(l.c.Consumers) {
+		if !c.Standing || c.Resource == "" {
+			continue
+		}
+		op := contract.Op{Kind: contract.OpConsume, Consumer: c.ID, Verbs: []string{"create", "info"}}
+		l.addRow("CONSUMER-"+c.ID, p.Pos, []string{p.Name}, op).Residuals = []string{provisioning}
+	}
+}

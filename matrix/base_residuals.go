@@ -1,0 +1,154 @@
+package matrix
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// provisioning is the residual of the built-in provisioner's rows.
+const provisioning = "BASE-PROVISIONING"
+
+// baseResiduals gives rows the residuals that no permission can remove, unless they declare the same class themselves. The base's own
+// rows always get them. A residual that no row needs is left out.
+func (l *loader) baseResiduals() {
+	classes := map[*contract.Row][]string{}
+	for _, row := range l.c.Rows {
+		if !row.Deny && (row.Builtin || l.asks(partResiduals)) {
+			classes[row] = slices.DeleteFunc(l.redirected(row), func(class string) bool { return l.declares(row, class) })
+		}
+	}
+	for _, f := range l.builtin("residuals").Fields() {
+		r := l.residual(f)
+		r.Builtin = true
+		for row, open := range classes {
+			if slices.ContainsFunc(r.Deputy, func(class string) bool { return slices.Contains(open, class) }) {
+				row.Residuals = append(row.Residuals, r.ID)
+			}
+			if slices.Contains(row.Residuals, r.ID) && l.c.Residuals[r.ID] == nil {
+				l.c.Residuals[r.ID] = r
+			}
+		}
+	}
+}
+
+func (l *loader) declares(row *contract.Row, class string) bool {
+	return slices.ContainsFunc(row.Residuals, func(id string) bool {
+		return l.c.Residuals[id] != nil && slices.Contains(l.c.Residuals[id].Deputy, class)
+	})
+}
+
+// redirected lists the classes of answers that a holder of the row may be able to redirect. Configuring a stream and taking a snapshot
+// are not among them: whoever grants these must declare the risk.
+func (l *loader) redirected(row *contract.Row) []string {
+	op, store := &row.Op, l.c.Resources[row.Op.Resource]
+	kv := func(verb string) bool {
+		return op.Kind == contract.OpKV && store != nil && slices.Contains(op.Verbs, verb)
+	}
+	switch {
+	case op.Kind == contract.OpPublish:
+		return l.redirectedBy(l.coveringPatterns(op.Subject, row.Each))
+	case op.Kind == contract.OpAPI:
+		return l.redirectedBy(l.coveringPatterns(joinTemplate(apiPrefix, op.Subject.Source), row.Each))
+	case op.Kind == contract.OpSystem && slices.Contains(op.Verbs, "request"):
+		return []string{contract.DeputySystem}
+	case op.Kind == contract.OpConsume, kv("watch"):
+		return []string{contract.DeputyAPI, contract.DeputyStatus, contract.DeputyStored}
+	case kv("put"):
+		return publishClasses(store)
+	case op.How == "direct-get", kv("get") && store.Config["allow_direct"] == true:
+		return []string{contract.DeputyPayload}
+	case store != nil:
+		return []string{contract.DeputyAPI}
+	}
+	return nil
+}
+
+// redirectable are the requests whose answers are of a class, by class.
+var redirectable = map[string][]subject.Pattern{
+	contract.DeputyAPI:     {"$JS.API.>", "$JS.*.API.>"},
+	contract.DeputyPayload: {"$JS.API.DIRECT.GET.>", "$JS.*.API.DIRECT.GET.>"},
+	contract.DeputySystem:  {"$SYS.REQ.>"},
+	contract.DeputyStored: {"$JS.ACK.>", "$JS.API.CONSUMER.CREATE.>", "$JS.API.CONSUMER.DURABLE.>", "$JS.API.CONSUMER.MSG.>",
+		"$JS.*.API.CONSUMER.CREATE.>", "$JS.*.API.CONSUMER.DURABLE.>", "$JS.*.API.CONSUMER.MSG.>"},
+}
+
+func (l *loader) redirectedBy(published []subject.Pattern) (classes []string) {
+	for _, class := range contract.SortedKeys(redirectable) {
+		if anyOverlap(published, redirectable[class]) {
+			classes = append(classes, class)
+		}
+	}
+	for _, r := range l.storing(published) {
+		classes = append(classes, publishClasses(r)...)
+	}
+	return classes
+}
+
+func publishClasses(r *contract.Resource) (classes []string) {
+	if r.Config["no_ack"] != true {
+		classes = append(classes, contract.DeputyAck)
+	}
+	if r.Config["allow_msg_schedules"] == true {
+		classes = append(classes, contract.DeputySchedule)
+	}
+	return classes
+}
+
+// storing lists the streams and buckets that may store a subject of the patterns.
+func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
+	return slices.DeleteFunc(contract.Sorted(l.c.Resources), func(r *contract.Resource) bool {
+		stored := r.Subjects
+		if r.Bucket {
+			stored = []contract.Template{joinTemplate("$KV.", r.Name.Source, ".>")}
+		}
+		return !slices.ContainsFunc(stored, func(t contract.Template) bool { return anyOverlap(published, l.coveringPatterns(t, nil)) })
+	})
+}
+
+// coveringPatterns cover the subjects that a template can become in one space. A parameter may be several tokens, so it ends the
+// pattern with ">".
+func (l *loader) coveringPatterns(t contract.Template, each []contract.Each) (out []subject.Pattern) {
+	for _, text := range l.openTexts(t, each) {
+		if known, _, open := strings.Cut(text, ">"); open {
+			text = known + ">"
+		}
+		out = append(out, patterns(text)...)
+	}
+	return out
+}
+
+// openTexts writes out the symbols and literal lists of a template, with ">" for each parameter.
+func (l *loader) openTexts(t contract.Template, each []contract.Each) []string {
+	texts := []string{""}
+	for _, part := range t.Parts {
+		name, values := strings.Join(part.Path, "."), []string{">"}
+		at := slices.IndexFunc(each, func(e contract.Each) bool { return e.As == name && e.Literals != nil })
+		switch {
+		case part.Path == nil:
+			values = []string{part.Lit}
+		case name == spaceName:
+			values = []string{"x"} // as in the samples of symbols
+		case l.symbolText[name] != nil:
+			values = l.symbolText[name]
+		case at >= 0:
+			values = nil
+			for _, literal := range each[at].Literals {
+				if literal.Resource != "" {
+					literal.Text = contract.Lit(">")
+				}
+				values = append(values, l.openTexts(literal.Text, nil)...)
+			}
+		}
+		texts = combine(texts, values)
+	}
+	return texts
+}
+
+func anyOverlap(some, others []subject.Pattern) bool {
+	return slices.ContainsFunc(some, func(p subject.Pattern) bool {
+		return slices.ContainsFunc(others, func(q subject.Pattern) bool { return subject.Overlaps(p, q) })
+	})
+}

@@ -1,0 +1,46 @@
+package profiles
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// oneOrList returns the items of a list, or the value itself.
+func oneOrList(n source.Node) []source.Node {
+	if n.Given() && !n.IsList() {
+		return []source.Node{n}
+	}
+	return n.Items()
+}
+
+// connectionTypes reads how a holder may connect, and spells it as a JWT does.
+func connectionTypes(n source.Node) (types []string) {
+	for _, item := range oneOrList(n) {
+		name := strings.ToUpper(item.OneOf("standard", "websocket", "mqtt", "mqtt_ws", "leafnode", "leafnode_ws"))
+		if name != "" && !slices.Contains(types, name) {
+			types = append(types, name)
+		}
+	}
+	return types
+}
+
+// sourceNetworks reads the CIDR blocks from which a holder may connect.
+func sourceNetworks(n source.Node) (blocks []string) {
+	for _, item := range oneOrList(n) {
+		text := item.Text()
+		if block, err := netip.ParsePrefix(text); err == nil {
+			blocks = append(blocks, block.String())
+		} else if text != "" {
+			hint := ""
+			if address, err := netip.ParseAddr(text); err == nil {
+				hint = fmt.Sprintf("for this one address write %s/%d", address, address.BitLen())
+			}
+			item.Fail("source network", fmt.Sprintf("%q", text), "a CIDR block such as 10.0.0.0/8", hint)
+		}
+	}
+	return blocks
+}
