@@ -88,6 +88,9 @@ func Contract(cfg Config) (*Report, error) {
 	r.addHits(noOwner, r.declared())
 	var samples []*holder.Holder
 	for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
+		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change it
+			continue
+		}
 		for n := range 2 {
 			for u, h := range r.Contract.Samples(profile, n) {
 				o := r.ownerOf(u, h)

@@ -132,7 +132,7 @@ func (l *findings) addHits(o *owner, hits []checks.Hit) {
 		if hit.Ended {
 			o.ended = true
 		}
-		if o.everything {
+		if o.everything && o.holder.AdminRow() == nil { // a declared admin is only a warning, which must not hide an error
 			f.Cause = causeUnderEverything(&f)
 		}
 		l.add(o, f)

@@ -87,7 +87,7 @@ func (t *textWriter) deputies(r *Report) {
 	for i := range r.Deputies {
 		holders[r.Deputies[i].Subject] = true
 	}
-	if len(holders) > 0 && r.Omitted == 0 {
+	if len(holders) > 0 && r.Omitted == 0 && (!r.policy || t.Verbose) {
 		fmt.Fprintf(t, "confused deputy%s: %s can make the server publish (--deputies says what and where)\n",
 			inTopology(r.Deputies), describe.Count(len(holders), "holder"))
 	}

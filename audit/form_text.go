@@ -29,11 +29,12 @@ func (r *Report) WriteText(w io.Writer) error { return r.writeText(w, Render{}) 
 type textWriter struct {
 	*bufio.Writer
 	Render
-	rules map[string]Rule
+	rules  map[string]Rule
+	policy bool // its author knows lines, not row ids
 }
 
 func (r *Report) writeText(w io.Writer, o Render) error {
-	t := &textWriter{bufio.NewWriter(w), o, map[string]Rule{}}
+	t := &textWriter{bufio.NewWriter(w), o, map[string]Rule{}, r.policy}
 	for _, rule := range r.allRules() {
 		t.rules[rule.Code] = rule
 	}
@@ -47,7 +48,9 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 	t.residuals(r)
 	t.accepted(r)
 	t.deputies(r)
-	if r.Skipped > 0 {
+	if r.Skipped > 0 && r.policy && !t.Verbose {
+		t.line("", "  ", "skipped "+describe.Count(r.Skipped, "file")+" of no known format; -v names them")
+	} else if r.Skipped > 0 {
 		t.line("", "  ", r.skipped(t.most(maxNames)))
 	}
 	if r.Omitted > 0 {
@@ -59,14 +62,17 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 
 // headline is the sentence that says how bad it is.
 func (r *Report) headline(groups []*group) string {
-	says := "Nobody may do everything."
+	says, kind := "Nobody may do everything.", "Contract "
+	if r.policy {
+		kind = "Policy "
+	}
 	switch open := r.those(func(f *Finding) bool { return f.headline != "" }); {
 	case len(open) > 0:
 		says = open[0].headline
 	case r.whole && len(groups) > 0 && groups[0].roots[0].Severity == Error:
-		says = "Contract " + r.Contract + " has errors."
+		says = kind + r.Contract + " has errors."
 	case r.whole:
-		says = "Contract " + r.Contract + " has no errors."
+		says = kind + r.Contract + " has no errors."
 	case r.users.everything > 0:
 		says = fmt.Sprintf("%d of %s may do everything.", r.users.everything, describe.Count(len(r.users.seen), "user"))
 	case len(r.users.seen) == 0:
@@ -98,7 +104,7 @@ func (t *textWriter) group(g *group) {
 			t.finding(f)
 		}
 	case alike:
-		t.field("at", where(g.roots))
+		t.field("at", t.where(g.roots))
 	default:
 		t.details(g.roots, messages)
 	}
@@ -144,7 +150,7 @@ func (t *textWriter) details(roots []*Finding, messages []string) {
 		if who := t.who(same, maxDetails); who != t.who(roots, maxDetails) {
 			message = who + ": " + message
 		}
-		t.field("-", strings.TrimSuffix(message+"; at "+where(same), "; at "))
+		t.field("-", strings.TrimSuffix(message+"; at "+t.where(same), "; at "))
 	}
 	if more := len(messages) - maxDetails; more > 0 {
 		t.field("-", fmt.Sprintf("and %d more", more))
@@ -152,7 +158,7 @@ func (t *textWriter) details(roots []*Finding, messages []string) {
 }
 
 // where names the places, rows and entries of findings. It leaves out a file that is named after its user, and the entry of A001.
-func where(found []*Finding) string {
+func (t *textWriter) where(found []*Finding) string {
 	some := func(label string, of func(*Finding) string) string {
 		if list := distinct(found, of); list != nil {
 			return label + describe.Some(list, maxDetails) + "; "
@@ -169,7 +175,7 @@ func where(found []*Finding) string {
 	for _, f := range found {
 		rows = deputy.Union(rows, f.Rows...)
 	}
-	if rows != nil {
+	if rows != nil && !t.policy {
 		text += "row " + describe.Some(rows, maxDetails) + "; "
 	}
 	if first := found[0]; first.Code != checks.AllowAll {

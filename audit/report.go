@@ -115,6 +115,7 @@ type Report struct {
 	why       string
 	problems  contract.Problems
 	rules     []Rule
+	policy    bool            // the contract is a policy file
 	whole     bool            // the contract itself was judged
 	files     map[string]bool // that were read
 	unread    int             // how many files could not be read

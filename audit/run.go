@@ -182,6 +182,7 @@ func (r *run) done() (*Report, error) {
 	out.Schema, out.now, out.rules = Schema, r.Now, AllRules(r.cfg.Contract, r.cfg.Rules)
 	out.Checked.Profiles, out.Checked.Invariants = len(r.profiles), len(out.rules)
 	if c := r.Contract; c != nil {
+		out.policy = c.Policy
 		out.Contract, out.residuals, out.problems = c.Name, c.Residuals, append(out.problems, c.Problems...)
 		out.Checked.Invariants -= len(slices.DeleteFunc(slices.Clone(c.Invariants), func(inv *contract.Invariant) bool { return inv.In(c.Placed.Name) }))
 	}

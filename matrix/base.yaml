@@ -84,3 +84,8 @@ residuals:                               # a contract gets those that one of its
     bound: a credential of five minutes
     deputy: [config]
     covers: [A017, A018, A021]
+  BASE-METADATA:
+    who: the provisioner and the inspector
+    can: read the configuration and state of streams and consumers, and the subjects that they store
+    bound: a credential of five minutes; no message
+    covers: [A018]

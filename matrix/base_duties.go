@@ -54,15 +54,16 @@ func (l *loader) duty(role string, m source.Map) {
 	case contract.RoleInspect:
 		d.Gate = l.c.Broker.MostGate()
 		for _, r := range contract.Sorted(l.c.Resources) {
-			l.storeRequest("INSPECT-"+r.ID, d.Profile, r.ID, "STREAM.INFO", "")
-			l.storeRequest("INSPECT-CONSUMERS-"+r.ID, d.Profile, r.ID, "CONSUMER.LIST", "")
+			l.storeRequest("INSPECT-"+r.ID, d.Profile, r.ID, "STREAM.INFO")
+			l.storeRequest("INSPECT-CONSUMERS-"+r.ID, d.Profile, r.ID, "CONSUMER.LIST")
 		}
 	}
 }
 
-// storeRequest grants the API request VERB.<stream>TAIL in the account of a resource.
-func (l *loader) storeRequest(name string, p *contract.Profile, resource, verb, tail string) {
-	row := l.addRow(name, p.Pos, []string{p.Name}, contract.Op{Kind: contract.OpAPI, Subject: joinTemplate(verb, ".{baseStore.name}", tail)})
+// storeRequest grants the API request VERB.<stream> in the account of a resource.
+func (l *loader) storeRequest(name string, p *contract.Profile, resource, verb string) {
+	row := l.addRow(name, p.Pos, []string{p.Name}, contract.Op{Kind: contract.OpAPI, Subject: joinTemplate(verb, ".{baseStore.name}")})
+	row.Residuals = []string{seesMetadata}
 	row.Each = []contract.Each{{As: "baseStore", Literals: []contract.Literal{{Resource: resource}}}}
 }
 
@@ -76,7 +77,8 @@ func (l *loader) provisionAccounts(p *contract.Profile) {
 	for _, account := range slices.Compact(all) {
 		for _, request := range []string{"INFO", "STREAM.LIST", "STREAM.NAMES"} {
 			op := contract.Op{Kind: contract.OpAPI, Subject: contract.Lit(request)}
-			l.addRow(request+"-"+account, p.Pos, []string{p.Name}, op).Account = account
+			row := l.addRow(request+"-"+account, p.Pos, []string{p.Name}, op)
+			row.Account, row.Residuals = account, []string{seesMetadata}
 		}
 	}
 }
@@ -88,7 +90,7 @@ func (l *loader) provisionStores(p *contract.Profile) {
 			return l.addRow(name+"-"+r.ID, p.Pos, []string{p.Name}, op)
 		}
 		if r.Unmanaged {
-			add("LOOK", contract.Op{Kind: contract.OpStream, Verbs: []string{"info"}})
+			add("LOOK", contract.Op{Kind: contract.OpStream, Verbs: []string{"info"}}).Residuals = []string{seesMetadata}
 			continue
 		}
 		verbs := []string{"create", "info"}

@@ -8,8 +8,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// provisioning is the residual of the built-in provisioner's rows.
-const provisioning = "BASE-PROVISIONING"
+// The residuals that the rows of the duties name.
+const (
+	provisioning = "BASE-PROVISIONING"
+	seesMetadata = "BASE-METADATA"
+)
 
 // baseResiduals gives rows the residuals that no permission can remove, unless they declare the same class themselves. The base's own
 // rows always get them. A residual that no row needs is left out.

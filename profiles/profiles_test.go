@@ -90,7 +90,7 @@ func TestParseErrors(t *testing.T) {
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {dotted: a, wildcards: {tail: true}, as-token: {'.': '_'}}}}": "wildcards and as-token exclude each other",
 	} {
 		r := &source.Report{}
-		Parse(source.Parse(r, "f", []byte(in)), &Scope{})
+		Parse(source.Parse(r, "f", []byte(in)), &Scope{Strict: true})
 		if err := r.Err(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", in, err, want)
 		}

@@ -15,7 +15,7 @@ var clientChecks = []*Check{{
 	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests and has no " +
 		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072).",
 	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
-	Limits: "Inboxes are guessed from their names. Requests to the application's own services are not recognised.",
+	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
 }, {
 	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
 	Shown: true, Set: missingHalves,
@@ -49,6 +49,7 @@ var clientChecks = []*Check{{
 var inboxLike = regexp.MustCompile(`(?i)^[_*>]|inbox|repl|resp|answer`)
 
 func uselessGrants(s *Set) (hits []Hit) {
+	hits = s.unservedRequests()
 	hasInbox := s.Pub.Open()
 	for g := range s.Allows(subject.Pub, subject.Sub) {
 		grants := len(s.Denied(g)) == 0

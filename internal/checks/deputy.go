@@ -121,7 +121,8 @@ func staleClasses(ctx *Context, samples []*holder.Holder) (hits []Hit) {
 		classes, sampled := given[row.ID]
 		for r := range ctx.Contract.ResidualsOf(row.ID) {
 			for _, class := range r.Deputy {
-				hits = append(hits, when(sampled && !slices.Contains(classes, class), Hit{Subject: strings.Join(row.Profiles, ", "), Rows: []string{row.ID},
+				hits = append(hits, when(sampled && !r.Builtin && !slices.Contains(classes, class), Hit{Subject: strings.Join(row.Profiles, ", "),
+					Rows: []string{row.ID},
 					Says: "its residual " + r.ID + " declares the deputy class " + class + ", which no entry of the row gives",
 					Was:  "its residual " + r.ID + " declares that the server can be made to place " + class + "; no entry of the row does that"})...)
 			}

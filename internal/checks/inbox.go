@@ -11,7 +11,7 @@ var inboxChecks = []*Check{{
 	Code: "A002", Severity: Error, Title: "can read the answers that others get", Cite: fact("an-inbox-is-an-ordinary-subject"),
 	Brief: "reads the answers that others get", Set: foreignInboxes,
 	Why: "Replies carry data and nonces. A user can read the replies to others if it may subscribe to `_INBOX.>`, to another user's prefix, " +
-		"or to a wildcard that reaches them, such as `*.x.>`.",
+		"or to a wildcard that reaches them, such as `*.x.>`. An inbox that profiles share by their `inbox:` is a warning.",
 	Fix:    "give each connection an inbox prefix of its own, _INBOX_<nonce>.>, and connect with it",
 	Limits: "Two credentials with the same nonce are each judged alone. Only prefixes that begin with `_INBOX` are known as inboxes.",
 }, {
@@ -28,16 +28,23 @@ var inboxChecks = []*Check{{
 	Limits: "Whether the user can learn the random inbox subject is not checked. Every receiver of a request learns it.",
 }}
 
+const (
+	readsAnswers = "reads the answers to every connection whose inbox it matches"
+	foreignInbox = "subscribes the inbox of another connection, its own is "
+)
+
 func foreignInboxes(s *Set) (hits []Hit) {
-	const shared = "reads the answers to every connection whose inbox it matches"
+	if declared := s.Inbox(); declared != "" {
+		return s.declaredInboxes(declared)
+	}
 	own := "not known"
 	if nonce := s.Nonce(); nonce != "" {
 		own = holder.OwnInbox + nonce + ".>"
 	}
 	for g := range s.Allows(subject.Sub) {
-		targets := []target{{subject.Sub, "_INBOX.{}.>", shared}, {subject.Sub, "_INBOX_{}.>", shared}}
+		targets := []target{{subject.Sub, "_INBOX.{}.>", readsAnswers}, {subject.Sub, "_INBOX_{}.>", readsAnswers}}
 		if first, _, _ := strings.Cut(string(g.Pattern), "."); begins(g, holder.OwnInbox) && first+".>" != own {
-			targets = []target{{subject.Sub, "*.>", "subscribes the inbox of another connection, its own is " + own}}
+			targets = []target{{subject.Sub, "*.>", foreignInbox + own}}
 		}
 		hits = append(hits, s.reaching([]subject.Grant{g}, targets...)...)
 	}

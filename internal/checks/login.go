@@ -88,7 +88,7 @@ func ofJWT(check func(*Context, *inventory.User) []Hit) func(*Context, *inventor
 
 var clientTypes = []string{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
 
-// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges.
+// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges: then its profile must declare the type.
 func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.May == nil || u.May.Unknown || ctx.Contract == nil && !u.Admits(clientTypes...) {
 		return nil
@@ -97,9 +97,13 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.Expansion != nil {
 		where = "; it stands in the scope of the signing key " + u.JWT.Issuer
 	}
+	want := clientTypes
+	if p := ctx.Contract.ProfileOf(u); p != nil && len(p.ConnTypes) > 0 {
+		want = p.ConnTypes
+	}
 	for _, t := range u.Types {
-		if !slices.Contains(clientTypes, strings.ToUpper(t)) {
-			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want STANDARD and WEBSOCKET only", t) + where}}
+		if !slices.Contains(want, strings.ToUpper(t)) {
+			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want %s only", t, strings.Join(want, " and ")) + where}}
 		}
 	}
 	return when(len(u.Types) == 0, Hit{Says: "may connect as a leaf node: no connection types are set" + where,

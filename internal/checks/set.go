@@ -32,6 +32,9 @@ func RunSet(h *holder.Holder) (hits []Hit) {
 			hits = append(hits, s.accepted(c.Complete(hit)))
 		}
 	}
+	if h.Contract.IsPolicy() {
+		return s.inPolicyTerms(hits)
+	}
 	return hits
 }
 

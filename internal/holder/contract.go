@@ -183,3 +183,6 @@ func (c *Contract) Declaring(row, class string) (ids []string) {
 	}
 	return ids
 }
+
+// IsPolicy reports whether the contract was loaded from a policy file. The contract may be nil.
+func (c *Contract) IsPolicy() bool { return c != nil && c.Policy }

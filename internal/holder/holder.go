@@ -128,6 +128,19 @@ func (h *Holder) Trust() string {
 	return h.Profile.Trust
 }
 
+// AdminRow returns a row that "admin: true" of a policy gives the holder's profile, or nil.
+func (h *Holder) AdminRow() *contract.Row {
+	if h.Profile == nil || !h.Contract.IsPolicy() {
+		return nil
+	}
+	for _, row := range h.Contract.Rows {
+		if row.Short == "admin" && row.Holds(h.Profile.Name) {
+			return row
+		}
+	}
+	return nil
+}
+
 // InDataPath reports whether the holder is a user with known permissions that can reach stored data. A system user without a profile
 // is not: nothing is stored in the system account.
 func (h *Holder) InDataPath() bool {
@@ -151,6 +164,9 @@ func InboxParam(p *contract.Profile) string {
 func (h *Holder) Nonce() (nonce string) {
 	if param := InboxParam(h.Profile); param != "" && h.Identity[param] != "" {
 		return h.Identity[param]
+	}
+	if h.Inbox() != "" {
+		return h.inboxToken(InboxParam(h.Profile))
 	}
 	for _, e := range h.Sub.Allow {
 		first, _, _ := strings.Cut(string(e.Pattern), ".")

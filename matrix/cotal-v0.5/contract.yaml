@@ -5,6 +5,7 @@
 
 contract: cotal-v0.5
 strict: true
+base: [connection-id]                    # §2, §13.2: every profile has connId, the user's public key or a nonce of at least 128 bits
 
 document:
   title: Cotal Wire Specification
@@ -16,7 +17,6 @@ subjects:
 
 broker:
   floor: "2.12"
-  hardened: "2.15.3"                     # closes the reply-under-$JS hole of 2.15.2
   max_control_line: 65536                # §13.12: the CONNECT line carries the largest credential of the fixture set
   max_payload: 270336                    # §13.12: an artifact of 256 KiB is one message, and 8 KiB are for its envelope and headers
 
@@ -66,9 +66,6 @@ grammars:
   epoch:                                 # §13.1: unsigned, no leading zero, so that equality of tokens is equality of epochs
     token: "0|[1-9][0-9]{0,15}"
     hint: "0, or a decimal number without leading zeros"
-  connId:                                # §2, §13.2: at least 128 bits; the user's public key, or a nonce chosen by the client
-    token: "[A-Za-z0-9_-]{22,64}"
-    hint: "22 to 64 of A-Z a-z 0-9 _ - with at least 128 bits of randomness"
   accountKey:                            # public key of an account, as $SYS subjects carry it
     token: "A[A-Z2-7]{55}"
     hint: "the account's public key: A and 55 of A-Z 2-7"

@@ -434,7 +434,6 @@ consumers:
     name: "chathist_{owner}-{actor}-{uid}"
     stream: CHAT
     ephemeral: true
-    pull: true
     start: all
     ack: none
     max_deliver: -1
@@ -447,7 +446,6 @@ consumers:
     name: "dm_{owner}-{actor}-{uid}"
     stream: DM
     filter: "{P}.inst.{owner}.{actor}.>"
-    pull: true
     start: after-frontier                # §8: ByStartSequence, activationFrontier + 1; never all
     ack: explicit
     ack_wait: 60000ms
@@ -461,7 +459,6 @@ consumers:
     name: "dlv_{owner}-{actor}-{uid}"
     stream: DLV
     filter: "{P}.dlv.{owner}.{actor}.{uid}"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60000ms
@@ -473,7 +470,6 @@ consumers:
     name: "svc_{role}"
     stream: TASK
     filter: "{P}.svc.{role}.>"
-    pull: true
     start: all                           # work queue; successive holders drain one pool (§8)
     ack: explicit
     ack_wait: 60000ms
@@ -486,7 +482,6 @@ consumers:
     stream: CHAT
     filter: "{P}.chat.>"
     standing: true
-    pull: true
     start: all                           # recreated over a filled stream it must miss nothing; copies are deduplicated by id
     ack: explicit
     ack_wait: 60s
@@ -499,7 +494,6 @@ consumers:
     stream: INBOX
     filter: "{P}.dinbox.>"
     standing: true
-    pull: true
     start: all
     ack: explicit                        # after the copy is in DLV, a per-member store with the same semantics
     ack_wait: 60s
@@ -515,7 +509,6 @@ consumers:
     name: "canon_{endpoint}"
     stream: EPJ
     filter: "{P}.epj.{endpoint}.>"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -528,7 +521,6 @@ consumers:
     name: "pool_{endpoint}_{pool}"
     stream: EPW
     filter: "{P}.epw.{endpoint}.{pool}.>"
-    pull: true
     start: all                           # work queue
     ack: explicit
     ack_wait: 60s                        # redelivery to the owner, never the lease (§13.5)
@@ -541,7 +533,6 @@ consumers:
     name: "timerw_{space}"
     stream: EPT_REQ
     filter: "{P}.ept.*.*.*.*.schedule"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -553,7 +544,6 @@ consumers:
     name: "recw_{space}-{kind}"
     stream: EPR
     filter: "{P}.epr.*.*.*.{kind}.>"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -566,7 +556,6 @@ consumers:
     name: "eff_{endpoint}"
     stream: EPF
     filter: "{P}.epf.{endpoint}.dec.>"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -579,7 +568,6 @@ consumers:
     name: "dec_{uid}-{r.endpoint}"
     stream: EPF
     filter: "{P}.epf.{r.endpoint}.dec.{owner}.{actor}.{uid}.>"
-    pull: true
     start: all                           # the uid in the filter is never reused: no predecessor's fact can carry it
     ack: explicit
     ack_wait: 60s
@@ -591,7 +579,6 @@ consumers:
     name: "goal_{uid}-{r.endpoint}"
     stream: EPF
     filter: "{P}.epf.{r.endpoint}.goal.{owner}.{actor}.{uid}.>"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -602,7 +589,6 @@ consumers:
   eveD:                                  # its filter is the row's: below ev, or the holder's own goals
     name: "eve_{uid}-{r.endpoint}-{r.gid}-{r.n}"
     stream: EPE
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -613,7 +599,6 @@ consumers:
   recD:
     name: "rec_{uid}-{r.gid}-{r.n}"
     stream: records
-    pull: true
     start: all                           # history 1: the last of each key
     ack: explicit
     ack_wait: 60s
@@ -627,7 +612,6 @@ consumers:
     name: "fire_{instance}-{endpoint}"
     stream: EPT
     filter: "{P}.ept.{endpoint}.{instance}.*.*.fire"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -639,7 +623,6 @@ consumers:
     name: "wfj_{runId}_{takeoverId}"
     stream: WFJ
     filter: "{P}.wfj.{runId}"
-    pull: true
     start: all
     ack: explicit
     ack_wait: 60s
@@ -654,7 +637,6 @@ consumers:
     stream: auth
     filter: "$KV.{auth.bucket}.>"
     ephemeral: true
-    pull: true
     start: all
     ack: none
     max_deliver: -1
@@ -668,7 +650,6 @@ consumers:
     stream: records
     filter: "$KV.{records.bucket}.oblig.>"
     ephemeral: true
-    pull: true
     start: all
     ack: none
     max_deliver: -1

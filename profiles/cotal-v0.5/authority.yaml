@@ -3,9 +3,7 @@
 auth:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     owner:
       grammar: owner
@@ -14,9 +12,6 @@ auth:
       grammar: actor
       default: auth
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
@@ -26,27 +21,16 @@ auth:
 auth-barrier:                            # the sole writer of the plane claim
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.13; §13.9 Credential ledger"
 
 auth-listener:                           # the endpoint rail of the auth service: asks and answers, executes nothing
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     instance: instance
     epoch: epoch
-    connId:
-      grammar: connId
-      default: user-key
   tags: [instance]
   cite: "§13.9 Auth endpoint rail"
 
@@ -63,9 +47,6 @@ retirement-requester:                    # one request, about one incarnation
     tOwner: owner
     tActor: actor
     tUid: uid
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
@@ -89,9 +70,6 @@ retirement-cleaner:
     endpoint: endpoint
     pools:                               # the operation's discovered inventory, never a hint
       list: pool
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     principal: "{owner}.{actor}"
   tags: [owner, actor, principal]
@@ -111,9 +89,6 @@ retirement-executor:
     endpoint: endpoint
     pools:
       list: pool
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     principal: "{owner}.{actor}"
   tags: [owner, actor, principal]
@@ -132,9 +107,6 @@ drain-applier:
     actor: actor
     commit:
       record: commit-key
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     principal: "{owner}.{actor}"
   tags: [owner, actor, principal]
@@ -157,9 +129,6 @@ drain-reconciler:
     cActor: actor
     cUid: uid
     id: id
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     principal: "{owner}.{actor}"
   tags: [owner, actor, principal]
@@ -179,9 +148,6 @@ drain-canceller:
     endpoint: endpoint
     completion:
       record: completion
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     principal: "{owner}.{actor}"
   tags: [owner, actor, principal]
@@ -194,13 +160,7 @@ drain-canceller:
 callout:
   account: callout
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§10 Auth callout"
 
 sentinel:                                # admits to the callout and to nothing else: neither direction, no inbox
@@ -210,8 +170,4 @@ sentinel:                                # admits to the callout and to nothing 
     class: standing
     default: 24h
     max: 720h
-  params:
-    connId:                              # keys nothing, as no row is granted
-      grammar: connId
-      default: user-key
   cite: "§10 Auth callout"

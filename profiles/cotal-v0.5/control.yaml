@@ -6,9 +6,7 @@
 endpoint-serve:                          # one instance, in one process epoch
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   gate: 16384                            # §13.9: the maximum-command serve credential is one of the fixtures
   params:
     owner:                               # owner, actor: whom a connection sweep attributes it to (§13.1 epgate principal)
@@ -22,9 +20,6 @@ endpoint-serve:                          # one instance, in one process epoch
       also: name                         # as a serve file calls it: it is the service's own name there
     instance: instance
     epoch: epoch
-    connId:
-      grammar: connId
-      default: user-key
     commands:                            # the registered ones; describe comes of itself, and cancel where one is an action
       list: serve-command
       unique: name                       # §13.6: a command name is declared once
@@ -49,70 +44,45 @@ endpoint-serve:                          # one instance, in one process epoch
 canonicalizer:                           # the endpoint's singleton
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
     pools:                               # of a virtual endpoint: whose occupancy an admission counts (§13.6)
       list: pool
       optional: true
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.4; §13.9 Canonicalizer consume"
 
 commit:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.9 Result facts, Claim / action / checkpoint commits"
 
 goal-writer:                             # commit and bind, where an endpoint accepts actions itself
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.7 goalidx; §13.9"
 
 admission-mediator:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.8; §13.9 Acceptance obligation"
 
 activator:                               # watches one pool's occupancy; the start of an instance is no broker grant
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
     pool: pool
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.6 Virtual endpoints; §13.9 Virtual-endpoint activation watch"
 
 registration:
@@ -124,22 +94,14 @@ registration:
   params:
     endpoint: endpoint
     instance: instance
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.9 Governance head"
 
 run-records:                             # the standing half of a run driver (D14)
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§14.6; §13.9 Writer table"
 
 # ---- one per space ----------------------------------------------------------------------------------------------------------------
@@ -147,25 +109,13 @@ run-records:                             # the standing half of a run driver (D1
 contract-publisher:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.9 Contract-artifact publication"
 
 timer-writer:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.9 Timer request consume"
 
 # Split and readable are exactly the kinds that instances write through their ingress rail: svc, goal, cp, and what a contract of
@@ -179,13 +129,7 @@ record-writer:
         readable: true
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.9 Record writer consume"
 
 # Reads for callers and answers on their reply rails. It hears their requests with a serve credential of the same endpoint,
@@ -193,9 +137,7 @@ record-writer:
 read-mediator:
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     endpoint: endpoint
     instance: instance
@@ -204,9 +146,6 @@ read-mediator:
       list: caller-readers
       unique: uid                        # §13.1: of one lifecycle; the durables of events and records carry no more
       optional: true
-    connId:
-      grammar: connId
-      default: user-key
   tags: [endpoint, instance]
   cite: "§13.9 Mediated reads, Caller durable reads"
 
@@ -216,34 +155,18 @@ space-operator:
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.9 Writer table signer"
 
 handle-writer:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.9 Writer table handle"
 
 mapping-reader:
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "§13.9 Mediated reads; §13.12 records"
 
 # ---- one lifecycle, session, run --------------------------------------------------------------------------------------------------
@@ -260,9 +183,6 @@ lifecycle-minter:                        # one operation on one alias; owner, ac
     uid: uid
     retirement:                          # the operation is a retirement, whose barrier records the frontier
       bool: false
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.1; §13.9 Lifecycle mapping"
 
 session-caller:
@@ -276,9 +196,6 @@ session-caller:
     endpoint: endpoint
     sessionId: id
     epoch: epoch                         # of the serving instance
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 session-serve:
@@ -292,23 +209,15 @@ session-serve:
     endpoint: endpoint
     sessionId: id
     epoch: epoch
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 run-driver:                              # one takeover of one run
   account: authority
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     runId: runId
     takeoverId: takeoverId
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§14.6"
 
 run-purger:
@@ -317,8 +226,4 @@ run-purger:
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§14.4 Retirement"

@@ -9,9 +9,6 @@ provisioner:
     class: one-shot
     default: 5m
   params:
-    connId:
-      grammar: connId
-      default: user-key
     owner:                               # owner, actor, uid: the lifecycle whose durables it creates, if it is to create any
       grammar: owner
       optional: true
@@ -51,17 +48,12 @@ deprovisioner:                           # pinned to one retired lifecycle: it c
     readers:
       list: reader
       optional: true
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B deprovisioner; §13.1 Cross-plane scoping"
 
 supervisor:                              # serves the endpoint manager; calls the admin commands of delivery
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     owner:
       grammar: owner
@@ -72,9 +64,6 @@ supervisor:                              # serves the endpoint manager; calls th
     uid: uid
     instance: instance
     epoch: epoch
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     endpoint: manager                    # the serve rows that it shares with every endpoint
     cT: "{owner}.{actor}.{uid}"
@@ -85,9 +74,7 @@ supervisor:                              # serves the endpoint manager; calls th
 delivery:                                # serves the endpoint delivery: fan-out, trusted reader, membership
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
+  lifetime: 24h
   params:
     owner:                               # owner, actor: whom a connection sweep attributes it to (§13.1); no row reads them
       grammar: owner
@@ -97,9 +84,6 @@ delivery:                                # serves the endpoint delivery: fan-out
       default: delivery
     instance: instance
     epoch: epoch
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     endpoint: delivery                   # the serve rows that it shares with every endpoint
     principal: "{owner}.{actor}"
@@ -109,13 +93,7 @@ delivery:                                # serves the endpoint delivery: fan-out
 membership-rw:
   account: space
   trust: single-purpose
-  lifetime:
-    class: standing
-    default: 24h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 24h
   cite: "App. B membership-rw"
 
 purger:
@@ -124,10 +102,6 @@ purger:
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Scoped host profiles"
 
 teardown:
@@ -136,10 +110,6 @@ teardown:
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Scoped host profiles"
 
 channel-writer:
@@ -148,10 +118,6 @@ channel-writer:
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Scoped host profiles"
 
 control-caller-privileged:               # creates; reaches no other agent
@@ -164,9 +130,6 @@ control-caller-privileged:               # creates; reaches no other agent
     owner: owner
     actor: actor
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
@@ -183,9 +146,6 @@ control-caller-admin:                    # acts on agents of every owner
     owner: owner
     actor: actor
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
@@ -202,9 +162,6 @@ deployer:                                # creates, and takes back what its own 
     owner: owner
     actor: actor
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
@@ -217,10 +174,6 @@ inspector:                               # the half of a doctor's view that only
   lifetime:
     class: one-shot
     default: 5m
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.12 operator assertion (fixed here)"
 
 replica-scaler:                          # raises the number of replicas of what takes no other update (ADR 39)
@@ -230,10 +183,6 @@ replica-scaler:                          # raises the number of replicas of what
     class: one-shot
     default: 60s
     max: 60s
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.12 Retention floor (fixed here)"
 
 schedule-probe:                          # arms one schedule where the timers stand, and hears it fire
@@ -242,8 +191,4 @@ schedule-probe:                          # arms one schedule where the timers st
   lifetime:
     class: one-shot
     default: 60s
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.12 operator assertion, timer scheduling (fixed here)"

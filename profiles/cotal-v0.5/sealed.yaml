@@ -6,10 +6,6 @@ auth-scanner:
   trust: sealed
   lifetime:
     class: none
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.9 Auth-ledger enumeration; §13.13"
 
 records-scanner:
@@ -17,8 +13,4 @@ records-scanner:
   trust: sealed
   lifetime:
     class: none
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "§13.9 Obligation enumeration; §13.13"

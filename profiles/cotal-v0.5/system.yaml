@@ -3,13 +3,8 @@
 membership-observer:                     # the broker's view of the connections of one account
   account: system
   trust: system
-  lifetime:
-    class: standing
-    default: 720h
+  lifetime: 720h
   params:
-    connId:
-      grammar: connId
-      default: user-key
     account:                             # public key of the space's account
       grammar: accountKey
       optional: true
@@ -18,25 +13,13 @@ membership-observer:                     # the broker's view of the connections 
 connection-evictor:
   account: system
   trust: system
-  lifetime:
-    class: standing
-    default: 720h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 720h
   cite: "App. B evictPrincipal"
 
 doctor:
   account: system
   trust: system
-  lifetime:
-    class: standing
-    default: 720h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 720h
   cite: "§13.12 operator assertion (fixed here)"
 
 # Ours: a space is an account (§9), and an account reaches a running broker as a JWT pushed into its resolver. The holder
@@ -44,11 +27,5 @@ doctor:
 claims-pusher:
   account: system
   trust: system
-  lifetime:
-    class: standing
-    default: 720h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
+  lifetime: 720h
   cite: "§9 Account = space (fixed here)"

@@ -13,9 +13,6 @@ agent:
     owner: owner
     actor: actor
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
     role:
       grammar: role
       optional: true
@@ -52,10 +49,6 @@ observer:
     class: standing
     default: 24h
     max: 720h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Observer"
 
 admin:
@@ -65,10 +58,6 @@ admin:
     class: standing
     default: 24h
     max: 720h
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Admin"
 
 operator:                                # a human's command line: send, direct message, presence, as oneself
@@ -80,9 +69,6 @@ operator:                                # a human's command line: send, direct 
   params:
     owner: owner
     actor: actor
-    connId:
-      grammar: connId
-      default: user-key
     allowPublish:
       list: channel
       optional: true
@@ -97,10 +83,6 @@ probe:                                   # connects, and that is all
   lifetime:
     class: one-shot
     default: 60s
-  params:
-    connId:
-      grammar: connId
-      default: user-key
   cite: "App. B Scoped host profiles"
 
 redeemed:                                # what the redemption of a capability handle mints (§13.6): its grants, and the rail of their replies
@@ -115,9 +97,6 @@ redeemed:                                # what the redemption of a capability h
     owner: owner                         # owner, actor, uid: the handle's holder, who alone may redeem it
     actor: actor
     uid: uid
-    connId:
-      grammar: connId
-      default: user-key
     capabilities:
       list: conferred
       optional: true

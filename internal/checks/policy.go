@@ -1,0 +1,78 @@
+package checks
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// inherent lists, for each key of a policy, the checks that fire on what the key is documented to grant. The author can change
+// nothing about these, so they are not reported. The table does not apply to rows in the long form or to entries that no row gives.
+var inherent = map[string][]string{
+	"consume": {"A014", "A018", "A019"},
+	"read":    {"A014", "A016", "A017", "A018", "A021"},
+	"kv":      {"A014", "A016", "A017", "A018", "A021", "A024"},
+	"object":  {"A014", "A016", "A017", "A018", "A021", "A024"},
+	"inspect": {"A016", "A018"},
+	"manage":  {"A017", "A018", "A021", "A070"},
+}
+
+// inPolicyTerms keeps the hits that the author of a policy can act on, and words them for that reader.
+func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
+	admin := s.AdminRow()
+	for _, hit := range hits {
+		switch {
+		case hit.Code == NotAsCompiled:
+			hit.Fix = "mint it again, after cotalctl apply if the policy has changed; revoke this one"
+			if !hit.Grant.Deny {
+				hit.Says = "the policy does not let profile " + s.Profile.Name + " " + hit.Grant.Dir.Verb() + " this"
+			}
+		case admin != nil && hit.Code == AllowAll:
+			hit.Severity, hit.At = Warning, admin.Pos
+			hit.Fix = "keep admin: true for people, with a short expires:, and name what programs may do"
+		case admin != nil && hit.Code != Unjudged, hit.Code == Residual, hit.DeclaredBy != "", s.isInherent(hit):
+			continue
+		case hit.Code == "A070" && len(hit.Rows) == 0 && s.Profile != nil: // A011 reports the entry
+			continue
+		case hit.Code == "A070":
+			hit.Says = "can make the server publish on any subject of its account, by a grant that no key of the policy gives"
+			hit.Fix = "say what it is for with a key of the policy, such as manage:, or remove the grant"
+		case hit.Code == "A033" && s.fromKeys(hit, "serve"):
+			hit.Says, hit.At = "serve lets it write to the shared inbox of any client, asked or not", s.policyLine(hit.Grant)
+			hit.Fix = "give those who request it a private inbox"
+		}
+		kept = append(kept, hit)
+	}
+	return kept
+}
+
+func (s *Set) isInherent(hit Hit) bool {
+	var keys []string
+	for _, key := range contract.SortedKeys(inherent) {
+		if slices.Contains(inherent[key], hit.Code) {
+			keys = append(keys, key)
+		}
+	}
+	return s.fromKeys(hit, keys...)
+}
+
+// fromKeys reports whether one of the keys gives the entry of a hit, and no row in the long form has a part in it.
+func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
+	for _, id := range hit.Rows {
+		row := s.Contract.Row[id]
+		if row == nil || row.Short == "" {
+			return false
+		}
+		found = found || slices.Contains(keys, row.Short)
+	}
+	return found
+}
+
+// policyLine is where a policy gives an entry. It is zero under any other contract.
+func (s *Set) policyLine(g subject.Grant) contract.Pos {
+	if rows := s.Rows[g]; s.Contract.IsPolicy() && len(rows) > 0 && s.Contract.Row[rows[0]] != nil {
+		return s.Contract.Row[rows[0]].Pos
+	}
+	return contract.Pos{}
+}
