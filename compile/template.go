@@ -104,7 +104,12 @@ func (t *Template) Scope(key, role, description string, profile *contract.Profil
 	if profile.Subs > 0 {
 		us.Template.Subs = profile.Subs
 	}
-	us.Template.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
+	if profile.MaxPayload > 0 {
+		us.Template.Payload = profile.MaxPayload
+	}
+	us.Template.Src = append(us.Template.Src, profile.SourceNetworks...)
+	us.Template.BearerToken = profile.Bearer()
+	us.Template.AllowedConnectionTypes = slices.Clone(profile.ConnectionTypes())
 	return us
 }
 

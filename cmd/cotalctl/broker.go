@@ -1,10 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/alecthomas/kong"
 	"github.com/nats-io/nats-server/v2/logger"
@@ -25,18 +28,42 @@ type brokerFlags struct {
 	dirFlag
 	Listen string `default:"127.0.0.1:4222" help:"Address to listen on; port -1 is any free one." placeholder:"HOST:PORT"`
 	Name   string `help:"Server name. Default: the server's id." placeholder:"NAME"`
+
+	WebSocket string `name:"websocket" help:"Also listen for WebSocket clients, without TLS." placeholder:"HOST:PORT"`
+	MQTT      string `name:"mqtt" help:"Also listen for MQTT clients, without TLS." placeholder:"HOST:PORT"`
+	LeafNodes string `name:"leafnodes" help:"Also listen for leaf nodes, without TLS." placeholder:"HOST:PORT"`
+}
+
+// listenAddress reads the value of a flag; usual is the port that the hint suggests. Without a host it is the loopback address.
+func listenAddress(flag, value string, usual int) (string, int, error) {
+	host, port, err := net.SplitHostPort(value)
+	n, perr := strconv.Atoi(port)
+	if err != nil || perr != nil || n < -1 || n == 0 || n > 65535 {
+		return "", 0, exit.Usage(fmt.Errorf("--%s, got %q, want HOST:PORT", flag, value),
+			fmt.Sprintf("for example 127.0.0.1:%d, or 127.0.0.1:-1 for any free port", usual))
+	}
+	return cmp.Or(host, trust.DefaultHost), n, nil
 }
 
 // listen adds the flags to what the contracts ask for.
-func (f brokerFlags) listen(o trust.ServerOptions) (trust.ServerOptions, error) {
-	host, port, err := net.SplitHostPort(f.Listen)
-	n, perr := strconv.Atoi(port)
-	if err != nil || perr != nil || n < -1 || n == 0 || n > 65535 {
-		return trust.ServerOptions{}, exit.Usage(fmt.Errorf("--listen, got %q, want HOST:PORT", f.Listen),
-			"for example 127.0.0.1:4222, or 127.0.0.1:-1 for any free port")
+func (f brokerFlags) listen(a *app, o trust.ServerOptions) (_ trust.ServerOptions, err error) {
+	for _, l := range []struct {
+		flag, value string
+		usual       int
+		into        *string
+	}{{"websocket", f.WebSocket, 8080, &o.WebSocket}, {"mqtt", f.MQTT, 1883, &o.MQTT}, {"leafnodes", f.LeafNodes, 7422, &o.LeafNodes}} {
+		if l.value == "" && !a.given[l.flag] {
+			continue
+		}
+		host, port, err := listenAddress(l.flag, l.value, l.usual)
+		if err != nil {
+			return o, err
+		}
+		*l.into = net.JoinHostPort(host, strconv.Itoa(port))
 	}
-	o.Host, o.Port, o.ServerName = host, n, f.Name
-	return o, nil
+	o.ServerName = f.Name
+	o.Host, o.Port, err = listenAddress("listen", f.Listen, trust.DefaultPort)
+	return o, err
 }
 
 // open opens the directory and returns the configuration that its contracts and the flags ask for; anyway is as for [space.Host].
@@ -53,7 +80,10 @@ func (f brokerFlags) open(a *app, anyway bool) (*trust.Dir, *space.Hosted, trust
 	if err != nil {
 		return nil, nil, trust.ServerOptions{}, err
 	}
-	opts, err := f.listen(hosted.Options())
+	opts, err := f.listen(a, hosted.Options())
+	if err == nil {
+		hosted.NoteListeners(a.env(), opts)
+	}
 	return d, hosted, opts, err
 }
 
@@ -61,7 +91,8 @@ type brokerRunCmd struct{ brokerFlags }
 
 // Help is the example under the flags.
 func (brokerRunCmd) Help() string {
-	return examples("cotalctl broker run --listen 127.0.0.1:-1") + "\n\nIts URL is printed once clients can connect and what the contracts keep in memory is made; its log goes to standard error."
+	return examples("cotalctl broker run --listen 127.0.0.1:-1") + "\n\nIts URL is printed once clients can connect and what the contracts keep in memory is made; its log goes to standard error. " +
+		"The URL of each further listener follows on a line of its own."
 }
 
 func (c *brokerRunCmd) Run(a *app) error {
@@ -78,11 +109,22 @@ func (c *brokerRunCmd) Run(a *app) error {
 	if err := s.Announce(); err != nil {
 		return errors.Join(err, s.Shutdown())
 	}
-	if _, err := fmt.Fprintln(a.stdout, s.ClientURL()); err != nil { // whoever started it waits for the URL
+	if err := printURLs(a, s); err != nil { // whoever started it waits for the URL
 		return errors.Join(err, s.Shutdown())
 	}
 	<-a.ctx.Done()
 	return s.Shutdown()
+}
+
+// printURLs prints a line for each listener, that of NATS clients first. It writes once, for a reader that leaves after the first line.
+func printURLs(a *app, s *embedded.Server) error {
+	l, err := s.Listeners()
+	if err != nil {
+		return err
+	}
+	urls := slices.DeleteFunc([]string{s.ClientURL(), l.WebSocket, l.MQTT, l.LeafNodes}, func(url string) bool { return url == "" })
+	_, err = fmt.Fprintln(a.stdout, strings.Join(urls, "\n"))
+	return err
 }
 
 type brokerConfigCmd struct {

@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"time"
 
@@ -74,10 +75,13 @@ func (f contractFlags) loadFor(a *app, dir, name string, absent space.Absence) (
 // paramFlags give a profile's parameters.
 type paramFlags struct {
 	Set    []string `help:"Parameter of the profile; a list is comma-separated; the last of one name wins." placeholder:"k=v" sep:"none"`
-	Params []string `short:"f" help:"YAML or JSON file of parameters, such as a capabilities or a serve file; repeatable, each key in one of them; - is standard input; --set wins over it." placeholder:"FILE" sep:"none"`
+	Params []string `short:"f" help:"YAML or JSON file of parameters, such as a capabilities or a serve file; repeatable, each key in one of them; - is standard input; --set wins over it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
 }
 
 func (f paramFlags) params(a *app) space.Params {
+	if file := os.Getenv("COTALCTL_PARAMS"); file != "" && len(f.Params) == 0 {
+		f.Params = []string{file}
+	}
 	return space.Params{Set: f.Set, Params: f.Params, Files: a.files}
 }
 

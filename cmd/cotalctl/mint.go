@@ -23,10 +23,13 @@ type mintCmd struct {
 	Out     string       `short:"o" required:"" help:"File to write the credential to; a credential that it holds is replaced." placeholder:"FILE"`
 	Space   string       `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
 	Account string       `help:"Account of the topology. Default: the profile's own." placeholder:"NAME"`
-	Scoped  string       `help:"Scoped signing key to mint with: the credential carries tags alone, and connId is its own key." placeholder:"NAME"`
+	Scoped  string       `help:"Scoped signing key to mint with: the credential carries tags alone, and connId is its own key. Default for a policy: the profile's." placeholder:"NAME"`
 	TTL     lifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	Gate    int          `help:"Bound of the user JWT in bytes; it must be tighter than what the contract's max_control_line carries. Default: the profile's." placeholder:"BYTES"`
 	Server  string       `help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
+
+	ContextOut string `xor:"context" help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
+	NoContext  bool   `xor:"context" help:"Write no context for the nats command."`
 	timeoutFlag
 	tlsFlags
 	fitFlags
@@ -47,6 +50,9 @@ func (c *mintCmd) Run(a *app) error {
 	if err := checkTarget(c.Out); err != nil {
 		return err
 	}
+	if err := c.checkContext(a); err != nil {
+		return err
+	}
 	opts, err := c.tlsFlags.options()
 	if err != nil {
 		return err
@@ -60,18 +66,18 @@ func (c *mintCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	natsContext, err := c.contextFor(a, m)
+	if err != nil {
+		return err
+	}
 	if err := trust.ReplaceFile(c.Out, m.Text); err != nil {
 		return err
 	}
-	fmt.Fprintf(a.stdout, "%s: %s of space %s, user %s, expires %s, jwt %d bytes, connect %d bytes\n", show.Path(c.Out), m.Profile, m.Space,
-		m.PublicKey, time.Unix(m.Expires, 0).UTC().Format(time.RFC3339), len(m.JWT), m.ConnectBytes(""))
-	if m.Inbox != "" {
-		fmt.Fprintf(a.stdout, "connect with the inbox prefix %s\n", m.Inbox)
+	c.report(a, m)
+	if natsContext == nil {
+		return nil
 	}
-	for _, other := range m.Others {
-		fmt.Fprintf(a.stderr, "cotalctl: note: %s also holds rows in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
-	}
-	return nil
+	return c.writeContext(a, natsContext)
 }
 
 // lifetimeFlag is a duration that may be given in days, as contracts give them.

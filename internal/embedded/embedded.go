@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"strconv"
 	"sync"
 	"time"
 
@@ -108,7 +107,11 @@ func (s *Server) start(ctx context.Context, o Options) error {
 
 // Announce records the broker in the directory, as the option does at its start.
 func (s *Server) Announce() error {
-	return s.lock.Announce(trust.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID()})
+	l, err := s.Listeners()
+	if err != nil {
+		return err
+	}
+	return s.lock.Announce(trust.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket})
 }
 
 // readyPoll is how long one look for readiness takes.
@@ -140,11 +143,7 @@ func (s *Server) ClientURL() string {
 	if !ok {
 		return ""
 	}
-	host := addr.IP.String()
-	if addr.IP.IsUnspecified() {
-		host = trust.DefaultHost
-	}
-	return "nats://" + net.JoinHostPort(host, strconv.Itoa(addr.Port))
+	return localURL("nats", addr.IP.String(), addr.Port)
 }
 
 // InProcessConn makes a client connection without a socket; it lets a Server serve as nats.InProcessServer's argument.

@@ -99,6 +99,14 @@ func upstream(t testing.TB, pair nkeys.KeyPair, account string, r *Request, subj
 		c.Subs = r.Profile.Subs
 	}
 	c.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
+	if r.Profile.ConnTypes != nil {
+		c.AllowedConnectionTypes = r.Profile.ConnTypes
+	}
+	if r.Profile.MaxPayload != 0 {
+		c.Limits.Payload = r.Profile.MaxPayload
+	}
+	c.Src = r.Profile.SourceNetworks
+	c.BearerToken = c.AllowedConnectionTypes.Contains(jwt.ConnectionTypeMqtt) || c.AllowedConnectionTypes.Contains(jwt.ConnectionTypeMqttWS)
 	if r.Scoped {
 		c.SetScoped(true)
 	}

@@ -1,6 +1,7 @@
 package mint
 
 import (
+	"cmp"
 	"crypto/sha512"
 	"encoding/base64"
 	"encoding/json"
@@ -22,9 +23,6 @@ const (
 
 	// claimsVersion is what jwt/v2 stamps on every claim; it does not export it.
 	claimsVersion = 2
-
-	// connectionTypes keeps users off leaf node and MQTT connections.
-	connectionTypes = `["` + jwt.ConnectionTypeStandard + `","` + jwt.ConnectionTypeWebsocket + `"]`
 )
 
 // encodedSize is the size of the JWT around a payload, known exactly before it is signed.
@@ -48,12 +46,7 @@ func (i *Issuer) appendPayload(b []byte, r *Request, t terms, subject string) ([
 		b = append(append(append(b, `"issuer_account":"`...), i.account...), `",`...)
 	}
 	if len(r.Tags) > 0 {
-		b = append(b, `"tags":`...)
-		for n, tag := range r.Tags {
-			b = append(b, "[,"[min(n, 1)])
-			b = appendText(b, tag)
-		}
-		b = append(b, "],"...)
+		b = appendTexts(append(b, `"tags":`...), r.Tags)
 	}
 	b = append(b, `"type":"`+jwt.UserClaim+`","version":`...)
 	return append(strconv.AppendInt(b, claimsVersion, 10), "}}"...), nil
@@ -70,8 +63,25 @@ func appendLimits(b []byte, r *Request, t terms) ([]byte, error) {
 			return b, err
 		}
 	}
-	b = strconv.AppendInt(append(b, `,"subs":`...), t.subs, 10)
-	return append(b, `,"data":-1,"payload":-1,"allowed_connection_types":`+connectionTypes+`,`...), nil
+	p := r.Profile
+	b = append(b, ',')
+	if len(p.SourceNetworks) > 0 {
+		b = appendTexts(append(b, `"src":`...), p.SourceNetworks)
+	}
+	b = strconv.AppendInt(append(b, `"subs":`...), t.subs, 10)
+	b = strconv.AppendInt(append(b, `,"data":-1,"payload":`...), cmp.Or(p.MaxPayload, noLimit), 10)
+	if p.Bearer() {
+		b = append(b, `,"bearer_token":true`...)
+	}
+	return appendTexts(append(b, `,"allowed_connection_types":`...), p.ConnectionTypes()), nil
+}
+
+// appendTexts writes a JSON array of at least one string, with the comma after it.
+func appendTexts(b []byte, texts []string) []byte {
+	for n, text := range texts {
+		b = appendText(append(b, "[,"[min(n, 1)]), text)
+	}
+	return append(b, "],"...)
 }
 
 // appendClaims writes the registered claims as one JSON object; an empty id and an expiry of 0, which is never, are left out.

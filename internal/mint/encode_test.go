@@ -86,6 +86,9 @@ func checkCreds(rt *rapid.T, c *Credential) {
 func genRequest(t *rapid.T) Request {
 	p := profile()
 	p.Subs = rapid.SampledFrom([]int64{0, 1, 64}).Draw(t, "subs")
+	p.MaxPayload = rapid.SampledFrom([]int64{0, 1, 4096}).Draw(t, "payload")
+	p.SourceNetworks = rapid.SampledFrom([][]string{nil, {"192.0.2.0/24"}, {"10.0.0.0/8", "2001:db8::/32"}}).Draw(t, "networks")
+	p.ConnTypes = rapid.SampledFrom([][]string{nil, {"WEBSOCKET"}, {"MQTT"}, {"LEAFNODE"}, {"STANDARD", "MQTT_WS"}}).Draw(t, "types")
 	p.Gate = 1 << 20
 	text := rapid.OneOf(rapid.String(), rapid.StringMatching(`[a-z<>&"'\\/é\x{2028}\x00-\x1f ]{1,12}`))
 	return Request{

@@ -13,8 +13,7 @@ import (
 // DefaultGate bounds an encoded user JWT in bytes where neither the request nor the profile states another gate.
 const DefaultGate = contract.DefaultGate
 
-// Request says what to mint. Every credential is confined to the STANDARD and WEBSOCKET connection types: on a leaf node
-// connection the broker does not hold publish permissions.
+// Request says what to mint. The credential gets the connection types, limits and source networks of the profile.
 type Request struct {
 	Set        *compile.PermissionSet
 	Prepared   *Prepared // instead of Set: a set that is minted from many times

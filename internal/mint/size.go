@@ -19,7 +19,7 @@ func Size(set *compile.PermissionSet, profile *contract.Profile, tags []string) 
 	if profile.Lifetime.Class == contract.LifetimeNone {
 		t.expires = 0
 	}
-	payload, err := i.appendPayload(nil, &Request{Set: set, Name: profile.Name, Tags: tags}, t, key)
+	payload, err := i.appendPayload(nil, &Request{Set: set, Profile: profile, Name: profile.Name, Tags: tags}, t, key)
 	if err != nil {
 		return 0, err
 	}

@@ -167,6 +167,7 @@ func (s *Space) accountSpec(name string) trust.AccountSpec {
 		Rotation: rotation, DropOld: s.edit.dropOld && rotation != nil, Untrust: s.edit.untrust[name], Keep: s.unread,
 		Claims: func(claims *jwt.AccountClaims) {
 			if !s.unread {
+				LoginsOf(s.contract, s.topology, name).allow(claims)
 				s.shareErr = errors.Join(s.shareErr, s.share(name, claims), s.scopes(name, claims))
 			}
 			if r, ok := s.edit.revoke[name]; ok {

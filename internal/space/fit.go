@@ -72,7 +72,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
-	if err := d.env.refuseUnfit(report); err != nil {
+	if err := d.env.refuseUnfit(d.unexplained(report)); err != nil {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
@@ -237,7 +237,7 @@ func (f *Fitness) takes(cred *mint.Credential) error {
 	f.floors.ControlLine = line
 	report := f.judge(f.floors)
 	f.passed(report)
-	return f.dialer.env.refuseUnfit(report)
+	return f.dialer.env.refuseUnfit(f.dialer.unexplained(report))
 }
 
 // record writes the line of the log, before what it is about: what is not in the log is not done.

@@ -52,11 +52,8 @@ func (e *Env) Issue(o Order, issuer *mint.Issuer) (*mint.Credential, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := mint.Request{Set: sets[0], Profile: o.Profile, UserSeed: seed, Now: now, TTL: o.TTL,
+	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: o.userName(), UserSeed: seed, Now: now, TTL: o.TTL,
 		Gate: cmp.Or(o.Gate, o.Contract.GateOf(o.Profile)), Scoped: o.Template != nil}
-	if !r.Scoped {
-		r.Name = o.Profile.Name
-	}
 	if r.Tags, err = o.tags(scope); err != nil {
 		return nil, err
 	}
@@ -77,7 +74,7 @@ func (o Order) tags(scope *compile.Scope) ([]string, error) {
 		err = o.Template.Same(scope, tags, o.Input.UserKey)
 	}
 	if err != nil {
-		return nil, exit.Refused(err, "")
+		return nil, unfitError{exit.Refused(err, "")}
 	}
 	return tags, nil
 }
@@ -115,6 +112,9 @@ func (e *Env) IssueIn(d *trust.Dir, space, account string, o Order) (*mint.Crede
 		return nil, nil, err
 	}
 	defer kp.Wipe()
+	if err := checkLogins(o.Profile, acc); err != nil {
+		return nil, nil, err
+	}
 	issuer, err := IssuerFrom(kp, acc.Public)
 	if err != nil {
 		return nil, nil, err
@@ -153,7 +153,7 @@ func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space strin
 		}
 		out := map[string][]byte{}
 		for _, p := range contract.Sorted(c.Profiles) {
-			if t.Account(p.Name, p.Home) != contract.SystemAccount {
+			if !mintedWithDirectory(c, t, p) {
 				continue
 			}
 			in := compile.Input{Values: map[string]any{compile.SpaceParam: space}}

@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -43,6 +44,11 @@ type Minted struct {
 	Profile string
 	Inbox   string   // prefix that it has to connect with to hear answers, or ""
 	Others  []string // further accounts in which the profile has rows, each of which takes a credential of its own
+
+	Name   string // of the user, such as web.alice; else of the profile
+	Of     *contract.Profile
+	Policy bool // the contract is a policy
+	from   *minting
 }
 
 // minting is what a credential is made with.
@@ -54,6 +60,7 @@ type minting struct {
 	contract *contract.Contract
 	topology *contract.Topology
 	profile  *contract.Profile
+	given    *compile.Input // the parameters, once read
 }
 
 // Mint compiles and signs a credential, and puts it on record.
@@ -78,6 +85,9 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 	if r.Scoped != "" {
 		return m.scoped()
 	}
+	if m.contract.Policy && !m.profile.Builtin {
+		return m.ofPolicy()
+	}
 	return m.plain()
 }
 
@@ -92,7 +102,7 @@ func (m *minting) plain() (*Minted, error) {
 			"its credential was minted with the directory: "+filepath.Join(show.Path(m.Dir), "creds", m.profile.Name+".creds")+
 				"; cotalctl rotate system makes it anew")
 	}
-	in, err := m.Input(m.profile, m.record.Space)
+	in, err := m.input()
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +114,7 @@ func (m *minting) plain() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	out, err := m.finish(cred, issuer, nil, connectionID(m.profile, in, cred.PublicKey), fitness)
+	out, err := m.finish(cred, issuer, nil, in, fitness)
 	if err == nil && m.Account == "" {
 		out.Others = compile.Accounts(m.contract, m.topology, m.profile)[1:]
 	}
@@ -141,6 +151,23 @@ func connectionID(p *contract.Profile, in compile.Input, key string) string {
 	return key
 }
 
+// inbox is the prefix that the profile states, else the one that its permissions suggest; "" is the default of every client.
+func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Input) (string, error) {
+	if len(m.profile.Inbox.Parts) == 0 {
+		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
+	}
+	in.UserKey = claims.Subject
+	bound, err := NewScope(m.contract, m.topology, m.profile, in)
+	if err != nil {
+		return "", err
+	}
+	prefix, err := bound.Text(m.profile.Inbox)
+	if prefix == connect.SharedInbox {
+		prefix = ""
+	}
+	return prefix, err
+}
+
 // inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.
 func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 	sub := claims.Sub
@@ -159,7 +186,7 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 
 // finish puts a credential on record before it is handed out: what is not on record can neither be revoked by its key nor be missed
 // when the signing key goes. scope is what a scoped key gives its user; nil: the JWT says it.
-func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, id string, fitness *Fitness) (*Minted, error) {
+func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *Fitness) (*Minted, error) {
 	text, err := cred.Creds()
 	if err != nil {
 		return nil, err
@@ -174,10 +201,15 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err != nil {
 		return nil, err
 	}
+	inbox, err := m.inbox(claims, scope, in)
+	if err != nil {
+		return nil, err
+	}
 	err = m.dir.RecordIssued(m.record.Space, trust.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
 		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires}, m.env.Now())
 	if err != nil {
 		return nil, err
 	}
-	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inboxOf(claims, scope, id)}, nil
+	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox,
+		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m}, nil
 }

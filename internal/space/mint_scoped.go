@@ -7,6 +7,7 @@ import (
 	"reflect"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -25,12 +26,32 @@ func (m *minting) scoped() (*Minted, error) {
 	case m.Account != "" && m.Account != k.Account:
 		return nil, exit.Usage(fmt.Errorf("scoped key %s is of account %s, got --account %s", k.Name, k.Account, m.Account), "leave --account out")
 	}
+	return m.withKey(k)
+}
+
+// signer returns a scoped key with its account and scope. The caller wipes the key.
+func (m *minting) signer(k trust.ScopedKey) (nkeys.KeyPair, *trust.Account, *jwt.UserScope, error) {
+	if k.Account == contract.SystemAccount {
+		return m.dir.SystemSigner(systemRole(m.record.Space, k.Name))
+	}
+	return m.dir.ScopedSigner(m.record.Space, trust.AccountID(m.topology.Accounts, k.Account), k.Key)
+}
+
+// repair is the command that brings a key up to date: apply for a policy, else the given one.
+func (m *minting) repair(command string) string {
+	if m.contract.Policy {
+		return "cotalctl apply FILE"
+	}
+	return "cotalctl " + command
+}
+
+func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 	shape := fixed(k, m.record.Space, nil)
 	template, err := compile.NewTemplate(m.contract, m.topology, m.profile, shape, k.Account)
 	if err != nil {
 		return nil, err
 	}
-	in, err := m.Input(m.profile, m.record.Space)
+	in, err := m.input()
 	if err != nil {
 		return nil, err
 	}
@@ -41,14 +62,14 @@ func (m *minting) scoped() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	kp, acc, scope, err := m.dir.ScopedSigner(m.record.Space, trust.AccountID(m.topology.Accounts, k.Account), k.Key)
+	kp, acc, scope, err := m.signer(k)
 	if err != nil {
-		return nil, exit.Failed(err, "make it anew: cotalctl provision scoped "+k.Name+" --space "+m.record.Space)
+		return nil, exit.Failed(err, "make it anew: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
 	}
 	defer kp.Wipe()
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
 		return nil, exit.Refused(fmt.Errorf("scoped key %s: the account holds another template than contract %s gives", k.Name, m.contract.Name),
-			"bring it up to date, which disconnects its users: cotalctl provision space "+m.record.Space)
+			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))
 	}
 	issuer, err := IssuerFrom(kp, acc.Public)
 	if err != nil {
@@ -60,7 +81,7 @@ func (m *minting) scoped() (*Minted, error) {
 	if err != nil {
 		return nil, err
 	}
-	return m.finish(cred, issuer, scope, cred.PublicKey, fitness)
+	return m.finish(cred, issuer, scope, in, fitness)
 }
 
 // joinFixed joins what the holder was given with what the template fixes, which it may repeat and not change.

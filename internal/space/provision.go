@@ -48,13 +48,17 @@ func (s *Space) Provision() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	head = append(head, moved...)
+	system, err := s.systemKeys()
+	if err != nil {
+		return nil, err
+	}
+	head = append(append(head, moved...), system.actions...)
 	plan.Actions = append(head, plan.Actions...)
-	return s.newChange(plan, func() error { return s.provision(plan) }), nil
+	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
 }
 
 // provision makes the accounts, tells the broker, and carries out the plan.
-func (s *Space) provision(plan *provision.Plan) error {
+func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 	if err := s.begin(plan); err != nil {
 		return err
 	}
@@ -94,6 +98,9 @@ func (s *Space) provision(plan *provision.Plan) error {
 	}
 	if s.uncached != nil {
 		return s.uncached
+	}
+	if err := s.applySystem(system); err != nil {
+		return err
 	}
 	return plan.Apply(s.env.Context, s.env.applied)
 }

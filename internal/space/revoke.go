@@ -1,6 +1,7 @@
 package space
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,13 +58,17 @@ func (s *Space) Revoke(user, account string) (*Change, error) {
 	for _, cred := range given {
 		s.noteOthers(cred, records)
 	}
-	return s.newChange(newPlan(s.name, s.accountUpdates()...), func() error {
+	system, err := s.revokeInSystem(user, account, known)
+	if err != nil {
+		return nil, err
+	}
+	return s.newChange(newPlan(s.name, append(s.accountUpdates(), system.actions...)...), func() error {
 		if len(s.edit.revoke) > 0 { // until when it is needed: afterwards it leaves the account
 			if err := s.dir.RecordRevoked(s.name, user, given, s.env.Now()); err != nil {
 				return err
 			}
 		}
-		if err := s.settle(); err != nil || file == "" {
+		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil || file == "" {
 			return err
 		}
 		return s.keptOut(file)
@@ -155,6 +160,9 @@ func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
 		if acc.Public == cred.Account {
 			return nil
 		}
+	}
+	if s.signedBySystemKey(cred) {
+		return nil
 	}
 	if cred.Account == s.dir.SystemAccount() {
 		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),

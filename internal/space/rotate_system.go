@@ -41,7 +41,7 @@ func (s *Space) systemPlan() (*provision.Plan, error) {
 	}
 	next := map[string]bool{}
 	for _, p := range contract.Sorted(s.contract.Profiles) {
-		if s.topology.Account(p.Name, p.Home) == contract.SystemAccount {
+		if mintedWithDirectory(s.contract, s.topology, p) {
 			next[p.Name] = true
 		}
 	}
@@ -62,6 +62,9 @@ func (s *Space) systemPlan() (*provision.Plan, error) {
 	}
 	for _, name := range contract.SortedKeys(next) {
 		actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
+	}
+	for _, role := range contract.SortedKeys(trust.ScopesByRole(s.dir.SystemClaims(), "")) {
+		actions = append(actions, systemKeyAction(role, provision.Delete, "its users are disconnected: apply the policy and mint them again"))
 	}
 	return newPlan("", actions...), nil
 }

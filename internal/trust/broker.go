@@ -22,6 +22,8 @@ type Running struct {
 	PID      int    `json:"pid"`
 	URL      string `json:"url"`       // nats://host:port
 	ServerID string `json:"server_id"` // tells it from another server on a port that was reused
+
+	WebSocket string `json:"websocket,omitempty"` // ws://host:port, where that listener is open
 }
 
 // BrokerLock is the right to run the broker of a directory.
@@ -62,7 +64,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		return nil, nil, fmt.Errorf("broker lock: %w", err)
 	}
 	if !ok {
-		if r := d.announced(ctx); r != nil {
+		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
 		if r, err := d.foreign(ctx); err == nil && r != nil { // the holder is only looking
@@ -106,8 +108,8 @@ func (l *BrokerLock) Release() error {
 	return errors.Join(err, l.dir.unbar(), l.lock.Unlock())
 }
 
-// announced is the recorded broker if it answers as itself, else nil: a record may be stale.
-func (d *Dir) announced(ctx context.Context) *Running {
+// Announced is the recorded broker if it answers as itself, else nil: a record may be stale.
+func (d *Dir) Announced(ctx context.Context) *Running {
 	text, err := d.readFile(brokerFile)
 	if err != nil {
 		return nil

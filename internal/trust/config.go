@@ -34,6 +34,8 @@ type ServerOptions struct {
 	// Store is the directory of what the server itself writes: the stores of JetStream and the resolver, its pid and ports files. "" is
 	// the space directory, where other commands find the server; each server of a cluster needs one of its own.
 	Store string
+	// HOST:PORT of further listeners, none with TLS; "" opens none.
+	WebSocket, MQTT, LeafNodes string
 }
 
 func (o ServerOptions) withDefaults(operator string) ServerOptions {
@@ -80,6 +82,7 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "server_name: %s\n", quote(o.ServerName))
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
+	o.writeListeners(&b)
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
 	if o.MaxPayload > mostPayload {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
@@ -99,6 +102,19 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	// By these files a stock server, which takes no lock, is found.
 	fmt.Fprintf(&b, "\n%s: %s\nports_file_dir: %s\n", pidKey, quote(filepath.Join(store, pidFile)), quote(store))
 	return []byte(b.String()), nil
+}
+
+// writeListeners writes each block on one line, so that only the client listener's line starts with "listen".
+func (o ServerOptions) writeListeners(b *strings.Builder) {
+	if o.WebSocket != "" {
+		fmt.Fprintf(b, "websocket: {listen: %s, no_tls: true}\n", quote(o.WebSocket))
+	}
+	if o.MQTT != "" {
+		fmt.Fprintf(b, "mqtt: {listen: %s}\n", quote(o.MQTT))
+	}
+	if o.LeafNodes != "" {
+		fmt.Fprintf(b, "leafnodes: {listen: %s}\n", quote(o.LeafNodes))
+	}
 }
 
 // WriteServerConfig writes the configuration to server.conf and returns that path.

@@ -153,18 +153,11 @@ func (d *Dir) EndSystem() error {
 	return d.removeFile(systemNoteRel())
 }
 
+// signSystem gives the system account these signing keys and no other: a rotation also ends its scoped keys.
 func (d *Dir) signSystem(now time.Time, signers []string) error {
-	operator, err := d.key(d.operator.Subject)
-	if err != nil {
-		return fmt.Errorf("operator key: %w", err)
-	}
-	defer operator.Wipe()
 	c := newSystem(d.system.Subject, signers...)
 	c.Revocations = d.system.Revocations
-	if err := d.sign(systemFile, c, operator, later(now, d.system.IssuedAt)); err != nil {
-		return err
-	}
-	return d.load()
+	return d.WriteSystem(c, now)
 }
 
 // newSystem is the system account that names these signing keys.

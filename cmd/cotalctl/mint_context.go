@@ -1,0 +1,128 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/alecthomas/kong"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// contextMark starts the description of a context that mint wrote. No other file is replaced.
+const contextMark = "cotalctl mint: "
+
+// contextPath is the file of the context: the named one, else web.json for web.creds.
+func (c *mintCmd) contextPath() string {
+	return cmp.Or(c.ContextOut, strings.TrimSuffix(c.Out, ".creds")+".json")
+}
+
+// checkContext refuses a bad --context-out before anything is minted.
+func (c *mintCmd) checkContext(a *app) error {
+	switch {
+	case !a.given["context-out"]:
+		return nil
+	case !strings.HasSuffix(c.ContextOut, ".json") || kong.ExpandPath(c.ContextOut) == kong.ExpandPath(c.Out):
+		return exit.Usage(fmt.Errorf("--context-out, got %q, want a file of its own that ends in .json", c.ContextOut), "")
+	}
+	if _, err := os.Stat(filepath.Dir(c.ContextOut)); err != nil {
+		return err
+	}
+	_, err := earlierContext(c.ContextOut)
+	return err
+}
+
+// earlierContext returns the settings of the context that mint wrote at path, or none where there is no file. It refuses any other file.
+func earlierContext(path string) (map[string]any, error) {
+	settings := map[string]any{}
+	info, err := os.Lstat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return settings, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if info.Mode().IsRegular() {
+		data, err := source.ReadFile(path)
+		if err != nil {
+			return nil, err
+		}
+		if json.Unmarshal(data, &settings) == nil && strings.HasPrefix(fmt.Sprint(settings["description"]), contextMark) {
+			return settings, nil
+		}
+	}
+	return nil, exit.Refused(fmt.Errorf("%s is not a context that mint wrote", show.Path(path)), "name another file with --context-out")
+}
+
+// contextFor returns the text of the context to write, or nil. An obstacle is an error only where the context was asked for.
+func (c *mintCmd) contextFor(a *app, m *space.Minted) ([]byte, error) {
+	if c.ContextOut != "" {
+		return c.contextText(m)
+	}
+	if !m.Policy || c.NoContext || !m.Of.ConnectsVia(contract.ViaStandard, contract.ViaWebSocket) {
+		return nil, nil
+	}
+	text, err := c.contextText(m)
+	if err != nil {
+		fmt.Fprintf(a.stderr, "cotalctl: note: no context for the nats command was written: %s\n", err)
+	}
+	return text, nil
+}
+
+// contextText keeps what the user added to an earlier context, and its URL where no server is known.
+func (c *mintCmd) contextText(m *space.Minted) ([]byte, error) {
+	settings, err := earlierContext(c.contextPath())
+	if err != nil {
+		return nil, err
+	}
+	url, err := m.ClientURL()
+	if err != nil {
+		return nil, err
+	}
+	if earlier, _ := settings["url"].(string); url == "" && m.Of.ConnectsVia(contract.ViaStandard) {
+		url = cmp.Or(earlier, nats.DefaultURL)
+	}
+	if url == "" {
+		return nil, exit.Refused(fmt.Errorf("profile %s connects only as %s, and no such server is known to take the nats command", m.Profile,
+			strings.ToLower(strings.Join(m.Of.ConnTypes, " or "))), "for websocket, name one with --server ws://HOST:PORT")
+	}
+	if settings["creds"], err = filepath.Abs(c.Out); err != nil {
+		return nil, err
+	}
+	settings["description"], settings["url"], settings["inbox_prefix"] = contextMark+m.Name+" of space "+m.Space, url, m.Inbox
+	for key, file := range map[string]string{"ca": c.TLSCA, "cert": c.TLSCert, "key": c.TLSKey} {
+		if file != "" {
+			settings[key] = file
+		}
+	}
+	if c.TLSFirst {
+		settings["tls_first"] = true
+	}
+	text, err := json.MarshalIndent(settings, "", "  ")
+	return append(text, '\n'), err
+}
+
+// writeContext writes the context and prints how to use it.
+func (c *mintCmd) writeContext(a *app, text []byte) error {
+	path := c.contextPath()
+	if err := trust.ReplaceFile(path, text); err != nil {
+		return err
+	}
+	if path = show.Path(path); filepath.Base(path) == path {
+		path = "./" + path
+	}
+	_, err := fmt.Fprintf(a.stdout, "with the nats command: nats --context %s\n", path)
+	return err
+}

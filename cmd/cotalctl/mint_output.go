@@ -1,0 +1,42 @@
+package main
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// inboxLines set the inbox prefix in the common client libraries.
+const inboxLines = `  Go          nats.CustomInboxPrefix(%[1]q)
+  JavaScript  inboxPrefix: %[1]q
+  Python      inbox_prefix=%[1]q
+`
+
+// report prints what was minted and how its holder connects.
+func (c *mintCmd) report(a *app, m *space.Minted) {
+	file, expires := show.Path(c.Out), time.Unix(m.Expires, 0).UTC().Format(time.RFC3339)
+	if m.Policy {
+		fmt.Fprintf(a.stdout, "%s: %s of policy %s, user %s, expires %s\n", file, m.Name, m.Space, m.PublicKey, expires)
+	} else {
+		fmt.Fprintf(a.stdout, "%s: %s of space %s, user %s, expires %s, jwt %d bytes, connect %d bytes\n", file, m.Profile, m.Space,
+			m.PublicKey, expires, len(m.JWT), m.ConnectBytes(""))
+	}
+	if m.Inbox != "" && m.Of.ConnectsVia(contract.ViaStandard, contract.ViaWebSocket) {
+		fmt.Fprintf(a.stdout, "connect with the inbox prefix %s\n", m.Inbox)
+		if m.Policy {
+			fmt.Fprintf(a.stdout, inboxLines, m.Inbox)
+		}
+	}
+	if m.Of.Bearer() {
+		fmt.Fprintf(a.stdout, "over MQTT, log in with the user name %s; the password is the JWT, line 2 of %s\n", m.Name, file)
+	}
+	if m.Of.Leaf() {
+		fmt.Fprintf(a.stdout, "in the leaf node's configuration: leafnodes {remotes: [{url: \"nats-leaf://HOST:7422\", credentials: %q}]}\n", file)
+	}
+	for _, other := range m.Others {
+		fmt.Fprintf(a.stderr, "cotalctl: note: %s also holds rows in account %s: mint a second credential with --account %s\n", m.Profile, other, other)
+	}
+}

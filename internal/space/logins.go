@@ -1,0 +1,74 @@
+package space
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Logins are the kinds of login that an account refuses unless one of its profiles needs them.
+type Logins struct{ MQTT, Leaf bool }
+
+// LoginsOf returns what the profiles of an account need; for "", those of any account.
+func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins {
+	var l Logins
+	for _, p := range c.Profiles {
+		if (p.Bearer() || p.Leaf()) && (account == "" || slices.Contains(compile.Accounts(c, t, p), account)) {
+			l.MQTT, l.Leaf = l.MQTT || p.Bearer(), l.Leaf || p.Leaf()
+		}
+	}
+	return l
+}
+
+// allow opens an account for these logins. Claims start closed each time, so what no profile needs any more is taken back.
+func (l Logins) allow(claims *jwt.AccountClaims) {
+	if l.MQTT {
+		claims.Limits.DisallowBearer = false
+	}
+	if l.Leaf {
+		claims.Limits.LeafNodeConn = jwt.NoLimit
+	}
+}
+
+// unexplained is the gate's report without the checks of listeners that the contract needs. The gate looks into no account, so it
+// could only warn that they are open.
+func (d *dialer) unexplained(report *doctor.Report) *doctor.Report {
+	const leafCheck, mqttCheck = "D012", "D013"
+	l, out := LoginsOf(d.contract, d.topology, ""), *report
+	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
+		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
+	})
+	return &out
+}
+
+// checkLogins refuses to mint for an account that has not been opened for the profile's connection types yet.
+func checkLogins(p *contract.Profile, acc *trust.Account) error {
+	if l := acc.Claims.Limits; p.Bearer() && l.DisallowBearer || p.Leaf() && l.LeafNodeConn == 0 {
+		return exit.Refused(fmt.Errorf("account %s does not allow the connection types of profile %s", acc.Name, p.Name),
+			"bring it up to date: cotalctl provision space "+acc.Space)
+	}
+	return nil
+}
+
+// NoteListeners names each profile that needs a listener which the options do not open.
+func (h *Hosted) NoteListeners(env *Env, o trust.ServerOptions) {
+	for _, s := range h.spaces {
+		for _, p := range contract.Sorted(s.contract.Profiles) {
+			note := func(needed bool, address, kind, flag string) {
+				if needed && address == "" {
+					fmt.Fprintf(env.Notes, "cotalctl: note: profile %s of space %s needs %s listener: add %s\n", p.Name, s.Space, kind, flag)
+				}
+			}
+			note(!p.ConnectsVia(contract.ViaStandard, contract.ViaMQTT, contract.ViaLeaf), o.WebSocket, "a WebSocket", "--websocket 127.0.0.1:8080")
+			note(p.Bearer(), o.MQTT, "an MQTT", "--mqtt 127.0.0.1:1883")
+			note(p.Leaf(), o.LeafNodes, "a leaf node", "--leafnodes 127.0.0.1:7422")
+		}
+	}
+}
