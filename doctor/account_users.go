@@ -102,13 +102,21 @@ func (u *Connection) loose(claims *Claims) []string {
 	if u.Expires == 0 {
 		out = append(out, "never expires")
 	}
-	for _, kind := range []string{jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS, jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS} {
-		if len(u.Types) == 0 || slices.Contains(u.Types, kind) {
-			out = append(out, "may connect as "+kind)
-			break
-		}
+	confined := claims != nil && slices.ContainsFunc(claims.Signers, func(s Signer) bool { return s.Key == u.Issuer && s.ClientsOnly })
+	if kind := beyondClients(u.Types); kind != "" && !confined {
+		out = append(out, "may connect as "+kind)
 	}
 	return out
+}
+
+// beyondClients returns the first leaf node or MQTT connection type that a list allows, or "". An empty list allows all.
+func beyondClients(types []string) string {
+	for _, kind := range []string{jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS, jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS} {
+		if len(types) == 0 || slices.Contains(types, kind) {
+			return kind
+		}
+	}
+	return ""
 }
 
 // reach is how far a user really reaches: a scope speaks for its users, and the defaults of the account for who has nothing.

@@ -37,6 +37,8 @@ type Signer struct {
 	Scope     string `json:"scope"`   // sha256 of its scope, or "" where it has none
 	Publish   Reach  `json:"publish"` // of the scope's template
 	Subscribe Reach  `json:"subscribe"`
+
+	ClientsOnly bool `json:"clients_only,omitempty"` // its scope allows no leaf node or MQTT connection
 }
 
 // claimsOf decodes an account JWT, whose signature must be that of its stated issuer.
@@ -60,6 +62,7 @@ func claimsOf(token string) (Claims, error) {
 			s.Scope = digest(asJSON(scope))
 			if us, ok := scope.(*jwt.UserScope); ok {
 				s.Publish, s.Subscribe = reachOf(us.Template.Pub), reachOf(us.Template.Sub)
+				s.ClientsOnly = beyondClients(us.Template.AllowedConnectionTypes) == ""
 			}
 		}
 		out.Signers = append(out.Signers, s)

@@ -176,7 +176,7 @@ func judgePush(j *judging) []Result {
 		f.unseen = h.eachConsumer(func(string) bool { return true }, func(c heldConsumer) {
 			to := c.push()
 			switch {
-			case to == "":
+			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
 			case slices.Contains(j.open, c.stream) && !c.durable() && strings.HasPrefix(to, "_INBOX"):
 				n++
 			default:

@@ -45,6 +45,10 @@ type Expect struct {
 	SystemAccount string          // public key
 	Operator      string          // public key of the only operator to trust
 	EqualConfig   bool            // every server is meant to have one and the same configuration file
+
+	MQTT         bool     // a contract has a profile for MQTT clients, so servers may listen for them
+	MQTTDeclared []string // public keys of the accounts with such a profile, in which the server keeps streams of its own
+	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes
 }
 
 // judging is what a check reads.

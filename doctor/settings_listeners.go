@@ -17,7 +17,11 @@ const (
 // judgeLeafs asks whether a leaf node can serve an account of the space, or does. A listener alone is harmless only where each account
 // is known to admit none.
 func judgeLeafs(j *judging) []Result {
-	return j.perServing("no leaf node in an account of the space", func(m *member) (string, Status, string) {
+	want, clean := "no leaf node in an account of the space", "none"
+	if len(j.expect.LeafDeclared) > 0 {
+		want, clean = "leaf nodes only in accounts with a profile for them", "none in other accounts"
+	}
+	return j.perServing(want, func(m *member) (string, Status, string) {
 		if m.leafs == nil && (m.varz.LeafPort != 0 || len(m.varz.LeafAccounts) > 0) {
 			return "its leaf node connections are not known", Skip, j.leafzHint()
 		}
@@ -35,7 +39,7 @@ func judgeLeafs(j *judging) []Result {
 		if m.varz.LeafPort != 0 {
 			j.leafListener(&f, m.varz.LeafPort)
 		}
-		return f.row("none")
+		return f.row(clean)
 	})
 }
 
@@ -49,7 +53,7 @@ func (j *judging) leafzHint() string {
 // leafIn judges one connection by the account that it is bound to.
 func (j *judging) leafIn(f *verdict, m *member, account, what string) {
 	switch {
-	case account == m.varz.SystemAccount:
+	case account == m.varz.SystemAccount, slices.Contains(j.expect.LeafDeclared, account):
 	case slices.Contains(j.spaceAccounts(), account):
 		f.fail(what+" in "+j.accountLabel(account), hintLeafs+"; whoever connected holds a credential without connection types")
 	case len(j.spaceAccounts()) == 0:
@@ -69,7 +73,7 @@ func (j *judging) leafListener(f *verdict, port int) {
 	}
 	var open []string
 	for _, account := range accounts {
-		if yes, known := j.admitsLeafs(account); yes || !known {
+		if yes, known := j.admitsLeafs(account); (yes || !known) && !slices.Contains(j.expect.LeafDeclared, account) {
 			open = append(open, j.accountLabel(account))
 		}
 	}
@@ -77,7 +81,9 @@ func (j *judging) leafListener(f *verdict, port int) {
 		f.fail(what+" that serves "+strings.Join(open, ", "), hintLeafs)
 		return
 	}
-	f.note(what, "no account of the space admits a leaf node; whoever changes that opens this listener")
+	if len(j.expect.LeafDeclared) == 0 {
+		f.note(what, "no account of the space admits a leaf node; whoever changes that opens this listener")
+	}
 }
 
 // admitsLeafs tells whether leaf nodes may connect in an account: by its claims as the directory has them, or as any server does.
@@ -118,6 +124,14 @@ func (j *judging) accountLabel(key string) string {
 
 // judgeMQTT asks whether a server takes MQTT clients. No claim of an account closes it: its users' connection types alone do.
 func judgeMQTT(j *judging) []Result {
+	if j.expect.MQTT {
+		return j.perServing("a listener for the MQTT profiles", func(m *member) (string, Status, string) {
+			if m.varz.MQTTPort == 0 {
+				return "none", Pass, "MQTT clients cannot connect to this server: add an mqtt block, or --mqtt to cotalctl broker run"
+			}
+			return fmt.Sprintf("a listener on port %d", m.varz.MQTTPort), Pass, ""
+		})
+	}
 	return j.perServing("none", func(m *member) (string, Status, string) {
 		if m.varz.MQTTPort == 0 {
 			return "none", Pass, ""
@@ -125,6 +139,14 @@ func judgeMQTT(j *judging) []Result {
 		return fmt.Sprintf("a listener on port %d", m.varz.MQTTPort), Fail,
 			"remove the mqtt block of this server: one user without connection types, and MQTT makes streams and consumers of its own in the account"
 	})
+}
+
+// mqttStreams are those that a server makes in an account when its first MQTT client connects.
+var mqttStreams = []string{"$MQTT_msgs", "$MQTT_out", "$MQTT_qos2in", "$MQTT_rmsgs", "$MQTT_sess"}
+
+// keptForMQTT reports whether the server keeps a stream for the MQTT clients that an account is declared to have.
+func (j *judging) keptForMQTT(h *holding, stream string) bool {
+	return slices.Contains(mqttStreams, stream) && slices.Contains(j.expect.MQTTDeclared, j.expect.Keys[h.account])
 }
 
 // How long before its end a certificate is told of, and fails. Renewal by machine comes a third of a life before the end, which is 30

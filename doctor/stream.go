@@ -257,7 +257,7 @@ func judgeUndeclared(j *judging) []Result {
 			known[d.Name] = true
 		}
 		for _, name := range h.names() {
-			if known[name] {
+			if known[name] || j.keptForMQTT(h, name) {
 				continue
 			}
 			held, server := h.streams[name].any()

@@ -58,6 +58,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 			EqualConfig: r.EqualConfig, SingleServer: r.SingleServer, SystemProfiles: systemProfiles(r.Contract, r.Topology), Proof: sealed(r.Contract)},
 		look: doctor.Options{Timeout: r.Timeout, Servers: r.Servers, Clusters: r.Clusters, Identify: true, Addresses: r.Addresses},
 	}
+	c.expect.MQTT = space.LoginsOf(r.Contract, r.Topology, "").MQTT
 	d, err := r.directory()
 	if err != nil {
 		return nil, err
@@ -73,6 +74,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	}
 	if d != nil {
 		c.limits(accounts)
+		c.declareLogins(d, accounts)
 		env.WarnCopied(d, r.Space)
 		if err := c.know(env, d); err != nil {
 			return nil, err

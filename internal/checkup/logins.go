@@ -1,0 +1,41 @@
+package checkup
+
+import (
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// declareLogins tells the doctor which accounts are meant to have MQTT clients or leaf nodes. A listener serves every space of the
+// directory, so the other spaces count too. The contract decides, not the account's JWT, which another program may have opened.
+func (c *Case) declareLogins(d *trust.Dir, accounts []*trust.Account) {
+	for _, acc := range accounts {
+		if l := acc.Claims.Limits; l.DisallowBearer && l.LeafNodeConn == 0 {
+			continue // most accounts, for which no contract needs to be loaded
+		}
+		l := c.loginsOf(d, acc)
+		if l.MQTT {
+			c.expect.MQTT, c.expect.MQTTDeclared = true, append(c.expect.MQTTDeclared, acc.Public)
+		}
+		if l.Leaf {
+			c.expect.LeafDeclared = append(c.expect.LeafDeclared, acc.Public)
+		}
+	}
+}
+
+// loginsOf returns what the contract of an account's space declares. One that cannot be loaded declares nothing, so the checks fail.
+func (c *Case) loginsOf(d *trust.Dir, acc *trust.Account) space.Logins {
+	ct, t := c.req.Contract, c.req.Topology
+	if acc.Space != c.req.Space {
+		record, err := space.Recorded(d.Path(), acc.Space)
+		if err == nil {
+			ct, t, err = space.Choice{}.Load(record)
+		}
+		if err != nil {
+			return space.Logins{}
+		}
+	}
+	if acc.Account == "" {
+		return space.LoginsOf(ct, t, t.Accounts[0])
+	}
+	return space.LoginsOf(ct, t, acc.Account)
+}
