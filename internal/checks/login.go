@@ -98,8 +98,8 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 		where = "; it stands in the scope of the signing key " + u.JWT.Issuer
 	}
 	want := clientTypes
-	if p := ctx.Contract.ProfileOf(u); p != nil && len(p.ConnTypes) > 0 {
-		want = p.ConnTypes
+	if p := ctx.Contract.ProfileOf(u); p != nil {
+		want = p.ConnectionTypes()
 	}
 	for _, t := range u.Types {
 		if !slices.Contains(want, strings.ToUpper(t)) {
@@ -237,13 +237,17 @@ func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
 	return hits
 }
 
-func bearer(_ *Context, u *inventory.User) []Hit {
+func bearer(ctx *Context, u *inventory.User) []Hit {
 	if u.Account != nil && u.Account.JWT.Limits.DisallowBearer {
 		return when(u.Limits.BearerToken, Hit{Severity: Warning, Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
 	}
 	h := Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"}
 	if u.May != nil && u.May.MQTTOnly {
 		h.Severity, h.Fix = Note, "keep the JWT secret: MQTT clients cannot sign a nonce, so they need bearer_token"
+	} else if p := ctx.Contract.ProfileOf(u); p != nil && p.Bearer() {
+		h.Severity, h.At = Warning, p.Pos
+		h.Says = "connection_types has mqtt, so the JWT alone logs in, also by the other types"
+		h.Fix = "give MQTT clients a profile of their own"
 	}
 	return when(u.Limits.BearerToken, h)
 }

@@ -48,7 +48,7 @@ func (d *document) invariant(s *audit.Study) {
 	d.heading(2, s.Code)
 	d.line("%s.", strings.TrimRight(escape(audit.InvariantTitle(s.Invariant)), "."))
 	d.line("")
-	d.line("- %s, kind %s; %s.", s.Severity, code(s.Kind), escape(s.Cite))
+	d.line("- %s, kind %s%s.", s.Severity, code(s.Kind), cited(s.Cite))
 	if said := about(s.Invariant, plain); len(said) > 0 {
 		d.line("- About: %s.", strings.Join(said, "; "))
 	}

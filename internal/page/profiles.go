@@ -54,7 +54,7 @@ func (p *matrixPage) profile(profile *contract.Profile) {
 	for _, t := range p.c.Topologies {
 		home = append(home, fmt.Sprintf("%s in `%s`", t.Account(profile.Name, profile.Home), t.Name))
 	}
-	p.line("Trust %s; lifetime %s; at home in %s; %s.", profile.Trust, lifetime(profile.Lifetime), strings.Join(home, ", "), escape(profile.Cite))
+	p.line("Trust %s; lifetime %s; at home in %s%s.", profile.Trust, lifetime(profile.Lifetime), strings.Join(home, ", "), cited(profile.Cite))
 	if len(profile.Tags) > 0 {
 		p.line("Its tags: %s.", codes(profile.Tags))
 	}

@@ -14,7 +14,7 @@ func (p *matrixPage) residuals() {
 		p.heading(3, "Residual "+r.ID)
 		p.line("- Who: %s.", escape(r.Who))
 		p.line("- Can: %s.", escape(r.Can))
-		p.line("- Bound: %s; %s.", escape(r.Bound), escape(r.Cite))
+		p.line("- Bound: %s%s.", escape(r.Bound), cited(r.Cite))
 		if len(r.Reaches) > 0 {
 			p.line("- Of entries that reach %s.", codes(templates(r.Reaches)))
 		}

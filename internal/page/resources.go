@@ -44,7 +44,7 @@ func (p *matrixPage) resource(r *contract.Resource) {
 	if r.Delete {
 		remove = "a row may delete it"
 	}
-	p.line("- %s %s captures %s; %s.", kind, code(r.Name.String()), codes(subjects), escape(r.Cite))
+	p.line("- %s %s captures %s%s.", kind, code(r.Name.String()), codes(subjects), cited(r.Cite))
 	p.line("- %s; %s.", change, remove)
 	if r.Sync != "" {
 		p.line("- `sync: %s`: a message is on the disk before it is acknowledged.", r.Sync)
