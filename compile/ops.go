@@ -2,6 +2,7 @@ package compile
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
@@ -18,6 +19,10 @@ const (
 // emit appends the grants of the current row for one binding of its names.
 func (r *resolver) emit(s *Scope) error {
 	op := &r.row.Op
+	r.domain = ""
+	if res := s.c.Resources[resourceOf(s.c, op)]; res != nil {
+		r.domain = res.Domain
+	}
 	switch op.Kind {
 	case contract.OpPublish:
 		return r.one(s, Pub, "", op.Subject, contract.Template{})
@@ -74,77 +79,6 @@ func checkToken(what, text string) error {
 		return &contract.Problem{What: what + " is not one literal token", Got: quote(text), Want: "a token without '.', '*', '>' or spaces"}
 	}
 	return nil
-}
-
-// consumer is a consumer as one row names it: stream, name, filter.
-type consumer struct {
-	stream, name, filter string
-}
-
-func (s *Scope) consumer(op *contract.Op) (c consumer, err error) {
-	res, name, filter := op.Resource, op.Name, op.Filter
-	if op.Consumer != "" {
-		d := s.c.Consumers[op.Consumer]
-		res, name = d.Resource, d.Name
-		if filter == nil {
-			filter = d.Filter
-		}
-	}
-	if c.stream, err = s.StreamName(res); err != nil {
-		return c, err
-	}
-	if c.name, err = s.Text(name); err != nil {
-		return c, err
-	}
-	if filter != nil {
-		if c.filter, err = s.Text(*filter); err != nil {
-			return c, err
-		}
-	}
-	return c, checkToken("consumer name", c.name)
-}
-
-// tailVerbs are the consumer verbs whose API subject is "CONSUMER.<verb>.<stream>.<consumer>".
-var tailVerbs = map[string]string{"info": "CONSUMER.INFO.", "next": "CONSUMER.MSG.NEXT.", "delete": "CONSUMER.DELETE."}
-
-func (r *resolver) consume(s *Scope) error {
-	c, err := s.consumer(&r.row.Op)
-	if err != nil {
-		return err
-	}
-	id := c.stream + "." + c.name
-	stored, err := s.storedFamilies(c)
-	if err != nil {
-		return err
-	}
-	for _, verb := range r.row.Op.Verbs {
-		switch tail, plain := tailVerbs[verb]; {
-		case verb == "create":
-			err = r.create(id, c.filter)
-		case verb == "ack":
-			// An acknowledgement can carry +NXT, so it reads as NEXT does (broker-facts J4c).
-			err = r.add(Pub, ackPrefix+id+".>", "", stored...)
-		case verb == "next":
-			err = r.add(Pub, apiPrefix+tail+id, "", stored...)
-		case plain:
-			err = r.add(Pub, apiPrefix+tail+id, "")
-		default:
-			err = fmt.Errorf("consumer verb %q is not known", verb)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// create grants one consumer by its full literal name and filter, which the broker pins to the request's body.
-func (r *resolver) create(id, filter string) error {
-	if filter == "" {
-		return &contract.Problem{What: "consumer create without a filter", Got: quote(id), Want: "a filter, which the broker pins to the request body",
-			Hint: "give the row or the consumer a filter:"}
-	}
-	return r.add(Pub, apiPrefix+"CONSUMER.CREATE."+id+"."+filter, "")
 }
 
 func (r *resolver) read(s *Scope) error {
@@ -217,7 +151,19 @@ func (r *resolver) watch(s *Scope, stream, filter string) error {
 	return r.add(Pub, apiPrefix+"CONSUMER.MSG.NEXT."+id, "", p)
 }
 
-var streamVerbs = map[string]string{"create": "CREATE", "info": "INFO", "update": "UPDATE", "purge": "PURGE", "delete": "DELETE"}
+// streamVerbs are the subjects of each verb, with %s for the stream.
+var streamVerbs = map[string][]string{
+	"create":     {apiPrefix + "STREAM.CREATE.%s"},
+	"info":       {apiPrefix + "STREAM.INFO.%s"},
+	"update":     {apiPrefix + "STREAM.UPDATE.%s"},
+	"purge":      {apiPrefix + "STREAM.PURGE.%s"},
+	"delete":     {apiPrefix + "STREAM.DELETE.%s"},
+	"msg-delete": {apiPrefix + "STREAM.MSG.DELETE.%s"},
+	"direct-get": {apiPrefix + "DIRECT.GET.%s"},
+	"consumers":  {apiPrefix + "CONSUMER.INFO.%s.>", apiPrefix + "CONSUMER.LIST.%s", apiPrefix + "CONSUMER.NAMES.%s"},
+	"snapshot":   {apiPrefix + "STREAM.SNAPSHOT.%s", "$JS.SNAPSHOT.ACK.%s.>"},
+	"restore":    {apiPrefix + "STREAM.RESTORE.%s", "$JS.SNAPSHOT.RESTORE.%s.>"},
+}
 
 func (r *resolver) stream(s *Scope) error {
 	stream, err := s.StreamName(r.row.Op.Resource)
@@ -225,13 +171,24 @@ func (r *resolver) stream(s *Scope) error {
 		return err
 	}
 	for _, verb := range r.row.Op.Verbs {
-		v, ok := streamVerbs[verb]
+		forms, ok := streamVerbs[verb]
 		if !ok {
 			return fmt.Errorf("stream verb %q is not known", verb)
 		}
-		if err := r.add(Pub, apiPrefix+"STREAM."+v+"."+stream, ""); err != nil {
-			return err
+		for _, form := range forms {
+			if err := r.add(Pub, strings.Replace(form, "%s", stream, 1), ""); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
+}
+
+// inDomain is the subject by which a client reaches the API or a key in another JetStream domain. Other subjects cross unchanged.
+func inDomain(domain string, p subject.Pattern) subject.Pattern {
+	tail, api := strings.CutPrefix(string(p), apiPrefix)
+	if domain == "" || !api && !strings.HasPrefix(tail, kvPrefix) {
+		return p
+	}
+	return subject.Pattern("$JS." + domain + ".API." + tail)
 }

@@ -73,6 +73,7 @@ func appliesTo(row *contract.Row, profile, topology string) bool {
 
 type resolver struct {
 	account  string
+	domain   string // the JetStream domain of the resource that the row names
 	row      *contract.Row
 	rows     []string // the row's id, shared by its grants
 	grants   []Grant
@@ -152,7 +153,7 @@ func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) e
 		return errTooMany
 	}
 	r.grants = append(r.grants, Grant{Row: r.row, Rows: r.rows, Deny: r.row.Deny, Dir: dir,
-		Entry: subject.Entry{Pattern: p, Queue: queue}, Stored: stored})
+		Entry: subject.Entry{Pattern: inDomain(r.domain, p), Queue: queue}, Stored: stored})
 	return nil
 }
 

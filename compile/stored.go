@@ -36,7 +36,7 @@ func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 	var out []subject.Pattern
 	for _, r := range s.resources() {
 		if stream, err := s.StreamName(r.ID); err == nil && anyMatch(streams, stream) { // an error is reported where a row names it
-			stored, err := s.captured(r, stream)
+			stored, err := s.held(r)
 			if err != nil {
 				return nil, err
 			}
@@ -99,8 +99,21 @@ func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 	}
 	for _, r := range s.resources() {
 		if stream, err := s.StreamName(r.ID); err == nil && stream == c.stream {
-			return s.captured(r, stream)
+			return s.held(r)
 		}
 	}
 	return nil, nil
+}
+
+// held is what a stream captures itself and what it copies from other streams.
+func (s *Scope) held(r *contract.Resource) ([]subject.Pattern, error) {
+	var out []subject.Pattern
+	for _, origin := range s.c.Origins(r) {
+		_, captured, err := s.Captured(origin.ID)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, captured...)
+	}
+	return out, nil
 }

@@ -152,6 +152,9 @@ func writable(table []ConfigKey) []string {
 
 // complete fills in the broker's defaults of a stream (or bucket) for the keys that cfg does not hold.
 func complete(cfg map[string]any, bucket bool) {
+	if _, given := cfg["allow_rollup_hdrs"]; !given && cfg["allow_msg_schedules"] == true {
+		cfg["allow_rollup_hdrs"] = true // the server turns it on for schedules
+	}
 	if _, given := cfg["duplicate_window"]; !given {
 		age, _ := cfg["max_age"].(int64)
 		cfg["duplicate_window"] = shorter(2*minutes, age)

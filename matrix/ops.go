@@ -19,8 +19,8 @@ const (
 var (
 	opKeys = []string{string(contract.OpPublish), string(contract.OpSubscribe), string(contract.OpServe), string(contract.OpConsume),
 		string(contract.OpRead), string(contract.OpKV), string(contract.OpStream), string(contract.OpSystem), string(contract.OpAPI), string(contract.OpShare)}
-	consumeVerbs = []string{"create", "info", "next", "ack", "delete"}
-	streamVerbs  = []string{"create", "info", "update", "purge", "delete"}
+	consumeVerbs = []string{"create", "info", "next", "ack", "delete", "create-any", "ack-v2", "flow"}
+	streamVerbs  = []string{"create", "info", "update", "purge", "delete", "msg-delete", "direct-get", "consumers", "snapshot", "restore"}
 )
 
 // operation reads the one operation of the row.
@@ -74,21 +74,24 @@ func verbs(n source.Node, known []string) []string {
 }
 
 func (r *rowReader) consume(n source.Node) {
-	m := n.Map("durable", "stream", "name", "filter", "verbs")
+	m := n.Map("durable", "stream", "name", "filter", "verbs", "unnamed")
 	op := &r.row.Op
 	op.Verbs = verbs(m.Need("verbs"), consumeVerbs)
 	if f := m.Get("filter"); f.Given() {
 		t := r.subject(f, "")
 		op.Filter = &t
+		if slices.Contains(op.Verbs, "create-any") {
+			f.Fail("filter beside create-any, which admits every filter", "", "the verb create, or no filter", "")
+		}
 	}
 	durable := m.Get("durable")
 	if !durable.Given() {
 		op.Resource = declared(m.Need("stream"), r.l.c.Resources, "resource")
-		op.Name = r.name(m.Need("name"))
+		r.consumerName(m)
 		r.needFilter(n, op.Filter)
 		return
 	}
-	for _, key := range []string{"stream", "name"} {
+	for _, key := range []string{"stream", "name", "unnamed"} {
 		if v := m.Get(key); v.Given() {
 			v.Fail(key+" beside durable", "", "durable alone, or stream and name", "")
 		}
@@ -96,9 +99,23 @@ func (r *rowReader) consume(n source.Node) {
 	op.Consumer = declared(durable, r.l.c.Consumers, "consumer")
 	if c := r.l.c.Consumers[op.Consumer]; c != nil {
 		r.durable(durable, c)
-		if op.Filter == nil {
+		if op.Filter == nil && !c.Unpinned {
 			r.needFilter(n, c.Filter)
 		}
+	}
+}
+
+// consumerName reads the name of a consumer that is not declared, or that the client chooses it.
+func (r *rowReader) consumerName(m source.Map) {
+	op := &r.row.Op
+	op.Unnamed = m.Get("unnamed").Bool()
+	switch {
+	case !op.Unnamed:
+		op.Name = r.name(m.Need("name"))
+	case m.Get("name").Given():
+		m.Get("name").Fail("name beside unnamed", "", "one of them", "")
+	case slices.Contains(op.Verbs, "ack") || slices.Contains(op.Verbs, "ack-v2"):
+		m.Get("verbs").Fail("ack of an unnamed consumer reaches every consumer of the stream", "", "a name, or no ack", "")
 	}
 }
 

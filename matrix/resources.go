@@ -12,22 +12,28 @@ import (
 )
 
 var (
-	streamOwn   = []string{"name", "subjects", "account", "protect", "update", "delete", "closed", "sync", "cite"}
-	bucketOwn   = []string{"name", "history", "ttl", "account", "protect", "update", "delete", "closed", "sync", "initial", "cite"}
-	consumerOwn = []string{"name", "stream", "filter", "ephemeral", "standing", "start", "unique", "cite", "ack", "pull"}
+	streamOwn = []string{"name", "subjects", "account", "protect", "update", "delete", "closed", "sync", "cite",
+		"manage", "domain", "mirror", "sources"}
+	bucketOwn = []string{"name", "history", "ttl", "account", "protect", "update", "delete", "closed", "sync", "initial", "cite",
+		"manage", "domain"}
+	objectOwn   = []string{"name", "ttl", "account", "protect", "update", "delete", "closed", "sync", "cite", "manage", "domain"}
+	consumerOwn = []string{"name", "stream", "filter", "filters", "ephemeral", "standing", "start", "unique", "cite", "ack", "pull"}
 )
 
 // resources reads resources.yaml. Ids are declared before templates are checked, so that one resource may name another.
 func (l *loader) resources(n source.Node) {
-	m := n.Map("defaults", "streams", "buckets", "consumers")
+	m := n.Map("defaults", "streams", "buckets", "objects", "consumers")
 	defaults := m.Get("defaults").Map("streams", "buckets")
 	streamBase := l.base(defaults.Get("streams"), false)
 	bucketBase := l.base(defaults.Get("buckets"), true)
 	for _, f := range optionalFields(m.Get("streams")) {
-		l.resource(f, streamBase, false)
+		l.resource(f, streamBase, kindStream)
 	}
 	for _, f := range optionalFields(m.Get("buckets")) {
-		l.resource(f, bucketBase, true)
+		l.resource(f, bucketBase, kindBucket)
+	}
+	for _, f := range optionalFields(m.Get("objects")) {
+		l.resource(f, objectDefaults, kindObject)
 	}
 	for _, f := range optionalFields(m.Get("consumers")) {
 		l.consumer(f)
@@ -44,14 +50,11 @@ func (l *loader) base(n source.Node, bucket bool) map[string]any {
 	return settings(n.MapRefusing(refused(streamKeys, nil), slices.Concat(own, writable(streamKeys))...), streamKeys, alias)
 }
 
-func (l *loader) resource(f source.Field, base map[string]any, bucket bool) {
+func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) {
 	if !id(f, l.c.Resources, "resource") {
 		return
 	}
-	own, alias := streamOwn, noAliases
-	if bucket {
-		own, alias = bucketOwn, bucketAliases
-	}
+	own, alias, bucket := kind.own, kind.aliases, kind == kindBucket
 	m := f.Value.MapRefusing(refused(streamKeys, own), slices.Concat(own, writable(streamKeys))...)
 	r := &contract.Resource{ID: f.Name, Pos: f.Key.Pos(), Bucket: bucket, Home: l.declaredAccount(m.Get("account"), nil),
 		Closed: m.Get("closed").Bool(), Overlay: l.overlay, Update: m.Get("update").Bool(), Delete: m.Get("delete").Bool(), Cite: profiles.Cite(l.stated(m, "cite")), Config: maps.Clone(base)}
@@ -67,11 +70,24 @@ func (l *loader) resource(f source.Field, base map[string]any, bucket bool) {
 		r.Name = contract.Lit(f.Name)
 	}
 	l.later(func() { l.checkName(m.Get("name"), r.Name, l.spaceEnv()) })
-	if bucket {
+	l.ownership(r, m)
+	switch kind {
+	case kindBucket:
 		r.Initial = l.initial(m.Get("initial"))
-		return
+	case kindObject:
+		asObjectStore(r)
+	default:
+		l.origins(r, m)
+		l.streamSubjects(r, m)
 	}
-	for _, item := range m.Need("subjects").Items() {
+}
+
+// streamSubjects reads what a stream captures. One that copies other streams, or that somebody else manages, need not say.
+func (l *loader) streamSubjects(r *contract.Resource, m source.Map) {
+	if !r.Unmanaged && !m.Has("mirror") && !m.Has("sources") {
+		m.Need("subjects")
+	}
+	for _, item := range m.Get("subjects").Items() {
 		if t, ok := profiles.Template(item); ok {
 			r.Subjects = append(r.Subjects, t)
 			l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
@@ -175,6 +191,7 @@ func (l *loader) consumer(f source.Field) {
 	if t, ok := profiles.Template(m.Get("filter")); ok {
 		c.Filter = &t
 	}
+	l.consumerFilters(c, m)
 	if s := m.Get("start").OneOf(string(contract.StartAll), string(contract.StartNew), string(contract.StartAfterFrontier)); s != "" {
 		c.Start = contract.Start(s)
 	}

@@ -61,6 +61,7 @@ type Contract struct {
 	Fixtures   *Fixtures // nil: the contract declares none
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
+	Warnings   []*Problem // lines of a policy that are valid and probably not what was meant
 }
 
 // Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.

@@ -1,5 +1,7 @@
 package contract
 
+import "slices"
+
 // Resource is a stream or a KV bucket with its complete configuration.
 type Resource struct {
 	ID        string
@@ -17,8 +19,24 @@ type Resource struct {
 	Sync      string         // [SyncAlways], or "": the server syncs to disk at its interval
 	Unmanaged bool           // manage: false. It exists already, and provisioning leaves it alone
 	Domain    string         // the JetStream domain that it is in, or "" for the local one
+	Object    bool           // an object store: Name and Subjects are those of its stream, OBJ_<name>
+	Mirror    string         // id of the stream that it mirrors, or ""
+	Sources   []string       // ids of the streams that it copies from
 	Initial   []Initial
 	Cite      string
+}
+
+// Origins returns r and every stream whose messages reach it by mirrors and sources.
+func (c *Contract) Origins(r *Resource) []*Resource {
+	out := []*Resource{r}
+	for i := 0; i < len(out); i++ {
+		for _, id := range append([]string{out[i].Mirror}, out[i].Sources...) {
+			if from := c.Resources[id]; from != nil && !slices.Contains(out, from) {
+				out = append(out, from)
+			}
+		}
+	}
+	return out
 }
 
 // SyncAlways asks that a message is on the disk before it is acknowledged.
@@ -45,7 +63,9 @@ type Consumer struct {
 	Pos       Pos
 	Resource  string // stream or bucket id
 	Name      Template
-	Filter    *Template // nil: the row that creates it states one
+	Filter    *Template  // nil: the row that creates it states one
+	Unpinned  bool       // it has no filter or several, so its create subject cannot name one
+	Filters   []Template // of an unpinned consumer; empty: the whole stream
 	Ephemeral bool
 	Standing  bool           // created with the space, not with a lifecycle
 	Config    map[string]any // NATS consumer configuration by JSON name; durations in nanoseconds

@@ -69,6 +69,7 @@ type Op struct {
 	Resource string    // consume without a declared consumer, read, kv, stream: stream or bucket id
 	Consumer string    // consume: id of a declared consumer
 	Name     Template  // consume without a declared consumer: the literal consumer name
+	Unnamed  bool      // consume: the client chooses the name, so the row reaches every consumer of the stream
 	Filter   *Template // consume: filter of a create; overrides the consumer's own
 	Verbs    []string  // consume, stream; kv: put, get, watch; system: request, subscribe
 	How      string    // read: "msg-get", "direct-get"

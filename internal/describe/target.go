@@ -11,7 +11,7 @@ import (
 func Target(op *contract.Op) string {
 	switch op.Kind {
 	case contract.OpConsume:
-		return strings.Join(op.Verbs, ",") + " " + cmp.Or(op.Consumer, op.Resource+"/"+op.Name.String())
+		return strings.Join(op.Verbs, ",") + " " + cmp.Or(op.Consumer, op.Resource+"/"+cmp.Or(op.Name.String(), "*"))
 	case contract.OpRead:
 		return op.How + " " + op.Resource
 	case contract.OpKV:

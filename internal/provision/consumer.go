@@ -76,7 +76,10 @@ func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, decl
 	var made struct {
 		Config shape.Config `json:"config"`
 	}
-	tail := "CONSUMER.CREATE." + stream + "." + name + "." + declared["filter_subject"].(string)
+	tail := "CONSUMER.CREATE." + stream + "." + name
+	if filter, ok := declared["filter_subject"].(string); ok {
+		tail += "." + filter
+	}
 	if err := c.api(ctx, tail, body, &made); err != nil {
 		return err
 	}

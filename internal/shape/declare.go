@@ -66,7 +66,7 @@ func (s *Space) standing(d *contract.Consumer) error {
 		return err
 	}
 	s.Durables = append(s.Durables, Consumer{ID: d.ID, Pos: d.Pos, Account: s.scope.Account(d.Resource), Stream: stream, Name: config["name"].(string),
-		Standing: true, Config: config, Filters: []string{config["filter_subject"].(string)}, start: d.Start, latest: s.latest(d)})
+		Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, latest: s.latest(d)})
 	return nil
 }
 
@@ -78,6 +78,9 @@ func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config,
 	}
 	name, err := s.StreamName(r.ID)
 	if err != nil {
+		return nil, err
+	}
+	if err := setOrigins(s, r, out); err != nil {
 		return nil, err
 	}
 	subjects := make([]string, 0, len(r.Subjects)+1)
@@ -102,7 +105,7 @@ func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config,
 // ConsumerConfig is the stream and the complete configuration of a declared consumer in a scope that binds its name and filter.
 // frontier is the sequence after which one that starts there begins.
 func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (stream string, config Config, err error) {
-	if d.Filter == nil {
+	if d.Filter == nil && !d.Unpinned {
 		return "", nil, fmt.Errorf("a durable needs a filter, which the broker pins to the request")
 	}
 	if stream, err = s.StreamName(d.Resource); err != nil {
@@ -112,18 +115,61 @@ func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (st
 	if err != nil {
 		return "", nil, err
 	}
-	filter, err := s.Text(*d.Filter)
-	if err != nil {
+	out := settings(d, name)
+	if err := setFilters(s, d, out); err != nil {
 		return "", nil, err
 	}
-	out := settings(d, name)
-	out["filter_subject"] = filter
 	if d.Start == contract.StartAfterFrontier {
 		// The start is inclusive and a lifecycle's interval half-open: begin strictly after the frontier.
 		out["opt_start_seq"] = json.Number(fmt.Sprint(frontier + 1))
 	}
 	config, err = normalize(out)
 	return stream, config, err
+}
+
+// setOrigins writes the mirror or the sources of a stream into its configuration.
+func setOrigins(s *compile.Scope, r *contract.Resource, out Config) error {
+	if r.Mirror != "" {
+		name, err := s.StreamName(r.Mirror)
+		out["mirror"] = Config{"name": name}
+		return err
+	}
+	var sources []Config
+	for _, id := range r.Sources {
+		name, err := s.StreamName(id)
+		if err != nil {
+			return err
+		}
+		sources = append(sources, Config{"name": name})
+		out["sources"] = sources
+	}
+	return nil
+}
+
+// setFilters writes the filter or the filters of a consumer into its configuration.
+func setFilters(s *compile.Scope, d *contract.Consumer, out Config) (err error) {
+	if d.Filter != nil {
+		out["filter_subject"], err = s.Text(*d.Filter)
+		return err
+	}
+	var filters []string
+	for _, t := range d.Filters {
+		text, err := s.Text(t)
+		if err != nil {
+			return err
+		}
+		filters = append(filters, text)
+		out["filter_subjects"] = filters
+	}
+	return nil
+}
+
+// filtersOf is the filter of a configuration that has exactly one.
+func filtersOf(config Config) []string {
+	if filter, ok := config["filter_subject"].(string); ok {
+		return []string{filter}
+	}
+	return nil
 }
 
 // settings are a consumer's but for its filter and the sequence at which it starts.

@@ -12,6 +12,11 @@ import (
 func (s *Space) Open() []string {
 	var out []string
 	s.each(func(row *contract.Row, at site) {
+		if row.Op.Unnamed && (slices.Contains(row.Op.Verbs, "create") || slices.Contains(row.Op.Verbs, "create-any")) {
+			if name, err := s.scope.StreamName(row.Op.Resource); err == nil {
+				out = append(out, name)
+			}
+		}
 		if row.Op.Kind != contract.OpAPI {
 			return
 		}

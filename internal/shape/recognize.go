@@ -144,7 +144,7 @@ func (c *Consumer) follows(d Change, actual Config) bool {
 	switch d.Field {
 	case "filter_subject":
 		_, stated := c.Config[d.Field]
-		return !stated
+		return !stated && !c.Standing
 	case "opt_start_seq":
 		return c.start == contract.StartAfterFrontier
 	case "deliver_policy":

@@ -1,0 +1,108 @@
+package matrix
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/profiles"
+)
+
+// storeKind is what differs between the declarations of streams, buckets and object stores.
+type storeKind struct {
+	noun, section string
+	own           []string // its keys beside those of a stream's configuration
+	aliases       map[string]string
+}
+
+var (
+	kindStream = &storeKind{"stream", "streams", streamOwn, noAliases}
+	kindBucket = &storeKind{"bucket", "buckets", bucketOwn, bucketAliases}
+	kindObject = &storeKind{"object store", "objects", objectOwn, map[string]string{"ttl": "max_age"}}
+
+	// objectDefaults are what nats.go's CreateObjectStore writes into every store.
+	objectDefaults = map[string]any{"allow_direct": true, "allow_rollup_hdrs": true, "discard": "new"}
+
+	plainToken = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+)
+
+// asObjectStore turns a resource into the stream that backs the object store of its name.
+func asObjectStore(r *contract.Resource) {
+	name := r.Name.Source
+	around := func(before, after string) contract.Template {
+		t, _ := contract.ParseTemplate(before + name + after) // the name has been parsed
+		return t
+	}
+	r.Object, r.Name = true, around("OBJ_", "")
+	r.Subjects = []contract.Template{around("$O.", ".C.>"), around("$O.", ".M.>")}
+}
+
+// ownership reads whether somebody else manages a resource, and in which JetStream domain.
+func (l *loader) ownership(r *contract.Resource, m source.Map) {
+	r.Unmanaged = m.Get("manage").Given() && !m.Get("manage").Bool()
+	r.Domain = matching(m.Get("domain"), plainToken, "the name of a JetStream domain, such as hub")
+	if r.Domain != "" && !r.Unmanaged {
+		m.Get("domain").Fail(r.ID+" is in another domain, where cotalctl creates nothing", "", "", "add manage: false")
+	}
+	for _, key := range []string{"manage", "domain", "mirror", "sources"} {
+		if n := m.Get(key); n.Given() && l.overlay {
+			n.Fail(fmt.Sprintf("key %q may not be set", key), "", "", "in an overlay it could reach a stream of the base")
+		}
+	}
+}
+
+// origins reads the streams that a stream copies.
+func (l *loader) origins(r *contract.Resource, m source.Map) {
+	mirror, sources := m.Get("mirror"), m.Get("sources")
+	r.Mirror, r.Sources = mirror.Text(), sources.Strings()
+	if r.Mirror != "" {
+		if sources.Given() || m.Has("subjects") {
+			mirror.Fail("mirror beside subjects or sources", "", "mirror alone", "a stream with sources may have subjects too")
+		}
+		if !m.Has("duplicate_window") {
+			r.Config["duplicate_window"] = int64(0) // the server gives a mirror no default
+		}
+	}
+	for _, n := range append(sources.Elements(), mirror) {
+		if n.IsText() {
+			l.later(func() { l.checkOrigin(r, n) })
+		}
+	}
+}
+
+func (l *loader) checkOrigin(r *contract.Resource, n source.Node) {
+	from := l.c.Resources[declared(n, l.c.Resources, "stream")]
+	if from == nil {
+		return
+	}
+	apart := from.Domain != r.Domain
+	for _, t := range l.c.Topologies {
+		apart = apart || t.Account(r.ID, r.Home) != t.Account(from.ID, from.Home)
+	}
+	if apart || from == r || from.Bucket || from.Object {
+		n.Fail(fmt.Sprintf("stream %s cannot copy %s", r.ID, from.ID), "", "another stream of the same account and domain", "")
+	}
+}
+
+// consumerFilters reads "filters" of a standing consumer: the word all, or several subjects.
+func (l *loader) consumerFilters(c *contract.Consumer, m source.Map) {
+	n := m.Get("filters")
+	c.Unpinned = n.Given()
+	switch {
+	case !n.Given():
+	case c.Filter != nil || !c.Standing:
+		n.Fail("filters cannot be pinned to a create request", "", "standing: true, and no filter beside it", "")
+	case !n.IsList():
+		n.OneOf("all")
+	case n.Len() < 2:
+		n.Fail("filters holds fewer than two subjects", "", "filter for one subject, filters: all for none", "")
+	default:
+		for _, item := range n.Elements() {
+			if t, ok := profiles.Template(item); ok {
+				c.Filters = append(c.Filters, t)
+				l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
+			}
+		}
+	}
+}
