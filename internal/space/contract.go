@@ -15,18 +15,24 @@ import (
 
 // Choice names a contract and a topology of it; what is "" the space's record says.
 type Choice struct {
-	Contract string // an embedded name, or a directory
+	Contract string // an embedded name, a policy file or a directory
 	Topology string
 	Default  string // contract where neither this nor a record names one
 }
 
-// LoadContract loads an embedded contract by name, or one from a directory.
+// LoadContract loads an embedded contract by name, a policy file, or a contract directory.
 func LoadContract(name string) (*contract.Contract, error) {
 	embedded := matrix.EmbeddedNames()
 	if slices.Contains(embedded, name) {
 		return matrix.Embedded(name)
 	}
-	if info, err := os.Stat(name); err != nil || !info.IsDir() {
+	info, err := os.Stat(name)
+	switch {
+	case err == nil && !info.IsDir():
+		return matrix.LoadFile(name)
+	case err != nil && matrix.IsPolicyName(name):
+		return nil, exit.Failed(fmt.Errorf("policy: %w", err), "check the path; a new one: cotalctl init policy.yaml")
+	case err != nil:
 		return nil, exit.Failed(fmt.Errorf("contract %q is neither embedded nor a directory", name),
 			"embedded: "+strings.Join(embedded, ", ")+"; a new one: cotalctl init DIR")
 	}

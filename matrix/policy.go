@@ -1,0 +1,211 @@
+package matrix
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// LoadFile reads a policy: a contract in one file. Positions carry path as it is given. On error ([source.Errors], sorted by position)
+// no contract is returned.
+func LoadFile(path string) (*contract.Contract, error) {
+	data, err := source.ReadFileUpTo(path, source.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	return ParsePolicy(filepath.ToSlash(path), data)
+}
+
+// IsPolicyName reports whether a path that does not exist yet is meant as a policy file rather than as a directory.
+func IsPolicyName(path string) bool {
+	ext := strings.ToLower(filepath.Ext(path))
+	return ext == ".yaml" || ext == ".yml"
+}
+
+// ParsePolicy is [LoadFile] for bytes that have been read already; file is their name in positions.
+func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
+	r := &source.Report{}
+	root := source.Parse(r, file, data)
+	if err := r.Err(); err != nil {
+		return nil, explainSyntax(file, data, err)
+	}
+	p := &policy{stores: map[string]*policyStore{}, rowCount: map[string]int{}, rowOwner: map[string]string{}}
+	p.read(root)
+	if err := r.Err(); err != nil {
+		return nil, p.reword(err)
+	}
+	c, err := p.longForm(r).load()
+	if err != nil {
+		return nil, p.reword(err)
+	}
+	return c, nil
+}
+
+// policy translates a policy file into the long form, which the loader then reads like any other contract.
+type policy struct {
+	m         source.Map
+	accounts  []string // the first is the default
+	stores    map[string]*policyStore
+	exports   []policyExport
+	profiles  []*policyProfile
+	consumers []*policyConsumer
+	rows      []policyRow
+	warnings  []*contract.Problem
+	rowCount  map[string]int    // by the part of an id before its number
+	rowOwner  map[string]string // by row id: "profile web"
+}
+
+// policyRow is a row of the long form and the key of the policy that it comes from.
+type policyRow struct {
+	node  source.Node
+	short string
+}
+
+type policyExport struct {
+	phrase
+	service bool
+	from    string
+	to      []string
+}
+
+var (
+	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "tests"}
+	policyName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,63}$`)
+	idWord     = regexp.MustCompile(`[A-Z0-9]+`)
+)
+
+const policyHint = "cotalctl explain policy lists every key"
+
+func (p *policy) read(root source.Node) {
+	if root.Has("contract") && !root.Has("policy") {
+		root.Fail("this file is part of a contract directory", "", "a policy", "name the directory instead of the file")
+		return
+	}
+	if !wantMap(root, "the policy", "begin with policy: NAME, then profiles:") {
+		return
+	}
+	p.m = root.MapRefusing(map[string]string{"users": "make each credential with cotalctl mint PROFILE --set NAME=VALUE"}, policyKeys...)
+	matching(p.m.Need("policy"), policyName, `lower-case letters, digits and '-', such as "shop"`)
+	if p.accounts = accounts(asList(p.m.Get("accounts"))); len(p.accounts) == 0 {
+		p.accounts = []string{"main"}
+	}
+	for _, kind := range []*storeKind{kindStream, kindBucket, kindObject} {
+		for _, f := range namedEntries(p.m.Get(kind.section)) {
+			p.readStore(f, kind)
+		}
+	}
+	for _, n := range p.m.Get("exports").OneOrMore() {
+		p.readExport(n)
+	}
+	for _, f := range namedEntries(p.m.Need("profiles")) {
+		p.readProfile(f)
+	}
+}
+
+// account reads the account of a profile, a store or an export.
+func (p *policy) account(n source.Node) string {
+	name := cmp.Or(n.Text(), p.accounts[0])
+	if name != contract.SystemAccount && !slices.Contains(p.accounts, name) {
+		n.Fail(fmt.Sprintf("account %q is not declared", name), "", "", cmp.Or(source.Suggest(name, p.accounts), "list it under accounts:"))
+		return p.accounts[0]
+	}
+	return name
+}
+
+func (p *policy) readExport(n source.Node) {
+	const form = "write {service: SUBJECT, from: A, to: [B]}, or stream in place of service"
+	if !wantMap(n, "an export", form) {
+		return
+	}
+	m := n.Map("service", "stream", "from", "to")
+	key, ok := exactlyOne(m, form, "service", "stream")
+	if !ok {
+		return
+	}
+	s, ok := readPhrase(m.Get(key))
+	if !ok || !s.fixed() || !s.ordinary() {
+		return
+	}
+	e := policyExport{phrase: s, service: key == "service", from: p.account(m.Need("from"))}
+	for _, to := range m.Need("to").OneOrMore() {
+		e.to = append(e.to, p.account(to))
+	}
+	if e.from == contract.SystemAccount || slices.Contains(e.to, contract.SystemAccount) {
+		n.Fail("the system account has no exports or imports in a policy", "", "", "give a profile account: system instead")
+	}
+	p.exports = append(p.exports, e)
+	share := source.Object{"type": key, "subject": s.at, "from": e.from, "to": asList(m.Get("to"))}
+	p.rows = append(p.rows, policyRow{n.Build(source.Object{"id": p.rowID("export", "exports"), "share": share}), "exports"})
+}
+
+// rowID makes the next id of a series, such as WEB-KV-2. owner is what errors of the row name in place of the id.
+func (p *policy) rowID(series, owner string) string {
+	series = strings.Join(idWord.FindAllString(strings.ToUpper(series), -1), "-")
+	p.rowCount[series]++
+	id := fmt.Sprintf("%s-%d", series, p.rowCount[series])
+	p.rowOwner[id] = owner
+	return id
+}
+
+// longForm is the contract that the policy stands for.
+func (p *policy) longForm(r *source.Report) *bundle {
+	var declared []source.Field
+	for _, pr := range p.profiles {
+		declared = append(declared, pr.declaration())
+	}
+	header := source.Object{"contract": p.m.Get("policy"), "base": true, "accounts": p.accounts, "inbox": p.m.Get("inbox")}
+	expand := func(l *loader) {
+		if r.Err() == nil { // else the rows would repeat what is wrong with the declarations
+			p.expand(l)
+		}
+	}
+	return &bundle{r: r, label: p.m.Pos().File, contract: p.m.Build(header), resources: p.resources(),
+		profiles: []source.Node{p.m.Build(declared)}, expand: expand}
+}
+
+// expand runs when the loader knows the resources and the inboxes. It adds the rows that depend on other profiles, and loads all rows.
+func (p *policy) expand(l *loader) {
+	c := l.c
+	c.Policy = true
+	for _, st := range p.stores {
+		if !st.states("num_replicas") {
+			delete(c.Resources[st.name].Config, "num_replicas") // the space decides
+		}
+	}
+	p.checkInboxes(c)
+	for _, pr := range p.profiles {
+		pr.checkReads(c)
+		pr.checkFirstTokens(c)
+		pr.protectConsumers()
+		pr.answer(c)
+		pr.warnUnserved()
+	}
+	c.Warnings = p.warnings
+	slices.SortStableFunc(p.rows, func(a, b policyRow) int { return a.node.Pos().Compare(b.node.Pos()) })
+	for _, row := range p.rows {
+		l.row(row.node)
+		c.Rows[len(c.Rows)-1].Short = row.short
+	}
+}
+
+// reword makes errors name the profile instead of a row that the author never wrote, and gives each a hint.
+func (p *policy) reword(err error) error {
+	var list source.Errors
+	if !errors.As(err, &list) {
+		return err
+	}
+	for _, e := range list {
+		if e.Row != "" {
+			e.What, e.Row = cmp.Or(p.rowOwner[e.Row], e.Row)+": "+e.What, ""
+		}
+		e.Hint = cmp.Or(e.Hint, policyHint)
+	}
+	return list.Err()
+}

@@ -1,0 +1,202 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// policyConsumer is a named consumer as one item of a profile uses it.
+type policyConsumer struct {
+	at      source.Node
+	owner   *policyProfile
+	store   *policyStore
+	name    string   // WORD, then __{param} for each parameter
+	filters []string // sorted; empty: the whole stream
+	create  bool     // by its holder; else with the space
+	raw     bool     // named below "rows"
+}
+
+func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{") }
+
+var consumerName = regexp.MustCompile("^" + wordExpr + "(__" + placeholder.String() + ")*$")
+
+func (pr *policyProfile) consume(n source.Node) {
+	m, stream := mapOr(n, "stream", "filter", "consumer", "create")
+	st, filters := pr.open(n, stream, kindStream), pr.filters(m.Get("filter"), true)
+	if st == nil || len(filters) == 0 {
+		return
+	}
+	c := &policyConsumer{at: n, owner: pr, store: st, create: m.Get("create").Bool() || !m.Has("create") && len(filters) == 1}
+	for i, s := range filters {
+		pr.reads = append(pr.reads, policyRead{n, st, s})
+		if slices.ContainsFunc(filters[:i], func(t phrase) bool { return s.overlaps(t.reach) }) {
+			s.fail("overlaps another filter of the consumer", "remove the narrower one")
+		}
+		if s.text != "" {
+			c.filters = append(c.filters, s.text)
+		}
+	}
+	slices.Sort(c.filters)
+	if !c.readName(m.Get("consumer")) || !c.creatable() || !c.agrees() {
+		return
+	}
+	pr.policy.consumers = append(pr.policy.consumers, c)
+	op, verbs := source.Object{"stream": st.name, "name": c.name}, []string{"info", "next", "ack", "ack-v2"}
+	create := "create-any"
+	if len(c.filters) == 1 {
+		create, op["filter"] = "create", c.filters[0]
+	}
+	if c.create {
+		verbs = append([]string{create}, verbs...)
+	}
+	if op["verbs"] = verbs; c.standing() {
+		op = source.Object{"durable": c.id(), "verbs": verbs}
+	}
+	pr.grant(n, "consume", op)
+}
+
+// readName names the consumer so that holders with different filters never share it.
+func (c *policyConsumer) readName(n source.Node) bool {
+	written := phraseText(n)
+	c.name = cmp.Or(written, c.owner.name)
+	if !consumerName.MatchString(c.name) || len(written) > 2*maxWordBytes {
+		return phrase{at: n, text: written}.fail("is not a valid name", "use "+wordRule+`; placeholders follow as in "worker__{id}"`)
+	}
+	for _, text := range placeholder.FindAllString(strings.Join(c.filters, " "), -1) {
+		if !strings.Contains(c.name, text) {
+			c.name += "__" + text
+		}
+	}
+	if written != "" && written != c.name {
+		return phrase{at: n, text: written}.fail("would be shared by holders with different filters", fmt.Sprintf("write consumer: %q", c.name))
+	}
+	for _, text := range placeholder.FindAllString(c.name, -1) {
+		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
+			c.at.Fail(text+" cannot be part of a consumer's name", "", `a parameter without '.', '_', '/' and '\'`,
+				"remove it from params, or narrow its expression")
+			return false
+		}
+	}
+	return true
+}
+
+// creatable reports whether somebody can create the consumer with exactly its filters.
+func (c *policyConsumer) creatable() bool {
+	switch {
+	case c.create && len(c.filters) > 1:
+		c.at.Fail("a holder that may create a consumer with several filters can choose any", "", "", "remove create: true; apply makes it")
+	case !c.create && c.perHolder():
+		c.at.Fail("apply cannot make consumer "+c.name+" for each holder", "", "", "write one filter, and leave out create: false")
+	case !c.create && c.store.domain != "" && len(c.filters) > 0:
+		c.at.Fail("apply cannot set the filter of a consumer in domain "+c.store.domain, "", "",
+			"write one filter without create: false, or name an existing consumer without a filter")
+	default:
+		return true
+	}
+	return false
+}
+
+// agrees refuses two items that can name the same consumer and describe it differently: each would get the messages of the other.
+func (c *policyConsumer) agrees() bool {
+	form := func(name string) string { return placeholder.ReplaceAllString(name, "{}") }
+	for _, o := range c.owner.policy.consumers {
+		if o.raw || o.store != c.store || form(o.name) != form(c.name) {
+			continue
+		}
+		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
+			c.at.Fail(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name, o.at.Pos().Line), "", "",
+				"give each its own name with consumer: NAME, or write the same filter and create in both")
+			return false
+		}
+	}
+	return true
+}
+
+func (c *policyConsumer) standing() bool { return !c.raw && !c.create && c.store.domain == "" }
+
+func (c *policyConsumer) id() string { return c.store.name + "__" + c.name }
+
+// standingConsumers declares the consumers that are made with the space.
+func (p *policy) standingConsumers() []source.Field {
+	byID := map[string]source.Field{}
+	for _, c := range slices.Backward(p.consumers) { // so that the first mention gives the position
+		if !c.standing() {
+			continue
+		}
+		d := source.Object{"stream": c.store.name, "name": c.name, "standing": true, "pull": true, "ack": "explicit"}
+		switch len(c.filters) {
+		case 0:
+			d["filters"] = "all"
+		case 1:
+			d["filter"] = c.filters[0]
+		default:
+			d["filters"] = c.filters
+		}
+		byID[c.id()] = source.Field{Key: c.at, Name: c.id(), Value: c.at.Build(d)}
+	}
+	return contract.Sorted(byID)
+}
+
+// protectConsumers denies a reader the named consumers of its stream, which a grant for any name would reach.
+func (pr *policyProfile) protectConsumers() {
+	done := map[string]bool{}
+	for _, r := range pr.reads {
+		if op := r.item.Name(); op != "read" && op != "kv" {
+			continue
+		}
+		if pr.lists(r.store) && r.item.Name() == "read" && r.filter.text != "" && pr.hasFellowReaders(r) {
+			r.filter.fail("does not hold beside inspect, which lists other readers' consumers to pull from", "move inspect to another profile")
+		}
+		for _, c := range pr.policy.consumers {
+			if c.store != r.store || done[c.id()] {
+				continue
+			}
+			done[c.id()] = true
+			if c.perHolder() {
+				r.item.Fail(fmt.Sprintf("%s of %s would reach every holder's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
+					c.at.Pos().Line), "", "", "write consume instead: a consumer that is named by a parameter cannot be denied")
+			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
+				pr.row(r.item, source.Object{"effect": "deny", "consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})
+			}
+		}
+	}
+}
+
+// lists reports whether the profile can list the consumers of a store.
+func (pr *policyProfile) lists(st *policyStore) bool {
+	return slices.Contains(pr.inspects, st.name) || slices.Contains(pr.inspects, inspectAll)
+}
+
+// hasFellowReaders reports whether somebody reads the same stream with another filter.
+func (pr *policyProfile) hasFellowReaders(r policyRead) bool {
+	differs := func(o policyRead) bool {
+		return o.store == r.store && o.item.Name() == "read" && o.filter.text != r.filter.text
+	}
+	return len(r.filter.params) > 0 ||
+		slices.ContainsFunc(pr.policy.profiles, func(o *policyProfile) bool { return o != pr && slices.ContainsFunc(o.reads, differs) })
+}
+
+// deniedVerbs are those of a reader on a named consumer that no other line of the profile grants.
+func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
+	for _, own := range pr.policy.consumers {
+		switch {
+		case own.owner != pr || own.id() != c.id():
+		case own.raw:
+			return nil
+		case own.create:
+			return []string{"delete"}
+		default:
+			return []string{"create-any", "delete"}
+		}
+	}
+	if pr.lists(c.store) {
+		return []string{"create-any", "next", "delete"}
+	}
+	return []string{"create-any", "info", "next", "delete"}
+}

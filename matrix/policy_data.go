@@ -1,0 +1,261 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// policyRead is a way in which a profile gets at stored messages.
+type policyRead struct {
+	item   source.Node // its name is the operation
+	store  *policyStore
+	filter phrase // the zero value: all of them
+}
+
+// filters reads the filters or keys of an item. Where it has none, the result is one zero phrase.
+func (pr *policyProfile) filters(n source.Node, pinned bool) []phrase {
+	if !n.Given() {
+		return []phrase{{}}
+	}
+	var out []phrase
+	for _, item := range n.OneOrMore() {
+		switch s, ok := pr.phrase(item); {
+		case !ok:
+		case s.text == ">" && n.Len() <= 1:
+			return []phrase{{}}
+		case !pinned || s.pinnable():
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// watch grants consumers whose names the client chooses, with one filter or, for "", with any.
+func (pr *policyProfile) watch(item source.Node, st *policyStore, filter string, more ...string) {
+	op := source.Object{"stream": st.name, "unnamed": true}
+	create := "create-any"
+	if filter != "" {
+		create, op["filter"] = "create", filter
+	}
+	op["verbs"] = append([]string{create, "info", "delete", "flow"}, more...)
+	pr.grant(item, "consume", op)
+}
+
+func (pr *policyProfile) directGet(item source.Node, st *policyStore, key string) {
+	pr.grant(item, "read", source.Object{st.target(): st.name, "how": "direct-get", "why": "data", "key": key})
+}
+
+func (pr *policyProfile) messageGet(item source.Node, st *policyStore) {
+	pr.grant(item, "read", source.Object{st.target(): st.name, "how": "msg-get", "why": "data"})
+}
+
+// get grants single messages: by subject within a filter, and by sequence too where there is none.
+func (pr *policyProfile) get(item source.Node, st *policyStore, filter phrase) {
+	pr.reads = append(pr.reads, policyRead{item, st, filter})
+	pr.directGet(item, st, cmp.Or(filter.text, ">"))
+	if filter.text == "" {
+		pr.messageGet(item, st)
+		pr.streamVerbs(item, st, "direct-get")
+	} else if !st.imply("allow_direct", true) && st.kind == kindBucket {
+		filter.fail("cannot be read apart from the other keys of "+st.name, "remove allow_direct: false from the bucket")
+	}
+}
+
+func (pr *policyProfile) read(n source.Node) {
+	m, name := mapOr(n, "stream", "filter")
+	if st := pr.open(n, name, kindStream); st != nil {
+		for _, filter := range pr.filters(m.Get("filter"), true) {
+			pr.watch(n, st, filter.text, "next")
+			pr.get(n, st, filter)
+		}
+	}
+}
+
+// partOf says which word of "do" covers a client's call.
+var partOf = map[string]string{"get": "read", "watch": "read", "keys": "read", "list": "read", "history": "read",
+	"put": "write", "create": "write", "update": "write", "delete": "write", "purge": "write"}
+
+// readWrite reads "do" of kv and object.
+func readWrite(n source.Node) (read, write bool) {
+	for _, item := range n.OneOrMore() {
+		switch word := item.Text(); word {
+		case "":
+		case "read":
+			read = true
+		case "write":
+			write = true
+		default:
+			item.Fail("do", strconv.Quote(word), "read or write", doHint(word))
+		}
+	}
+	return read || !n.Given(), write
+}
+
+func doHint(word string) string {
+	calls := contract.SortedKeys(partOf)
+	near := source.Suggest(word, append([]string{"read", "write"}, calls...))
+	for _, call := range calls {
+		if word == call || partOf[word] == "" && strings.Contains(near, strconv.Quote(call)) {
+			return call + " is part of " + partOf[call]
+		}
+	}
+	return cmp.Or(near, "both are written do: [read, write]")
+}
+
+func (pr *policyProfile) kv(n source.Node) {
+	m, name := mapOr(n, "bucket", "keys", "do")
+	read, write := readWrite(m.Get("do"))
+	st := pr.open(n, name, kindBucket)
+	if st == nil {
+		return
+	}
+	for _, keys := range pr.filters(m.Get("keys"), read) {
+		text := cmp.Or(keys.text, ">")
+		if read {
+			pr.get(n, st, keys)
+			pr.watch(n, st, "$KV."+st.name+"."+text)
+		}
+		if !write {
+			continue
+		}
+		pr.grant(n, "kv", source.Object{"bucket": st.name, "put": text})
+		if keys.text != "" {
+			pr.forbidRollups(st, keys)
+		}
+	}
+}
+
+// forbidRollups keeps the writer of some keys from emptying the whole bucket with a rollup header.
+func (pr *policyProfile) forbidRollups(st *policyStore, keys phrase) {
+	what := "does not keep its writer from emptying bucket " + st.name + " with a rollup header"
+	switch {
+	case !st.imply("allow_rollup_hdrs", false):
+		keys.fail(what, "remove allow_rollup_hdrs: true from the bucket")
+	case st.states("subject_delete_marker_ttl") || st.stated["allow_msg_schedules"].Bool():
+		keys.fail(what, "remove subject_delete_marker_ttl and allow_msg_schedules from the bucket: the server allows rollups with them")
+	case st.states("manage") && !st.stated["manage"].Bool() && !st.states("allow_rollup_hdrs"):
+		pr.warn(keys, "keys %q "+what, "turn rollups off on the server, then state allow_rollup_hdrs: false in the bucket")
+	}
+}
+
+func (pr *policyProfile) object(n source.Node) {
+	m, name := mapOr(n, "bucket", "do")
+	read, write := readWrite(m.Get("do"))
+	st := pr.open(n, name, kindObject)
+	if st == nil {
+		return
+	}
+	prefix := "$O." + st.name
+	pr.messageGet(n, st)
+	pr.directGet(n, st, prefix+".M.>")
+	if read {
+		pr.watch(n, st, prefix+".>")
+	}
+	if write {
+		pr.grant(n, "publish", prefix+".>")
+		pr.streamVerbs(n, st, "purge")
+	}
+}
+
+const inspectAll = "all"
+
+// inspectWords are the values of "inspect" that name no store, with their API subjects.
+var inspectWords = map[string][]string{
+	"names":    {"STREAM.NAMES"},
+	inspectAll: {"STREAM.NAMES", "STREAM.LIST", "STREAM.INFO.>", "CONSUMER.INFO.>", "CONSUMER.LIST.>", "CONSUMER.NAMES.>"},
+}
+
+func (pr *policyProfile) inspect(n source.Node) {
+	name := phraseText(n)
+	pr.inspects = append(pr.inspects, name)
+	switch tails, st := inspectWords[name], pr.policy.stores[name]; {
+	case tails != nil && st != nil:
+		n.Fail(fmt.Sprintf("inspect %q could also mean the %s of that name", name, st.kind.noun), "", "", "rename the "+st.kind.noun)
+	case tails != nil:
+		pr.accountInfo(n, "")
+		for _, tail := range tails {
+			pr.grant(n, "api", tail)
+		}
+	case st == nil:
+		pr.open(n, n, kindStream) // reports it
+	case pr.open(n, n, st.kind) != nil:
+		pr.streamVerbs(n, st, "consumers")
+	}
+}
+
+// manageVerbs are the stream verbs of each word of "manage".
+var manageVerbs = map[string][]string{"purge": {"purge", "msg-delete"}, "update": {"create", "update"}, "delete": {"delete"},
+	"backup": {"snapshot"}, "restore": {"restore"}}
+
+func (pr *policyProfile) manage(n source.Node) {
+	const form = "write manage: {stream: NAME, do: purge}"
+	if !n.IsMap() {
+		n.Fail("manage does not say what to do", "", "a map", form)
+		return
+	}
+	m := n.Map("stream", "bucket", "object", "do")
+	key, ok := exactlyOne(m, form, "stream", "bucket", "object")
+	if !ok {
+		return
+	}
+	st := pr.open(n, m.Get(key), map[string]*storeKind{"stream": kindStream, "bucket": kindBucket, "object": kindObject}[key])
+	for _, item := range m.Need("do").OneOrMore() {
+		word := item.OneOf(contract.SortedKeys(manageVerbs)...)
+		switch {
+		case word == "" || st == nil:
+			continue
+		case word == "delete":
+			st.imply("delete", true)
+		case word == "backup":
+			pr.reads = append(pr.reads, policyRead{item: n, store: st})
+		}
+		pr.streamVerbs(n, st, manageVerbs[word]...)
+	}
+}
+
+// checkReads refuses a filter that matches nothing, and a deny that reading a stream gets around.
+func (pr *policyProfile) checkReads(c *contract.Contract) {
+	for _, r := range pr.reads {
+		if r.store.kind != kindStream {
+			continue
+		}
+		held := heldBy(c, r.store.name)
+		var reached []subject.Pattern
+		for _, s := range held {
+			if hit, ok := subject.Intersect(subject.Pattern(s), cmp.Or(r.filter.reach, ">")); ok {
+				reached = append(reached, hit)
+			}
+		}
+		if len(reached) == 0 && len(held) > 0 {
+			r.filter.at.Fail(fmt.Sprintf("filter %q matches nothing that stream %s stores", r.filter.text, r.store.name), "",
+				"a part of "+strings.Join(held, ", "), "correct the filter, or add it to the subjects of the stream")
+		}
+		for _, deny := range pr.denies {
+			if slices.ContainsFunc(reached, deny.overlaps) {
+				deny.fail(fmt.Sprintf("does not apply to what %s gets from stream %s (line %d)", r.item.Name(), r.store.name, r.item.Pos().Line),
+					"read the stream only with filters that leave the denied subjects out")
+			}
+		}
+	}
+}
+
+// heldBy lists the subjects that a stream may hold. Somebody else's stream that states none may hold any.
+func heldBy(c *contract.Contract, stream string) []string {
+	var out []string
+	for _, r := range c.Origins(c.Resources[stream]) {
+		if r.Unmanaged && len(r.Subjects) == 0 {
+			return []string{">"}
+		}
+		for _, t := range r.Subjects {
+			out = append(out, t.Source)
+		}
+	}
+	return out
+}

@@ -1,0 +1,137 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// wordExpr is the default grammar of a value. It has no "_" at an end and no "__", so words that are joined by "__" stay distinct.
+const wordExpr = `[A-Za-z0-9-]+(_[A-Za-z0-9-]+)*`
+
+const (
+	wordRule     = "letters, digits, '-' and single '_' inside"
+	maxWordBytes = 64
+)
+
+var policyWord = regexp.MustCompile("^" + wordExpr + "$")
+
+// The kinds of a parameter; any other text is a regular expression for one token.
+const (
+	paramToken  = "token"
+	paramDotted = "dotted"
+	paramList   = "list"
+)
+
+var paramKinds = []string{paramToken, paramDotted, paramList}
+
+type policyParam struct {
+	at   source.Node
+	kind string
+}
+
+func (p *policyParam) oneToken() bool { return p.kind != paramDotted && p.kind != paramList }
+
+// admits reports whether the author's own expression can match one of the characters.
+func (p *policyParam) admits(chars string) bool {
+	re, err := syntax.Parse(p.kind, syntax.Perl)
+	if err != nil || slices.Contains(paramKinds, p.kind) {
+		return false // the loader reports a broken expression
+	}
+	prog, err := syntax.Compile(re.Simplify())
+	return err != nil || slices.ContainsFunc(prog.Inst, func(i syntax.Inst) bool { return strings.ContainsFunc(chars, i.MatchRune) })
+}
+
+// longForm is the type of the parameter in a profile's declaration.
+func (p *policyParam) longForm() source.Node {
+	word := source.Object{"token": wordExpr, "max": maxWordBytes, "hint": "use " + wordRule}
+	switch p.kind {
+	case paramToken:
+		return p.at.Build(word)
+	case paramList:
+		return p.at.Build(source.Object{"list": word})
+	case paramDotted:
+		return p.at.Build(source.Object{"dotted": wordExpr, "max": maxWordBytes, "hint": "use dots between words of " + wordRule})
+	}
+	return p.at.Build(source.Object{"token": p.kind, "max": maxWordBytes})
+}
+
+func (pr *policyProfile) readParams() {
+	for _, f := range namedEntries(pr.m.Get("params")) {
+		kind := f.Value.Text()
+		if contract.IsName(kind) && !slices.Contains(paramKinds, kind) {
+			f.Value.Fail("parameter "+f.Name, strconv.Quote(kind), "token, dotted, list or a regular expression", source.Suggest(kind, paramKinds))
+		}
+		pr.param(f.Value, f.Name).kind = kind
+	}
+}
+
+// param returns the parameter of a name, which its first use declares.
+func (pr *policyProfile) param(at source.Node, name string) *policyParam {
+	if pr.params[name] == nil {
+		pr.params[name] = &policyParam{at: at, kind: paramToken}
+		if name == spaceName || name == "profile" || strings.HasSuffix(name, itemSuffix) {
+			at.Fail(fmt.Sprintf("the name {%s} is reserved", name), "", "", "choose another name")
+		}
+	}
+	return pr.params[name]
+}
+
+// phrase reads a subject, filter or key, and makes parameters of its placeholders.
+func (pr *policyProfile) phrase(n source.Node) (phrase, bool) {
+	s, ok := readPhrase(n)
+	if !ok {
+		return s, false
+	}
+	for _, name := range s.params {
+		pr.param(n, name)
+	}
+	for i, token := range strings.Split(s.text, ".") {
+		if token[0] == '{' && pr.params[strings.Trim(token, "{}")].kind == paramDotted {
+			s.reach = subject.Pattern(strings.Join(append(s.reach.Tokens()[:i:i], ">"), "."))
+			break
+		}
+	}
+	return s, true
+}
+
+// itemSuffix makes the name of one element from the name of a list.
+const itemSuffix = "-item"
+
+// iterate replaces the lists in the texts of a row by their elements, and returns the row's "each".
+func (pr *policyProfile) iterate(row source.Object) []string {
+	var each []string
+	for key, value := range row {
+		switch value := value.(type) {
+		case source.Object:
+			each = append(each, pr.iterate(value)...)
+		case string:
+			row[key] = placeholder.ReplaceAllStringFunc(value, func(text string) string {
+				name := strings.Trim(text, "{}")
+				if p := pr.params[name]; p == nil || p.kind != paramList {
+					return text
+				}
+				each = append(each, name+" as "+name+itemSuffix)
+				return "{" + name + itemSuffix + "}"
+			})
+		}
+	}
+	slices.Sort(each)
+	return slices.Compact(each)
+}
+
+// needOwnInbox refuses a line whose answers differ between holders while the private inbox is the same for all of them.
+func (pr *policyProfile) needOwnInbox(s phrase) {
+	private := cmp.Or(textOf(pr.inbox()), "private") == "private"
+	if private && len(s.params) > 0 && !slices.ContainsFunc(contract.Sorted(pr.params), (*policyParam).oneToken) {
+		s.fail("differs between holders, but they all have the same inbox", "add user: token to params, which gives each an inbox")
+	}
+}

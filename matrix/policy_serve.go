@@ -1,0 +1,152 @@
+package matrix
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// policyService is one item of "serve".
+type policyService struct {
+	at       source.Node
+	subject  phrase
+	patterns []subject.Pattern // the subject, and those of discovery
+	askers   []string          // inboxes of askers that the policy does not list
+}
+
+func (s policyService) hears(request phrase) bool {
+	return slices.ContainsFunc(s.patterns, request.overlaps)
+}
+
+func (pr *policyProfile) serve(n source.Node) {
+	m, subjects := mapOr(n, "subject", "service", "askers")
+	var askers []string
+	for _, item := range m.Get("askers").OneOrMore() {
+		if s, ok := readPhrase(item); ok && s.fixed() && s.inboxPrefix() {
+			askers = append(askers, s.text+".>")
+		}
+	}
+	discovery := discoverySubjects(matching(m.Get("service"), plainToken, "a name of letters, digits, '-' and '_'"))
+	for _, item := range subjects.OneOrMore() {
+		if s, ok := pr.subject(item); ok {
+			pr.grant(n, "subscribe", s.text)
+			pr.services = append(pr.services, policyService{n, s, append(slices.Clip(discovery), s.reach), askers})
+		}
+	}
+	for _, s := range discovery {
+		pr.grant(n, "subscribe", string(s))
+	}
+}
+
+func (s phrase) inboxPrefix() bool {
+	return !strings.ContainsAny(s.text, "*>$") || s.fail("is not the prefix of an inbox", "write it without wildcards, as in askers: _INBOX")
+}
+
+// discoverySubjects are those on which a micro service is asked about itself: with all others, by name, and by instance.
+func discoverySubjects(service string) []subject.Pattern {
+	if service == "" {
+		return nil
+	}
+	var out []subject.Pattern
+	for _, verb := range []string{"$SRV.PING", "$SRV.INFO", "$SRV.STATS"} {
+		out = append(out, subject.Pattern(verb), subject.Pattern(verb+"."+service), subject.Pattern(verb+"."+service+".*"))
+	}
+	return out
+}
+
+// answer lets the profile publish to the inboxes of those who ask it. It never uses response permissions, with which an asker could
+// have the answer written to any subject.
+func (pr *policyProfile) answer(c *contract.Contract) {
+	granted := map[string]bool{}
+	for _, s := range pr.services {
+		inboxes := pr.askersOf(c, s)
+		if len(inboxes) == 0 {
+			pr.warn(s.subject, "no profile requests %q, so it cannot be answered",
+				"write request in the asking profile, or name other inboxes with askers: PREFIX")
+		}
+		for _, inbox := range inboxes {
+			if !granted[inbox] {
+				granted[inbox] = true
+				pr.grant(s.at, "publish", inbox)
+			}
+		}
+	}
+}
+
+func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []string {
+	inboxes := slices.Clone(s.askers)
+	for _, asker := range pr.policy.profiles {
+		if asker.account == pr.account && (asker.admin || slices.ContainsFunc(asker.requests, s.hears)) {
+			inboxes = append(inboxes, string(c.Profiles[asker.name].InboxFamily()))
+		}
+	}
+	for _, e := range pr.policy.exports {
+		if e.service && e.from == pr.account && s.hears(e.phrase) {
+			inboxes = append(inboxes, "_R_.>") // the server's reply subjects for requests from other accounts
+		}
+	}
+	return inboxes
+}
+
+func (pr *policyProfile) warnUnserved() {
+	for _, s := range pr.requests {
+		served := s.firstToken() == "$SYS" || pr.policy.answers(pr.account, s)
+		for _, e := range pr.policy.exports {
+			served = served || e.service && slices.Contains(e.to, pr.account) && s.overlaps(e.reach) && pr.policy.answers(e.from, s)
+		}
+		if !served {
+			pr.warn(s, "no profile serves %q", "write serve in the answering profile; subscribe alone grants no answer")
+		}
+	}
+}
+
+// answers reports whether a service or a stream of an account answers a request.
+func (p *policy) answers(account string, request phrase) bool {
+	for _, pr := range p.profiles {
+		if pr.account == account && slices.ContainsFunc(pr.services, func(s policyService) bool { return s.hears(request) }) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(p.storedIn(account), func(s phrase) bool { return s.overlaps(request.reach) })
+}
+
+func (pr *policyProfile) warn(s phrase, format, hint string) {
+	what := "profile " + pr.name + ": " + fmt.Sprintf(format, s.text)
+	pr.policy.warnings = append(pr.policy.warnings, &contract.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
+}
+
+// checkInboxes refuses an inbox prefix of the author's own that a subject, a stream or another inbox reaches.
+func (p *policy) checkInboxes(c *contract.Contract) {
+	for _, pr := range p.profiles {
+		if text := textOf(pr.inbox()); text == "" || text == "private" || text == "shared" {
+			continue
+		}
+		if what := pr.inboxOverlap(c); what != "" {
+			pr.inbox().Fail(fmt.Sprintf("inbox %q overlaps %s", textOf(pr.inbox()), what), "", "", "choose a prefix that nothing else uses")
+		}
+	}
+}
+
+// inboxOverlap names the first thing that overlaps the profile's inbox, or returns "". Profiles may share one prefix on purpose.
+func (pr *policyProfile) inboxOverlap(c *contract.Contract) string {
+	own := c.Profiles[pr.name]
+	family := subject.Pattern(own.InboxFamily())
+	for _, other := range pr.policy.profiles {
+		if other.account != pr.account {
+			continue
+		}
+		if textOf(other.inbox()) != textOf(pr.inbox()) && subject.Overlaps(family, subject.Pattern(c.Profiles[other.name].InboxFamily())) {
+			return "the inbox of profile " + other.name
+		}
+		for _, s := range slices.Concat(other.subjects, pr.policy.storedIn(pr.account)) {
+			if s.overlaps(family) && other.canBegin(c, s, family.Tokens()[0]) {
+				return fmt.Sprintf("%s (line %d)", s.text, s.at.Pos().Line)
+			}
+		}
+	}
+	return ""
+}

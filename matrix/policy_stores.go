@@ -1,0 +1,207 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// policyStore is a stream, bucket or object store of a policy.
+type policyStore struct {
+	kind                  *storeKind
+	key                   source.Node
+	name, account, domain string
+	subjects              []phrase
+	stated                map[string]source.Node // the author's settings, by their names in the long form
+	implied               source.Object          // settings that the profiles' lines call for, where the author states none
+}
+
+func (st *policyStore) states(key string) bool { return st.stated[key].Given() }
+
+// imply sets a flag that a line depends on, and reports whether the author's own settings allow that.
+func (st *policyStore) imply(key string, value bool) bool {
+	st.implied[key] = value
+	return !st.states(key) || st.stated[key].Bool() == value
+}
+
+// policyStoreKeys are the keys of the long form without those that a policy decides itself.
+func policyStoreKeys(kind *storeKind) []string {
+	decided := func(key string) bool {
+		return slices.Contains([]string{"name", "update", "delete", "closed", "initial"}, key)
+	}
+	return slices.DeleteFunc(slices.Concat(kind.own, writable(streamKeys), []string{"replicas"}), decided)
+}
+
+func (p *policy) readStore(f source.Field, kind *storeKind) {
+	if !p.storeName(f, kind) {
+		return
+	}
+	st := &policyStore{kind: kind, key: f.Key, name: f.Name, account: p.accounts[0], stated: map[string]source.Node{},
+		implied: source.Object{"update": true}}
+	p.stores[f.Name] = st
+	label, keys := kind.noun+" "+f.Name, policyStoreKeys(kind)
+	if f.Value.IsNull() && kind != kindStream || !wantMap(f.Value, label, "write its settings as {KEY: VALUE}, such as subjects: [a, b]") {
+		return
+	}
+	why := refused(streamKeys, keys)
+	why["name"] = "its name is the key that it stands under"
+	m := f.Value.InRow(label).MapRefusing(why, keys...)
+	for _, key := range keys {
+		st.stated[key] = m.Get(key)
+	}
+	for _, key := range []string{"subjects", "sources", "protect"} {
+		st.stated[key] = asList(m.Get(key))
+	}
+	if n := m.Get("replicas"); n.Int(1, 5) > 0 && m.Has("num_replicas") {
+		n.Fail("replicas and num_replicas are the same setting", "", "", "remove one of them")
+	}
+	st.stated["num_replicas"], st.stated["replicas"] = cmp.Or(m.Get("num_replicas"), m.Get("replicas")), source.Node{}
+	st.account, st.domain = p.account(m.Get("account")), m.Get("domain").Text()
+	if st.account == contract.SystemAccount {
+		m.Get("account").Fail("the system account has no JetStream", "", "", "choose another account")
+	}
+	for _, n := range m.Get("subjects").OneOrMore() {
+		p.capture(st, n)
+	}
+}
+
+func (p *policy) storeName(f source.Field, kind *storeKind) bool {
+	what, hint := "", "choose another name"
+	switch first := p.stores[f.Name]; {
+	case !contract.IsName(f.Name) || len(f.Name) > maxWordBytes:
+		what, hint = "is not valid", "begin with a letter, and use at most 64 letters, digits, '-' and '_'"
+	case first != nil:
+		what = fmt.Sprintf("is taken by the %s in line %d", first.kind.noun, first.key.Pos().Line)
+	case kind == kindStream && (strings.HasPrefix(f.Name, "KV_") || strings.HasPrefix(f.Name, "OBJ_")):
+		what, hint = "is that of a bucket or an object store", "declare it under buckets: or objects:, without the prefix"
+	default:
+		return true
+	}
+	f.Key.Fail(fmt.Sprintf("%s name %q %s", kind.noun, f.Name, what), "", "", hint)
+	return false
+}
+
+// capture reads one subject of a stream.
+func (p *policy) capture(st *policyStore, n source.Node) {
+	s, ok := readPhrase(n)
+	if !ok || !s.fixed() || !subject.Covers("$JS.EVENT.>", s.reach) && !s.ordinary() {
+		return
+	}
+	for _, other := range contract.Sorted(p.stores) {
+		for _, t := range other.subjects {
+			if other.account == st.account && other.domain == st.domain && s.overlaps(t.reach) {
+				s.fail(fmt.Sprintf("overlaps %s of stream %s", t.text, other.name), "the server stores a subject once; copy it with sources:")
+			}
+		}
+	}
+	st.subjects = append(st.subjects, s)
+}
+
+// storedIn lists the subjects that the streams of an account capture.
+func (p *policy) storedIn(account string) []phrase {
+	var out []phrase
+	for _, st := range contract.Sorted(p.stores) {
+		if st.account == account {
+			out = append(out, st.subjects...)
+		}
+	}
+	return out
+}
+
+// resources is resources.yaml of the long form.
+func (p *policy) resources() source.Node {
+	sections := source.Object{"consumers": p.standingConsumers()}
+	for _, st := range contract.Sorted(p.stores) {
+		d := maps.Clone(st.implied)
+		d["name"], d["account"] = st.name, st.account
+		for key, n := range st.stated {
+			if n.Given() {
+				d[key] = n
+			}
+		}
+		fields, _ := sections[st.kind.section].([]source.Field)
+		sections[st.kind.section] = append(fields, source.Field{Key: st.key, Name: st.name, Value: st.key.Build(d)})
+	}
+	return p.m.Build(sections)
+}
+
+// open reads the name n of the store that an item is about, and grants what every client asks first. It returns nil after an error.
+func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore {
+	name := phraseText(n)
+	switch st := pr.policy.stores[name]; {
+	case name == "":
+	case st == nil:
+		pr.policy.undeclared(item.Name(), n, kind)
+	case st.kind != kind:
+		n.Fail(fmt.Sprintf("%s is declared under %s", name, st.kind.section), "", "one of the "+kind.section,
+			"consume and read are for streams, kv is for buckets, object for object stores")
+	case st.account != pr.account:
+		n.Fail(fmt.Sprintf("%s %s is in account %s, and the profile in %s", kind.noun, name, st.account, pr.account), "", "",
+			"give both the same account")
+	default:
+		pr.accountInfo(item, st.domain)
+		pr.streamVerbs(item, st, "info")
+		return st
+	}
+	return nil
+}
+
+func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
+	name, stream := n.Text(), "NAME"
+	var known []string
+	for _, st := range contract.Sorted(p.stores) {
+		if st.kind == kind {
+			known = append(known, st.name)
+		}
+		if slices.ContainsFunc(st.subjects, func(s phrase) bool { return s.overlaps(subject.Pattern(name)) }) {
+			stream = st.name
+		}
+	}
+	written := contract.Redact(name)
+	if !plainValue.MatchString(name) {
+		written = strconv.Quote(written)
+	}
+	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
+		n.Fail(op+" takes a stream", fmt.Sprintf("the subject %q", name), "", fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
+		return
+	}
+	hint := cmp.Or(source.Suggest(name, known), "add it to "+kind.section+".")
+	n.Fail(fmt.Sprintf("%s %q is not declared", kind.noun, name), "", "",
+		hint+" One that exists already is declared as "+written+": {manage: false}")
+}
+
+// plainValue is a text that needs no quotes anywhere in YAML.
+var plainValue = regexp.MustCompile(`^\w[\w.*>-]*$`)
+
+// accountInfo grants the request with which nats.js begins any use of JetStream.
+func (pr *policyProfile) accountInfo(item source.Node, domain string) {
+	switch {
+	case slices.Contains(pr.domains, domain):
+		return
+	case domain == "":
+		pr.grant(item, "api", "INFO")
+	default:
+		pr.grant(item, "publish", "$JS."+domain+".API.INFO")
+	}
+	pr.domains = append(pr.domains, domain)
+}
+
+// target is the key by which an operation of the long form names the store.
+func (st *policyStore) target() string {
+	if st.kind == kindBucket {
+		return "bucket"
+	}
+	return "stream"
+}
+
+func (pr *policyProfile) streamVerbs(item source.Node, st *policyStore, verbs ...string) {
+	pr.grant(item, "stream", source.Object{st.target(): st.name, "verbs": verbs})
+}

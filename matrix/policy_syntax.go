@@ -1,0 +1,119 @@
+package matrix
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// wantMap reports a value that is not a map; what names it in the message.
+func wantMap(n source.Node, what, hint string) bool {
+	switch {
+	case n.IsMap():
+		return true
+	case n.IsList():
+		n.Fail(what+" is a list", "", "a map", hint)
+	case n.IsNull():
+		n.Fail(what+" is empty", "", "a map", "indent the lines that belong to it, or remove it")
+	default:
+		n.Fail(what+" is a single value", "", "a map", "write KEY: VALUE, with a space after the colon")
+	}
+	return false
+}
+
+// namedEntries reads a section that maps names to declarations.
+func namedEntries(n source.Node) []source.Field {
+	if !wantMap(n, n.Name(), "leave out the dashes, and write each as NAME: {…}") {
+		return nil
+	}
+	return n.Fields()
+}
+
+// asList is a value of one or more items as the list that the long form wants.
+func asList(n source.Node) source.Node { return n.Build(n.OneOrMore()) }
+
+// mapOr reads a map, or a single value that stands for its first key.
+func mapOr(n source.Node, keys ...string) (source.Map, source.Node) {
+	if !n.IsMap() {
+		return source.Map{}, n
+	}
+	m := n.Map(keys...)
+	return m, m.Need(keys[0])
+}
+
+// exactlyOne returns which of some keys a map has.
+func exactlyOne(m source.Map, hint string, keys ...string) (string, bool) {
+	given := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !m.Has(key) })
+	if len(given) != 1 {
+		m.Fail(m.Name()+" needs exactly one of "+strings.Join(keys, ", "), "", "", hint)
+		return "", false
+	}
+	return given[0], true
+}
+
+// explainSyntax improves the errors of a file that is not strict YAML. The parser notices missing quotes lines away from their place.
+func explainSyntax(file string, data []byte, err error) error {
+	var list source.Errors
+	if !errors.As(err, &list) {
+		return err
+	}
+	for _, e := range list {
+		switch {
+		case strings.HasPrefix(e.What, "not valid YAML"):
+			text, _ := source.Text(file, data) // the parser has read it
+			if cause := missingQuotes(file, text); cause != nil {
+				return source.Errors{cause}
+			}
+			e.Hint = "check the indentation and the brackets here and in the line before"
+		case strings.HasPrefix(e.What, "duplicate key"):
+			e.Hint = "rename one, or join the two; several values are written [a, b]"
+		case strings.HasPrefix(e.What, "tab character"):
+			e.Hint = "indent with two spaces"
+		}
+		e.Hint = cmp.Or(e.Hint, policyHint)
+	}
+	return list
+}
+
+var (
+	placeholder = regexp.MustCompile(`\{[A-Za-z][\w-]*\}`)
+	// lexeme is a comment, a quoted text on one line, a word that may hold placeholders, or a bracket.
+	lexeme = regexp.MustCompile(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholder.String() + `|[^\s,\[\]{}])+|[\[\]{}]`)
+)
+
+// missingQuotes finds the first word that YAML cannot read without quotes, or whose quote is not closed.
+func missingQuotes(file string, text []byte) *source.Error {
+	depth, key := 0, ""
+	for _, at := range lexeme.FindAllIndex(text, -1) {
+		word, what := string(text[at[0]:at[1]]), ""
+		switch first, name := word[0], placeholder.FindString(word); {
+		case first == '#':
+		case word == "[" || word == "{":
+			depth++
+		case word == "]" || word == "}":
+			depth--
+		case first == '"' || first == '\'':
+			if len(word) == 1 || word[len(word)-1] != first {
+				what = "the closing quote is missing"
+			}
+		case name != "" && (depth > 0 || first == '{'):
+			what = name + " needs quotes here"
+		case first == '*' || first == '>' && depth > 0:
+			what = word[:1] + " needs quotes here"
+		}
+		if what != "" {
+			hint := fmt.Sprintf("write %s%q", key, strings.Trim(word, `"'`))
+			return &source.Error{Pos: source.At(file, text, at[0]), What: what, Hint: contract.Redact(hint)}
+		}
+		if key = ""; strings.HasSuffix(word, ":") && word[0] != '#' {
+			key = word + " "
+		}
+	}
+	return nil
+}
