@@ -176,7 +176,8 @@ type bundle struct {
 	invariants []source.Node
 	profiles   []source.Node
 	fixtures   source.Node
-	base       *bundle // the contract that this one extends
+	base       *bundle       // the contract that this one extends
+	expand     func(*loader) // of a policy: adds its rows once resources and profiles are loaded
 }
 
 // main reads the files beside the profiles. Any other YAML file is refused: a misspelt name would drop its rows.

@@ -97,6 +97,9 @@ func (l *loader) own(b *bundle) {
 	l.profiles(b.profiles)
 	// 4. What names all of these.
 	l.rows(b.rows)
+	if b.expand != nil {
+		b.expand(l)
+	}
 	l.roles(root.Get("roles"))
 	l.addBase()
 	l.lifecycles(root.Get("lifecycles"))

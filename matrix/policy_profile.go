@@ -103,7 +103,7 @@ func (pr *policyProfile) declaration() source.Field {
 		}
 	}
 	m := pr.m
-	d := source.Object{"account": pr.account, "params": params, "tags": tags, "inbox": m.Get("inbox"), "admin": m.Get("admin"),
+	d := source.Object{"account": pr.account, "params": params, "tags": tags, "inbox": m.Get("inbox"),
 		"connection_types": asList(m.Get("connection_types")), "source_networks": asList(m.Get("source_networks")),
 		"max_payload": m.Get("max_payload")}
 	// These two have other names in the long form, so they are checked here.
