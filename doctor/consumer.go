@@ -62,7 +62,7 @@ func judgeDurables(j *judging) []Result {
 				return
 			}
 			n++
-			d, changes := closest(declared, c.Config)
+			d, changes := j.closest(declared, c.Config)
 			if len(changes) == 0 {
 				return
 			}
@@ -81,10 +81,10 @@ func judgeDurables(j *judging) []Result {
 }
 
 // closest is the declaration that a configuration differs from the least.
-func closest(declared []shape.Consumer, held shape.Config) (*shape.Consumer, []shape.Change) {
-	best, changes := &declared[0], differs(&declared[0], held)
+func (j *judging) closest(declared []shape.Consumer, held shape.Config) (*shape.Consumer, []shape.Change) {
+	best, changes := &declared[0], j.differs(&declared[0], held)
 	for i := range declared {
-		if c := differs(&declared[i], held); len(c) < len(changes) {
+		if c := j.differs(&declared[i], held); len(c) < len(changes) {
 			best, changes = &declared[i], c
 		}
 	}
@@ -93,8 +93,11 @@ func closest(declared []shape.Consumer, held shape.Config) (*shape.Consumer, []s
 
 // differs are the differences of a consumer from its declaration. Whoever makes an ephemeral one for a single read may read less than
 // all, and may have it end sooner.
-func differs(d *shape.Consumer, held shape.Config) []shape.Change {
+func (j *judging) differs(d *shape.Consumer, held shape.Config) []shape.Change {
 	return slices.DeleteFunc(d.Diff(held), func(c shape.Change) bool {
+		if j.expect.Shape.LeftToClient(d, c.Field) {
+			return true
+		}
 		switch c.Field {
 		case "deliver_policy", "opt_start_seq", "opt_start_time":
 			return d.Ephemeral
@@ -132,6 +135,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 		f.unseen = h.eachConsumer(j.known(h), func(c heldConsumer) {
 			switch {
 			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
+			case j.expect.Shape.Unmanaged(h.account, c.stream):
 			case slices.Contains(j.open, c.stream) && !c.durable():
 				n++
 			default:
@@ -177,7 +181,9 @@ func judgePush(j *judging) []Result {
 			to := c.push()
 			switch {
 			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
-			case slices.Contains(j.open, c.stream) && !c.durable() && strings.HasPrefix(to, "_INBOX"):
+			case j.expect.Shape.Unmanaged(h.account, c.stream) && len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) == 0 &&
+				!slices.Contains(j.open, c.stream): // no profile can have made it
+			case j.expect.Shape.IsInbox(to) && (slices.Contains(j.open, c.stream) && !c.durable() || j.mayPush(h, c)):
 				n++
 			default:
 				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers to " + to,
@@ -189,6 +195,13 @@ func judgePush(j *judging) []Result {
 			f.got += fmt.Sprintf("; %s of client libraries", plural(n, "watcher"))
 		}
 		return f
+	})
+}
+
+// mayPush reports whether a consumer is as declared, and its client may choose how it delivers.
+func (j *judging) mayPush(h *holding, c heldConsumer) bool {
+	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), func(d shape.Consumer) bool {
+		return j.expect.Shape.LeftToClient(&d, "deliver_subject") && len(j.differs(&d, c.Config)) == 0
 	})
 }
 

@@ -48,7 +48,7 @@ type Expect struct {
 
 	MQTT         bool     // a contract has a profile for MQTT clients, so servers may listen for them
 	MQTTDeclared []string // public keys of the accounts with such a profile, in which the server keeps streams of its own
-	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes
+	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
 }
 
 // judging is what a check reads.

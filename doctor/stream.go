@@ -75,16 +75,24 @@ func (j *judging) perDeclared(want string, look func(h *holding) finding) []Resu
 	})
 }
 
-// declared are the streams of an account, by name.
+// declared are the streams of an account, by name. One of another JetStream domain counts only where it is seen.
 func (j *judging) declared(h *holding) []shape.Stream {
 	var out []shape.Stream
 	for _, s := range j.expect.Shape.Streams {
-		if s.Account == h.account {
+		if s.Account == h.account && (!j.expect.Shape.Remote(s) || h.streams[s.Name] != nil) {
 			out = append(out, s)
 		}
 	}
 	slices.SortFunc(out, func(a, b shape.Stream) int { return compareText(a.Name, b.Name) })
 	return out
+}
+
+// provisioner is the command that brings the space to its declaration.
+func (j *judging) provisioner() string {
+	if j.expect.Shape.Policy() {
+		return "cotalctl apply FILE"
+	}
+	return "cotalctl provision space"
 }
 
 // at is a row's server; "" is none.
@@ -105,7 +113,10 @@ func judgeStreams(j *judging) []Result {
 				continue
 			}
 			r := Result{Object: "stream " + d.Name, Status: Fail, Got: "absent",
-				Hint: "cotalctl provision space makes it anew, without what it held: find out first who deleted it"}
+				Hint: j.provisioner() + " makes it anew, without what it held: find out first who deleted it"}
+			if j.expect.Shape.Unmanaged(h.account, d.Name) {
+				r.Hint = "it is declared with manage: false, so its owner has to create it"
+			}
 			if h.unseen.why != "" {
 				r.Status, r.Got, r.Hint = Skip, "not seen: "+h.unseen.why, h.unseen.hint
 			}
@@ -132,7 +143,7 @@ func judgeSettings(j *judging) []Result {
 				continue // D032 says so
 			}
 			n++
-			if r, differs := drift(d, held.Config); differs {
+			if r, differs := j.drift(d, held.Config); differs {
 				r.Server = at(server)
 				f.rows = append(f.rows, r)
 			}
@@ -161,13 +172,13 @@ func on(server string) string {
 }
 
 // drift is the row of a stream whose settings are not the declared ones.
-func drift(d shape.Stream, held shape.Config) (Result, bool) {
-	changes := slices.DeleteFunc(shape.Diff(held, d.Config), func(c shape.Change) bool { return c.Field == schedules && c.New == true })
+func (j *judging) drift(d shape.Stream, held shape.Config) (Result, bool) {
+	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, held), func(c shape.Change) bool { return c.Field == schedules && c.New == true })
 	if len(changes) == 0 {
 		return Result{}, false
 	}
 	r := Result{Object: "stream " + d.Name, Status: Fail, Got: texts(changes, d.Protect),
-		Hint: "find out who changed it; cotalctl provision space --plan shows the same difference, and without --plan it is changed back"}
+		Hint: "find out who changed it; " + j.provisioner() + " --plan shows the same difference, and without --plan it is changed back"}
 	if slices.ContainsFunc(changes, shape.Irreversible) {
 		r.Hint = "the broker refuses to change this back: find out who made it so, move what it holds, and provision it anew"
 	}
@@ -246,46 +257,4 @@ func (j *judging) scheduled(h *holding, d shape.Stream) []Result {
 		}
 	}
 	return out
-}
-
-// judgeUndeclared names the streams of a space's account that the contract does not know.
-func judgeUndeclared(j *judging) []Result {
-	return j.perHolding("declared streams alone", func(h *holding) finding {
-		f := finding{unseen: h.unseen, got: "none"}
-		known := map[string]bool{}
-		for _, d := range j.declared(h) {
-			known[d.Name] = true
-		}
-		for _, name := range h.names() {
-			if known[name] || j.keptForMQTT(h, name) {
-				continue
-			}
-			held, server := h.streams[name].any()
-			r := Result{Object: "stream " + name, Status: Fail, Server: at(server), Got: "in account " + h.account,
-				Hint: "find out who made it, and delete it: what it captures is acknowledged and kept where no row of the contract reaches"}
-			if held != nil {
-				r.Got += ", " + captures(held)
-			}
-			if name == j.expect.Scratch {
-				r.Hint = "a schedule is being proved there, or a proof was killed: run cotalctl doctor --active once, which takes it and removes it"
-			}
-			f.rows = append(f.rows, r)
-		}
-		return f
-	})
-}
-
-// captures says what a stream takes in.
-func captures(s *Stream) string {
-	for _, field := range []string{"mirror", "sources"} {
-		if v := s.Config[field]; v != nil {
-			return (shape.Change{Field: field, New: v}).String()
-		}
-	}
-	subjects, _ := s.Config["subjects"].([]any)
-	var out []string
-	for _, v := range subjects {
-		out = append(out, fmt.Sprint(v))
-	}
-	return "captures " + strings.Join(out, ", ")
 }

@@ -51,7 +51,11 @@ func (s *Space) lookAt(o *doctor.Options, e *doctor.Expect) error {
 		}
 		e.Keys[name] = acc.Public
 		for _, st := range e.Shape.Streams {
-			if st.Account == name {
+			switch {
+			case st.Account != name:
+			case e.Shape.Remote(st): // reached over a leaf node connection
+				e.LeafDeclared = append(e.LeafDeclared, acc.Public)
+			default:
 				o.Streams[acc.Public] = append(o.Streams[acc.Public], st.Name)
 			}
 		}

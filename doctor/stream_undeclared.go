@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// judgeUndeclared names the streams of a space's account that the contract does not know.
+func judgeUndeclared(j *judging) []Result {
+	return j.perHolding("declared streams alone", func(h *holding) finding {
+		f := finding{unseen: h.unseen, got: "none"}
+		known := map[string]bool{}
+		for _, d := range j.declared(h) {
+			known[d.Name] = true
+		}
+		for _, name := range h.names() {
+			if known[name] || j.keptForMQTT(h, name) {
+				continue
+			}
+			held, server := h.streams[name].any()
+			r := Result{Object: "stream " + name, Status: Fail, Server: at(server), Got: "in account " + h.account,
+				Hint: "find out who made it, and delete it: what it captures is acknowledged and kept where no row of the contract reaches"}
+			if held != nil {
+				r.Got += ", " + captures(held)
+			}
+			if name == j.expect.Scratch {
+				r.Hint = "a schedule is being proved there, or a proof was killed: run cotalctl doctor --active once, which takes it and removes it"
+			}
+			f.rows = append(f.rows, r)
+		}
+		return f
+	})
+}
+
+// captures says what a stream takes in.
+func captures(s *Stream) string {
+	for _, field := range []string{"mirror", "sources"} {
+		if v := s.Config[field]; v != nil {
+			return (shape.Change{Field: field, New: v}).String()
+		}
+	}
+	subjects, _ := s.Config["subjects"].([]any)
+	var out []string
+	for _, v := range subjects {
+		out = append(out, fmt.Sprint(v))
+	}
+	return "captures " + strings.Join(out, ", ")
+}
