@@ -86,6 +86,7 @@ func settle(changed time.Time) {
 }
 
 type cli struct {
+	Apply       applyCmd       `cmd:"" help:"Put a policy file into force: plan, confirm, apply."`
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Mint a credential of a profile from the keys of a space."`

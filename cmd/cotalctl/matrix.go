@@ -10,6 +10,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
@@ -47,8 +48,14 @@ func (c *matrixCheckCmd) Run(a *app) error {
 		if err := compiles(ct); err != nil {
 			return err
 		}
+		if err := apply.RunTests(ct); err != nil {
+			return err
+		}
 		fmt.Fprintf(a.stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d invariants, %d residuals\n", ct.Name,
 			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Invariants), len(ct.Residuals))
+		if len(ct.Tests) > 0 {
+			fmt.Fprintf(a.stdout, "%s: %s passed\n", ct.Name, apply.Count(len(ct.Tests), "test"))
+		}
 		for _, name := range withoutInbox(ct) {
 			fmt.Fprintf(a.stderr, "cotalctl: warning: %s: profile %s, as which cotalctl works, hears no answers; %s\n", ct.Name, name, connect.InboxHint)
 		}

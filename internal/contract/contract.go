@@ -61,6 +61,7 @@ type Contract struct {
 	Fixtures   *Fixtures // nil: the contract declares none
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
+	Statements []Statement // of a policy
 }
 
 // Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.

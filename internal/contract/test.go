@@ -9,4 +9,7 @@ type Test struct {
 	Can     bool
 	Op      string // "publish", "subscribe", "request", …
 	Target  string // what follows the operation
+
+	Resource string // id of the stream or bucket that Target names, or ""
+	Subject  string // of Target: the subject, filter or keys; "" is the whole store
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -34,6 +35,11 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	}
 	name := declared["name"].(string)
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
+	if !p.takesConsumers(stream) {
+		a.Action, a.Reason = None, "consumer not made, because its stream is left alone"
+		p.actions = append(p.actions, a)
+		return nil
+	}
 	var actual shape.Config
 	if p.conn != nil {
 		if actual, err = p.conn.consumerConfig(ctx, stream, name); err != nil {
@@ -43,7 +49,7 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	verb := "create"
 	if actual != nil {
 		verb = "update"
-		decideConsumer(&a, shape.DiffConsumer(actual, declared))
+		decideConsumer(&a, shape.DiffConsumer(actual, declared), p.space.Contract.Policy)
 	}
 	a.apply = func(ctx context.Context) error {
 		c, err := p.lazy(ctx)
@@ -56,11 +62,12 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	return nil
 }
 
-func decideConsumer(a *Action, changes []shape.Change) {
+// decideConsumer turns a difference into an action. In a policy a filter is a grant, so refilter lets it change.
+func decideConsumer(a *Action, changes []shape.Change, refilter bool) {
 	a.Action = None
 	for _, c := range changes {
 		a.Diff = append(a.Diff, c.String())
-		if !slices.Contains(mutable, c.Field) {
+		if !slices.Contains(mutable, c.Field) && !(refilter && strings.HasPrefix(c.Field, "filter_subject")) {
 			a.Action, a.Reason = Refuse, c.Field+" of a durable cannot be changed in place: its pending deliveries would be another consumer's"
 		} else if a.Action != Refuse {
 			a.Action = Update

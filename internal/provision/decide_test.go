@@ -91,7 +91,7 @@ func TestDecideConsumer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a := Action{Diff: []string{}}
-			decideConsumer(&a, c.changes)
+			decideConsumer(&a, c.changes, false)
 			checkVerdict(t, a, c.want)
 		})
 	}

@@ -35,6 +35,7 @@ type Action struct {
 	Action  string   `json:"action"`
 	Diff    []string `json:"diff"`
 	Reason  string   `json:"reason,omitempty"` // of a refusal, with what to do
+	Store   *Store   `json:"-"`                // of a stream in the plan of a policy
 
 	apply  func(context.Context) error
 	growth *growth // nil: it is done once it is applied

@@ -18,6 +18,8 @@ type Space struct {
 	Name     string
 	Settings map[string]string // names that the contract's settings bind, such as a default of a first record
 	Replicas int               // of every stream; 0 is 1
+	Adopt    []string          // of a policy: streams that get its mark
+	Single   bool              // of a policy: the broker holds one replica, whatever is declared
 	// Standstill is how long the wait for new replicas goes on while none comes nearer; 0 is a minute, and never less than a
 	// connection may take to open.
 	Standstill time.Duration
@@ -103,7 +105,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	plan := &Plan{Schema: PlanSchema, Space: s.space.Name, Actions: []Action{}}
 	for _, account := range s.space.Topology.Accounts {
 		p := &planner{space: s.space, scope: scope, account: account}
-		if p.nothing() {
+		if p.nothing() && !s.space.Contract.Policy {
 			continue // nobody needs a credential there
 		}
 		p.lazy = func(ctx context.Context) (*Conn, error) { return s.conn(ctx, account) }

@@ -11,6 +11,9 @@ import (
 )
 
 func (p *planner) resources(ctx context.Context) error {
+	if p.space.Contract.Policy {
+		return p.policyResources(ctx)
+	}
 	for _, r := range contract.Sorted(p.space.Contract.Resources) {
 		if !p.here(r.ID) {
 			continue
@@ -27,16 +30,22 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 	if err != nil {
 		return err
 	}
+	var actual *streamInfo
+	if p.conn != nil {
+		if actual, err = p.conn.stream(ctx, declared["name"].(string)); err != nil {
+			return err
+		}
+	}
+	p.actions = append(p.actions, p.streamAction(r, declared, actual))
+	return nil
+}
+
+// streamAction brings a stream to its declared configuration. actual is nil if it does not exist.
+func (p *planner) streamAction(r *contract.Resource, declared shape.Config, actual *streamInfo) Action {
 	name := declared["name"].(string)
 	a := Action{Kind: KindStream, Name: name, Account: p.account, Action: Create, Diff: []string{}}
 	if r.Bucket {
 		a.Kind = KindKV
-	}
-	var actual *streamInfo
-	if p.conn != nil {
-		if actual, err = p.conn.stream(ctx, name); err != nil {
-			return err
-		}
 	}
 	write := func(ctx context.Context) error { return p.write(ctx, "CREATE", name, declared) }
 	if actual != nil {
@@ -51,8 +60,7 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 		}
 	}
 	a.apply = write
-	p.actions = append(p.actions, a)
-	return nil
+	return a
 }
 
 // rules say what provisioning may change of an existing stream.
@@ -117,7 +125,8 @@ type streamInfo struct {
 	Config  shape.Config `json:"config"`
 	Cluster *peers       `json:"cluster"` // nil: the server is in none
 	State   struct {
-		Consumers int64 `json:"consumer_count"`
+		Consumers int64  `json:"consumer_count"`
+		Messages  uint64 `json:"messages"`
 	} `json:"state"`
 }
 

@@ -43,6 +43,9 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		if err != nil {
 			return nil, fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
 		}
+		if c.Policy && !r.Unmanaged {
+			config["metadata"] = map[string]any{PolicyMark: c.Name}
+		}
 		s.Streams = append(s.Streams, Stream{ID: r.ID, Pos: r.Pos, Account: scope.Account(r.ID), Name: config["name"].(string), Bucket: r.Bucket,
 			Update: r.Update, Config: config, Protect: r.Protect})
 	}

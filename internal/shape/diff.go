@@ -10,6 +10,9 @@ import (
 	"time"
 )
 
+// PolicyMark is the metadata key under which a stream names the policy that manages it.
+const PolicyMark = "cotalctl.policy"
+
 // Change is one setting that differs.
 type Change struct {
 	Field    string

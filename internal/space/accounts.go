@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -145,7 +146,7 @@ func (s *Space) lookUp(acc *accountState, held *trust.Account) error {
 // neverMade refuses to make an account anew for a space that was provisioned: its record is written after its accounts, so the
 // JWT was lost, and another account would orphan the data while old credentials went on working.
 func (s *Space) neverMade(account string) error {
-	if !s.known {
+	if !s.known || slices.Contains(s.edit.added, account) {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("space %s was provisioned, and the JWT of its account %s is missing from %s", s.name, account, show.Path(s.req.Dir)),
@@ -158,6 +159,8 @@ type accountEdit struct {
 	dropOld   bool
 	revoke    map[string]revocation // by account
 	untrust   map[string][]string   // signing keys to take out, by account
+	outdated  []trust.Issued        // full credentials to revoke, because they allow more than the policy
+	added     []string              // accounts that a policy adds to its space
 }
 
 // accountSpec is an account as the contract's cross-account rows want it, edited.
@@ -165,10 +168,16 @@ func (s *Space) accountSpec(name string) trust.AccountSpec {
 	rotation := s.edit.rotations[name]
 	return trust.AccountSpec{Space: s.name, Account: trust.AccountID(s.topology.Accounts, name), Now: s.env.Now(), Rand: s.env.Rand,
 		Rotation: rotation, DropOld: s.edit.dropOld && rotation != nil, Untrust: s.edit.untrust[name], Keep: s.unread,
+		Reclaim: s.applying,
 		Claims: func(claims *jwt.AccountClaims) {
 			if !s.unread {
 				LoginsOf(s.contract, s.topology, name).allow(claims)
 				s.shareErr = errors.Join(s.shareErr, s.share(name, claims), s.scopes(name, claims))
+			}
+			for _, i := range s.edit.outdated {
+				if i.Account == claims.Subject {
+					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
+				}
 			}
 			if r, ok := s.edit.revoke[name]; ok {
 				claims.RevokeAt(r.user, r.at)

@@ -114,7 +114,9 @@ func (s *Space) writeRecord() error {
 func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped}
 	var err error
-	if info.Contract, err = lastingName(cmp.Or(s.req.Contract, old.Contract, s.req.Default)); err != nil {
+	if old.applied() {
+		info.Contract = old.Contract
+	} else if info.Contract, err = lastingName(cmp.Or(s.req.Contract, old.Contract, s.req.Default)); err != nil {
 		return info, err
 	}
 	if info.Contract != s.contract.Name {

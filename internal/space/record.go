@@ -67,6 +67,9 @@ func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, 
 func (r Record) contract() (*contract.Contract, error) {
 	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
 	point := "cotalctl provision space " + r.Space + " --dir " + show.Path(r.Dir) + " --contract "
+	if r.applied() {
+		return matrix.LoadFile(show.Path(filepath.Join(r.Dir, r.Contract)))
+	}
 	if filepath.IsAbs(r.Contract) {
 		if _, err := os.Stat(filepath.Join(r.Contract, contractFile)); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.Failed(fmt.Errorf("contract of space %s is not at %s, where %s records it", r.Space, r.Contract, at),

@@ -244,7 +244,11 @@ func (s *Space) scopeOf(k trust.ScopedKey) (*jwt.UserScope, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.Scope(k.Key, k.Name, "profile "+k.Profile+" of "+s.contract.Name, s.contract.Profiles[k.Profile]), nil
+	role := k.Name
+	if s.contract.Policy {
+		role = s.name + "/" + k.Name
+	}
+	return t.Scope(k.Key, role, "profile "+k.Profile+" of "+s.contract.Name, s.contract.Profiles[k.Profile]), nil
 }
 
 // scopeDiff says which entries of a template change, in its four lists, and what that does to those who hold it.

@@ -128,6 +128,11 @@ func (s *Space) untold() ([]string, error) {
 	return out, nil
 }
 
+func (s *Space) notTold(others []string) error {
+	return exit.Refused(fmt.Errorf("these servers run and are not told: %s", strings.Join(others, ", ")),
+		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
+}
+
 // heard refuses a change of trust of which no server would hear, where the directory has servers.
 func (s *Space) heard() error {
 	if s.broker == nil {
@@ -165,6 +170,9 @@ func (s *Space) unheard(by string) error {
 		return nil
 	}
 	err = fmt.Errorf("no server runs on %s, and these would not be told: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
+	if s.applying {
+		return exit.Refused(err, "name them with --server URL[,URL…], or change the directory alone with --offline")
+	}
 	if s.req.PlanOnly {
 		fmt.Fprintf(s.env.Notes, "cotalctl: note: %s\n", err)
 		return nil
@@ -222,8 +230,7 @@ func (s *Space) everyServer(stated int) error {
 	if report.Complete || stated > 0 && stated == len(s.servers) {
 		others, err := s.untold()
 		if err == nil && len(others) > 0 {
-			s.unproven = exit.Refused(fmt.Errorf("these servers run and are not told: %s", strings.Join(others, ", ")),
-				"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
+			s.unproven = s.notTold(others)
 		}
 		return err
 	}

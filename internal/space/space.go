@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -62,6 +63,7 @@ type Space struct {
 	edit     accountEdit           // what a change of trust does to the accounts
 	fitness  *Fitness              // what the doctor found; nil: it was not asked
 	uncached error                 // set by a push of an account that no server knows or takes
+	applying bool                  // a policy is being applied
 	unread   bool                  // the contract could not be loaded, see workUnread
 }
 
@@ -95,6 +97,9 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	recorded, err := Recorded(req.Dir, req.Name)
 	if err != nil {
 		return nil, err
+	}
+	if recorded.applied() && req.Contract != "" {
+		return nil, exit.Refused(fmt.Errorf("space %s is kept by cotalctl apply", req.Name), "change it with cotalctl apply FILE")
 	}
 	if recorded, err = inCopy(recorded); err != nil {
 		return nil, err

@@ -46,7 +46,8 @@ type AccountSpec struct {
 	// Untrust are public signing keys that are taken out of the account, whoever put them there, and stay out when another writer pushes
 	// them again. The directory's own signing key is refused.
 	Untrust []string
-	MaxJWT  int // bytes that every server takes in one message; 0: not known
+	Reclaim bool // the scopes of the directory's own signing keys are overwritten, also where another writer changed them
+	MaxJWT  int  // bytes that every server takes in one message; 0: not known
 }
 
 // Account is an account of a space as its JWT says.

@@ -48,6 +48,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 			out = m.merge()
 		}
 	}
+	out.conflicts = slices.DeleteFunc(out.conflicts, func(c Conflict) bool { return s.Reclaim && strings.HasPrefix(c.Path, signingKeys+".") })
 	if len(out.conflicts) > 0 {
 		return nil, &ConflictError{Account: old.Name, Conflicts: out.conflicts}
 	}

@@ -1,0 +1,108 @@
+package apply
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+var kindOfSection = map[string]string{"": KindPolicy, "profiles": KindProfile, "streams": KindStream, "buckets": KindBucket,
+	"objects": KindObjects}
+
+// Diff lists what next says and old does not, and the reverse. old is nil if no policy was applied before.
+func Diff(old, next *contract.Contract) []Item {
+	was, is := statements(old), statements(next)
+	return append(onlyIn(was, is, Remove, next.Name), onlyIn(is, was, Add, next.Name)...)
+}
+
+// onlyIn lists the statements of a that b lacks. A profile or store that b does not declare is one item.
+func onlyIn(a, b []contract.Statement, mark, policy string) []Item {
+	has := map[contract.Statement]bool{{}: true}
+	for _, s := range b {
+		has[s] = true
+	}
+	var out []Item
+	for _, s := range a {
+		item := Item{Mark: mark, Kind: kindOfSection[s.Section], Name: cmp.Or(s.Name, policy), Effect: Change}
+		switch {
+		case has[s]:
+		case s.Key == "":
+			out = append(out, item)
+		case has[contract.Statement{Section: s.Section, Name: s.Name}]:
+			item.Text = s.Key + " " + s.Value
+			out = append(out, item)
+		}
+	}
+	return out
+}
+
+// statements are those of the file, and the inboxes that each service may answer on, which follow from the lines of other profiles.
+func statements(c *contract.Contract) []contract.Statement {
+	if c == nil {
+		return nil
+	}
+	out := slices.Clone(c.Statements)
+	for _, row := range c.Rows {
+		if row.Short == "serve" && row.Op.Kind == contract.OpPublish {
+			out = append(out, contract.Statement{Section: "profiles", Name: row.Profiles[0], Key: "answer on", Value: row.Op.Subject.Source})
+		}
+	}
+	return out
+}
+
+// Profiles are the profiles that a policy declares itself, by name. A nil policy has none.
+func Profiles(c *contract.Contract) []*contract.Profile {
+	if c == nil {
+		return nil
+	}
+	return slices.DeleteFunc(contract.Sorted(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
+}
+
+// Notes are what a shared inbox costs, and what a change of the policy cannot do by itself.
+func Notes(old, next *contract.Contract) []Item {
+	var out []Item
+	note := func(kind, name, text string) {
+		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
+	}
+	var shared []string
+	for _, p := range Profiles(next) {
+		if p.Inbox.Source == "_INBOX" && !p.Admin {
+			shared = append(shared, p.Name)
+		}
+		if old == nil || old.Profiles[p.Name] == nil {
+			continue
+		}
+		was := old.Profiles[p.Name]
+		if was.Inbox.Source != p.Inbox.Source && !p.Admin {
+			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
+		}
+		if p.Lifetime.Default < was.Lifetime.Default {
+			note(KindProfile, p.Name, "credentials that exist keep their expiry date")
+		}
+	}
+	if len(shared) > 0 {
+		note(KindPolicy, next.Name, "shared inbox: every user of "+Names(shared)+" can read the answers and stored messages sent to the others")
+	}
+	for _, name := range refiltered(old, next) {
+		note(KindConsumer, name, "a consumer that exists keeps its old filter until its client updates it or you delete it")
+	}
+	return out
+}
+
+// refiltered names the consumers that clients create themselves and whose filter changes.
+func refiltered(old, next *contract.Contract) []string {
+	if old == nil {
+		return nil
+	}
+	var out []string
+	for _, is := range contract.Sorted(next.Consumers) {
+		for _, was := range contract.Sorted(old.Consumers) {
+			same := was.Resource == is.Resource && was.Name.Source == is.Name.Source
+			if same && !is.Standing && is.Filter != nil && (was.Filter == nil || was.Filter.Source != is.Filter.Source) {
+				out = append(out, next.Resources[is.Resource].Name.Source+"/"+is.Name.Source)
+			}
+		}
+	}
+	return out
+}

@@ -1,0 +1,121 @@
+// Package apply holds the part of applying a policy that is the same for every target: the checks that a policy must pass, the
+// difference between two versions of it, and the plan that the user confirms. It reads no files and connects to nothing.
+package apply
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// Schema names the JSON form of a plan.
+const Schema = "cotalctl/apply/v1"
+
+// Marks of an item, in the order in which they are printed.
+const (
+	Look   = "!"
+	Remove = "-"
+	Add    = "+"
+)
+
+// Kinds of what an item is about.
+const (
+	KindPolicy   = "policy"
+	KindAccount  = "account"
+	KindProfile  = "profile"
+	KindStream   = "stream"
+	KindBucket   = "bucket"
+	KindObjects  = "object store"
+	KindConsumer = "consumer"
+)
+
+var kinds = []string{KindPolicy, KindAccount, KindProfile, KindStream, KindBucket, KindObjects, KindConsumer}
+
+// Effect says what an item means for the run.
+type Effect string
+
+// The effects.
+const (
+	Note    Effect = "note"    // nothing is done about it
+	Change  Effect = "change"  // the file asks for it
+	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
+	Deletes Effect = "deletes" // a setting that can delete stored messages
+	Refused Effect = "refused" // impossible, so nothing is applied
+)
+
+// Item is one line of a plan.
+type Item struct {
+	Mark     string  `json:"mark"`
+	Kind     string  `json:"kind"`
+	Name     string  `json:"name"`
+	Text     string  `json:"text"` // "" if the whole of it is added or removed
+	Effect   Effect  `json:"effect"`
+	Messages *uint64 `json:"messages,omitempty"` // that a store holds
+}
+
+// Reissue names a profile whose credentials must be minted and handed out again.
+type Reissue struct {
+	Profile     string `json:"profile"`
+	Credentials int    `json:"credentials"`
+	Ended       bool   `json:"ended"` // the servers no longer admit them
+	Reason      string `json:"reason"`
+}
+
+// Plan is what applying a policy changes, and what came of it.
+type Plan struct {
+	Schema    string         `json:"schema"`
+	Policy    string         `json:"policy"`
+	Target    string         `json:"target"` // in words
+	Items     []Item         `json:"items"`
+	Reissue   []Reissue      `json:"reissue"`
+	Reconnect map[string]int `json:"reconnect"` // connected users, by profile
+	Applied   bool           `json:"applied"`
+	Servers   []string       `json:"servers"` // that hold the policy
+	Counted   bool           `json:"counted"` // these are known to be all servers
+}
+
+// NewPlan returns an empty plan.
+func NewPlan(policy, target string) *Plan {
+	return &Plan{Schema: Schema, Policy: policy, Target: target, Items: []Item{}, Reissue: []Reissue{}, Reconnect: map[string]int{},
+		Servers: []string{}}
+}
+
+// Add puts items in their places and drops repeats.
+func (p *Plan) Add(items ...Item) {
+	const marks = Look + Remove + Add
+	p.Items = append(p.Items, items...)
+	slices.SortStableFunc(p.Items, func(a, b Item) int {
+		return cmp.Or(strings.Index(marks, a.Mark)-strings.Index(marks, b.Mark), slices.Index(kinds, a.Kind)-slices.Index(kinds, b.Kind),
+			cmp.Compare(a.Name, b.Name), cmp.Compare(a.Text, b.Text))
+	})
+	p.Items = slices.Compact(p.Items)
+}
+
+// Warn adds an item that needs a look.
+func (p *Plan) Warn(effect Effect, kind, name, text string) {
+	p.Add(Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: effect})
+}
+
+// With returns the names of the items that have one of the effects.
+func (p *Plan) With(effects ...Effect) []string {
+	var names []string
+	for _, item := range p.Items {
+		if slices.Contains(effects, item.Effect) && !slices.Contains(names, item.Name) {
+			names = append(names, item.Name)
+		}
+	}
+	return names
+}
+
+// Pending reports whether the target differs from the policy.
+func (p *Plan) Pending() bool {
+	return len(p.With(Change, Repair, Deletes, Refused))+len(p.Reissue) > 0
+}
+
+// Same reports whether two plans do the same. The numbers of messages and of connected users may differ.
+func (p *Plan) Same(q *Plan) bool {
+	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(p.Items, q.Items, func(a, b Item) bool {
+		a.Messages, b.Messages = nil, nil
+		return a == b
+	})
+}

@@ -1,0 +1,124 @@
+package apply
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// store is a stream or bucket as one user sees it.
+type store struct {
+	*contract.Resource
+	stream   string
+	subjects []subject.Pattern
+	local    bool // in the user's account
+}
+
+// stores are those of the policy, by id. One whose subjects are not declared may hold any.
+func (u *user) stores() (map[string]*store, error) {
+	out := map[string]*store{}
+	for _, r := range contract.Sorted(u.policy.Resources) {
+		stream, subjects, err := u.scope.Captured(r.ID)
+		if err != nil {
+			return nil, err
+		}
+		if len(subjects) == 0 {
+			subjects = []subject.Pattern{">"}
+		}
+		out[r.ID] = &store{r, stream, subjects, u.scope.Account(r.ID) == u.account}
+	}
+	return out, nil
+}
+
+// holds returns the parts of a pattern that the store captures.
+func (s *store) holds(p subject.Pattern) []subject.Pattern {
+	var out []subject.Pattern
+	for _, stored := range s.subjects {
+		if part, ok := subject.Intersect(stored, p); ok {
+			out = append(out, part)
+		}
+	}
+	return out
+}
+
+// api is a subject of the JetStream API in the store's domain. In tail, @ stands for the name of the stream.
+func (s *store) api(tail string) subject.Pattern {
+	tail = strings.Replace(tail, "@", s.stream, 1)
+	if s.Domain != "" {
+		return subject.Pattern("$JS." + s.Domain + ".API." + tail)
+	}
+	return subject.Pattern("$JS.API." + tail)
+}
+
+// written is the subject on which a client writes keys of a bucket.
+func (s *store) written(keys subject.Pattern) subject.Pattern {
+	if s.Domain != "" {
+		return s.api("") + keys
+	}
+	return keys
+}
+
+// way is a part of a store that a user can read.
+type way struct {
+	filter subject.Pattern
+	row    *contract.Row
+	usual  bool // by the ordinary calls of a client
+}
+
+// ways lists what the user's requests to the JetStream API can get out of a store.
+func (u *user) ways(s *store) []way {
+	var out []way
+	for _, g := range u.allows(subject.Pub) {
+		grant := subject.Allow(subject.Pub, g.Entry.Pattern)
+		if _, ok := u.perms.ReachesAny(grant, s.api("CONSUMER.CREATE.@"), s.api("CONSUMER.CREATE.@.*"), s.api("CONSUMER.DURABLE.CREATE.@.*"),
+			s.api("STREAM.MSG.GET.@"), s.api("DIRECT.GET.@"), s.api("STREAM.SNAPSHOT.@")); ok {
+			out = append(out, way{">", g.Row, true})
+		}
+		out = append(out, u.filtered(g, s.api("CONSUMER.CREATE.@.*.>"))...)
+		out = append(out, u.filtered(g, s.api("DIRECT.GET.@.>"))...)
+		// A consumer that exists delivers what its filter selects. The other short keys pull only from consumers of the user's own.
+		if _, ok := u.perms.Reaches(grant, s.api("CONSUMER.MSG.NEXT.@.*")); ok && (g.Row.Short == "consume" || g.Row.Short == "") {
+			for _, stored := range g.Stored {
+				out = append(out, way{stored, g.Row, true})
+			}
+		}
+	}
+	return out
+}
+
+// filtered is what a grant reads through requests that end in a filter, for which the final ">" of requests stands.
+func (u *user) filtered(g compile.Grant, requests subject.Pattern) []way {
+	if _, ok := u.perms.Reaches(subject.Allow(subject.Pub, g.Entry.Pattern), requests); !ok {
+		return nil
+	}
+	granted, _ := subject.Intersect(g.Entry.Pattern, requests)
+	filter := subject.Pattern(strings.Join(granted.Tokens()[requests.NumTokens()-1:], "."))
+	// The server matches the request as text, so a grant that ends in "*" also admits the filter that ends in ">".
+	return []way{{filter, g.Row, true}, {subject.Widen(filter), g.Row, false}}
+}
+
+// readsStored finds a subject of p that the user can read out of a store, or returns nil.
+func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
+	for _, s := range contract.Sorted(stores) {
+		if !s.local {
+			continue
+		}
+		name := "stream " + s.stream
+		if s.Bucket {
+			name = "bucket " + s.Name.Source
+		}
+		for _, part := range s.holds(p) {
+			for _, w := range u.ways(s) {
+				if both, ok := subject.Intersect(part, w.filter); ok {
+					return &proof{"read " + both.Witness() + " from " + name, w.row}
+				}
+			}
+		}
+		if found := u.some(subject.Pub, s.api("STREAM.CREATE.*"), s.api("STREAM.UPDATE.*"), s.api("STREAM.RESTORE.*")); found != nil {
+			return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,116 @@
+package apply
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Lines is the plan as text: the target, the items, and what happens to users. Without changes it is only the notes.
+func (p *Plan) Lines() []string {
+	var out []string
+	if p.Pending() {
+		out = append(out, p.Policy+" into "+p.Target)
+	}
+	width := 0
+	for _, item := range p.Items {
+		if item.Text != "" {
+			width = max(width, len(item.Name))
+		}
+	}
+	for _, mark := range []string{Look, Remove, Add} {
+		if whole := p.whole(mark); whole != "" {
+			out = append(out, mark+" "+whole)
+		}
+		for _, item := range p.Items {
+			if item.Mark != mark || item.Text == "" {
+				continue
+			}
+			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
+			if item.Messages != nil {
+				line += " (it holds " + Count(*item.Messages, "message") + ")"
+			}
+			out = append(out, line)
+		}
+	}
+	return append(out, p.users()...)
+}
+
+// whole lists what is added or removed as a whole: "profiles billing, web; bucket sessions".
+func (p *Plan) whole(mark string) string {
+	var groups []string
+	for _, kind := range kinds {
+		var names []string
+		for _, item := range p.Items {
+			if item.Mark == mark && item.Kind == kind && item.Text == "" {
+				names = append(names, item.Name)
+			}
+		}
+		if len(names) > 1 {
+			kind += "s"
+		}
+		if len(names) > 0 {
+			groups = append(groups, kind+" "+Names(names))
+		}
+	}
+	return strings.Join(groups, "; ")
+}
+
+// users says who needs a new credential and who reconnects.
+func (p *Plan) users() []string {
+	var out []string
+	for _, r := range p.Reissue {
+		verb := "must be handed out again"
+		if r.Ended {
+			verb = "will be refused and " + verb
+		}
+		out = append(out, fmt.Sprintf("%s of %s %s: %s", Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
+	}
+	users := 0
+	for _, n := range p.Reconnect {
+		users += n
+	}
+	if users == 0 {
+		return out
+	}
+	line := Count(users, "user") + " of " + Names(contract.SortedKeys(p.Reconnect)) + " reconnect"
+	if users == 1 {
+		line += "s"
+	}
+	if len(p.Reissue) == 0 {
+		line += ", no credential changes"
+	}
+	return append(out, line)
+}
+
+// Outcome is the last line of a run: where the policy is in force. noServer is the text for a target without a running server.
+func (p *Plan) Outcome(noServer string) string {
+	line := noServer
+	if n := len(p.Servers); n > 0 && p.Counted {
+		line = fmt.Sprintf("in force on %d of %s: %s", n, Count(n, "server"), Names(p.Servers))
+	} else if n > 0 {
+		line = "in force on " + Names(p.Servers) + "; there may be other servers"
+	}
+	if !p.Pending() {
+		line = p.Policy + ": nothing to do, " + line
+	}
+	return line
+}
+
+// Names lists three names and counts the rest.
+func Names(names []string) string {
+	const most = 3
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// Count is a number with its noun: "1 user", "2 users".
+func Count[N int | uint64](n N, noun string) string {
+	if n != 1 {
+		noun += "s"
+	}
+	return fmt.Sprintf("%d %s", n, noun)
+}

@@ -1,0 +1,80 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// user is a profile compiled with one set of parameters.
+type user struct {
+	policy  *contract.Contract
+	scope   *compile.Scope
+	account string
+	grants  []compile.Grant     // as the rows give them, without the denies that the compiler adds
+	perms   subject.Permissions // as the server reads the credential
+}
+
+func newUser(c *contract.Contract, p *contract.Profile, in compile.Input) (*user, error) {
+	topology, _ := c.Topology("")
+	u := &user{policy: c, account: topology.Account(p.Name, p.Home)}
+	var err error
+	if u.scope, err = compile.NewScope(c, topology, p, in); err != nil {
+		return nil, err
+	}
+	if u.grants, err = compile.Resolve(u.scope, u.account); err != nil {
+		return nil, err
+	}
+	set, err := compile.Compile(u.scope, u.account)
+	if err != nil {
+		return nil, err
+	}
+	written := set.JWT()
+	perms, errs := subject.Read(subject.Texts{Allow: written.Pub.Allow, Deny: written.Pub.Deny},
+		subject.Texts{Allow: written.Sub.Allow, Deny: written.Sub.Deny})
+	u.perms = perms
+	return u, errors.Join(errs...)
+}
+
+// proof shows that a user can do something.
+type proof struct {
+	does string // "publish a.b"
+	row  *contract.Row
+}
+
+// allows are the allow entries of one direction.
+func (u *user) allows(dir subject.Dir) []compile.Grant {
+	return slices.DeleteFunc(slices.Clone(u.grants), func(g compile.Grant) bool { return g.Deny || (g.Dir == compile.Pub) != (dir == subject.Pub) })
+}
+
+// some finds a subject of the patterns that the user may publish or subscribe, or returns nil.
+func (u *user) some(dir subject.Dir, patterns ...subject.Pattern) *proof {
+	for _, g := range u.allows(dir) {
+		if witness, ok := u.perms.ReachesAny(subject.Grant{Entry: g.Entry, Dir: dir}, patterns...); ok {
+			return &proof{dir.Verb() + " " + witness, g.Row}
+		}
+	}
+	return nil
+}
+
+// lacks finds a subject of p that the user may not publish or subscribe, or returns "". Lines with a key of except do not count.
+func (u *user) lacks(dir subject.Dir, p subject.Pattern, except ...string) string {
+	var allowed []subject.Pattern
+	for _, g := range u.allows(dir) {
+		if g.Entry.Queue == "" && !slices.Contains(except, g.Row.Short) {
+			allowed = append(allowed, g.Entry.Pattern)
+		}
+	}
+	if witness, ok := subject.WitnessOutside(p, allowed); ok {
+		return witness
+	}
+	for _, deny := range u.perms.Denied(subject.Allow(dir, p)) {
+		if both, ok := subject.Intersect(deny, p); ok {
+			return both.Witness()
+		}
+	}
+	return ""
+}

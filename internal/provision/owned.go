@@ -1,0 +1,187 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Ownership says whether a policy may change a stream.
+type Ownership int
+
+// The kinds of ownership. Only the first two are ever written to.
+const (
+	Owned      Ownership = iota // it has the policy's mark, or is to be created
+	Adopted                     // it gets the mark now
+	Unmarked                    // it is declared, and exists without the mark
+	Unmanaged                   // manage: false
+	Absent                      // manage: false, and it does not exist
+	Remote                      // in another JetStream domain
+	Dropped                     // it has the mark, and is no longer declared
+	Undeclared                  // it has no mark, and is not declared
+)
+
+// Store is what the plan of a policy knows about a stream beside its action.
+type Store struct {
+	Ownership Ownership
+	Messages  uint64
+	Actual    shape.Config // nil if it does not exist
+	Changes   []shape.Change
+}
+
+// policyResources plans the streams of a policy, and lists the other streams of the account.
+func (p *planner) policyResources(ctx context.Context) error {
+	existing, err := p.conn.streams(ctx)
+	if err != nil {
+		return err
+	}
+	declared := map[string]shape.Config{}
+	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+		if !p.here(r.ID) {
+			continue
+		}
+		config, err := shape.StreamConfig(p.scope, r, p.space.Replicas)
+		if err != nil {
+			return fmt.Errorf("%s: resource %s: %w", r.Pos, r.ID, err)
+		}
+		name := config["name"].(string)
+		p.policyResource(r, config, existing[name])
+		declared[name] = config
+	}
+	for _, name := range contract.SortedKeys(existing) {
+		if info := existing[name]; declared[name] == nil && p.marked(info) {
+			p.leave(name, Dropped, info)
+		} else if declared[name] == nil {
+			p.leave(name, Undeclared, info)
+		}
+	}
+	p.refuseOverlaps(declared)
+	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
+	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
+	return nil
+}
+
+func (p *planner) policyResource(r *contract.Resource, declared shape.Config, actual *streamInfo) {
+	name := declared["name"].(string)
+	switch {
+	case r.Domain != "":
+		p.leave(name, Remote, nil)
+	case r.Unmanaged && actual == nil:
+		p.leave(name, Absent, nil)
+	case r.Unmanaged:
+		p.leave(name, Unmanaged, actual)
+	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
+		p.leave(name, Unmarked, actual)
+	default:
+		store := p.complete(r, declared, actual)
+		a := p.streamAction(r, declared, actual)
+		a.Store = store
+		p.actions = append(p.actions, a)
+	}
+}
+
+// complete adds the policy's mark to a configuration, and keeps the metadata and unstated replicas of the existing stream.
+func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *streamInfo) *Store {
+	metadata := map[string]any{}
+	if actual != nil {
+		maps.Copy(metadata, actual.metadata())
+	}
+	metadata[shape.PolicyMark] = p.space.Contract.Name
+	declared["metadata"] = metadata
+	if p.space.Single {
+		declared[replicas] = json.Number("1")
+	}
+	if actual == nil {
+		return &Store{}
+	}
+	if r.Config[replicas] == nil {
+		declared[replicas] = actual.Config[replicas]
+	}
+	store := &Store{Messages: actual.State.Messages, Actual: actual.Config, Changes: shape.Diff(actual.Config, declared)}
+	if !p.marked(actual) {
+		store.Ownership = Adopted
+	}
+	return store
+}
+
+func (p *planner) marked(info *streamInfo) bool {
+	return info.metadata()[shape.PolicyMark] == p.space.Contract.Name
+}
+
+func (s *streamInfo) metadata() map[string]any {
+	m, _ := s.Config["metadata"].(map[string]any)
+	return m
+}
+
+// leave lists a stream that is left alone.
+func (p *planner) leave(name string, why Ownership, info *streamInfo) {
+	store := &Store{Ownership: why}
+	if info != nil {
+		store.Messages, store.Actual = info.State.Messages, info.Config
+	}
+	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
+		Store: store})
+}
+
+// takesConsumers reports whether the consumers of a policy can be made on a stream.
+func (p *planner) takesConsumers(stream string) bool {
+	return !slices.ContainsFunc(p.actions, func(a Action) bool {
+		return a.Name == stream && a.Store != nil && !slices.Contains([]Ownership{Owned, Adopted, Unmanaged}, a.Store.Ownership)
+	})
+}
+
+// refuseOverlaps refuses subjects that belong to a stream which is left alone. The server would refuse them in the middle of the run.
+func (p *planner) refuseOverlaps(declared map[string]shape.Config) {
+	for i := range p.actions {
+		a := &p.actions[i]
+		for _, other := range p.actions {
+			if a.Action != None && other.apply == nil && overlap(declared[a.Name], other.Store.Actual) {
+				a.Action, a.Reason = Refuse, "its subjects overlap those of stream "+other.Name+": change or remove that one first"
+			}
+		}
+	}
+}
+
+func overlap(a, b shape.Config) bool {
+	ours, _ := a["subjects"].([]any)
+	theirs, _ := b["subjects"].([]any)
+	for _, x := range ours {
+		for _, y := range theirs {
+			if subject.Overlaps(subject.Pattern(fmt.Sprint(x)), subject.Pattern(fmt.Sprint(y))) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// streams reads every stream of the account, by name. A nil connection stands for an account that is yet to be made.
+func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
+	out := map[string]*streamInfo{}
+	for offset, more := 0, c != nil; more; {
+		var page struct {
+			Total   int           `json:"total"`
+			Streams []*streamInfo `json:"streams"`
+			Missing []string      `json:"missing"`
+		}
+		if err := c.api(ctx, "STREAM.LIST", map[string]int{"offset": offset}, &page); err != nil {
+			return nil, err
+		}
+		if len(page.Missing) > 0 {
+			return nil, fmt.Errorf("streams %q do not answer; see what cotalctl doctor says", page.Missing)
+		}
+		for _, info := range page.Streams {
+			out[fmt.Sprint(info.Config["name"])] = info
+		}
+		offset += len(page.Streams)
+		more = len(page.Streams) > 0 && offset < page.Total
+	}
+	return out, nil
+}

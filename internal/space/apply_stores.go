@@ -1,0 +1,217 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// clusterReplicas is how many replicas a new stream gets where there are at least so many servers.
+const clusterReplicas = 3
+
+// storeName is the kind and name of a stream in the words of a policy.
+func storeName(stream string) (kind, name string) {
+	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
+		return apply.KindBucket, name
+	}
+	if name, ok := strings.CutPrefix(stream, "OBJ_"); ok {
+		return apply.KindObjects, name
+	}
+	return apply.KindStream, stream
+}
+
+// managed returns the configurations of the streams and consumers that a policy makes, by the names of their actions.
+func managed(c *contract.Contract) (map[string]shape.Config, error) {
+	out := map[string]shape.Config{}
+	if c == nil {
+		return out, nil
+	}
+	topology, _ := c.Topology("")
+	scope, err := compile.NewScope(c, topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: c.Name}})
+	if err != nil {
+		return nil, err
+	}
+	for _, res := range contract.Sorted(c.Resources) {
+		if !res.Unmanaged && res.Domain == "" {
+			config, err := shape.StreamConfig(scope, res, 1)
+			if err != nil {
+				return nil, err
+			}
+			out[fmt.Sprint(config["name"])] = config
+		}
+	}
+	for _, d := range contract.Sorted(c.Consumers) {
+		if d.Standing {
+			stream, config, err := shape.ConsumerConfig(scope, d, 0)
+			if err != nil {
+				return nil, err
+			}
+			out[fmt.Sprint(stream, "/", config["name"])] = config
+		}
+	}
+	return out, nil
+}
+
+// adopted returns the streams behind the names given with --adopt.
+func (r *Rollout) adopted(names []string) ([]string, error) {
+	all, err := managed(r.s.contract)
+	var known, streams []string
+	for _, stream := range contract.SortedKeys(all) {
+		if _, name := storeName(stream); !strings.Contains(name, "/") {
+			if known = append(known, name); slices.Contains(names, name) {
+				streams = append(streams, stream)
+			}
+		}
+	}
+	for _, name := range names {
+		if err == nil && !slices.Contains(known, name) {
+			err = exit.Usage(fmt.Errorf("--adopt, got %q, want a stream or bucket that the policy manages", name),
+				cmp.Or(source.Suggest(name, known), "declare it in the policy, without manage: false"))
+		}
+	}
+	return streams, err
+}
+
+// planStores compares streams, buckets and consumers with the policy.
+func (r *Rollout) planStores(adopt []string) (err error) {
+	s := r.s
+	sp := s.space()
+	sp.Adopt, sp.Single = adopt, r.offline()
+	if len(s.servers) >= clusterReplicas {
+		sp.Replicas = max(sp.Replicas, clusterReplicas)
+	}
+	s.session = sp.Open()
+	var fresh []string
+	for _, acc := range s.accounts {
+		if acc.fresh {
+			fresh = append(fresh, acc.name)
+		}
+	}
+	if r.stores, err = s.session.Plan(s.env.Context, fresh); err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(r.stores.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil }) {
+		s.info.Replicas = sp.Replicas
+	}
+	return r.describeStores()
+}
+
+// offline reports whether no server runs, so that only the directory's own stores change.
+func (r *Rollout) offline() bool { return r.s.dir == nil || r.s.broker != nil }
+
+func (r *Rollout) describeStores() error {
+	before, err := managed(r.old)
+	if err != nil {
+		return err
+	}
+	inMemory, err := r.s.inMemory()
+	if err != nil {
+		return err
+	}
+	for _, a := range r.stores.Actions {
+		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: a.Name, Effect: apply.Change}
+		if a.Store != nil {
+			item.Kind, item.Name = storeName(a.Name)
+		}
+		switch {
+		case a.Action == provision.Refuse:
+			r.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
+		case a.Action == provision.Create:
+			r.describeNew(item, before[a.Name] != nil, r.offline() && inMemory(a))
+		case a.Action == provision.Update && a.Store != nil:
+			r.describeUpdate(item, a, before[a.Name])
+		case a.Action == provision.Update:
+			if len(r.diff) == 0 {
+				item.Effect = apply.Repair
+			}
+			r.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+		case a.Store != nil && a.Store.Ownership != provision.Owned:
+			r.Plan.Add(leftAlone(item, a.Store))
+		case a.Reason != "":
+			r.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
+		}
+	}
+	return nil
+}
+
+// describeNew adds a store or consumer that is created. A fleeting one is in the memory of the broker in this process.
+func (r *Rollout) describeNew(item apply.Item, declaredBefore, fleeting bool) {
+	switch {
+	case declaredBefore && fleeting:
+		r.addEdits(item)
+	case declaredBefore:
+		r.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server: created")
+	case fleeting:
+		r.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run makes it at each start; on other servers run apply")
+		fallthrough
+	default:
+		item.Mark = apply.Add
+		r.Plan.Add(item)
+	}
+}
+
+// addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
+func (r *Rollout) addEdits(store apply.Item) bool {
+	edits := slices.DeleteFunc(slices.Clone(r.diff), func(i apply.Item) bool { return i.Kind != store.Kind || i.Name != store.Name || i.Text == "" })
+	r.Plan.Add(edits...)
+	return len(edits) > 0
+}
+
+// describeUpdate adds the changes of an existing store. before is its configuration as last applied, or nil.
+func (r *Rollout) describeUpdate(item apply.Item, a provision.Action, before shape.Config) {
+	edited := r.addEdits(item)
+	if a.Store.Ownership == provision.Adopted {
+		r.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
+		before = nil
+	} else if len(a.Store.Changes) == 0 { // its new replicas are still catching up
+		r.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+	}
+	drift := shape.Diff(a.Store.Actual, before)
+	for _, c := range a.Store.Changes {
+		drifted := slices.ContainsFunc(drift, func(d shape.Change) bool { return d.Field == c.Field })
+		switch {
+		case c.Field == "metadata":
+		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // unstated replicas may have been any number
+			r.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
+		case before == nil || !edited:
+			r.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
+		}
+		if deletesMessages(c) && a.Store.Messages > 0 {
+			item.Effect, item.Text, item.Messages = apply.Deletes, "the new "+c.Field+" can delete messages", &a.Store.Messages
+			r.Plan.Add(item)
+		}
+	}
+}
+
+func deletesMessages(c shape.Change) bool {
+	limits := []string{"max_age", "max_bytes", "max_msgs", "max_msgs_per_subject"}
+	return slices.Contains(limits, c.Field) && shape.Weakens(c) || c.Field == "retention" && c.New != "limits"
+}
+
+func leftAlone(item apply.Item, store *provision.Store) apply.Item {
+	item.Effect = apply.Note
+	switch store.Ownership {
+	case provision.Unmarked:
+		item.Text = "exists and was not made by this policy: left alone; --adopt " + item.Name + " takes it over"
+	case provision.Unmanaged:
+		item.Text = "manage: false: left alone"
+	case provision.Absent:
+		item.Text = "manage: false, and it does not exist: not created"
+	case provision.Remote:
+		item.Text = "in another JetStream domain: left alone"
+	case provision.Dropped:
+		item.Text, item.Messages = "no longer in the policy: not deleted", &store.Messages
+	default:
+		item.Text = "not in the policy: left alone"
+	}
+	return item
+}

@@ -1,0 +1,69 @@
+package matrix
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// policyStatements lists what a valid policy says, one statement for each item of a list. Layout and comments make no difference.
+func policyStatements(root source.Node) []contract.Statement {
+	var out []contract.Statement
+	add := func(section, name string, f source.Field) {
+		for _, item := range oneOrList(f.Value) {
+			out = append(out, contract.Statement{Section: section, Name: name, Key: f.Name, Value: flowText(item)})
+		}
+	}
+	for _, top := range root.Reporting(&source.Report{}).Entries() {
+		switch top.Name {
+		case "policy", "tests":
+		case "profiles", "streams", "buckets", "objects":
+			for _, owner := range top.Value.Entries() {
+				out = append(out, contract.Statement{Section: top.Name, Name: owner.Name})
+				for _, f := range owner.Value.Entries() {
+					add(top.Name, owner.Name, f)
+				}
+			}
+		default:
+			add("", "", top)
+		}
+	}
+	return out
+}
+
+func oneOrList(n source.Node) []source.Node {
+	switch {
+	case n.IsList():
+		return n.Elements()
+	case n.Given():
+		return []source.Node{n}
+	}
+	return nil
+}
+
+// flowText writes a value on one line, with the keys of a map sorted.
+func flowText(n source.Node) string {
+	var parts []string
+	switch {
+	case n.IsMap():
+		for _, f := range n.Entries() {
+			parts = append(parts, f.Name+": "+flowText(f.Value))
+		}
+		slices.Sort(parts)
+		return "{" + strings.Join(parts, ", ") + "}"
+	case n.IsList():
+		for _, item := range n.Elements() {
+			parts = append(parts, flowText(item))
+		}
+		return "[" + strings.Join(parts, ", ") + "]"
+	case n.IsBool():
+		return strconv.FormatBool(n.Bool())
+	case n.IsInt():
+		return strconv.FormatInt(n.Int(math.MinInt64, math.MaxInt64), 10)
+	}
+	return n.Text()
+}

@@ -1,0 +1,127 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// testForms are the operations of a test, each with what follows it.
+var testForms = map[string]string{
+	"publish": "SUBJECT", "subscribe": "SUBJECT", "request": "SUBJECT", "serve": "SUBJECT",
+	"consume": "STREAM [FILTER]", "read": "STREAM [FILTER]", "kv read": "BUCKET [KEYS]", "kv write": "BUCKET [KEYS]",
+}
+
+// policyTests reads the tests of a policy whose profiles and resources are loaded.
+func policyTests(n source.Node, c *contract.Contract) []contract.Test {
+	var out []contract.Test
+	for _, f := range n.Fields() {
+		m := f.Value.Map("can", "cannot", "params")
+		test, ok := testUser(f, m.Get("params"), c)
+		if !ok {
+			continue
+		}
+		can, cannot := oneOrList(m.Get("can")), oneOrList(m.Get("cannot"))
+		if len(can)+len(cannot) == 0 && f.Value.IsMap() {
+			f.Key.Fail("test "+f.Name+" tests nothing", "", "", "write can: [publish a.b] or cannot: [subscribe a.>]")
+		}
+		for i, line := range append(can, cannot...) {
+			test.Pos, test.Can = line.Pos(), i < len(can)
+			out = append(out, testLine(line, test, c))
+		}
+	}
+	return out
+}
+
+// testUser reads who is tested. In web.alice, alice is the value of the one parameter that params does not give.
+func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
+	profile, name, _ := strings.Cut(f.Name, ".")
+	test := contract.Test{User: f.Name, Profile: profile, Values: map[string]string{}}
+	known := slices.DeleteFunc(contract.SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
+	if !slices.Contains(known, profile) {
+		f.Key.Fail(fmt.Sprintf("test %s: profile %q is not declared", f.Name, profile), "", "",
+			cmp.Or(source.Suggest(profile, known), "write PROFILE or PROFILE.USER with one of "+strings.Join(known, ", ")))
+		return test, false
+	}
+	var names, missing []string
+	for _, p := range c.Profiles[profile].Params {
+		names = append(names, p.Name)
+		if !params.Has(p.Name) && p.Default == nil && p.Name != c.Space {
+			missing = append(missing, p.Name)
+		}
+	}
+	given := params.Map(names...)
+	for _, param := range slices.DeleteFunc(names, func(name string) bool { return !params.Has(name) }) {
+		var values []string
+		for _, v := range oneOrList(given.Get(param)) {
+			values = append(values, v.Text())
+		}
+		test.Values[param] = strings.Join(values, ",")
+	}
+	if len(missing) == 1 && name != "" {
+		test.Values[missing[0]] = name
+	} else if len(missing) > 0 {
+		f.Key.Fail(fmt.Sprintf("test %s: no value for %s", f.Name, strings.Join(missing, ", ")), "", "",
+			fmt.Sprintf("%s.alice gives one parameter the value alice; write the others as params: {%s: VALUE}", profile, missing[0]))
+		return test, false
+	}
+	return test, true
+}
+
+// testLine reads an operation and its target.
+func testLine(n source.Node, test contract.Test, c *contract.Contract) contract.Test {
+	if !n.IsText() {
+		n.Fail("test "+test.User+": a line is not text", "", "", "write it without a colon, such as publish orders.created")
+		return test
+	}
+	fail := func(want, hint string) { n.Fail("test "+test.User, strconv.Quote(n.Text()), want, hint) }
+	words, length := strings.Fields(n.Text()), 1
+	if len(words) > 1 && words[0] == "kv" {
+		length = 2
+	}
+	args := words[min(length, len(words)):]
+	test.Op, test.Target = strings.Join(words[:len(words)-len(args)], " "), strings.Join(args, " ")
+	form, ops := testForms[test.Op], contract.SortedKeys(testForms)
+	switch {
+	case form == "":
+		fail("one of "+strings.Join(ops, ", ")+" first", cmp.Or(source.Suggest(test.Op, ops), "such as publish a.b, or kv read sessions alice.>"))
+		return test
+	case len(args) == 0 || len(args) > len(strings.Fields(form)):
+		fail(test.Op+" "+form, "write one line for each subject")
+		return test
+	case form == "SUBJECT":
+		test.Subject = args[0]
+	default:
+		test.Resource, test.Subject = testStore(n, test, args[0], c), strings.Join(args[1:], "")
+	}
+	if strings.ContainsAny(test.Subject, "{}") {
+		fail("no placeholder", "write the value itself, such as alice")
+	} else if _, err := subject.ParseStrict(cmp.Or(test.Subject, ">")); err != nil {
+		fail("a valid subject", err.Error())
+	}
+	return test
+}
+
+// testStore returns the id of the stream or bucket that a test names.
+func testStore(n source.Node, test contract.Test, name string, c *contract.Contract) string {
+	kind := strings.ToLower(strings.Fields(testForms[test.Op])[0])
+	var known []string
+	for _, r := range contract.Sorted(c.Resources) {
+		if r.Bucket != (kind == "bucket") {
+			continue
+		}
+		if r.Name.Source == name {
+			return r.ID
+		}
+		known = append(known, r.Name.Source)
+	}
+	n.Fail(fmt.Sprintf("test %s: %s %q is not declared", test.User, kind, name), "", "",
+		cmp.Or(source.Suggest(name, known), "write "+test.Op+" "+testForms[test.Op]))
+	return ""
+}
