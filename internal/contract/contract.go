@@ -62,6 +62,7 @@ type Contract struct {
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
 	Statements []Statement // of a policy
+	Warnings   []*Problem  // lines of a policy that are valid and probably not what was meant
 }
 
 // Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.
