@@ -1,4 +1,4 @@
-# make demo and make test are the two commands of the README. Everything needs Go, git, bash and make, nothing else.
+# make demo and make test are the two commands of the README. Everything needs Go, git, bash and make; clients also needs Node.js.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
@@ -9,7 +9,7 @@ export CGO_ENABLED := 0
 export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 
 .DEFAULT_GOAL := build
-.PHONY: build test test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop fixtures drift api check clean
+.PHONY: build test test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients fixtures drift api check clean
 
 build:
 	$(GO) build -o $(BIN) ./cmd/cotalctl
@@ -67,6 +67,16 @@ demo: build
 interop: build
 	cd interop && $(GO) test ./...
 
+# Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
+JS := internal/clientcalls/testdata/js
+clients: $(JS)/node_modules
+	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
+	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
+
+$(JS)/node_modules: $(JS)/package-lock.json
+	cd $(JS) && npm ci
+	touch $@
+
 # Rewrites fixtures/jwt after a change of the contract or the compiler; the diff says by how many bytes.
 fixtures:
 	$(GO) run ./cmd/cotalctl fixtures update
@@ -81,4 +91,4 @@ api:
 check: lint test drift
 
 clean:
-	rm -rf bin dist
+	rm -rf bin dist interop/bin $(JS)/node_modules
