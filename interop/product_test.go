@@ -115,7 +115,17 @@ func (p *product) mint(t *testing.T, program string, who principal) *commandLine
 // operator would and returns its exit code.
 func (p *product) broker(t *testing.T) (url string, stop func() int) {
 	t.Helper()
+	urls, stop := p.brokerWith(t)
+	return urls[0], stop
+}
+
+// brokerWith is broker with further listeners, named by their flags. It returns a URL for each listener, that for NATS clients first.
+func (p *product) brokerWith(t *testing.T, listeners ...string) (urls []string, stop func() int) {
+	t.Helper()
 	cmd := p.command(context.WithoutCancel(t.Context()), "broker", "run", "--dir", p.dir, "--listen", "127.0.0.1:-1")
+	for _, flag := range listeners {
+		cmd.Args = append(cmd.Args, flag, "127.0.0.1:-1")
+	}
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -126,7 +136,9 @@ func (p *product) broker(t *testing.T) (url string, stop func() int) {
 		t.Fatal(err)
 	}
 	watchdog := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() })
-	line, err := bufio.NewReader(out).ReadString('\n')
+	for lines := bufio.NewScanner(out); len(urls) <= len(listeners) && lines.Scan(); {
+		urls = append(urls, lines.Text())
+	}
 	watchdog.Stop()
 	stop = sync.OnceValue(func() int {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
@@ -135,11 +147,11 @@ func (p *product) broker(t *testing.T) (url string, stop func() int) {
 		return cmd.ProcessState.ExitCode()
 	})
 	t.Cleanup(func() { stop() })
-	if err != nil {
+	if len(urls) <= len(listeners) {
 		code := stop()
 		t.Fatalf("cotalctl broker run: exit %d before it was ready\n%s", code, &log)
 	}
-	return strings.TrimSpace(line), stop
+	return urls, stop
 }
 
 // configuration is what "broker config" prints, for any free port.
