@@ -42,6 +42,10 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 		return nil, p.reword(err)
 	}
 	c, err := p.longForm(r).load()
+	if err == nil {
+		c.Statements, c.Tests = policyStatements(root), policyTests(p.m.Get("tests"), c)
+		err = r.Err()
+	}
 	if err != nil {
 		return nil, p.reword(err)
 	}

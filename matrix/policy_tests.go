@@ -27,7 +27,7 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 		if !ok {
 			continue
 		}
-		can, cannot := oneOrList(m.Get("can")), oneOrList(m.Get("cannot"))
+		can, cannot := m.Get("can").OneOrMore(), m.Get("cannot").OneOrMore()
 		if len(can)+len(cannot) == 0 && f.Value.IsMap() {
 			f.Key.Fail("test "+f.Name+" tests nothing", "", "", "write can: [publish a.b] or cannot: [subscribe a.>]")
 		}
@@ -59,7 +59,7 @@ func testUser(f source.Field, params source.Node, c *contract.Contract) (contrac
 	given := params.Map(names...)
 	for _, param := range slices.DeleteFunc(names, func(name string) bool { return !params.Has(name) }) {
 		var values []string
-		for _, v := range oneOrList(given.Get(param)) {
+		for _, v := range given.Get(param).OneOrMore() {
 			values = append(values, v.Text())
 		}
 		test.Values[param] = strings.Join(values, ",")

@@ -68,7 +68,7 @@ func (c *applyCmd) load(a *app) (req space.ApplyRequest, err error) {
 	if req.Text, err = a.files.Read(c.File, source.MaxBytes); err != nil {
 		return req, exit.Failed(err, "apply takes a policy file; cotalctl init policy.yaml writes one")
 	}
-	if req.Policy, err = matrix.LoadPolicy(c.File, req.Text); err != nil {
+	if req.Policy, err = matrix.ParsePolicy(c.File, req.Text); err != nil {
 		return req, err
 	}
 	if err := compiles(req.Policy); err != nil {

@@ -59,11 +59,14 @@ func Profiles(c *contract.Contract) []*contract.Profile {
 	return slices.DeleteFunc(contract.Sorted(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
 }
 
-// Notes are what a shared inbox costs, and what a change of the policy cannot do by itself.
+// Notes are the loader's warnings, what a shared inbox costs, and what a change of the policy cannot do by itself.
 func Notes(old, next *contract.Contract) []Item {
 	var out []Item
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
+	}
+	for _, w := range next.Warnings {
+		note(KindPolicy, next.Name, w.Error())
 	}
 	var shared []string
 	for _, p := range Profiles(next) {

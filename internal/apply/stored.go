@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -20,14 +21,18 @@ type store struct {
 func (u *user) stores() (map[string]*store, error) {
 	out := map[string]*store{}
 	for _, r := range contract.Sorted(u.policy.Resources) {
-		stream, subjects, err := u.scope.Captured(r.ID)
-		if err != nil {
-			return nil, err
+		s := &store{Resource: r, local: u.scope.Account(r.ID) == u.account}
+		for _, origin := range u.policy.Origins(r) { // the first is r itself
+			stream, subjects, err := u.scope.Captured(origin.ID)
+			if err != nil {
+				return nil, err
+			}
+			if len(subjects) == 0 && (origin.Unmanaged || len(u.policy.Origins(origin)) == 1) {
+				subjects = []subject.Pattern{">"}
+			}
+			s.stream, s.subjects = cmp.Or(s.stream, stream), append(s.subjects, subjects...)
 		}
-		if len(subjects) == 0 {
-			subjects = []subject.Pattern{">"}
-		}
-		out[r.ID] = &store{r, stream, subjects, u.scope.Account(r.ID) == u.account}
+		out[r.ID] = s
 	}
 	return out, nil
 }
@@ -80,10 +85,27 @@ func (u *user) ways(s *store) []way {
 		out = append(out, u.filtered(g, s.api("DIRECT.GET.@.>"))...)
 		// A consumer that exists delivers what its filter selects. The other short keys pull only from consumers of the user's own.
 		if _, ok := u.perms.Reaches(grant, s.api("CONSUMER.MSG.NEXT.@.*")); ok && (g.Row.Short == "consume" || g.Row.Short == "") {
-			for _, stored := range g.Stored {
+			for _, stored := range u.pulled(g) {
 				out = append(out, way{stored, g.Row, true})
 			}
 		}
+	}
+	return out
+}
+
+// pulled are the subjects that a grant to pull from a consumer delivers.
+func (u *user) pulled(g compile.Grant) []subject.Pattern {
+	d := u.policy.Consumers[g.Row.Op.Consumer]
+	if d == nil || len(d.Filters) == 0 {
+		return g.Stored
+	}
+	var out []subject.Pattern
+	for _, filter := range d.Filters {
+		text, err := u.scope.Text(filter)
+		if err != nil {
+			return g.Stored
+		}
+		out = append(out, subject.Pattern(text))
 	}
 	return out
 }

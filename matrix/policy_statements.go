@@ -14,7 +14,7 @@ import (
 func policyStatements(root source.Node) []contract.Statement {
 	var out []contract.Statement
 	add := func(section, name string, f source.Field) {
-		for _, item := range oneOrList(f.Value) {
+		for _, item := range f.Value.OneOrMore() {
 			out = append(out, contract.Statement{Section: section, Name: name, Key: f.Name, Value: flowText(item)})
 		}
 	}
@@ -33,16 +33,6 @@ func policyStatements(root source.Node) []contract.Statement {
 		}
 	}
 	return out
-}
-
-func oneOrList(n source.Node) []source.Node {
-	switch {
-	case n.IsList():
-		return n.Elements()
-	case n.Given():
-		return []source.Node{n}
-	}
-	return nil
 }
 
 // flowText writes a value on one line, with the keys of a map sorted.
