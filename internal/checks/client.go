@@ -11,9 +11,9 @@ import (
 // The checks of this file find grants that do not let a client do what they seem to.
 var clientChecks = []*Check{{
 	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
-	Set: uselessGrants,
+	Set: uselessGrants, Samples: policyWarnings,
 	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests and has no " +
-		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072).",
+		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072). In a policy it marks a line that cannot work as written.",
 	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
 	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
 }, {
@@ -49,7 +49,6 @@ var clientChecks = []*Check{{
 var inboxLike = regexp.MustCompile(`(?i)^[_*>]|inbox|repl|resp|answer`)
 
 func uselessGrants(s *Set) (hits []Hit) {
-	hits = s.unservedRequests()
 	hasInbox := s.Pub.Open()
 	for g := range s.Allows(subject.Pub, subject.Sub) {
 		grants := len(s.Denied(g)) == 0

@@ -2,8 +2,10 @@ package checks
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -75,4 +77,16 @@ func (s *Set) policyLine(g subject.Grant) contract.Pos {
 		return s.Contract.Row[rows[0]].Pos
 	}
 	return contract.Pos{}
+}
+
+// policyWarnings reports what the loader of a policy found, such as a request that no profile serves.
+func policyWarnings(ctx *Context, _ []*holder.Holder) (hits []Hit) {
+	for _, w := range ctx.Contract.Warnings {
+		who, says, ok := strings.Cut(strings.TrimPrefix(w.What, "profile "), ": ")
+		if !ok {
+			who, says = ctx.Contract.Name, w.What
+		}
+		hits = append(hits, Hit{Subject: who, Says: says, At: w.Pos, Fix: w.Hint})
+	}
+	return hits
 }
