@@ -70,14 +70,15 @@ func Notes(old, next *contract.Contract) []Item {
 	}
 	var shared []string
 	for _, p := range Profiles(next) {
-		if p.Inbox.Source == "_INBOX" && !p.Admin {
+		admin := slices.ContainsFunc(next.Rows, func(r *contract.Row) bool { return r.Short == "admin" && r.Holds(p.Name) })
+		if p.Inbox.Source == "_INBOX" && !admin {
 			shared = append(shared, p.Name)
 		}
 		if old == nil || old.Profiles[p.Name] == nil {
 			continue
 		}
 		was := old.Profiles[p.Name]
-		if was.Inbox.Source != p.Inbox.Source && !p.Admin {
+		if was.Inbox.Source != p.Inbox.Source && !admin {
 			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
 		}
 		if p.Lifetime.Default < was.Lifetime.Default {

@@ -97,6 +97,8 @@ func (p *planner) complete(r *contract.Resource, declared shape.Config, actual *
 	declared["metadata"] = metadata
 	if p.space.Single {
 		declared[replicas] = json.Number("1")
+	} else if stated := r.Config[replicas]; stated != nil {
+		declared[replicas] = json.Number(fmt.Sprint(stated))
 	}
 	if actual == nil {
 		return &Store{}
