@@ -61,7 +61,7 @@ func (l *loader) redirected(row *contract.Row) []string {
 		return []string{contract.DeputyAPI, contract.DeputyStatus, contract.DeputyStored}
 	case kv("put"):
 		return publishClasses(store)
-	case op.How == "direct-get", kv("get") && store.Config["allow_direct"] == true:
+	case strings.HasPrefix(op.How, "direct"), kv("get") && store.Config["allow_direct"] == true:
 		return []string{contract.DeputyPayload}
 	case store != nil:
 		return []string{contract.DeputyAPI}

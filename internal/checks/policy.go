@@ -40,6 +40,9 @@ func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 		case hit.Code == "A070":
 			hit.Says = "can make the server publish on any subject of its account, by a grant that no key of the policy gives"
 			hit.Fix = "say what it is for with a key of the policy, such as manage:, or remove the grant"
+		case hit.Code == "A024" && s.fromKeys(hit, "publish", "request"):
+			hit.Severity, hit.At = Warning, s.policyLine(hit.Grant)
+			hit.Fix = "remove that setting from the stream, unless its publishers may be trusted with all of its subjects"
 		case hit.Code == "A033" && s.fromKeys(hit, "serve"):
 			hit.Says, hit.At = "serve lets it write to the shared inbox of any client, asked or not", s.policyLine(hit.Grant)
 			hit.Fix = "give those who request it a private inbox"
@@ -55,6 +58,9 @@ func (s *Set) isInherent(hit Hit) bool {
 		if slices.Contains(inherent[key], hit.Code) {
 			keys = append(keys, key)
 		}
+	}
+	if hit.Code == "A034" && hit.Grant == subject.Allow(subject.Pub, "_R_.>") { // the answers of an exported service
+		keys = append(keys, "serve")
 	}
 	return s.fromKeys(hit, keys...)
 }
