@@ -34,7 +34,6 @@ func (pr *policyProfile) consume(n source.Node) {
 	}
 	c := &policyConsumer{at: n, owner: pr, store: st, create: m.Get("create").Bool() || !m.Has("create") && len(filters) == 1}
 	for i, s := range filters {
-		pr.reads = append(pr.reads, policyRead{n, st, s})
 		if slices.ContainsFunc(filters[:i], func(t phrase) bool { return s.overlaps(t.reach) }) {
 			s.fail("overlaps another filter of the consumer", "remove the narrower one")
 		}
@@ -47,7 +46,15 @@ func (pr *policyProfile) consume(n source.Node) {
 		return
 	}
 	pr.policy.consumers = append(pr.policy.consumers, c)
-	op, verbs := source.Object{"stream": st.name, "name": c.name}, []string{"info", "next", "ack", "ack-v2"}
+	for _, s := range filters {
+		pr.reads = append(pr.reads, policyRead{n, st, s})
+	}
+	pr.grant(n, "consume", c.longForm())
+}
+
+// longForm is the operation of the consumer's row.
+func (c *policyConsumer) longForm() source.Object {
+	op, verbs := source.Object{"stream": c.store.name, "name": c.name}, []string{"info", "next", "ack", "ack-v2"}
 	create := "create-any"
 	if len(c.filters) == 1 {
 		create, op["filter"] = "create", c.filters[0]
@@ -55,10 +62,11 @@ func (pr *policyProfile) consume(n source.Node) {
 	if c.create {
 		verbs = append([]string{create}, verbs...)
 	}
-	if op["verbs"] = verbs; c.standing() {
-		op = source.Object{"durable": c.id(), "verbs": verbs}
+	if c.standing() {
+		return source.Object{"durable": c.id(), "verbs": verbs}
 	}
-	pr.grant(n, "consume", op)
+	op["verbs"] = verbs
+	return op
 }
 
 // readName names the consumer so that holders with different filters never share it.

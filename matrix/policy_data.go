@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// policyRead is a way in which a profile gets at stored messages.
+// policyRead is the part of a store that one item of a profile reaches.
 type policyRead struct {
 	item   source.Node // its name is the operation
 	store  *policyStore
@@ -118,6 +118,9 @@ func (pr *policyProfile) kv(n source.Node) {
 	}
 	for _, keys := range pr.filters(m.Get("keys"), read) {
 		text := cmp.Or(keys.text, ">")
+		if keys.text != "" {
+			pr.keys, st.keys = append(pr.keys, policyRead{n, st, keys}), append(st.keys, keys)
+		}
 		if read {
 			pr.get(n, st, keys)
 			pr.watch(n, st, "$KV."+st.name+"."+text)

@@ -130,7 +130,7 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 
 // needOwnInbox refuses a line whose answers differ between holders while the private inbox is the same for all of them.
 func (pr *policyProfile) needOwnInbox(s phrase) {
-	private := cmp.Or(textOf(pr.inbox()), "private") == "private"
+	private := cmp.Or(textOf(pr.inbox()), inboxPrivate) == inboxPrivate
 	if private && len(s.params) > 0 && !slices.ContainsFunc(contract.Sorted(pr.params), (*policyParam).oneToken) {
 		s.fail("differs between holders, but they all have the same inbox", "add user: token to params, which gives each an inbox")
 	}

@@ -27,8 +27,9 @@ type policyProfile struct {
 	denies   []phrase
 	services []policyService
 	reads    []policyRead
-	inspects []string // stores, or inspectAll
-	domains  []string // in which it has a JetStream line; "" is the local one
+	keys     []policyRead // the parts of buckets that it reads or writes
+	inspects []string     // stores, or inspectAll
+	domains  []string     // in which it has a JetStream line; "" is the local one
 }
 
 // policyOps read one item of each operation.
@@ -104,7 +105,7 @@ func (pr *policyProfile) declaration() source.Field {
 	}
 	m := pr.m
 	d := source.Object{"account": pr.account, "params": params, "tags": tags, "inbox": m.Get("inbox"),
-		"connection_types": asList(m.Get("connection_types")), "source_networks": asList(m.Get("source_networks")),
+		"connection_types": m.Get("connection_types"), "source_networks": m.Get("source_networks"),
 		"max_payload": m.Get("max_payload")}
 	// These two have other names in the long form, so they are checked here.
 	if n := m.Get("max_subscriptions"); n.Int(1, math.MaxInt32) > 0 {
@@ -114,7 +115,7 @@ func (pr *policyProfile) declaration() source.Field {
 		if quiet := (&source.Report{}); n.Reporting(quiet).Duration() < time.Second || quiet.Err() != nil {
 			n.Wrong(`a duration of a second or more, such as "1h" or "30d"`)
 		} else {
-			d["lifetime"] = source.Object{"class": contract.LifetimeStanding, "default": n}
+			d["lifetime"] = n
 		}
 	}
 	return source.Field{Key: pr.key, Name: pr.name, Value: m.Build(d)}

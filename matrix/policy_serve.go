@@ -81,7 +81,7 @@ func (pr *policyProfile) askersOf(c *contract.Contract, s policyService) []strin
 	inboxes := slices.Clone(s.askers)
 	for _, asker := range pr.policy.profiles {
 		if asker.account == pr.account && (asker.admin || slices.ContainsFunc(asker.requests, s.hears)) {
-			inboxes = append(inboxes, string(c.Profiles[asker.name].InboxFamily()))
+			inboxes = append(inboxes, c.Profiles[asker.name].InboxFamily())
 		}
 	}
 	for _, e := range pr.policy.exports {
@@ -119,14 +119,26 @@ func (pr *policyProfile) warn(s phrase, format, hint string) {
 	pr.policy.warnings = append(pr.policy.warnings, &contract.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
 }
 
-// checkInboxes refuses an inbox prefix of the author's own that a subject, a stream or another inbox reaches.
+// checkInboxes refuses an inbox prefix of the author's own that a subject or another inbox reaches.
 func (p *policy) checkInboxes(c *contract.Contract) {
 	for _, pr := range p.profiles {
-		if text := textOf(pr.inbox()); text == "" || text == "private" || text == "shared" {
+		if text := textOf(pr.inbox()); text == "" || text == inboxPrivate || text == inboxShared {
 			continue
 		}
+		pr.warnCommonInbox()
 		if what := pr.inboxOverlap(c); what != "" {
 			pr.inbox().Fail(fmt.Sprintf("inbox %q overlaps %s", textOf(pr.inbox()), what), "", "", "choose a prefix that nothing else uses")
+		}
+	}
+}
+
+// warnCommonInbox reports a prefix that leaves out a parameter by which holders differ.
+func (pr *policyProfile) warnCommonInbox() {
+	s := phrase{at: pr.inbox(), text: textOf(pr.inbox())}
+	for _, name := range contract.SortedKeys(pr.params) {
+		if token := "{" + name + "}"; pr.params[name].oneToken() && !strings.Contains(s.text, token) {
+			pr.warn(s, "inbox %q is the same for every "+token+", so they can read each other's answers", "write inbox: "+s.text+"."+token)
+			return
 		}
 	}
 }
@@ -142,7 +154,7 @@ func (pr *policyProfile) inboxOverlap(c *contract.Contract) string {
 		if textOf(other.inbox()) != textOf(pr.inbox()) && subject.Overlaps(family, subject.Pattern(c.Profiles[other.name].InboxFamily())) {
 			return "the inbox of profile " + other.name
 		}
-		for _, s := range slices.Concat(other.subjects, pr.policy.storedIn(pr.account)) {
+		for _, s := range other.subjects {
 			if s.overlaps(family) && other.canBegin(c, s, family.Tokens()[0]) {
 				return fmt.Sprintf("%s (line %d)", s.text, s.at.Pos().Line)
 			}

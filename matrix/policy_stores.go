@@ -14,12 +14,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
+const maxReplicas = 5 // the limit of the server
+
 // policyStore is a stream, bucket or object store of a policy.
 type policyStore struct {
 	kind                  *storeKind
 	key                   source.Node
 	name, account, domain string
 	subjects              []phrase
+	keys                  []phrase               // of a bucket: those that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
 	implied               source.Object          // settings that the profiles' lines call for, where the author states none
 }
@@ -60,7 +63,7 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 	for _, key := range []string{"subjects", "sources", "protect"} {
 		st.stated[key] = asList(m.Get(key))
 	}
-	if n := m.Get("replicas"); n.Int(1, 5) > 0 && m.Has("num_replicas") {
+	if n := m.Get("replicas"); n.Int(1, maxReplicas) > 0 && m.Has("num_replicas") {
 		n.Fail("replicas and num_replicas are the same setting", "", "", "remove one of them")
 	}
 	st.stated["num_replicas"], st.stated["replicas"] = cmp.Or(m.Get("num_replicas"), m.Get("replicas")), source.Node{}

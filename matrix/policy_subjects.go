@@ -157,16 +157,23 @@ func (pr *policyProfile) subject(n source.Node) (phrase, bool) {
 
 // checkFirstTokens refuses a leading placeholder if one of its values would reach what the policy grants under a fixed name.
 func (pr *policyProfile) checkFirstTokens(c *contract.Contract) {
+	granted := pr.policy.grantedIn(pr.account)
 	for _, s := range pr.subjects {
-		if s.text[0] != '{' {
-			continue
-		}
-		for _, t := range pr.policy.grantedIn(pr.account) {
-			if s.overlaps(t.reach) && pr.canBegin(c, s, t.firstToken()) {
-				what := fmt.Sprintf("reaches %s (line %d) if %s is %s", t.text, t.at.Pos().Line, s.params[0], t.firstToken())
-				s.fail(what, "begin it with a word")
-				break
-			}
+		pr.checkFirstToken(c, s, granted)
+	}
+	for _, k := range pr.keys {
+		pr.checkFirstToken(c, k.filter, k.store.keys)
+	}
+}
+
+func (pr *policyProfile) checkFirstToken(c *contract.Contract, s phrase, others []phrase) {
+	if s.text[0] != '{' {
+		return
+	}
+	for _, t := range others {
+		if s.overlaps(t.reach) && pr.canBegin(c, s, t.firstToken()) {
+			s.fail(fmt.Sprintf("reaches %s (line %d) if %s is %s", t.text, t.at.Pos().Line, s.params[0], t.firstToken()), "begin it with a word")
+			return
 		}
 	}
 }

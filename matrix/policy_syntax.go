@@ -67,7 +67,7 @@ func explainSyntax(file string, data []byte, err error) error {
 		switch {
 		case strings.HasPrefix(e.What, "not valid YAML"):
 			text, _ := source.Text(file, data) // the parser has read it
-			if cause := missingQuotes(file, text); cause != nil {
+			if cause := missingQuotes(file, text); cause != nil && cause.Pos.Line <= e.Pos.Line {
 				return source.Errors{cause}
 			}
 			e.Hint = "check the indentation and the brackets here and in the line before"

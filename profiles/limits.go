@@ -9,17 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// oneOrList returns the items of a list, or the value itself.
-func oneOrList(n source.Node) []source.Node {
-	if n.Given() && !n.IsList() {
-		return []source.Node{n}
-	}
-	return n.Items()
-}
-
 // connectionTypes reads how a holder may connect, and spells it as a JWT does.
 func connectionTypes(n source.Node) (types []string) {
-	for _, item := range oneOrList(n) {
+	for _, item := range n.OneOrMore() {
 		name := strings.ToUpper(item.OneOf("standard", "websocket", "mqtt", "mqtt_ws", "leafnode", "leafnode_ws"))
 		if name != "" && !slices.Contains(types, name) {
 			types = append(types, name)
@@ -30,7 +22,7 @@ func connectionTypes(n source.Node) (types []string) {
 
 // sourceNetworks reads the CIDR blocks from which a holder may connect.
 func sourceNetworks(n source.Node) (blocks []string) {
-	for _, item := range oneOrList(n) {
+	for _, item := range n.OneOrMore() {
 		text := item.Text()
 		if block, err := netip.ParsePrefix(text); err == nil {
 			blocks = append(blocks, block.String())

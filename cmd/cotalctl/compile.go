@@ -42,6 +42,9 @@ func (c *compileCmd) Run(a *app) error {
 				"name one of: "+strings.Join(names, ", "))
 		}
 		name = "main"
+		if ct.Policy {
+			name = ct.Name
+		}
 	}
 	if err := space.CheckName(ct, name); err != nil {
 		return err

@@ -24,7 +24,7 @@ type fixturesCmd struct {
 // fixturesFlags say which fixtures, where they stand, and what time it is.
 type fixturesFlags struct {
 	Path     string     `arg:"" optional:"" default:"./fixtures/jwt" help:"Directory of the fixtures. Default: ./fixtures/jwt." type:"path"`
-	Contract string     `default:"cotal-v0.5" help:"Contract: an embedded name, or a directory. Default: cotal-v0.5." placeholder:"NAME|DIR"`
+	Contract string     `default:"cotal-v0.5" help:"Contract: an embedded name, a policy file or a directory. Default: cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Now      *time.Time `help:"Time to take for now; it must not be before the epoch of the fixtures. Default: the clock." format:"2006-01-02T15:04:05Z07:00" placeholder:"TIME"`
 }
 

@@ -59,7 +59,7 @@ const defaultContract = "cotal-v0.5"
 
 // contractFlags choose a contract and a topology of it.
 type contractFlags struct {
-	Contract string `help:"Contract: an embedded name, or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|DIR"`
+	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 }
 

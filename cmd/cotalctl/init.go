@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 
@@ -11,19 +12,27 @@ import (
 )
 
 type initCmd struct {
-	Dir     string `arg:"" type:"path" help:"Directory to make; it must be empty or absent."`
+	Dir     string `arg:"" type:"path" name:"path" help:"Policy file to write (*.yaml), or contract directory to make, which must be empty or absent."`
 	Extends string `help:"Make an overlay: a contract that adds to this embedded one." placeholder:"NAME"`
 }
 
 // Help is the example under the flags.
 func (initCmd) Help() string {
-	return examples("cotalctl init my-contract", "cotalctl provision space shop --contract my-contract --dir D") + "\n\nAn overlay, which adds to a contract that ships:\n\n" +
+	return examples("cotalctl init policy.yaml", "cotalctl init my-contract",
+		"cotalctl provision space shop --contract my-contract --dir D") + "\n\nAn overlay, which adds to a contract that ships:\n\n" +
 		"    cotalctl init acme --extends cotal-v0.5"
+}
+
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
 }
 
 func (c *initCmd) Run(a *app) error {
 	what, err := "a small contract", error(nil)
 	switch names := matrix.OverlayNames(); {
+	case c.Extends == "" && matrix.IsPolicyName(c.Dir) && !isDirectory(c.Dir):
+		what, err = "a small policy", matrix.ScaffoldPolicy(c.Dir)
 	case c.Extends == "":
 		err = matrix.Scaffold(c.Dir)
 	case !slices.Contains(names, c.Extends):

@@ -32,7 +32,7 @@ type matrixCmd struct {
 }
 
 type matrixCheckCmd struct {
-	Path string `arg:"" optional:"" help:"Contract: an embedded name, or a directory. Default: every embedded contract." placeholder:"NAME|DIR"`
+	Path string `arg:"" optional:"" help:"Contract: an embedded name, a policy file or a directory. Default: every embedded contract." placeholder:"NAME|FILE|DIR"`
 }
 
 func (c *matrixCheckCmd) Run(a *app) error {
@@ -50,6 +50,10 @@ func (c *matrixCheckCmd) Run(a *app) error {
 		}
 		if err := apply.RunTests(ct); err != nil {
 			return err
+		}
+		if ct.Policy {
+			printPolicyCheck(a, ct)
+			continue
 		}
 		fmt.Fprintf(a.stdout, "%s: ok: %d rows, %d profiles, %d resources, %d consumers, %d invariants, %d residuals\n", ct.Name,
 			len(ct.Rows), len(ct.Profiles), len(ct.Resources), len(ct.Consumers), len(ct.Invariants), len(ct.Residuals))
@@ -219,6 +223,9 @@ func (c *matrixShowCmd) Run(a *app) error {
 	}
 	if c.Output == "json" {
 		return writeJSON(a.stdout, doc)
+	}
+	if ct.Policy {
+		return printPolicyRows(a.stdout, ct, c.Profile)
 	}
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "ROW\tPROFILE\tOPERATION\tTARGET\tCLASS\tCITATION\tRESIDUALS")
