@@ -15,7 +15,9 @@ import (
 
 func testBrowser(t *testing.T, e *example) {
 	chat, alice := e.connect(t, "chat"), e.connectTo(t, e.urls[1], "browser", "user=alice", "room=lobby")
-	chat.serve(t, "chat.say.*.*", func(m *nats.Msg) error { return chat.Publish(strings.Replace(m.Subject, "chat.say", "rooms", 1), m.Data) })
+	chat.serve(t, "chat.say.*.*", func(m *nats.Msg) error {
+		return chat.Publish(strings.Replace(m.Subject, "chat.say", "rooms", 1), m.Data)
+	})
 	room := alice.listen(t, "rooms.lobby.>")
 	equal(t, "answer", alice.ask(t, "chat.say.lobby.alice", "hello"), "ok")
 	equal(t, "message", receive(t, room), "rooms.lobby.alice hello")

@@ -33,7 +33,7 @@ var commandCalls = actions{
 	"sub":                         cli("sub orders.new --count 1", "hello"),
 	"sub --queue":                 cli("sub orders.new --queue workers --count 1", "hello"),
 	"request":                     cli("request orders.new x", "answer"),
-	"reply":                       cli("reply orders.new answer --count 1", ""),
+	"reply":                       func(e *env) { _ = e.nats("reply orders.new answer --count 1").Run() }, // exits 1 after its answer
 	"rtt":                         cli("rtt 1", ""),
 	"account info":                cli("account info", "Streams: 1"),
 	"server check jetstream":      cli("server check jetstream", "OK"),

@@ -66,7 +66,8 @@ func testCall(t *testing.T, c *call, do func(*env)) (removals int) {
 	for _, g := range c.grants() {
 		if g.needed {
 			removals++
-			t.Run("without "+g.String(), func(t *testing.T) { failsWithout(t, c, do, p, g) })
+			name := strings.ReplaceAll(g.String(), "$", "") // part of the path of the credentials, where clients expand $
+			t.Run("without "+name, func(t *testing.T) { failsWithout(t, c, do, p, g) })
 		}
 	}
 	return removals

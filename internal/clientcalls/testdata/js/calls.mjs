@@ -28,7 +28,7 @@ const calls = {
   "subscribe": async () => { await take(nc.subscribe(SUBJ, { max: 1 }), 1); },
   "queue subscribe": async () => { await take(nc.subscribe(SUBJ, { max: 1, queue: Q }), 1); },
   "request": async () => { await nc.request(SUBJ, "x", { timeout }); },
-  "request many": async () => { some(await all(await nc.requestMany(SUBJ, "x", { maxMessages: 1, maxWait: timeout }))); },
+  "request many": async () => { await take(await nc.requestMany(SUBJ, "x", { strategy: "count", maxMessages: 1, maxWait: timeout }), 1); },
   "respond": async () => { for await (const m of nc.subscribe(SUBJ, { max: 1 })) { m.respond("answer"); await nc.flush(); } },
 
   "jetstream publish": async () => { await js().publish(SUBJ, "x"); },
