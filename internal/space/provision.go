@@ -48,13 +48,17 @@ func (s *Space) Provision() (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	head = append(head, moved...)
+	system, err := s.systemKeys()
+	if err != nil {
+		return nil, err
+	}
+	head = append(append(head, moved...), system.actions...)
 	plan.Actions = append(head, plan.Actions...)
-	return s.newChange(plan, func() error { return s.provision(plan) }), nil
+	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
 }
 
 // provision makes the accounts, tells the broker, and carries out the plan.
-func (s *Space) provision(plan *provision.Plan) error {
+func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 	if err := s.begin(plan); err != nil {
 		return err
 	}
@@ -95,6 +99,9 @@ func (s *Space) provision(plan *provision.Plan) error {
 	if s.uncached != nil {
 		return s.uncached
 	}
+	if err := s.applySystem(system); err != nil {
+		return err
+	}
 	return plan.Apply(s.env.Context, s.env.applied)
 }
 
@@ -107,7 +114,9 @@ func (s *Space) writeRecord() error {
 func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped}
 	var err error
-	if info.Contract, err = lastingName(cmp.Or(s.req.Contract, old.Contract, s.req.Default)); err != nil {
+	if old.applied() {
+		info.Contract = old.Contract
+	} else if info.Contract, err = lastingName(cmp.Or(s.req.Contract, old.Contract, s.req.Default)); err != nil {
 		return info, err
 	}
 	if info.Contract != s.contract.Name {
