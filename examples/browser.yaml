@@ -16,6 +16,7 @@ profiles:
     serve: chat.say.*.*
     publish: rooms.>
 tests:
-  browser.lobby.alice:
+  browser.alice:
+    params: {room: lobby}
     can: [subscribe rooms.lobby.>, request chat.say.lobby.alice]
     cannot: [subscribe rooms.staff.>, request chat.say.lobby.bob]

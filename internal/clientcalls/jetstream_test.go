@@ -106,14 +106,16 @@ var jetstreamCalls = actions{
 	"object put, over another": func(e *env) { must(e.store().PutString(e.ctx, object, "new")) },
 	"object get":               func(e *env) { same(must(e.store().GetString(e.ctx, object)), "old") },
 	"object get by a link":     func(e *env) { same(must(e.store().GetString(e.ctx, link)), "old") },
-	"object get, 8 MB":         func(e *env) { same(len(must(e.store().GetBytes(e.ctx, object))), bulkCount*bulkSize) },
-	"object info":              func(e *env) { must(e.store().GetInfo(e.ctx, object)) },
-	"object list":              func(e *env) { same(len(must(e.store().List(e.ctx))), 1) },
-	"object watch":             func(e *env) { watch(e, must(e.store().Watch(e.ctx)), 1) },
-	"object delete":            func(e *env) { check(e.store().Delete(e.ctx, object)) },
-	"object status":            func(e *env) { must(e.store().Status(e.ctx)) },
-	"object seal":              func(e *env) { check(e.store().Seal(e.ctx)) },
-	"object delete store":      func(e *env) { check(e.js().DeleteObjectStore(e.ctx, store)) },
+	"object get, 8 MB": abandonable(func(e *env) {
+		same(len(must(e.store().GetBytes(e.ctx, object))), bulkCount*bulkSize)
+	}),
+	"object info":         func(e *env) { must(e.store().GetInfo(e.ctx, object)) },
+	"object list":         func(e *env) { same(len(must(e.store().List(e.ctx))), 1) },
+	"object watch":        func(e *env) { watch(e, must(e.store().Watch(e.ctx)), 1) },
+	"object delete":       func(e *env) { check(e.store().Delete(e.ctx, object)) },
+	"object status":       func(e *env) { must(e.store().Status(e.ctx)) },
+	"object seal":         func(e *env) { check(e.store().Seal(e.ctx)) },
+	"object delete store": func(e *env) { check(e.js().DeleteObjectStore(e.ctx, store)) },
 	"object add link": func(e *env) {
 		s := e.store()
 		must(s.AddLink(e.ctx, link, must(s.GetInfo(e.ctx, object))))

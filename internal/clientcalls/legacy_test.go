@@ -96,9 +96,9 @@ var legacyCalls = actions{
 		same(must(e.legacyStore().GetString(object, nats.Context(e.ctx))), "old")
 	},
 	"object get by a link": func(e *env) { same(must(e.legacyStore().GetString(link, nats.Context(e.ctx))), "old") },
-	"object get, 8 MB": func(e *env) {
+	"object get, 8 MB": abandonable(func(e *env) {
 		same(len(must(e.legacyStore().GetBytes(object, nats.Context(e.ctx)))), bulkCount*bulkSize)
-	},
+	}),
 	"object info":         func(e *env) { must(e.legacyStore().GetInfo(object)) },
 	"object list":         func(e *env) { same(len(must(e.legacyStore().List())), 1) },
 	"object watch":        func(e *env) { watch(e, must(e.legacyStore().Watch()), 1) },

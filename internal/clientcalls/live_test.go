@@ -36,6 +36,19 @@ func TestGoCalls(t *testing.T) {
 	}
 }
 
+// TestLongReplySubjects repeats the calls that acknowledge or answer flow control on a server that uses the longer subjects for both.
+func TestLongReplySubjects(t *testing.T) {
+	t.Parallel()
+	for _, c := range loadCalls(t) {
+		if c.Client == "nats.go nc.JetStream" && (c.Name == "ack" || !testing.Short() && strings.HasSuffix(c.Name, "8 MB")) {
+			t.Run(c.Name, func(t *testing.T) {
+				long := func(o *server.Options) { o.FeatureFlags = map[string]bool{"js_ack_fc_v2": true} }
+				succeeds(t, c, legacyCalls[c.Name], compiled(t, c.lines...), long)
+			})
+		}
+	}
+}
+
 // testClient repeats each covered call of a client.
 func testClient(t *testing.T, client string, do actions) {
 	var total, covered, removals int
@@ -124,16 +137,32 @@ func newEnv(t *testing.T, p jwt.Permissions, ends func(refused grant) bool, edit
 }
 
 // run prepares the server for a call, makes the call and checks its effect.
-func (e *env) run(name string, do func(*env)) (err error) {
+func (e *env) run(name string, do func(*env)) error {
+	return caught(func() {
+		before.apply(e, name)
+		check(e.admin.Flush())
+		do(e)
+		after.apply(e, name)
+	})
+}
+
+// abandonable is for calls that wait for their deadline even when the connection is closed.
+func abandonable(do func(*env)) func(*env) {
+	return func(e *env) {
+		done := make(chan error, 1)
+		go func() { done <- caught(func() { do(e) }) }()
+		check(take(e, done, 1))
+	}
+}
+
+// caught returns the panic of f as an error.
+func caught(f func()) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%v", r)
 		}
 	}()
-	before.apply(e, name)
-	check(e.admin.Flush())
-	do(e)
-	after.apply(e, name)
+	f()
 	return nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+	"time"
 )
 
 var nodeProgram = flag.String("node", "", "the Node.js `program`; testdata/js must have its packages installed")
@@ -36,6 +37,7 @@ func TestJavaScriptCalls(t *testing.T) {
 				same(text, "ok")
 			case <-e.ctx.Done():
 				must(fmt.Fprintln(in))
+				defer time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }).Stop()
 				same(<-result, "ok")
 			}
 		}

@@ -120,7 +120,6 @@ async function run({ url, creds, call }) {
   nc = await connect({ servers: url, authenticator, inboxPrefix: "_INBOX_app", reconnect: false });
   try {
     await Promise.race([calls[call](), nc.closed().then(() => Promise.reject(new Error("connection closed")))]);
-    await nc.flush();
   } finally {
     await nc.close();
   }
