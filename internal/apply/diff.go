@@ -59,22 +59,26 @@ func Profiles(c *contract.Contract) []*contract.Profile {
 	return slices.DeleteFunc(contract.Sorted(c.Profiles), func(p *contract.Profile) bool { return p.Builtin })
 }
 
-// Notes are what a shared inbox costs, and what a change of the policy cannot do by itself.
+// Notes are the loader's warnings, what a shared inbox costs, and what a change of the policy cannot do by itself.
 func Notes(old, next *contract.Contract) []Item {
 	var out []Item
 	note := func(kind, name, text string) {
 		out = append(out, Item{Mark: Look, Kind: kind, Name: name, Text: text, Effect: Note})
 	}
+	for _, w := range next.Warnings {
+		note(KindPolicy, next.Name, w.Error())
+	}
 	var shared []string
 	for _, p := range Profiles(next) {
-		if p.Inbox.Source == "_INBOX" && !p.Admin {
+		admin := slices.ContainsFunc(next.Rows, func(r *contract.Row) bool { return r.Short == "admin" && r.Holds(p.Name) })
+		if p.Inbox.Source == "_INBOX" && !admin {
 			shared = append(shared, p.Name)
 		}
 		if old == nil || old.Profiles[p.Name] == nil {
 			continue
 		}
 		was := old.Profiles[p.Name]
-		if was.Inbox.Source != p.Inbox.Source && !p.Admin {
+		if was.Inbox.Source != p.Inbox.Source && !admin {
 			note(KindProfile, p.Name, "its clients must set the inbox prefix "+p.Inbox.Source+" in place of "+was.Inbox.Source)
 		}
 		if p.Lifetime.Default < was.Lifetime.Default {
