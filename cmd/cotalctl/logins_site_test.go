@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -113,7 +114,8 @@ func (s *loginSite) admits(scheme, profile string) bool {
 		return s.leaf(profile)
 	}
 	nc, err := nats.Connect(s.urls[scheme], nats.UserCredentials(s.creds(profile)), nats.NoReconnect())
-	if err != nil && !strings.Contains(strings.ToLower(err.Error()), "authorization violation") {
+	hungUp := scheme == "ws" && (errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)) // the server closes after it refuses
+	if err != nil && !hungUp && !strings.Contains(strings.ToLower(err.Error()), "authorization violation") {
 		s.Fatal(err)
 	}
 	nc.Close()

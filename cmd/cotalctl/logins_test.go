@@ -94,7 +94,7 @@ func (s *loginSite) checkTakenBack() {
 	if l := acc.Claims.Limits; !l.DisallowBearer || l.LeafNodeConn != 0 || s.admits("mqtt", "device") || s.admits("nats-leaf", "gateway") {
 		s.Errorf("MQTT or leaf nodes are allowed after their profiles went: %+v", l)
 	}
-	if out := s.cli(1, "doctor"); !strings.Contains(out, "D013") || !strings.Contains(out, "$MQTT_sess") {
+	if out := s.cli(3, "doctor"); !strings.Contains(out, "D013") || !strings.Contains(out, "$MQTT_sess") {
 		s.Errorf("the doctor accepts MQTT, which nothing declares:\n%s", out)
 	}
 }
@@ -188,7 +188,7 @@ func TestDoctorAcceptsWorkingClients(t *testing.T) {
 	s.ok(err)
 	_, err = owner.CreatePushConsumer(ctx, "LOG", jetstream.ConsumerConfig{Name: "leak", DeliverSubject: "elsewhere", InactiveThreshold: patience})
 	s.ok(errors.Join(err, owner.DeleteStream(ctx, "THEIRS")))
-	out := s.cli(1, "doctor")
+	out := s.cli(3, "doctor")
 	for _, want := range []string{"ORDERS/web__bob", "LOG/leak", "stream THEIRS"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("the doctor does not name %s:\n%s", want, out)
