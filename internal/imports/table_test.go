@@ -211,7 +211,7 @@ var table = map[string]rule{
 	"internal/apply": {
 		may:        []string{"audit", "compile", "internal/contract", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
-		mayNotName: pureIO,
+		mayNotName: offline,
 	},
 	"internal/space": {
 		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/shape",

@@ -120,7 +120,7 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 	return err
 }
 
-// scopeEdits says what was done to one scope to get another: "added publish chat.>".
+// scopeEdits says what was done to one scope to get another: "added publish a.>".
 func scopeEdits(from, to *jwt.UserScope) []string {
 	switch {
 	case from == nil:
