@@ -99,14 +99,27 @@ func refiltered(old, next *contract.Contract) []string {
 	if old == nil {
 		return nil
 	}
-	var out []string
-	for _, is := range contract.Sorted(next.Consumers) {
-		for _, was := range contract.Sorted(old.Consumers) {
-			same := was.Resource == is.Resource && was.Name.Source == is.Name.Source
-			if same && !is.Standing && is.Filter != nil && (was.Filter == nil || was.Filter.Source != is.Filter.Source) {
-				out = append(out, next.Resources[is.Resource].Name.Source+"/"+is.Name.Source)
-			}
+	was, is := clientFilters(old), clientFilters(next)
+	for _, d := range old.Consumers { // apply made these, and leaves them to the clients from now on
+		was[d.Resource+"/"+d.Name.Source] = filterText(d.Filter)
+	}
+	return slices.DeleteFunc(contract.SortedKeys(is), func(name string) bool { return was[name] == "" || was[name] == is[name] })
+}
+
+// clientFilters are the filters of the consumers that clients create, by stream and name.
+func clientFilters(c *contract.Contract) map[string]string {
+	out := map[string]string{}
+	for _, row := range c.Rows {
+		if op := row.Op; row.Short == "consume" && op.Kind == contract.OpConsume && op.Consumer == "" {
+			out[op.Resource+"/"+op.Name.Source] = filterText(op.Filter)
 		}
 	}
 	return out
+}
+
+func filterText(filter *contract.Template) string {
+	if filter == nil {
+		return ">"
+	}
+	return filter.Source
 }

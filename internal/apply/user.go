@@ -47,7 +47,9 @@ type proof struct {
 
 // allows are the allow entries of one direction.
 func (u *user) allows(dir subject.Dir) []compile.Grant {
-	return slices.DeleteFunc(slices.Clone(u.grants), func(g compile.Grant) bool { return g.Deny || (g.Dir == compile.Pub) != (dir == subject.Pub) })
+	return slices.DeleteFunc(slices.Clone(u.grants), func(g compile.Grant) bool {
+		return g.Deny || (g.Dir == compile.Pub) != (dir == subject.Pub)
+	})
 }
 
 // some finds a subject of the patterns that the user may publish or subscribe, or returns nil.

@@ -45,6 +45,9 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		}
 		if c.Policy && !r.Unmanaged {
 			config["metadata"] = map[string]any{PolicyMark: c.Name}
+			if stated := r.Config["num_replicas"]; stated != nil {
+				config["num_replicas"] = json.Number(fmt.Sprint(stated))
+			}
 		}
 		s.Streams = append(s.Streams, Stream{ID: r.ID, Pos: r.Pos, Account: scope.Account(r.ID), Name: config["name"].(string), Bucket: r.Bucket,
 			Update: r.Update, Config: config, Protect: r.Protect})

@@ -35,7 +35,12 @@ func (r *Rollout) planAccounts() error {
 			return err
 		}
 		label := s.accountLabel(acc.name)
-		if (acc.change != trust.None || acc.stale) && !r.Plan.Pending() {
+		rest := slices.DeleteFunc(slices.Clone(acc.diff), func(line string) bool {
+			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
+		})
+		if acc.stale && len(rest) > 0 {
+			r.Plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
+		} else if (acc.change != trust.None || acc.stale) && !r.Plan.Pending() {
 			r.Plan.Warn(apply.Repair, apply.KindAccount, label, "the account is set back: "+apply.Names(s.accountActions(acc)[0].Diff))
 		}
 		if slices.ContainsFunc(acc.kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {

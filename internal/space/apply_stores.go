@@ -161,7 +161,9 @@ func (r *Rollout) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 
 // addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
 func (r *Rollout) addEdits(store apply.Item) bool {
-	edits := slices.DeleteFunc(slices.Clone(r.diff), func(i apply.Item) bool { return i.Kind != store.Kind || i.Name != store.Name || i.Text == "" })
+	edits := slices.DeleteFunc(slices.Clone(r.diff), func(i apply.Item) bool {
+		return i.Kind != store.Kind || i.Name != store.Name || i.Text == ""
+	})
 	r.Plan.Add(edits...)
 	return len(edits) > 0
 }
