@@ -1,7 +1,9 @@
 package clientcalls
 
 import (
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
@@ -43,7 +45,7 @@ func TestGrants(t *testing.T) {
 }
 
 // unused returns the grants of a line that are neither needed nor optional for any call of its operation.
-func unused(calls []*call, line string, p jwt.Permissions) (out []grant) {
+func unused(calls []*call, line string, p jwt.Permissions) (out []string) {
 	var used []grant
 	for _, c := range calls {
 		if slices.ContainsFunc(c.lines, func(l string) bool { return operation(l) == operation(line) }) {
@@ -52,12 +54,19 @@ func unused(calls []*call, line string, p jwt.Permissions) (out []grant) {
 	}
 	for i, text := range slices.Concat(p.Pub.Allow, p.Sub.Allow) {
 		g := grant{Entry: must(subject.ParseEntry(text)), sub: i >= len(p.Pub.Allow)}
-		uses := func(u grant) bool { return u.sub == g.sub && subject.Covers(g.Pattern, u.Pattern) }
-		if !slices.Contains(added, g.Pattern) && !slices.ContainsFunc(used, uses) {
-			out = append(out, g)
+		g.Pattern = asMeasured(g.Pattern)
+		if !slices.Contains(added, g.Pattern) && !slices.ContainsFunc(used, g.covers) {
+			out = append(out, text)
 		}
 	}
 	return out
+}
+
+var longReply = regexp.MustCompile(`^(\$JS\.(?:ACK|FC))\.\*\.\*(\.\w+\.[\w*]+)(?:\.\*)*\.>$`)
+
+// asMeasured rewrites a grant for the consumer name and the reply subjects of the measurement. See TestLongReplySubjects for the others.
+func asMeasured(p subject.Pattern) subject.Pattern {
+	return subject.Pattern(longReply.ReplaceAllString(strings.Replace(string(p), stream+"."+queue, stream+"."+durable, 1), "$1$2.>"))
 }
 
 // added are the grants that a profile gets beside those of its operations. "nats account info" needs all three.

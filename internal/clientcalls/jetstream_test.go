@@ -65,14 +65,16 @@ var jetstreamCalls = actions{
 		must(e.adminJS.Publish(e.ctx, subj, nil))
 		take(e, got, 1)
 	},
-	"push consumer, Consume":                (*env).consumePushed,
-	"push consumer, deliver group, Consume": (*env).consumePushed,
-	"ack":                                   func(e *env) { check(e.next().Ack()) },
-	"double ack":                            func(e *env) { check(e.next().DoubleAck(e.ctx)) },
-	"nak":                                   func(e *env) { check(e.next().Nak()) },
-	"term":                                  func(e *env) { check(e.next().Term()) },
-	"in progress":                           func(e *env) { check(e.next().InProgress()) },
-	"in progress, then ack":                 func(e *env) { m := e.next(); check(m.InProgress()); check(m.Ack()) },
+	"push consumer, Consume":                     func(e *env) { e.consumePushed(3) },
+	"push consumer, deliver group, Consume":      func(e *env) { e.consumePushed(3) },
+	"push consumer, flow control, 8 MB, Consume": func(e *env) { e.consumePushed(3 + bulkCount) },
+
+	"ack":                   func(e *env) { check(e.next().Ack()) },
+	"double ack":            func(e *env) { check(e.next().DoubleAck(e.ctx)) },
+	"nak":                   func(e *env) { check(e.next().Nak()) },
+	"term":                  func(e *env) { check(e.next().Term()) },
+	"in progress":           func(e *env) { check(e.next().InProgress()) },
+	"in progress, then ack": func(e *env) { m := e.next(); check(m.InProgress()); check(m.Ack()) },
 
 	"kv create bucket":                       func(e *env) { must(e.js().CreateKeyValue(e.ctx, bucketConfig)) },
 	"kv create bucket that is there":         func(e *env) { must(e.js().CreateKeyValue(e.ctx, bucketConfig)) },
@@ -158,10 +160,10 @@ func (e *env) consume(c jetstream.Consumer) <-chan jetstream.Msg {
 	return got
 }
 
-func (e *env) consumePushed() {
-	got := make(chan jetstream.Msg, 8)
+func (e *env) consumePushed(n int) {
+	got := make(chan jetstream.Msg, n)
 	must(must(e.js().PushConsumer(e.ctx, stream, durable)).Consume(func(m jetstream.Msg) { got <- m }))
-	take(e, got, 3)
+	take(e, got, n)
 }
 
 type watcher[T any] interface {

@@ -69,11 +69,10 @@ var before = steps{
 	{named("object .*"), func(e *env) { must(e.makeStore().PutString(e.ctx, object, "old")) }},
 
 	{named(".*direct"), func(e *env) { e.makeStream(true) }},
-	{named("ordered consumer, 8 MB"), func(e *env) {
-		e.makeStream(false)
-		for range bulkCount {
-			must(e.adminJS.Publish(e.ctx, subj, make([]byte, bulkSize)))
-		}
+	{named("ordered consumer, 8 MB"), func(e *env) { e.makeLargeStream() }},
+	{named("push consumer, flow control.*"), func(e *env) {
+		must(e.makeLargeStream().CreatePushConsumer(e.ctx, consumerConfig{Durable: durable, DeliverSubject: deliver,
+			FlowControl: true, IdleHeartbeat: patience, AckPolicy: jetstream.AckNonePolicy}))
 	}},
 	{named("create consumer.*|consumer add.*|.*new durable.*|ordered .*"), func(e *env) { e.makeStream(false) }},
 	{named("push consumer, deliver group.*"), func(e *env) { e.makePushConsumer(queue) }},
@@ -139,6 +138,14 @@ func (e *env) makeStream(direct bool) jetstream.Stream {
 	s := must(e.adminJS.CreateStream(e.ctx, config))
 	for _, text := range []string{"m1", "m2", "m3"} {
 		must(e.adminJS.Publish(e.ctx, subj, []byte(text)))
+	}
+	return s
+}
+
+func (e *env) makeLargeStream() jetstream.Stream {
+	s := e.makeStream(false)
+	for range bulkCount {
+		must(e.adminJS.Publish(e.ctx, subj, make([]byte, bulkSize)))
 	}
 	return s
 }
