@@ -35,7 +35,7 @@ var clientChecks = []*Check{{
 	Cite: fact("acknowledgement-subjects-have-two-forms"), Set: shortAcks,
 	Why: "With this feature flag, acknowledgement and flow control subjects have a domain and an account hash before the stream. A grant of " +
 		"the short form no longer matches, so acknowledgements are refused and messages are delivered again.",
-	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.>, and the same below $JS.FC",
+	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, and $JS.FC.*.*.<stream>.<consumer>.>",
 	Limits: "The server's configuration must be in the same run. A user with `allow_responses` is not reported.",
 }, {
 	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream",
