@@ -63,14 +63,14 @@ func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, 
 		source.Suggest(f.Topology, names))
 }
 
-// contract loads the contract that the record names: a directory by its path, which must still hold the contract of that name.
+// contract loads the contract that the record names: a directory or policy by its path, which must still hold the contract of that name.
 func (r Record) contract() (*contract.Contract, error) {
 	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
 	point := "cotalctl provision space " + r.Space + " --dir " + show.Path(r.Dir) + " --contract "
 	if r.applied() {
 		return matrix.LoadFile(show.Path(filepath.Join(r.Dir, r.Contract)))
 	}
-	if filepath.IsAbs(r.Contract) {
+	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
 		if _, err := os.Stat(filepath.Join(r.Contract, contractFile)); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.Failed(fmt.Errorf("contract of space %s is not at %s, where %s records it", r.Space, r.Contract, at),
 				"where it was moved, name its new place: "+point+r.contractNow())
