@@ -61,8 +61,10 @@ func (l *loader) redirected(row *contract.Row) []string {
 		return []string{contract.DeputyAPI, contract.DeputyStatus, contract.DeputyStored}
 	case kv("put"):
 		return publishClasses(store)
-	case strings.HasPrefix(op.How, "direct"), kv("get") && store.Config["allow_direct"] == true:
+	case op.How == "direct-get", kv("get") && store.Config["allow_direct"] == true:
 		return []string{contract.DeputyPayload}
+	case slices.Contains(op.Verbs, "direct-get"):
+		return []string{contract.DeputyAPI, contract.DeputyPayload}
 	case store != nil:
 		return []string{contract.DeputyAPI}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -21,7 +22,9 @@ const (
 var contractChecks = []*Check{{
 	Code: NotAsCompiled, Severity: Error, Title: "the credential differs from what its profile compiles to",
 	Cite: page("audit-contracts#rows"), Brief: "differs from its profile", FilesOnly: true, Set: notAsCompiled,
+	User: ofJWT(looserLimits),
 	Why: "The credential has an allow entry that no row of its profile gives, or lacks a deny of the profile that would withhold something. " +
+		"It may also have a wider `max_payload` or `source_networks`. " +
 		"It was edited by hand, tampered with, or minted under an earlier contract.",
 	Fix:    "mint the credential anew from its contract; if it was tampered with, revoke it and rotate the signing key",
 	Limits: "A parameter that is not in the tags may have any value, so another channel passes. The contract's invariants still apply.",
@@ -51,6 +54,20 @@ func notAsCompiled(s *Set) (hits []Hit) {
 		hits = append(hits, s.lacks(deny)...)
 	}
 	return hits
+}
+
+// looserLimits compares the limits in force with those that the profile states.
+func looserLimits(ctx *Context, u *inventory.User) []Hit {
+	p := ctx.Contract.ProfileOf(u)
+	if p == nil || u.May == nil || u.May.Unknown {
+		return nil
+	}
+	larger := u.Limits.Payload < 0 || u.Limits.Payload > p.MaxPayload
+	elsewhere := len(u.Limits.Src) == 0 ||
+		slices.ContainsFunc(u.Limits.Src, func(block string) bool { return !slices.Contains(p.SourceNetworks, block) })
+	return slices.Concat(
+		when(p.MaxPayload > 0 && larger, Hit{Says: "is not held to the max_payload of profile " + p.Name}),
+		when(len(p.SourceNetworks) > 0 && elsewhere, Hit{Says: "is not held to the source_networks of profile " + p.Name}))
 }
 
 // withoutRow lists the allow entries that no row gives.

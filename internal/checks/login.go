@@ -172,7 +172,7 @@ func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 		loginTimes(ctx, u.Limits))
 	if src := u.Limits.Src; slices.ContainsFunc(src, func(s string) bool { _, err := netip.ParsePrefix(s); return err != nil }) {
 		hits = append(hits, never(true, "src needs addresses with a mask, such as 10.0.0.1/32, and has "+strings.Join(src, ", "))...)
-	} else if len(src) > 0 {
+	} else if p := ctx.Contract.ProfileOf(u); len(src) > 0 && (p == nil || !slices.Equal(src, p.SourceNetworks)) {
 		hits = append(hits, Hit{Says: "can log in only from " + strings.Join(src, ", ")})
 	}
 	if u.Account == nil {
