@@ -14,8 +14,8 @@ import (
 var inherent = map[string][]string{
 	"consume": {"A014", "A018", "A019"},
 	"read":    {"A014", "A016", "A017", "A018", "A021"},
-	"kv":      {"A014", "A016", "A017", "A018", "A021", "A024"},
-	"object":  {"A014", "A016", "A017", "A018", "A021", "A024"},
+	"kv":      {"A014", "A016", "A017", "A018", "A020", "A021", "A024"}, // A020: a put in another domain goes below its API prefix
+	"object":  {"A014", "A016", "A017", "A018", "A020", "A021", "A024"},
 	"inspect": {"A016", "A018"},
 	"manage":  {"A017", "A018", "A021", "A070"},
 }
