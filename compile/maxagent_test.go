@@ -180,7 +180,7 @@ func documentOf(t *testing.T, set *compile.PermissionSet) string {
 	return string(data)
 }
 
-// TestMaxAgentAudits: the shorter denies are all that the audit asks for, and without one of them it misses it.
+// TestMaxAgentAudits: the shorter denies are all that the audit asks for, and it misses one that would withhold something.
 func TestMaxAgentAudits(t *testing.T) {
 	t.Parallel()
 	c, values := embedded(t), maxAgent(t)
@@ -208,8 +208,12 @@ func TestMaxAgentAudits(t *testing.T) {
 		}
 		open = *set
 		open.Pub.Deny = []compile.Entry{}
-		if len(failed(&open)) == 0 {
-			t.Errorf("%s: without its denied creates: got no error", topology)
+		if got := failed(&open); len(got) > 0 {
+			t.Errorf("%s: without denies that no allow entry reaches: got %v, want no error", topology, got)
+		}
+		open.Pub.Allow = []compile.Entry{{Pattern: "$JS.API.CONSUMER.CREATE.>"}}
+		if got := failed(&open); !slices.Contains(got, "A011 the profile denies this to publish, the credential does not") {
+			t.Errorf("%s: without its denied creates: got %v, want them missed", topology, got)
 		}
 	}
 }
