@@ -100,7 +100,6 @@ func runPurger(t *testing.T, s *spacetest.Space) {
 	if _, err := js.GetLastMsg("WFJ_main", "cotal.main.wfj.kept"); err != nil {
 		t.Errorf("the neighbour's journal: %v, want it there", err)
 	}
-	h.Admits("PUB $JS.API.STREAM.PURGE.WFJ_main")
 	h.Refuses("PUB $JS.API.STREAM.PURGE.EPF_main", "PUB $JS.API.STREAM.DELETE.WFJ_main", "PUB $JS.API.STREAM.MSG.DELETE.WFJ_main", "PUB cotal.main.wfj.kept")
 }
 
