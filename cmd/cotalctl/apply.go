@@ -31,7 +31,7 @@ type applyCmd struct {
 
 // Help is the example under the flags.
 func (applyCmd) Help() string {
-	return examples("cotalctl init policy.yaml", "cotalctl apply policy.yaml --plan") + "\n\n" +
+	return examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
 		"A changed grant reaches connected users without a new credential. No stream or bucket is ever deleted. See cotalctl explain apply."
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
@@ -21,6 +22,9 @@ func printPolicyCheck(a *app, c *contract.Contract) {
 		}
 	}
 	fmt.Fprintf(a.stdout, "%s: ok: profiles %s\n", c.Name, strings.Join(own, ", "))
+	if len(c.Tests) > 0 {
+		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, apply.Count(len(c.Tests), "test"))
+	}
 	for _, w := range c.Warnings {
 		fmt.Fprintf(a.stderr, "cotalctl: warning: %s\n  hint: %s\n", w, w.Hint)
 	}
