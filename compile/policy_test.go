@@ -89,7 +89,8 @@ func TestPolicyValues(t *testing.T) {
 	t.Parallel()
 	c := examplePolicy(t, "tenants-by-subject.yaml")
 	for value, want := range map[string]bool{"a": true, "A-1_b": true, strings.Repeat("a", 64): true, strings.Repeat("a", 65): false,
-		"": false, "a__b": false, "a_": false, "_INBOX": false, "$JS": false, "a.b": false, "*": false, ">": false, "a b": false, "{app}": false} {
+		"": false, "a__b": false, "a_": false, "_INBOX": false, "$JS": false, "a.b": false, "*": false, ">": false,
+		"a b": false, "{app}": false} {
 		in := compile.Input{Values: map[string]any{"space": c.Name, "tenant": value, "app": "x"}}
 		if _, err := compile.NewScope(c, c.Topologies[0], c.Profiles["app"], in); (err == nil) != want {
 			t.Errorf("%q: got %v, want admitted: %v", value, err, want)

@@ -82,7 +82,8 @@ func (c *policyConsumer) readName(n source.Node) bool {
 		}
 	}
 	if written != "" && written != c.name {
-		return phrase{at: n, text: written}.fail("would be shared by holders with different filters", fmt.Sprintf("write consumer: %q", c.name))
+		return phrase{at: n, text: written}.fail("would be shared by holders with different filters",
+			fmt.Sprintf("write consumer: %q", c.name))
 	}
 	for _, text := range placeholder.FindAllString(c.name, -1) {
 		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
@@ -118,7 +119,8 @@ func (c *policyConsumer) agrees() bool {
 			continue
 		}
 		if o.name != c.name || o.create != c.create || !slices.Equal(o.filters, c.filters) {
-			c.at.Fail(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name, o.at.Pos().Line), "", "",
+			c.at.Fail(fmt.Sprintf("consumer %s of stream %s is described differently in line %d", c.name, c.store.name,
+				o.at.Pos().Line), "", "",
 				"give each its own name with consumer: NAME, or write the same filter and create in both")
 			return false
 		}
@@ -159,7 +161,8 @@ func (pr *policyProfile) protectConsumers() {
 			continue
 		}
 		if pr.lists(r.store) && r.item.Name() == "read" && r.filter.text != "" && pr.hasFellowReaders(r) {
-			r.filter.fail("does not hold beside inspect, which lists other readers' consumers to pull from", "move inspect to another profile")
+			r.filter.fail("does not hold beside inspect, which lists other readers' consumers to pull from",
+				"move inspect to another profile")
 		}
 		for _, c := range pr.policy.consumers {
 			if c.store != r.store || done[c.id()] {
@@ -170,7 +173,8 @@ func (pr *policyProfile) protectConsumers() {
 				r.item.Fail(fmt.Sprintf("%s of %s would reach every holder's consumer %s (line %d)", r.item.Name(), c.store.name, c.name,
 					c.at.Pos().Line), "", "", "write consume instead: a consumer that is named by a parameter cannot be denied")
 			} else if verbs := pr.deniedVerbs(c); len(verbs) > 0 {
-				pr.row(r.item, source.Object{"effect": "deny", "consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})
+				pr.row(r.item, source.Object{"effect": "deny",
+					"consume": source.Object{"stream": c.store.name, "name": c.name, "verbs": verbs}})
 			}
 		}
 	}

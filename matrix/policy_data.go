@@ -44,7 +44,7 @@ func (pr *policyProfile) watch(item source.Node, st *policyStore, filter string,
 	if filter != "" {
 		create, op["filter"] = "create", filter
 	}
-	op["verbs"] = append([]string{create, "info", "delete", "flow"}, more...)
+	op["verbs"] = append([]string{create, "delete", "flow"}, more...)
 	pr.grant(item, "consume", op)
 }
 
@@ -72,7 +72,7 @@ func (pr *policyProfile) read(n source.Node) {
 	m, name := mapOr(n, "stream", "filter")
 	if st := pr.open(n, name, kindStream); st != nil {
 		for _, filter := range pr.filters(m.Get("filter"), true) {
-			pr.watch(n, st, filter.text, "next")
+			pr.watch(n, st, filter.text, "info", "next")
 			pr.get(n, st, filter)
 		}
 	}
@@ -123,7 +123,7 @@ func (pr *policyProfile) kv(n source.Node) {
 		}
 		if read {
 			pr.get(n, st, keys)
-			pr.watch(n, st, "$KV."+st.name+"."+text)
+			pr.watch(n, st, "$KV."+st.name+"."+text, "info")
 		}
 		if !write {
 			continue
@@ -194,7 +194,7 @@ func (pr *policyProfile) inspect(n source.Node) {
 }
 
 // manageVerbs are the stream verbs of each word of "manage".
-var manageVerbs = map[string][]string{"purge": {"purge", "msg-delete"}, "update": {"create", "update"}, "delete": {"delete"},
+var manageVerbs = map[string][]string{"purge": {"purge"}, "update": {"create", "update"}, "delete": {"delete"},
 	"backup": {"snapshot"}, "restore": {"restore"}}
 
 func (pr *policyProfile) manage(n source.Node) {
@@ -214,6 +214,8 @@ func (pr *policyProfile) manage(n source.Node) {
 		switch {
 		case word == "" || st == nil:
 			continue
+		case word == "purge" && st.kind == kindStream:
+			pr.streamVerbs(n, st, "msg-delete")
 		case word == "delete":
 			st.imply("delete", true)
 		case word == "backup":
@@ -242,7 +244,8 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 		}
 		for _, deny := range pr.denies {
 			if slices.ContainsFunc(reached, deny.overlaps) {
-				deny.fail(fmt.Sprintf("does not apply to what %s gets from stream %s (line %d)", r.item.Name(), r.store.name, r.item.Pos().Line),
+				deny.fail(fmt.Sprintf("does not apply to what %s gets from stream %s (line %d)", r.item.Name(), r.store.name,
+					r.item.Pos().Line),
 					"read the stream only with filters that leave the denied subjects out")
 			}
 		}

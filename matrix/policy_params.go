@@ -68,7 +68,8 @@ func (pr *policyProfile) readParams() {
 	for _, f := range namedEntries(pr.m.Get("params")) {
 		kind := f.Value.Text()
 		if contract.IsName(kind) && !slices.Contains(paramKinds, kind) {
-			f.Value.Fail("parameter "+f.Name, strconv.Quote(kind), "token, dotted, list or a regular expression", source.Suggest(kind, paramKinds))
+			f.Value.Fail("parameter "+f.Name, strconv.Quote(kind), "token, dotted, list or a regular expression",
+				source.Suggest(kind, paramKinds))
 		}
 		pr.param(f.Value, f.Name).kind = kind
 	}

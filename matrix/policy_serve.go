@@ -43,7 +43,8 @@ func (pr *policyProfile) serve(n source.Node) {
 }
 
 func (s phrase) inboxPrefix() bool {
-	return !strings.ContainsAny(s.text, "*>$") || s.fail("is not the prefix of an inbox", "write it without wildcards, as in askers: _INBOX")
+	return !strings.ContainsAny(s.text, "*>$") || s.fail("is not the prefix of an inbox",
+		"write it without wildcards, as in askers: _INBOX")
 }
 
 // discoverySubjects are those on which a micro service is asked about itself: with all others, by name, and by instance.

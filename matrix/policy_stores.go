@@ -101,7 +101,8 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 	for _, other := range contract.Sorted(p.stores) {
 		for _, t := range other.subjects {
 			if other.account == st.account && other.domain == st.domain && s.overlaps(t.reach) {
-				s.fail(fmt.Sprintf("overlaps %s of stream %s", t.text, other.name), "the server stores a subject once; copy it with sources:")
+				s.fail(fmt.Sprintf("overlaps %s of stream %s", t.text, other.name),
+					"the server stores a subject once; copy it with sources:")
 			}
 		}
 	}
@@ -173,7 +174,8 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		written = strconv.Quote(written)
 	}
 	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
-		n.Fail(op+" takes a stream", fmt.Sprintf("the subject %q", name), "", fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
+		n.Fail(op+" takes a stream", fmt.Sprintf("the subject %q", name), "",
+			fmt.Sprintf("write %s: {stream: %s, filter: %s}", op, stream, written))
 		return
 	}
 	hint := cmp.Or(source.Suggest(name, known), "add it to "+kind.section+".")

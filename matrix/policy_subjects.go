@@ -106,7 +106,8 @@ func (s phrase) fixed() bool {
 // pinnable refuses a final * in what becomes the end of an API subject (broker-facts J1, J4b).
 func (s phrase) pinnable() bool {
 	before, star := strings.CutSuffix(s.text, "*")
-	return !star || s.fail("ends in *, which the server cannot tell from > here", fmt.Sprintf("write %q, or name the last token", before+">"))
+	return !star || s.fail("ends in *, which the server cannot tell from > here",
+		fmt.Sprintf("write %q, or name the last token", before+">"))
 }
 
 // ordinary refuses a subject that reaches JetStream, inboxes or the server's own traffic.
@@ -172,7 +173,8 @@ func (pr *policyProfile) checkFirstToken(c *contract.Contract, s phrase, others 
 	}
 	for _, t := range others {
 		if s.overlaps(t.reach) && pr.canBegin(c, s, t.firstToken()) {
-			s.fail(fmt.Sprintf("reaches %s (line %d) if %s is %s", t.text, t.at.Pos().Line, s.params[0], t.firstToken()), "begin it with a word")
+			s.fail(fmt.Sprintf("reaches %s (line %d) if %s is %s", t.text, t.at.Pos().Line, s.params[0], t.firstToken()),
+				"begin it with a word")
 			return
 		}
 	}

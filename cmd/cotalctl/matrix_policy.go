@@ -26,7 +26,7 @@ func printPolicyCheck(a *app, c *contract.Contract) {
 		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, apply.Count(len(c.Tests), "test"))
 	}
 	for _, w := range c.Warnings {
-		fmt.Fprintf(a.stderr, "cotalctl: warning: %s\n  hint: %s\n", w, w.Hint)
+		fmt.Fprintf(a.stderr, "cotalctl: warning: %s\ncotalctl: hint: %s\n", w, w.Hint)
 	}
 }
 
