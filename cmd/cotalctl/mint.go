@@ -28,8 +28,8 @@ type mintCmd struct {
 	Gate    int          `help:"Bound of the user JWT in bytes; it must be tighter than what the contract's max_control_line carries. Default: the profile's." placeholder:"BYTES"`
 	Server  string       `help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
 
-	ContextOut string `xor:"context" help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
-	NoContext  bool   `xor:"context" help:"Write no context for the nats command."`
+	ContextOut string `help:"Write a context for the nats command. Default for a policy: web.json beside web.creds." placeholder:"FILE"`
+	NoContext  bool   `help:"Write no context for the nats command."`
 	timeoutFlag
 	tlsFlags
 	fitFlags

@@ -34,6 +34,8 @@ func (c *mintCmd) checkContext(a *app) error {
 	switch {
 	case !a.given["context-out"]:
 		return nil
+	case c.NoContext:
+		return exit.Usage(errors.New("--context-out and --no-context, got both, want one"), "")
 	case !strings.HasSuffix(c.ContextOut, ".json") || kong.ExpandPath(c.ContextOut) == kong.ExpandPath(c.Out):
 		return exit.Usage(fmt.Errorf("--context-out, got %q, want a file of its own that ends in .json", c.ContextOut), "")
 	}
