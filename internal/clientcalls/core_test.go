@@ -51,6 +51,7 @@ func microCalls() actions {
 // serve starts a micro service with one endpoint.
 func serve(nc *nats.Conn) {
 	answer := micro.HandlerFunc(func(r micro.Request) { _ = r.Respond([]byte("answer")) })
-	must(micro.AddService(nc, micro.Config{Name: service, Version: "1.0.0", Endpoint: &micro.EndpointConfig{Subject: subj, Handler: answer}}))
+	must(micro.AddService(nc, micro.Config{Name: service, Version: "1.0.0",
+		Endpoint: &micro.EndpointConfig{Subject: subj, Handler: answer}}))
 	check(nc.Flush())
 }

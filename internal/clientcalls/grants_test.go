@@ -44,6 +44,25 @@ func TestGrants(t *testing.T) {
 	}
 }
 
+// TestUnrestrictedLines: a line without its restrictions grants all that it grants with them.
+func TestUnrestrictedLines(t *testing.T) {
+	t.Parallel()
+	for narrow, wide := range map[string]string{
+		"consume: {stream: ORDERS, create: false}":         "consume: ORDERS",
+		"consume: {stream: ORDERS, filter: orders.new}":    "consume: ORDERS",
+		"read: {stream: ORDERS, filter: orders.new}":       "read: ORDERS",
+		"kv: {bucket: settings, keys: alice.>}":            "kv: settings",
+		"kv: {bucket: settings, keys: alice.>, do: write}": "kv: {bucket: settings, do: write}",
+	} {
+		p := compiled(t, wide)
+		for _, text := range compiled(t, narrow).Pub.Allow {
+			if g := (grant{Entry: must(subject.ParseEntry(text))}); !g.in(p) {
+				t.Errorf("%q grants %s, and %q does not", narrow, text, wide)
+			}
+		}
+	}
+}
+
 // unused returns the grants of a line that are neither needed nor optional for any call of its operation.
 func unused(calls []*call, line string, p jwt.Permissions) (out []string) {
 	var used []grant

@@ -3,7 +3,8 @@ package clientcalls
 import "github.com/nats-io/nats.go/jetstream"
 
 var (
-	streamConfig = jetstream.StreamConfig{Name: stream, Subjects: []string{"orders.>"}, Description: "new", Storage: jetstream.MemoryStorage}
+	streamConfig = jetstream.StreamConfig{Name: stream, Subjects: []string{"orders.>"}, Description: "new",
+		Storage: jetstream.MemoryStorage}
 	bucketConfig = jetstream.KeyValueConfig{Bucket: bucket, History: 5, Storage: jetstream.MemoryStorage}
 	storeConfig  = jetstream.ObjectStoreConfig{Bucket: store, Storage: jetstream.MemoryStorage}
 )

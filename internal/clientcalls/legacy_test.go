@@ -33,7 +33,8 @@ var legacyCalls = actions{
 		must(e.legacy().AddConsumer(stream, &nats.ConsumerConfig{Durable: durable, FilterSubject: subj}))
 	},
 	"update consumer": func(e *env) {
-		must(e.legacy().UpdateConsumer(stream, &nats.ConsumerConfig{Durable: durable, Description: "new", AckPolicy: nats.AckExplicitPolicy}))
+		config := &nats.ConsumerConfig{Durable: durable, Description: "new", AckPolicy: nats.AckExplicitPolicy}
+		must(e.legacy().UpdateConsumer(stream, config))
 	},
 	"consumer info":                            func(e *env) { must(e.legacy().ConsumerInfo(stream, durable)) },
 	"delete consumer":                          func(e *env) { check(e.legacy().DeleteConsumer(stream, durable)) },
@@ -90,8 +91,8 @@ var legacyCalls = actions{
 	"kv purge deletes":                       func(e *env) { check(e.legacyKV().PurgeDeletes(nats.DeleteMarkersOlderThan(-1))) },
 
 	"object open":              func(e *env) { e.legacyStore() },
-	"object put, new":          func(e *env) { must(e.legacyStore().PutString(object, "new", nats.Context(e.ctx))) },
-	"object put, over another": func(e *env) { must(e.legacyStore().PutString(object, "new", nats.Context(e.ctx))) },
+	"object put, new":          abandonable(func(e *env) { must(e.legacyStore().PutString(object, "new")) }),
+	"object put, over another": abandonable(func(e *env) { must(e.legacyStore().PutString(object, "new")) }),
 	"object get": func(e *env) {
 		same(must(e.legacyStore().GetString(object, nats.Context(e.ctx))), "old")
 	},
