@@ -63,6 +63,8 @@ func (l *loader) redirected(row *contract.Row) []string {
 		return publishClasses(store)
 	case op.How == "direct-get", kv("get") && store.Config["allow_direct"] == true:
 		return []string{contract.DeputyPayload}
+	case slices.Contains(op.Verbs, "direct-get"):
+		return []string{contract.DeputyAPI, contract.DeputyPayload}
 	case store != nil:
 		return []string{contract.DeputyAPI}
 	}
