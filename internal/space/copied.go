@@ -3,7 +3,6 @@ package space
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -89,7 +88,7 @@ func (r Record) contractNow() string {
 func (c *copied) has(path string, rec Record) bool {
 	key := path + "\x00" + rec.Name
 	if _, known := c.holds[key]; !known {
-		_, err := os.Stat(filepath.Join(path, contractFile))
+		err := statContract(path)
 		if err == nil {
 			rec.Contract = path
 			_, err = rec.contract()

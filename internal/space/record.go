@@ -71,7 +71,7 @@ func (r Record) contract() (*contract.Contract, error) {
 		return matrix.LoadFile(show.Path(filepath.Join(r.Dir, r.Contract)))
 	}
 	if info, err := os.Stat(r.Contract); filepath.IsAbs(r.Contract) && (err != nil || info.IsDir()) {
-		if _, err := os.Stat(filepath.Join(r.Contract, contractFile)); err != nil && !errors.Is(err, fs.ErrPermission) {
+		if err := statContract(r.Contract); err != nil && !errors.Is(err, fs.ErrPermission) {
 			return nil, exit.Failed(fmt.Errorf("contract of space %s is not at %s, where %s records it", r.Space, r.Contract, at),
 				"where it was moved, name its new place: "+point+r.contractNow())
 		}
@@ -90,6 +90,15 @@ func (r Record) contract() (*contract.Contract, error) {
 
 // contractFile is in every directory that is a contract.
 const contractFile = "contract.yaml"
+
+// statContract fails unless a policy file or a contract directory is at path.
+func statContract(path string) error {
+	info, err := os.Stat(path)
+	if err == nil && info.IsDir() {
+		_, err = os.Stat(filepath.Join(path, contractFile))
+	}
+	return err
+}
 
 // named is the name of the contract that the record is of, "" where an older release wrote it and it is not of an embedded one.
 func (r Record) named() string {
