@@ -181,10 +181,10 @@ func TestGateTakes(t *testing.T) {
 	command(t, 0, mint...)
 }
 
-// TestGatePage runs every command of docs/doctor-gate.md in its order, with the exit code that stands there; what it shows of a log reads
+// TestGatePage runs every command of docs/doctor.md in its order, with the exit code that stands there; what it shows of a log reads
 // as one.
 func TestGatePage(t *testing.T) {
-	data, err := os.ReadFile("../../docs/doctor-gate.md")
+	data, err := os.ReadFile("../../docs/doctor.md")
 	if err != nil {
 		t.Fatal(err)
 	}
