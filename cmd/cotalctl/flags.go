@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"os"
 	"reflect"
 	"time"
 
@@ -58,7 +59,7 @@ const defaultContract = "cotal-v0.5"
 
 // contractFlags choose a contract and a topology of it.
 type contractFlags struct {
-	Contract string `help:"Contract: an embedded name, or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|DIR"`
+	Contract string `help:"Contract: an embedded name, a policy file or a directory. Default: the space's, else cotal-v0.5." placeholder:"NAME|FILE|DIR"`
 	Topology string `help:"Topology of the contract. Default: the space's, else the contract's." placeholder:"NAME"`
 }
 
@@ -74,10 +75,13 @@ func (f contractFlags) loadFor(a *app, dir, name string, absent space.Absence) (
 // paramFlags give a profile's parameters.
 type paramFlags struct {
 	Set    []string `help:"Parameter of the profile; a list is comma-separated; the last of one name wins." placeholder:"k=v" sep:"none"`
-	Params []string `short:"f" help:"YAML or JSON file of parameters, such as a capabilities or a serve file; repeatable, each key in one of them; - is standard input; --set wins over it." placeholder:"FILE" sep:"none"`
+	Params []string `short:"f" help:"YAML or JSON file of parameters, such as a capabilities or a serve file; repeatable, each key in one of them; - is standard input; --set wins over it. Default: the file that COTALCTL_PARAMS names." placeholder:"FILE" sep:"none"`
 }
 
 func (f paramFlags) params(a *app) space.Params {
+	if file := os.Getenv("COTALCTL_PARAMS"); file != "" && len(f.Params) == 0 {
+		f.Params = []string{file}
+	}
 	return space.Params{Set: f.Set, Params: f.Params, Files: a.files}
 }
 

@@ -11,11 +11,11 @@ import (
 // The checks of this file find grants that do not let a client do what they seem to.
 var clientChecks = []*Check{{
 	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
-	Set: uselessGrants,
+	Set: uselessGrants, Samples: policyWarnings,
 	Why: "A deny wins over an allow, so a wholly denied entry grants nothing. A user that may send JetStream or system requests and has no " +
-		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072).",
+		"inbox gets no answers: that is a mistake, or it sends them elsewhere (A072). In a policy it marks a line that cannot work as written.",
 	Fix:    "grant an inbox, _INBOX_<nonce>.>, that no deny withholds, or remove the entry",
-	Limits: "Inboxes are guessed from their names. Requests to the application's own services are not recognised.",
+	Limits: "Inboxes are guessed from their names. Requests to the application's own services are recognised only in a policy.",
 }, {
 	Code: "A026", Severity: Note, Title: "a client needs another grant to use this one", Cite: "nats.go 1.55: the requests behind each call",
 	Shown: true, Set: missingHalves,
@@ -35,7 +35,7 @@ var clientChecks = []*Check{{
 	Cite: fact("acknowledgement-subjects-have-two-forms"), Set: shortAcks,
 	Why: "With this feature flag, acknowledgement and flow control subjects have a domain and an account hash before the stream. A grant of " +
 		"the short form no longer matches, so acknowledgements are refused and messages are delivered again.",
-	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.>, and the same below $JS.FC",
+	Fix:    "also grant the long form, $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, and $JS.FC.*.*.<stream>.<consumer>.>",
 	Limits: "The server's configuration must be in the same run. A user with `allow_responses` is not reported.",
 }, {
 	Code: "A038", Severity: Warning, Title: "JetStream grants in an account without JetStream",

@@ -88,7 +88,7 @@ func ofJWT(check func(*Context, *inventory.User) []Hit) func(*Context, *inventor
 
 var clientTypes = []string{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
 
-// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges.
+// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges: then its profile must declare the type.
 func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.May == nil || u.May.Unknown || ctx.Contract == nil && !u.Admits(clientTypes...) {
 		return nil
@@ -97,9 +97,13 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.Expansion != nil {
 		where = "; it stands in the scope of the signing key " + u.JWT.Issuer
 	}
+	want := clientTypes
+	if p := ctx.Contract.ProfileOf(u); p != nil {
+		want = p.ConnectionTypes()
+	}
 	for _, t := range u.Types {
-		if !slices.Contains(clientTypes, strings.ToUpper(t)) {
-			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want STANDARD and WEBSOCKET only", t) + where}}
+		if !slices.Contains(want, strings.ToUpper(t)) {
+			return []Hit{{Says: fmt.Sprintf("allowed_connection_types holds %q, want %s only", t, strings.Join(want, " and ")) + where}}
 		}
 	}
 	return when(len(u.Types) == 0, Hit{Says: "may connect as a leaf node: no connection types are set" + where,
@@ -168,7 +172,7 @@ func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 		loginTimes(ctx, u.Limits))
 	if src := u.Limits.Src; slices.ContainsFunc(src, func(s string) bool { _, err := netip.ParsePrefix(s); return err != nil }) {
 		hits = append(hits, never(true, "src needs addresses with a mask, such as 10.0.0.1/32, and has "+strings.Join(src, ", "))...)
-	} else if len(src) > 0 {
+	} else if p := ctx.Contract.ProfileOf(u); len(src) > 0 && (p == nil || !slices.Equal(src, p.SourceNetworks)) {
 		hits = append(hits, Hit{Says: "can log in only from " + strings.Join(src, ", ")})
 	}
 	if u.Account == nil {
@@ -233,13 +237,17 @@ func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
 	return hits
 }
 
-func bearer(_ *Context, u *inventory.User) []Hit {
+func bearer(ctx *Context, u *inventory.User) []Hit {
 	if u.Account != nil && u.Account.JWT.Limits.DisallowBearer {
 		return when(u.Limits.BearerToken, Hit{Severity: Warning, Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
 	}
 	h := Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"}
 	if u.May != nil && u.May.MQTTOnly {
 		h.Severity, h.Fix = Note, "keep the JWT secret: MQTT clients cannot sign a nonce, so they need bearer_token"
+	} else if p := ctx.Contract.ProfileOf(u); p != nil && p.Bearer() {
+		h.Severity, h.At = Warning, p.Pos
+		h.Says = "connection_types has mqtt, so the JWT alone logs in, also by the other types"
+		h.Fix = "give MQTT clients a profile of their own"
 	}
 	return when(u.Limits.BearerToken, h)
 }

@@ -61,6 +61,8 @@ type Contract struct {
 	Fixtures   *Fixtures // nil: the contract declares none
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
+	Statements []Statement // of a policy
+	Warnings   []*Problem  // lines of a policy that are valid and probably not what was meant
 }
 
 // Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.
@@ -181,6 +183,7 @@ type Kind struct {
 type Residual struct {
 	ID              string
 	Pos             Pos
+	Builtin         bool // supplied by the base contract
 	Who, Can, Bound string
 	Covers          []string   // codes of the generic checks whose finding on a row with this residual is declared by it
 	Warn            []string   // topologies in which the residual deserves a warning, and not only a note
