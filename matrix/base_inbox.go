@@ -107,5 +107,5 @@ func (l *loader) inboxRows() {
 }
 
 func (l *loader) inboxRow(p *contract.Profile, at contract.Pos) {
-	l.addRow("INBOX-"+p.Name, at, []string{p.Name}, contract.Op{Kind: contract.OpSubscribe, Subject: joinTemplate(p.Inbox.Source, ".>")})
+	l.addRow(partInbox+"-"+p.Name, at, []string{p.Name}, contract.Op{Kind: contract.OpSubscribe, Subject: joinTemplate(p.Inbox.Source, ".>")})
 }
