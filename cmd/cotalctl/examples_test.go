@@ -85,7 +85,7 @@ func paste(t *testing.T, dir, lines string) {
 }
 
 // runBroker runs a command line until the test ends, and returns once it says where clients connect.
-func runBroker(t *testing.T, dir, line string) {
+func runBroker(t *testing.T, dir, line string) string {
 	t.Helper()
 	cmd := exec.Command("bash", "-c", "exec "+line)
 	cmd.Dir = dir
@@ -100,7 +100,9 @@ func runBroker(t *testing.T, dir, line string) {
 		_ = cmd.Process.Signal(syscall.SIGTERM)
 		_ = cmd.Wait()
 	})
-	if url, err := bufio.NewReader(out).ReadString('\n'); err != nil || !strings.HasPrefix(url, "nats://") {
+	url, err := bufio.NewReader(out).ReadString('\n')
+	if err != nil || !strings.HasPrefix(url, "nats://") {
 		t.Errorf("%s: got %q, %v, want the URL", line, url, err)
 	}
+	return strings.TrimSpace(url)
 }

@@ -112,7 +112,7 @@ type cli struct {
 
 // description is what the help begins with.
 func description() string {
-	return "Compile a wire contract's ownership matrix into NATS permissions; mint, provision, audit.\n\n" +
+	return "Who may do what on your NATS, compiled into credentials, and what existing ones really allow. Start with: cotalctl init policy.yaml\n\n" +
 		"Exit codes: 0 clean, 1 could not run, 2 usage, 3 findings, drift or refusal.\n\n" +
 		"The help of each command has an example that can be pasted as it stands, after this:\n\n" +
 		indented(exampleStart)

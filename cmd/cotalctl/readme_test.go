@@ -1,0 +1,136 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// readmeConf is the configuration whose audit the README shows.
+const readmeConf = `authorization { users: [
+  {user: old-laptop, password: "$2a$11$x"}
+  {user: orders, password: "$2a$11$x", permissions: {publish: "orders.>", subscribe: "_INBOX_orders.>"}}
+] }`
+
+// TestReadme runs the README's policy and commands as they stand, in an empty folder, and then three clients.
+func TestReadme(t *testing.T) {
+	page, err := os.ReadFile("../../README.md")
+	readmeOK(t, err)
+	policy := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindSubmatch(page)[1]
+	t.Chdir(t.TempDir())
+	readmeOK(t, errors.Join(os.WriteFile("policy.yaml", policy, 0o600), os.WriteFile("nats.conf", []byte(readmeConf), 0o600)))
+	began, commands, url := time.Now(), 0, ""
+	for _, block := range regoConsole.FindAllSubmatch(page, -1) {
+		for _, shown := range strings.Split("\n"+string(block[1]), "\n$ ")[1:] {
+			commands++
+			if line, output, _ := strings.Cut(shown, "\n"); strings.HasSuffix(line, "&") {
+				url = runBroker(t, ".", strings.TrimSuffix(line, "&")+"--listen 127.0.0.1:-1")
+			} else {
+				runShown(t, line, strings.TrimSpace(output))
+			}
+		}
+	}
+	web, orders, billing := shopClient(t, url, "web"), shopClient(t, url, "orders"), shopClient(t, url, "billing")
+	shopWorks(t, web, orders, billing)
+	shopRefuses(t, web, "orders.events.created", "$KV.sessions.bob.cart", "billing.events.alice.invoiced",
+		"$JS.API.DIRECT.GET.KV_sessions.$KV.sessions.bob.cart")
+	shopRefuses(t, orders, "orders.events.cancelled", "$KV.sessions.alice.cart", "_INBOX_billing.x")
+	shopRefuses(t, billing, "orders.create", "orders.events.created", "$JS.API.CONSUMER.CREATE.ORDERS.billing.orders.events.>")
+	lines, took := bytes.Count(policy, []byte("\n")), time.Since(began)
+	if t.Logf("%d lines, %d commands, %s", lines, commands, took); lines > 25 || commands > 6 || took > 10*time.Second {
+		t.Error("want at most 25 lines, 6 commands and 10 s")
+	}
+}
+
+func readmeOK(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// runShown runs a command of the README. Its output must begin with what is shown, where … stands for anything.
+func runShown(t *testing.T, line, shown string) {
+	t.Helper()
+	line, exit, _ := strings.Cut(line, "# exit ")
+	code, _ := strconv.Atoi(exit)
+	stdout, _ := command(t, code, strings.Fields(line)[1:]...)
+	if !regexp.MustCompile(`(?s)\A` + strings.ReplaceAll(regexp.QuoteMeta(shown), "…", ".*")).MatchString(stdout) {
+		t.Errorf("%s: got\n%s\nthe README shows\n%s", line, stdout, shown)
+	}
+}
+
+// shopClient connects with the context that mint wrote.
+func shopClient(t *testing.T, url, profile string) jetstream.JetStream {
+	t.Helper()
+	var settings map[string]string
+	data, err := os.ReadFile(profile + ".json")
+	readmeOK(t, errors.Join(err, json.Unmarshal(data, &settings)))
+	nc, err := nats.Connect(url, nats.UserCredentials(settings["creds"]), nats.CustomInboxPrefix(settings["inbox_prefix"]),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}))
+	readmeOK(t, err)
+	t.Cleanup(nc.Close)
+	js, err := jetstream.New(nc)
+	readmeOK(t, err)
+	return js
+}
+
+// shopWorks takes a cart through an order to its invoice.
+func shopWorks(t *testing.T, web, orders, billing jetstream.JetStream) {
+	ctx := bounded(t)
+	_, err := orders.Conn().Subscribe("orders.create", func(m *nats.Msg) {
+		if _, err := orders.Publish(ctx, "orders.events.created", m.Data); err != nil || m.Respond(nil) != nil {
+			t.Errorf("orders cannot do its work: %v", err)
+		}
+	})
+	readmeOK(t, errors.Join(err, orders.Conn().Flush()))
+	invoices, err := web.Conn().SubscribeSync("billing.events.alice.>")
+	readmeOK(t, err)
+	sessions, err := web.KeyValue(ctx, "sessions")
+	readmeOK(t, err)
+	_, err = sessions.PutString(ctx, "alice.cart", "3 pears")
+	readmeOK(t, err)
+	cart, err := sessions.Get(ctx, "alice.cart")
+	readmeOK(t, err)
+	_, err = web.Conn().RequestWithContext(ctx, "orders.create", cart.Value())
+	readmeOK(t, err)
+
+	consumer, err := billing.CreateConsumer(ctx, "ORDERS", jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
+	readmeOK(t, err)
+	order, err := consumer.Next()
+	readmeOK(t, err)
+	_, err = billing.Publish(ctx, "billing.events.alice.invoiced", order.Data())
+	readmeOK(t, errors.Join(err, order.DoubleAck(ctx)))
+	if invoice, err := invoices.NextMsgWithContext(ctx); err != nil || string(invoice.Data) != "3 pears" {
+		t.Errorf("invoice: got %v, %v, want one for 3 pears", invoice, err)
+	}
+}
+
+// shopRefuses checks that a client may publish none of these subjects, and do none of what the policy gives to nobody.
+func shopRefuses(t *testing.T, client jetstream.JetStream, subjects ...string) {
+	t.Helper()
+	nc := client.Conn()
+	refused := func(what, subject string, err error) {
+		readmeOK(t, errors.Join(err, nc.Flush()))
+		if got := fmt.Sprint(nc.LastError()); !strings.Contains(got, fmt.Sprintf("Violation for %s to %q", what, subject)) {
+			t.Errorf("%s: %s to %s: got %s, want it refused", nc.Opts.InboxPrefix, what, subject, got)
+		}
+	}
+	for _, subject := range append(subjects, "other", "$JS.API.STREAM.DELETE.ORDERS", "$JS.API.STREAM.MSG.GET.INVOICES", "$SYS.REQ.SERVER.PING") {
+		refused("Publish", subject, nc.Publish(subject, nil))
+	}
+	for _, subject := range []string{">", "_INBOX.>", "_INBOX_web.bob.>", "billing.events.bob.>", "orders.events.>", "$KV.sessions.>"} {
+		_, err := nc.SubscribeSync(subject)
+		refused("Subscription", subject, err)
+	}
+}
