@@ -75,7 +75,7 @@ func TestRefusedRows(t *testing.T) {
 		{name: "splice of an absent value", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.{text...}")}, want: "splice {text...} is not a one-of record with a value"},
 		{name: "unknown operation", op: contract.Op{Kind: "mirror"}, want: `operation "mirror" is not known`},
 		{name: "unknown consumer verb", op: contract.Op{Kind: contract.OpConsume, Consumer: "dmD", Verbs: []string{"pause"}}, want: `consumer verb "pause" is not known`},
-		{name: "unknown stream verb", op: contract.Op{Kind: contract.OpStream, Resource: "CHAT", Verbs: []string{"snapshot"}}, want: `stream verb "snapshot" is not known`},
+		{name: "unknown stream verb", op: contract.Op{Kind: contract.OpStream, Resource: "CHAT", Verbs: []string{"shred"}}, want: `stream verb "shred" is not known`},
 		{name: "unknown kv verb", op: contract.Op{Kind: contract.OpKV, Resource: "channels", Key: ptr("a"), Verbs: []string{"purge"}}, want: `kv verb "purge" is not known`},
 		{name: "kv of a stream", op: contract.Op{Kind: contract.OpKV, Resource: "CHAT", Key: ptr("a"), Verbs: []string{"put"}}, want: `resource "CHAT" is a stream, want a bucket`},
 		{name: "unknown condition", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.x")}, when: []contract.Cond{{Path: []string{"owner"}, Kind: "less"}},

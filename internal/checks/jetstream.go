@@ -100,7 +100,12 @@ func foreignConsumers(s *Set) []Hit {
 	hits := s.calling(foreignCalls...)
 	for _, a := range s.acks() {
 		a.Says = "can acknowledge for the consumers of others: the name is left open"
-		hits = append(hits, when(a.stream == "*" || a.consumer == "*", a.Hit)...)
+		if a.stream == "*" || a.consumer == "*" {
+			hits = append(hits, a.Hit)
+		} else if witness, ok := s.Reaches(a.Grant, s.family(subject.Ack+"{}.{}.*.*.*.*.*")); ok {
+			hits = append(hits, Hit{Grant: a.Grant, Witness: witness, Says: "also matches the short acknowledgements of every other consumer",
+				Fix: "write $JS.ACK.*.*.<stream>.<consumer>.*.*.*.*.>, which only the long form matches"})
+		}
 	}
 	return hits
 }

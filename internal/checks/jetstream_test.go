@@ -63,12 +63,13 @@ var jetstreamFixtures = []Fixture{
 
 	{Name: "no pull beside it", Code: "A019", Edit: PubAllow("$JS.ACK.S.c.>"), Also: Excess(), Entry: "$JS.ACK.S.c.>",
 		Witness: "$JS.ACK.S.c.rest"},
-	{Name: "longer shape", Code: "A019", Edit: PubAllow("$JS.ACK.*.*.S.c.>"), Also: Excess(), Entry: "$JS.ACK.*.*.S.c.>",
-		Witness: "$JS.ACK.any.any.S.c.rest"},
+	{Name: "longer shape", Code: "A019", Edit: PubAllow("$JS.ACK.*.*.S.c.*.*.*.*.>"), Also: Excess(),
+		Entry:   "$JS.ACK.*.*.S.c.*.*.*.*.>",
+		Witness: "$JS.ACK.any.any.S.c.any.any.any.any.rest"},
 	{Name: "pull denied", Code: "A019", Edit: Edits(PubAllow("$JS.ACK.S.c.>"), api("CONSUMER.MSG.NEXT.S.c"),
 		PubDeny("$JS.API.CONSUMER.MSG.NEXT.>")),
 		Also: Excess("A025"), Entry: "$JS.ACK.S.c.>", Witness: "$JS.ACK.S.c.rest"},
-	passes("A019", "pull granted", Edits(PubAllow("$JS.ACK.S.c.>", "$JS.ACK.*.*.S.c.>"), api("CONSUMER.MSG.NEXT.S.c"))),
+	passes("A019", "pull granted", Edits(PubAllow("$JS.ACK.S.c.>", "$JS.ACK.*.*.S.c.*.*.*.*.>"), api("CONSUMER.MSG.NEXT.S.c"))),
 
 	conveys("A020", "no such verb", "STREAM.FOLD.S", "STREAM.FOLD.S"),
 	passes("A020", "verbs of the table", api("CONSUMER.MSG.NEXT.S.c", "DIRECT.GET.S.k")),
@@ -108,6 +109,17 @@ func TestManagingVerbs(t *testing.T) {
 		got := setCodes(perms([]string{subject.API + v.API, subject.API + v.API + ".>"}, ownInbox))
 		if want := slices.Contains(managed, v.API); slices.Contains(got, "A021") != want {
 			t.Errorf("%s: got %v, want A021: %t", v.API, got, want)
+		}
+	}
+}
+
+// The server itself is asked in TestLongAckReachesNoOtherConsumer.
+func TestLongAckGrant(t *testing.T) {
+	t.Parallel()
+	for grant, want := range map[string]bool{"$JS.ACK.*.*.S.c.>": true, "$JS.ACK.*.*.S.c.*.*.*.*.>": false} {
+		conf := `authorization { users: [{user: u, password: p, permissions: {publish: "` + grant + `", subscribe: "_INBOX_u.>"}}] }`
+		if got := slices.Contains(confCodes(confAudit(t, conf)), "A016"); got != want {
+			t.Errorf("%s: A016, got %t, want %t", grant, got, want)
 		}
 	}
 }

@@ -10,7 +10,7 @@
 # A grant that stands in both directions is needed in both. "SUBJECT QUEUE" is a grant for that queue group only.
 # {inbox}: the client's inbox prefix. {reply}: the reply subject of a received message, proven with allow_responses (max 1).
 # Also proven: {reply} in place of $JS.ACK and $JS.FC, with as many answers as a message gets (in progress, then ack: 2).
-# With the server's feature flag js_ack_fc_v2 these two have two tokens more: $JS.ACK.*.*.{stream}.{consumer}.>
+# With the server's feature flag js_ack_fc_v2 these two have two tokens more: $JS.ACK.*.*.{stream}.{consumer}.*.*.*.*.>
 # {object64}, {link64}: an object's name in URL-safe base64. *: a name that the client makes up.
 - client: nats.go core
   version: "1.55.0"
