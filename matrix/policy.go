@@ -43,6 +43,7 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	}
 	c, err := p.longForm(r).load()
 	if err == nil {
+		p.checkAges(c)
 		c.Statements, c.Tests = policyStatements(root), policyTests(p.m.Get("tests"), c)
 		err = r.Err()
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -107,6 +108,20 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 		}
 	}
 	st.subjects = append(st.subjects, s)
+}
+
+// checkAges refuses durations that the server would refuse only after the grants are pushed.
+func (p *policy) checkAges(c *contract.Contract) {
+	for _, st := range contract.Sorted(p.stores) {
+		age, _ := c.Resources[st.name].Config["max_age"].(int64)
+		window, _ := c.Resources[st.name].Config["duplicate_window"].(int64)
+		switch what := st.kind.noun + " " + st.name; {
+		case age > 0 && time.Duration(age) < 100*time.Millisecond:
+			st.key.Fail(what+" keeps messages too briefly", time.Duration(age).String(), "100ms or more", "minutes are written 5m")
+		case age > 0 && window > age:
+			st.key.Fail(what+" has a duplicate_window longer than it keeps messages", "", "", "lower duplicate_window, or remove it")
+		}
+	}
 }
 
 // storedIn lists the subjects that the streams of an account capture.

@@ -102,7 +102,7 @@ func (c *applyCmd) attempt(a *app, req space.ApplyRequest, confirmed *apply.Plan
 		}
 	}
 	err = rollout.Conclude()
-	if !c.json() {
+	if !c.json() && len(plan.With(apply.Unmet)) == 0 {
 		printLines(a.stdout, plan.Outcome(c.noServer(a)))
 	}
 	return plan, err

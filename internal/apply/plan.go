@@ -40,6 +40,7 @@ const (
 	Change  Effect = "change"  // the file asks for it
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a setting that can delete stored messages
+	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not in force while it lasts
 	Refused Effect = "refused" // impossible, so nothing is applied
 )
 
@@ -112,9 +113,12 @@ func (p *Plan) Pending() bool {
 	return len(p.With(Change, Repair, Deletes, Refused))+len(p.Reissue) > 0
 }
 
-// Same reports whether two plans do the same. The numbers of messages and of connected users may differ.
+// Same reports whether two plans do the same. The numbers of messages and of connected users, and clients' consumers, may differ.
 func (p *Plan) Same(q *Plan) bool {
-	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(p.Items, q.Items, func(a, b Item) bool {
+	steps := func(items []Item) []Item {
+		return slices.DeleteFunc(slices.Clone(items), func(i Item) bool { return i.Effect == Unmet })
+	}
+	return slices.Equal(p.Reissue, q.Reissue) && slices.EqualFunc(steps(p.Items), steps(q.Items), func(a, b Item) bool {
 		a.Messages, b.Messages = nil, nil
 		return a == b
 	})

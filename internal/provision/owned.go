@@ -65,7 +65,24 @@ func (p *planner) policyResources(ctx context.Context) error {
 	p.refuseOverlaps(declared)
 	// Updates come before creates: a new stream may take over subjects that an existing one gives up.
 	slices.SortStableFunc(p.actions, func(a, b Action) int { return cmp.Compare(b.Action, a.Action) })
+	p.orderUpdates(declared)
 	return nil
+}
+
+// orderUpdates puts a stream that gives up a subject before the one that takes it, and refuses streams that wait for each other.
+func (p *planner) orderUpdates(declared map[string]shape.Config) {
+	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
+		next := slices.IndexFunc(rest, func(a Action) bool {
+			return a.Action == Update && !slices.ContainsFunc(rest, func(b Action) bool {
+				return b.Action == Update && b.Name != a.Name && overlap(declared[a.Name], b.Store.Actual)
+			})
+		})
+		if next < 0 {
+			rest[0].Action, rest[0].Reason = Refuse, "streams exchange subjects: apply it in two steps, and first take them from one stream"
+			return
+		}
+		rest[0], rest[next] = rest[next], rest[0]
+	}
 }
 
 func (p *planner) policyResource(r *contract.Resource, declared shape.Config, actual *streamInfo) {
@@ -83,6 +100,10 @@ func (p *planner) policyResource(r *contract.Resource, declared shape.Config, ac
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
 		a.Store = store
+		want, have := shape.Number(declared[replicas]), int64(p.space.Servers)
+		if have > 0 && want > have && want > shape.Number(store.Actual[replicas]) {
+			a.Action, a.Reason = Refuse, fmt.Sprintf("%d replicas need as many servers, got %d: lower replicas, or add servers", want, have)
+		}
 		p.actions = append(p.actions, a)
 	}
 }

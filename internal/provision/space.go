@@ -20,6 +20,7 @@ type Space struct {
 	Replicas int               // of every stream; 0 is 1
 	Adopt    []string          // of a policy: streams that get its mark
 	Single   bool              // of a policy: the broker holds one replica, whatever is declared
+	Servers  int               // of a policy: how many servers answer; 0 if that is not known
 	// Standstill is how long the wait for new replicas goes on while none comes nearer; 0 is a minute, and never less than a
 	// connection may take to open.
 	Standstill time.Duration
@@ -54,7 +55,7 @@ type planner struct {
 // Session holds the connections of its plans, opened when first needed.
 type Session struct {
 	space  *Space
-	conns  map[string]*Conn // of the space itself, by account
+	conns  map[string]*Conn // of the space itself, by role and account
 	pinned []*Conn          // of single lifecycles
 }
 
@@ -74,14 +75,19 @@ func (s *Session) Close() {
 // conn is a connection to an account with the profile that provisions. One that the server has closed, as it does when the credential
 // ends, is opened anew.
 func (s *Session) conn(ctx context.Context, account string) (*Conn, error) {
-	if c, ok := s.conns[account]; ok && !c.nc.IsClosed() {
+	return s.connAs(ctx, account, contract.RoleProvision)
+}
+
+func (s *Session) connAs(ctx context.Context, account, role string) (*Conn, error) {
+	key := role + "/" + account
+	if c, ok := s.conns[key]; ok && !c.nc.IsClosed() {
 		return c, nil
 	}
-	c, err := s.space.connect(ctx, account, contract.RoleProvision)
+	c, err := s.space.connect(ctx, account, role)
 	if err != nil {
 		return nil, err
 	}
-	s.conns[account] = c
+	s.conns[key] = c
 	return c, nil
 }
 

@@ -53,7 +53,8 @@ func PlanApply(env *Env, req ApplyRequest) (*Rollout, error) {
 		return nil, err
 	}
 	stores := func() error { return r.planStores(adopt) }
-	if err := inTurn(s.openDir, r.readRecord, r.connect, r.planProfiles, r.planAccounts, r.planSystem, stores, r.planRecord); err != nil {
+	if err := inTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planAccounts, r.planSystem, stores,
+		r.checkConsumers, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -126,9 +127,27 @@ func (r *Rollout) keepAccounts() error {
 	return nil
 }
 
+// noteOthers tells the author of a renamed policy that the old one stays in force.
+func (r *Rollout) noteOthers() error {
+	s := r.s
+	if s.known || s.dir == nil {
+		return nil
+	}
+	others, err := s.dir.Spaces()
+	if others = slices.DeleteFunc(others, func(name string) bool { return name == s.name }); len(others) > 0 {
+		r.Plan.Warn(apply.Note, apply.KindPolicy, s.name, "new beside "+apply.Names(others)+
+			", whose credentials stay valid and whose streams are not taken over")
+	}
+	return err
+}
+
 func (r *Rollout) connect() error {
 	if r.s.dir == nil {
 		return nil
+	}
+	if from := r.s.dir.MovedFrom(r.s.env.Context); from != "" && r.s.req.Server == "" {
+		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
+			"stop that broker and start it here, or name it with --server")
 	}
 	return inTurn(r.s.start, r.s.heard, r.s.beFit, r.s.greet)
 }
@@ -205,9 +224,15 @@ func (r *Rollout) push() error {
 	return r.s.uncached
 }
 
-// Conclude names the servers in a plan that was applied or has nothing to do. It fails if another server of the directory runs.
+// Conclude names the servers in a plan that was applied or has nothing to do. It fails if another server of the directory runs,
+// or if a consumer delivers more than the policy grants.
 func (r *Rollout) Conclude() error {
 	s := r.s
+	if r.Plan.Applied { // clients had the old grants until the push
+		if err := r.checkConsumers(); err != nil {
+			return err
+		}
+	}
 	r.Plan.Servers = append(r.Plan.Servers, s.told()...)
 	if len(s.servers) > 0 {
 		others, err := s.untold()
@@ -218,6 +243,10 @@ func (r *Rollout) Conclude() error {
 			return s.notTold(others)
 		}
 		r.Plan.Counted = true
+	}
+	if unmet := r.Plan.With(apply.Unmet); len(unmet) > 0 {
+		return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for consumer %s", apply.Names(unmet)),
+			"have its client update the filter, or delete it with nats consumer rm STREAM NAME; then run apply again")
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func (r *Rollout) adopted(names []string) ([]string, error) {
 func (r *Rollout) planStores(adopt []string) (err error) {
 	s := r.s
 	sp := s.space()
-	sp.Adopt, sp.Single = adopt, r.offline()
+	sp.Adopt, sp.Single, sp.Servers = adopt, r.offline(), len(s.servers)
 	if len(s.servers) >= clusterReplicas {
 		sp.Replicas = max(sp.Replicas, clusterReplicas)
 	}

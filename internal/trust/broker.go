@@ -87,9 +87,29 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 	return held, nil, nil
 }
 
+// brokerRecord is the file in which a broker announces itself.
+type brokerRecord struct {
+	Running
+	Dir string `json:"dir,omitempty"` // where the directory was when the broker started
+}
+
+// MovedFrom returns the path under which the announced broker keeps its stores, if that is no longer this directory.
+func (d *Dir) MovedFrom(ctx context.Context) string {
+	var r brokerRecord
+	if text, err := d.readFile(brokerFile); err != nil || json.Unmarshal(text, &r) != nil {
+		return ""
+	}
+	there, _ := os.Stat(r.Dir) // nil is the same as no file
+	here, _ := os.Stat(d.path)
+	if os.SameFile(here, there) || d.Announced(ctx) == nil {
+		return ""
+	}
+	return r.Dir
+}
+
 // Announce records the running broker, so that other commands connect to it.
 func (l *BrokerLock) Announce(r Running) error {
-	text, err := json.Marshal(r)
+	text, err := json.Marshal(brokerRecord{r, l.dir.path})
 	if err != nil {
 		return fmt.Errorf("broker record: %w", err)
 	}

@@ -1,0 +1,37 @@
+package provision
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// Consumers reads the configuration of every consumer of a declared stream.
+func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shape.Config, error) {
+	c, err := s.connAs(ctx, account, contract.RoleInspect)
+	if err != nil {
+		return nil, err
+	}
+	var out []shape.Config
+	for {
+		var page struct {
+			Total     int
+			Consumers []struct{ Config shape.Config }
+			Missing   []string
+		}
+		if err := c.api(ctx, "CONSUMER.LIST."+stream, map[string]int{"offset": len(out)}, &page); err != nil {
+			return nil, err
+		}
+		if len(page.Missing) > 0 {
+			return nil, fmt.Errorf("consumers %q of stream %s do not answer; see what cotalctl doctor says", page.Missing, stream)
+		}
+		for _, info := range page.Consumers {
+			out = append(out, info.Config)
+		}
+		if len(page.Consumers) == 0 || len(out) >= page.Total {
+			return out, nil
+		}
+	}
+}
