@@ -158,9 +158,10 @@ func (pr *policyProfile) subject(n source.Node) (phrase, bool) {
 
 // checkFirstTokens refuses a leading placeholder if one of its values would reach what the policy grants under a fixed name.
 func (pr *policyProfile) checkFirstTokens(c *contract.Contract) {
-	granted := pr.policy.grantedIn(pr.account)
 	for _, s := range pr.subjects {
-		pr.checkFirstToken(c, s, granted)
+		if s.text[0] == '{' {
+			pr.checkFirstToken(c, s, pr.policy.grantedIn(pr.account))
+		}
 	}
 	for _, k := range pr.keys {
 		pr.checkFirstToken(c, k.filter, k.store.keys)
