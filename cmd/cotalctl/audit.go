@@ -5,15 +5,18 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"regexp"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type auditCmd struct {
-	Paths    []string `arg:"" optional:"" help:"Credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none: no contract judges them." placeholder:"PATH"`
+	Paths    []string `arg:"" optional:"" help:"One policy file, or credentials (.creds), JWTs of users, accounts and operators, server configurations, ConfigMaps, compiled sets (JSON), directories of these, - for stdin. Default: the contract itself. With --contract none: no contract judges them." placeholder:"PATH"`
 	Deputies bool     `help:"Print what users can make the server publish, by class, store and row. The exit code is the findings'."`
 	Notes    bool     `help:"Show the notes, in text and SARIF: what the contract declares, and what is only worth knowing."`
 	Verbose  bool     `short:"v" help:"Text: every finding in full, with its entry, witness and place, and the notes."`
@@ -48,6 +51,9 @@ func (c *auditCmd) Run(a *app) error {
 	if c.TestRules {
 		return c.test(a)
 	}
+	if c.Contract == "" && len(c.Paths) == 1 && isPolicyFile(c.Paths[0]) {
+		c.Contract, c.Paths = c.Paths[0], nil
+	}
 	ruler, err := c.ruler(a)
 	if err != nil {
 		return err
@@ -63,6 +69,17 @@ func (c *auditCmd) Run(a *app) error {
 		return c.list(a, audit.AllRules(cfg.Contract, ruler))
 	}
 	return c.judge(a, cfg)
+}
+
+var policyKey = regexp.MustCompile(`(?m)^\x{FEFF}?policy:`)
+
+// isPolicyFile tells a policy from other YAML, such as a ConfigMap. It does not parse, so a broken policy gets the errors of a policy.
+func isPolicyFile(path string) bool {
+	if !matrix.IsPolicyName(path) {
+		return false
+	}
+	data, err := source.ReadFile(path)
+	return err == nil && policyKey.Match(data)
 }
 
 // noContract is what --contract says for generic hygiene alone; a directory of that name is ./none.
@@ -141,7 +158,8 @@ func (c *auditCmd) judge(a *app, cfg audit.Config) error {
 		if why := report.Why(); why != "" {
 			fmt.Fprintf(a.stderr, "cotalctl: %s\n", why)
 		}
-		if len(c.Paths) == 0 && c.Output == "text" && !c.Deputies {
+		namedPolicy := c.Contract != "" && cfg.Contract != nil && cfg.Contract.Policy
+		if len(c.Paths) == 0 && c.Output == "text" && !c.Deputies && !namedPolicy {
 			fmt.Fprintf(a.stdout, "%s\n\n", c.subject(cfg))
 		}
 		if perr := c.show(a, report, known); perr != nil {

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -22,7 +25,13 @@ const (
 // "clean" would be taken for theirs.
 func (c *auditCmd) subject(cfg audit.Config) string {
 	said := fmt.Sprintf("judged: contract %s, topology %s, and no file", cfg.Contract.Name, cfg.Topology)
-	if here := unjudged("."); len(here) > 0 {
+	here := unjudged(".")
+	if cfg.Contract.Policy {
+		said = fmt.Sprintf("judged: policy %s as recorded in %s", cfg.Contract.Name, show.Path(c.Dir))
+		own := kong.ExpandPath(c.Dir) + string(filepath.Separator)
+		here = slices.DeleteFunc(here, func(path string) bool { return strings.HasPrefix(kong.ExpandPath(path), own) })
+	}
+	if len(here) > 0 {
 		more := ""
 		if n := len(here) - unjudgedShown; n > 0 {
 			here, more = here[:unjudgedShown], fmt.Sprintf(" and %d more", n)

@@ -135,7 +135,8 @@ type brokerConfigCmd struct {
 // Help is the example under the flags.
 func (brokerConfigCmd) Help() string {
 	return examples("cotalctl broker config --listen 0.0.0.0:4222 > nats.conf") + "\n\n" +
-		"nats-server -c nats.conf runs a server on it. The keys stay in the space directory, also with --store. Such a server is not found by the directory: name it with --server URL."
+		"nats-server -c nats.conf runs a server on it. The keys stay in the space directory, also with --store. " +
+		"Other commands need --server URL for a server that runs elsewhere or with --store."
 }
 
 func (c *brokerConfigCmd) Run(a *app) error {

@@ -13,6 +13,14 @@ const (
   "iat": 1790000000000, "exp": 1790086400000, "sturdy": true, "sig": "c2ln"}' > handle.json`
 )
 
+// policyStart takes a newcomer from an empty folder to a running server.
+var policyStart = []string{
+	"cotalctl init policy.yaml",
+	"cotalctl apply policy.yaml --yes",
+	"cotalctl mint web --set user=alice -o web.creds",
+	"cotalctl broker run",
+}
+
 // exampleStart is what the examples of all commands begin from.
 var exampleStart = []string{
 	"cotalctl provision space main",

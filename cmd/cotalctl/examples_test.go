@@ -35,13 +35,15 @@ func TestExamples(t *testing.T) {
 		t.Fatal(err)
 	}
 	start := exampleCommands(parser.Model.Help)
-	if len(start) != 1 {
-		t.Fatalf("the start is %q, want one block", start)
+	if len(start) != 2 {
+		t.Fatalf("the start is %q, want a block for a policy and one for Cotal", start)
 	}
+	policy, _, _ := strings.Cut(start[0], "cotalctl broker run")
+	paste(t, t.TempDir(), policy)
 	dir := t.TempDir()
-	setup, found := strings.CutSuffix(strings.TrimSpace(start[0]), "\ncotalctl broker run &")
+	setup, found := strings.CutSuffix(strings.TrimSpace(start[1]), "\ncotalctl broker run &")
 	if !found {
-		t.Fatalf("the start does not end with a broker:\n%s", start[0])
+		t.Fatalf("the start does not end with a broker:\n%s", start[1])
 	}
 	paste(t, dir, setup)
 	runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1") // the usual port may be another test's

@@ -18,8 +18,10 @@ type initCmd struct {
 
 // Help is the example under the flags.
 func (initCmd) Help() string {
-	return examples("cotalctl init policy.yaml", "cotalctl init my-contract",
-		"cotalctl provision space shop --contract my-contract --dir D") + "\n\nAn overlay, which adds to a contract that ships:\n\n" +
+	return examples("cotalctl init policy.yaml") + "\n\nIt also writes policy.schema.json, for editors. See cotalctl explain policy.\n\n" +
+		"A contract directory, for a large protocol:\n\n" +
+		indented([]string{"cotalctl init my-contract", "cotalctl provision space shop --contract my-contract --dir D"}) +
+		"\n\nAn overlay, which adds to a contract that ships:\n\n" +
 		"    cotalctl init acme --extends cotal-v0.5"
 }
 
@@ -29,10 +31,10 @@ func isDirectory(path string) bool {
 }
 
 func (c *initCmd) Run(a *app) error {
-	what, err := "a small contract", error(nil)
+	what, next, err := "a small contract", "check it with cotalctl matrix check", error(nil)
 	switch names := matrix.OverlayNames(); {
 	case c.Extends == "" && matrix.IsPolicyName(c.Dir) && !isDirectory(c.Dir):
-		what, err = "a small policy", matrix.ScaffoldPolicy(c.Dir)
+		what, next, err = "a small policy", "edit it, then run cotalctl apply", matrix.ScaffoldPolicy(c.Dir)
 	case c.Extends == "":
 		err = matrix.Scaffold(c.Dir)
 	case !slices.Contains(names, c.Extends):
@@ -43,6 +45,6 @@ func (c *initCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.stdout, "%s: %s; check it with cotalctl matrix check %s\n", show.Path(c.Dir), what, show.Path(c.Dir))
+	fmt.Fprintf(a.stdout, "%s: %s; %s %s\n", show.Path(c.Dir), what, next, show.Path(c.Dir))
 	return nil
 }

@@ -89,16 +89,16 @@ type cli struct {
 	Apply       applyCmd       `cmd:"" help:"Put a policy file into force: plan, confirm, apply."`
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
-	Mint        mintCmd        `cmd:"" help:"Mint a credential of a profile from the keys of a space."`
+	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
 	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
-	Audit       auditCmd       `cmd:"" help:"Find what a contract or credential admits and should not."`
-	Doctor      doctorCmd      `cmd:"" help:"Check a live cluster against the floors of a contract."`
+	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
+	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
 	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
-	Matrix      matrixCmd      `cmd:"" help:"Check a contract, or show its rows."`
-	Init        initCmd        `cmd:"" help:"Scaffold a new contract in an empty directory."`
+	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`
+	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
 	Explain     explainCmd     `cmd:"" help:"Print the page of a rule or check by its code, or another page of the documentation."`
 	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
 	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal v0.5 §12 on an embedded broker."`
@@ -112,9 +112,11 @@ type cli struct {
 
 // description is what the help begins with.
 func description() string {
-	return "Who may do what on your NATS, compiled into credentials, and what existing ones really allow. Start with: cotalctl init policy.yaml\n\n" +
+	return "Who may do what on your NATS, compiled into credentials, and what existing ones really allow. Start with a policy:\n\n" +
+		indented(policyStart) + "\n\n" +
+		"A contract is the long form of a policy. A space is either of them in force, with its keys in ./.cotal.\n\n" +
 		"Exit codes: 0 clean, 1 could not run, 2 usage, 3 findings, drift or refusal.\n\n" +
-		"The help of each command has an example that can be pasted as it stands, after this:\n\n" +
+		"The help of each command has an example. To paste those as they stand, set up a Cotal space in another folder:\n\n" +
 		indented(exampleStart)
 }
 

@@ -40,6 +40,7 @@ type mintCmd struct {
 // Help is the example under the flags.
 func (mintCmd) Help() string {
 	return examples("cotalctl mint agent "+exampleAgent+" \\\n  --set 'allowSubscribe=team.>' --set allowPublish=team.backend -o alice.creds") + "\n\n" +
+		"For a policy, give each {placeholder} of the profile with --set, as in --set user=alice. See cotalctl explain credentials.\n\n" +
 		"No broker needs to run; with --server, nothing is minted for servers that are not fit. connId defaults to the new user key. The file is written whole or not at all, mode 0600."
 }
 

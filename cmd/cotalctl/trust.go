@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -150,6 +152,9 @@ func (c *revokeCmd) Run(a *app) error {
 		return err
 	}
 	defer s.Close()
+	if _, err := os.Stat(c.User); errors.Is(err, fs.ErrNotExist) && strings.Contains(c.User, ".") {
+		return exit.Failed(err, "give the path of the user's .creds file, or the key (U…) that mint printed; a user's name is not enough")
+	}
 	take := s.Revoke
 	if signer {
 		take = s.Untrust

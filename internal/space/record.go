@@ -199,7 +199,8 @@ func (p Place) check() error {
 
 // NoDir refuses a path that is no space directory.
 func NoDir(dir string, err error) error {
-	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err), "make it with cotalctl provision space NAME --dir "+show.Path(dir))
+	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err),
+		"make it with cotalctl provision space NAME --dir "+show.Path(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Path(dir))
 }
 
 // noSpace refuses the name of a space that the directory does not have.
