@@ -1,4 +1,4 @@
-# make demo and make test are the two commands of the README. Everything needs Go, git, bash and make; clients also needs Node.js.
+# Every target needs Go, git, bash and make; clients also needs Node.js.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s

@@ -62,7 +62,12 @@ func literalToken(text string) bool {
 	return err == nil && p.IsLiteral() && !strings.Contains(text, ".")
 }
 
-func grammarName(g *contract.Grammar) string { return "grammar " + cmp.Or(g.Name, "in place") }
+func grammarName(g *contract.Grammar) string {
+	if g.Name == "" {
+		return "its grammar"
+	}
+	return "grammar " + g.Name
+}
 
 func describe(t *contract.Type) string {
 	switch t.Kind {

@@ -113,7 +113,7 @@ func (c *applyCmd) noServer(a *app) string {
 	case c.Offline:
 		return "no server was told: run it again with --server URL"
 	case a.given["dir"]:
-		return "no server was told: cotalctl broker run --dir " + show.Path(c.Dir) + " starts one"
+		return "no server was told: cotalctl broker run --dir " + show.Arg(c.Dir) + " starts one"
 	}
 	return "no server was told: cotalctl broker run starts one"
 }

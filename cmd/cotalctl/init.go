@@ -45,6 +45,6 @@ func (c *initCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(a.stdout, "%s: %s; %s %s\n", show.Path(c.Dir), what, next, show.Path(c.Dir))
+	fmt.Fprintf(a.stdout, "%s: %s; %s %s\n", show.Path(c.Dir), what, next, show.Arg(c.Dir))
 	return nil
 }

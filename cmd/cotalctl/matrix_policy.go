@@ -8,7 +8,6 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
@@ -23,7 +22,7 @@ func printPolicyCheck(a *app, c *contract.Contract) {
 	}
 	fmt.Fprintf(a.stdout, "%s: ok: profiles %s\n", c.Name, strings.Join(own, ", "))
 	if len(c.Tests) > 0 {
-		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, apply.Count(len(c.Tests), "test"))
+		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, describe.Count(len(c.Tests), "test"))
 	}
 	for _, w := range c.Warnings {
 		fmt.Fprintf(a.stderr, "cotalctl: warning: %s\ncotalctl: hint: %s\n", w, w.Hint)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
 // Lines is the plan as text: the target, the items, and what happens to users. Without changes it is only the notes.
@@ -29,7 +30,7 @@ func (p *Plan) Lines() []string {
 			}
 			line := fmt.Sprintf("%s %-*s  %s", mark, width, item.Name, item.Text)
 			if item.Messages != nil {
-				line += " (it holds " + Count(*item.Messages, "message") + ")"
+				line += " (it holds " + describe.Count(*item.Messages, "message") + ")"
 			}
 			out = append(out, line)
 		}
@@ -65,7 +66,7 @@ func (p *Plan) users() []string {
 		if r.Ended {
 			verb = "will be refused and " + verb
 		}
-		out = append(out, fmt.Sprintf("%s of %s %s: %s", Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
+		out = append(out, fmt.Sprintf("%s of %s %s: %s", describe.Count(r.Credentials, "credential"), r.Profile, verb, r.Reason))
 	}
 	users := 0
 	for _, n := range p.Reconnect {
@@ -74,7 +75,7 @@ func (p *Plan) users() []string {
 	if users == 0 {
 		return out
 	}
-	line := Count(users, "user") + " of " + Names(contract.SortedKeys(p.Reconnect)) + " reconnect"
+	line := describe.Count(users, "user") + " of " + Names(contract.SortedKeys(p.Reconnect)) + " reconnect"
 	if users == 1 {
 		line += "s"
 	}
@@ -88,7 +89,7 @@ func (p *Plan) users() []string {
 func (p *Plan) Outcome(noServer string) string {
 	line := noServer
 	if n := len(p.Servers); n > 0 && p.Counted {
-		line = fmt.Sprintf("in force on %d of %s: %s", n, Count(n, "server"), Names(p.Servers))
+		line = fmt.Sprintf("in force on %d of %s: %s", n, describe.Count(n, "server"), Names(p.Servers))
 	} else if n > 0 {
 		line = "in force on " + Names(p.Servers) + "; there may be other servers"
 	}
@@ -99,18 +100,4 @@ func (p *Plan) Outcome(noServer string) string {
 }
 
 // Names lists three names and counts the rest.
-func Names(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
-
-// Count is a number with its noun: "1 user", "2 users".
-func Count[N int | uint64](n N, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprintf("%d %s", n, noun)
-}
+func Names(names []string) string { return describe.Some(names, 3) }

@@ -14,7 +14,7 @@ func Some(names []string, most int) string {
 }
 
 // Count is a number with a noun whose plural ends in s.
-func Count(n int, noun string) string {
+func Count[N int | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun
 	}

@@ -209,12 +209,12 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
 	"internal/apply": {
-		may:        []string{"audit", "compile", "internal/contract", "internal/exit", "internal/subject"},
+		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
 	},
 	"internal/space": {
-		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/shape",
+		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
 			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver},
 		never:      map[string]string{opa: whyNoOPA},

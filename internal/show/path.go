@@ -4,6 +4,7 @@ package show
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 )
 
@@ -17,4 +18,15 @@ func Path(path string) string {
 		return rel
 	}
 	return path
+}
+
+var plainWord = regexp.MustCompile(`^[\pL\pN_@%+=:,./-]+$`)
+
+// Arg is Path for a command that the user may paste: quoted where a shell would split or expand it.
+func Arg(path string) string {
+	path = Path(path)
+	if plainWord.MatchString(filepath.ToSlash(path)) {
+		return path
+	}
+	return "'" + strings.ReplaceAll(path, "'", `'\''`) + "'"
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -22,7 +23,7 @@ func (r *Rollout) planProfiles() error {
 	for _, item := range r.diff {
 		if item.Kind == apply.KindProfile && item.Mark == apply.Remove && item.Text == "" {
 			n := len(r.credentials(func(i trust.Issued) bool { return i.Profile == item.Name }))
-			item.Text = "profile removed: " + apply.Count(n, "credential") + " will be refused for good"
+			item.Text = "profile removed: " + describe.Count(n, "credential") + " will be refused for good"
 		}
 		if item.Kind == apply.KindProfile || item.Kind == apply.KindPolicy {
 			r.Plan.Add(item)

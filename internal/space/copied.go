@@ -165,5 +165,5 @@ func (e *Env) WarnCopied(d *trust.Dir, space string) {
 	}
 	at := show.Path(d.Path())
 	fmt.Fprintf(e.Notes, "cotalctl: warning: %s names the keys and stores of another directory, %s: start no nats-server with it before "+
-		"cotalctl provision space %s --dir %s has written it anew\n", filepath.Join(at, "server.conf"), show.Path(from), space, at)
+		"cotalctl provision space %s --dir %s has written it anew\n", filepath.Join(at, "server.conf"), show.Path(from), space, show.Arg(at))
 }

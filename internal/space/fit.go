@@ -124,7 +124,7 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 
 // doctor connects with the doctor's credential of the directory.
 func (d *dialer) doctor() (*nats.Conn, error) {
-	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Path(d.dir.Path()) + "; or go on without: --skip-doctor REASON"
+	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + "; or go on without: --skip-doctor REASON"
 	if d.contract.Roles[contract.RoleDoctor] == "" {
 		return nil, exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile, so that the servers cannot be checked",
 			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml; or go on without: --skip-doctor REASON")

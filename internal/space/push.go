@@ -89,7 +89,7 @@ func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 
 // preloadHint says how account JWTs get to servers that take no push.
 func (s *Space) preloadHint() string {
-	return fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Path(s.req.Dir))
+	return fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(s.req.Dir))
 }
 
 // pushHere is a push to the broker in this process, which must then hold the JWT.

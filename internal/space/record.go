@@ -66,7 +66,7 @@ func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, 
 // contract loads the contract that the record names: a directory or policy by its path, which must still hold the contract of that name.
 func (r Record) contract() (*contract.Contract, error) {
 	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
-	point := "cotalctl provision space " + r.Space + " --dir " + show.Path(r.Dir) + " --contract "
+	point := "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract "
 	if r.applied() {
 		return matrix.LoadFile(show.Path(filepath.Join(r.Dir, r.Contract)))
 	}
@@ -200,12 +200,12 @@ func (p Place) check() error {
 // NoDir refuses a path that is no space directory.
 func NoDir(dir string, err error) error {
 	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err),
-		"make it with cotalctl provision space NAME --dir "+show.Path(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Path(dir))
+		"make it with cotalctl provision space NAME --dir "+show.Arg(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Arg(dir))
 }
 
 // noSpace refuses the name of a space that the directory does not have.
 func noSpace(dir, space string, names []string) error {
-	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Path(dir)
+	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
 	case slices.Contains(names, space): // an account without a record: provisioning was killed, and will go on
 		return exit.Usage(fmt.Errorf("space has no record in %s, got %q: its provisioning did not end", show.Path(dir), space), remedy)
