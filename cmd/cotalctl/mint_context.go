@@ -125,6 +125,6 @@ func (c *mintCmd) writeContext(a *app, text []byte) error {
 	if path = show.Path(path); filepath.Base(path) == path {
 		path = "./" + path
 	}
-	_, err := fmt.Fprintf(a.stdout, "with the nats command: nats --context %s\n", path)
+	_, err := fmt.Fprintf(a.stdout, "with the nats command: nats --context %s\n", show.Arg(path))
 	return err
 }

@@ -30,6 +30,16 @@ func (c *mintCmd) report(a *app, m *space.Minted) {
 			fmt.Fprintf(a.stdout, inboxLines, m.Inbox)
 		}
 	}
+	for _, consumer := range m.Consumers {
+		verb, filter := "use", ""
+		if consumer.Create {
+			verb = "create"
+		}
+		if consumer.Filter != "" {
+			filter = " with the filter " + consumer.Filter
+		}
+		fmt.Fprintf(a.stdout, "on stream %s, %s the consumer %s%s\n", consumer.Stream, verb, consumer.Name, filter)
+	}
 	if m.Of.Bearer() {
 		fmt.Fprintf(a.stdout, "over MQTT, log in with the user name %s; the password is the JWT, line 2 of %s\n", m.Name, file)
 	}

@@ -3,11 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io/fs"
-	"os"
-	"strings"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -124,7 +120,7 @@ func (c *rotateOperatorCmd) Run(a *app) error {
 }
 
 type revokeCmd struct {
-	User    string `arg:"" help:"Public user key, a .creds or .jwt file, \"*\" for every user, or a public signing key that is not the directory's own."`
+	User    string `arg:"" help:"A policy's user (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
 	Account string `help:"Account of the topology. Default: the credential's; of what is not on record, and of \"*\": all." placeholder:"NAME"`
 	trustFlags
 }
@@ -137,11 +133,6 @@ func (revokeCmd) Help() string {
 }
 
 func (c *revokeCmd) Run(a *app) error {
-	signer := nkeys.IsValidPublicAccountKey(c.User)
-	if !signer && c.User != jwt.All && !nkeys.IsValidPublicUserKey(c.User) && !strings.ContainsAny(c.User, "./") {
-		return exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key", c.User),
-			"cotalctl mint prints the key of the user that it mints")
-	}
 	req, err := c.request()
 	if err != nil {
 		return err
@@ -152,11 +143,8 @@ func (c *revokeCmd) Run(a *app) error {
 		return err
 	}
 	defer s.Close()
-	if _, err := os.Stat(c.User); errors.Is(err, fs.ErrNotExist) && strings.Contains(c.User, ".") {
-		return exit.Failed(err, "give the path of the user's .creds file, or the key (U…) that mint printed; a user's name is not enough")
-	}
 	take := s.Revoke
-	if signer {
+	if nkeys.IsValidPublicAccountKey(c.User) {
 		take = s.Untrust
 	}
 	change, err := take(c.User, c.Account)

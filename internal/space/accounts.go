@@ -157,10 +157,10 @@ func (s *Space) neverMade(account string) error {
 type accountEdit struct {
 	rotations map[string]*trust.Rotation // by account
 	dropOld   bool
-	revoke    map[string]revocation // by account
-	untrust   map[string][]string   // signing keys to take out, by account
-	outdated  []trust.Issued        // full credentials to revoke, because they allow more than the policy
-	added     []string              // accounts that a policy adds to its space
+	revoke    map[string][]revocation // by account
+	untrust   map[string][]string     // signing keys to take out, by account
+	outdated  []trust.Issued          // full credentials to revoke, because they allow more than the policy
+	added     []string                // accounts that a policy adds to its space
 }
 
 // accountSpec is an account as the contract's cross-account rows want it, edited.
@@ -179,7 +179,7 @@ func (s *Space) accountSpec(name string) trust.AccountSpec {
 					claims.RevokeAt(i.User, time.Unix(i.IssuedAt, 0))
 				}
 			}
-			if r, ok := s.edit.revoke[name]; ok {
+			for _, r := range s.edit.revoke[name] {
 				claims.RevokeAt(r.user, r.at)
 			}
 		}}

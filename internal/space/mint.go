@@ -45,10 +45,11 @@ type Minted struct {
 	Inbox   string   // prefix that it has to connect with to hear answers, or ""
 	Others  []string // further accounts in which the profile has rows, each of which takes a credential of its own
 
-	Name   string // of the user, such as web.alice; else of the profile
-	Of     *contract.Profile
-	Policy bool // the contract is a policy
-	from   *minting
+	Name      string // of the user, such as web.alice; else of the profile
+	Of        *contract.Profile
+	Policy    bool       // the contract is a policy
+	Consumers []Consumer // that the policy names for this user
+	from      *minting
 }
 
 // minting is what a credential is made with.
@@ -205,11 +206,18 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err != nil {
 		return nil, err
 	}
-	err = m.dir.RecordIssued(m.record.Space, trust.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
-		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires}, m.env.Now())
-	if err != nil {
+	record := trust.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
+		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires}
+	var consumers []Consumer
+	if m.contract.Policy {
+		record.Name, in.UserKey = claims.Name, claims.Subject
+		if consumers, err = m.consumers(in); err != nil {
+			return nil, err
+		}
+	}
+	if err := m.dir.RecordIssued(m.record.Space, record, m.env.Now()); err != nil {
 		return nil, err
 	}
-	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox,
+	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
 		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m}, nil
 }

@@ -83,6 +83,34 @@ func (o Order) userName() string {
 	return name
 }
 
+// Consumer is a consumer that a user may work with. A client that chooses another name or filter is refused.
+type Consumer struct {
+	Stream, Name string
+	Create       bool   // the client creates it
+	Filter       string // that the client must give then; "" is any
+}
+
+// consumers reads the consumers of the profile's consume lines from the user's grants.
+func (m *minting) consumers(in compile.Input) ([]Consumer, error) {
+	scope, err := NewScope(m.contract, m.topology, m.profile, in)
+	if err != nil {
+		return nil, err
+	}
+	grants, err := compile.Resolve(scope, m.topology.Account(m.profile.Name, m.profile.Home))
+	found := map[string]Consumer{}
+	for _, g := range grants {
+		_, call, _ := strings.Cut(string(g.Entry.Pattern), ".API.CONSUMER.")
+		tokens := strings.Split(call, ".") // verb, stream, consumer, filter
+		if g.Deny || g.Row.Short != "consume" || tokens[0] != "INFO" && tokens[0] != "CREATE" {
+			continue
+		}
+		if id := tokens[1] + "/" + tokens[2]; !found[id].Create {
+			found[id] = Consumer{tokens[1], tokens[2], tokens[0] == "CREATE", strings.Join(tokens[3:], ".")}
+		}
+	}
+	return contract.Sorted(found), err
+}
+
 // ClientURL returns where the holder can connect with a NATS client: the servers that were named, else the broker that runs on the
 // directory, else its recorded servers. It is "" where none is known that fits the profile's connection types.
 func (m *Minted) ClientURL() (string, error) {

@@ -3,6 +3,7 @@ package space
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -22,56 +24,87 @@ type revocation struct {
 	at   time.Time
 }
 
-// Revoke takes back what a user was issued: a public key, a .creds or .jwt file, or "*" for every user; in one account, or for ""
-// wherever the user may be.
-func (s *Space) Revoke(user, account string) (*Change, error) {
+// revokeTarget is what the argument of Revoke stands for.
+type revokeTarget struct {
+	users []string       // public keys, or "*"
+	file  string         // of the credential, if one was named
+	given []trust.Issued // that credential
+}
+
+// findTarget resolves the argument of Revoke. A file wins over a user of the same name.
+func (s *Space) findTarget(arg string, accounts []string, records []trust.Issued) (revokeTarget, error) {
+	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
+		return revokeTarget{users: []string{arg}}, nil
+	}
+	const hint = "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
+		"or the name of a policy's user", arg), hint)
+	if strings.ContainsAny(arg, "./") {
+		cred, err := Credential(arg)
+		if err == nil {
+			return revokeTarget{[]string{cred.User}, arg, []trust.Issued{cred}}, s.ownsCredential(cred, accounts)
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return revokeTarget{}, err
+		}
+		unknown = exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
+	}
+	var t revokeTarget
+	for _, i := range records {
+		if i.Name == arg && arg != "" {
+			if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
+				return t, err
+			}
+			t.users = append(t.users, i.User)
+		}
+	}
+	if t.users == nil {
+		return t, unknown
+	}
+	return t, nil
+}
+
+// Revoke takes back what a user was issued: a public key, a .creds or .jwt file, the name of a policy's user, or "*" for every user; in
+// one account, or for "" wherever the user may be.
+func (s *Space) Revoke(arg, account string) (*Change, error) {
 	names, err := s.chosen(account)
 	if err != nil {
 		return nil, err
-	}
-	file := ""
-	var given []trust.Issued // the credential of the file
-	if user != jwt.All && !nkeys.IsValidPublicUserKey(user) {
-		cred, err := Credential(user)
-		if err != nil {
-			return nil, err
-		}
-		if err := s.ownsCredential(cred, names); err != nil {
-			return nil, err
-		}
-		file, user, given = user, cred.User, []trust.Issued{cred}
 	}
 	records, err := s.dir.Issued(s.name, s.env.Now())
 	if err != nil {
 		return nil, err
 	}
-	known := records
-	if file != "" {
-		known = given
+	t, err := s.findTarget(arg, names, records)
+	if err != nil {
+		return nil, err
 	}
-	if s.edit.revoke, err = s.revocations(user, known, names); err != nil {
+	known := records
+	if t.file != "" {
+		known = t.given
+	}
+	if s.edit.revoke, err = s.revocations(t.users, known, names); err != nil {
 		return nil, err
 	}
 	if err := s.inspectAccounts(); err != nil {
 		return nil, err
 	}
-	for _, cred := range given {
+	for _, cred := range t.given {
 		s.noteOthers(cred, records)
 	}
-	system, err := s.revokeInSystem(user, account, known)
+	system, err := s.revokeInSystem(t.users, account, known)
 	if err != nil {
 		return nil, err
 	}
 	return s.newChange(newPlan(s.name, append(s.accountUpdates(), system.actions...)...), func() error {
-		if len(s.edit.revoke) > 0 { // until when it is needed: afterwards it leaves the account
-			if err := s.dir.RecordRevoked(s.name, user, given, s.env.Now()); err != nil {
+		for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) { // so that it can leave the account when it has expired
+			if err := s.dir.RecordRevoked(s.name, r.user, t.given, s.env.Now()); err != nil {
 				return err
 			}
 		}
-		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil || file == "" {
+		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil || t.file == "" {
 			return err
 		}
-		return s.keptOut(file)
+		return s.keptOut(t.file)
 	}), nil
 }
 
@@ -124,30 +157,35 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 	return s.newChange(newPlan(s.name, s.accountUpdates()...), s.settle), nil
 }
 
-// revocations is what to take back in each account, by what is known to have been issued: where the user is on record, or else may be.
-// A JWT of the future survives a revocation of now, so the time is the later of both.
-func (s *Space) revocations(user string, known []trust.Issued, names []string) (map[string]revocation, error) {
-	out := map[string]revocation{}
-	everywhere := user == jwt.All || !slices.ContainsFunc(known, func(i trust.Issued) bool { return i.User == user })
+// revocations is what to take back in each account.
+func (s *Space) revocations(users []string, known []trust.Issued, names []string) (map[string][]revocation, error) {
+	out := map[string][]revocation{}
 	for _, name := range names {
 		acc, err := s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
 		if err != nil {
 			return nil, err
 		}
-		at, there := s.env.Now().Unix(), false
-		open := everywhere // something of the user is not taken back yet
-		for _, i := range known {
-			if i.Account != acc.Public || user != jwt.All && i.User != user {
-				continue
+		for _, user := range users {
+			if r, needed := s.revocationIn(acc, user, known); needed {
+				out[name] = append(out[name], r)
 			}
-			at, there = max(at, i.IssuedAt), true
-			open = open || !isRevoked(acc.Claims.Revocations, i)
-		}
-		if open && (there || everywhere) {
-			out[name] = revocation{user: user, at: time.Unix(at, 0)}
 		}
 	}
 	return out, nil
+}
+
+// revocationIn is needed where the user has a known credential that is not revoked yet; for an unknown user, in every account.
+// A JWT of the future survives a revocation of now, so the time is the later of both.
+func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issued) (r revocation, needed bool) {
+	needed = user == jwt.All || !slices.ContainsFunc(known, func(i trust.Issued) bool { return i.User == user })
+	at := s.env.Now().Unix()
+	for _, i := range known {
+		if i.Account == acc.Public && (user == jwt.All || i.User == user) {
+			at = max(at, i.IssuedAt)
+			needed = needed || !isRevoked(acc.Claims.Revocations, i)
+		}
+	}
+	return revocation{user: user, at: time.Unix(at, 0)}, needed
 }
 
 // ownsCredential refuses a credential of another account than those of the space.

@@ -174,11 +174,12 @@ func (s *Space) signedBySystemKey(i trust.Issued) bool {
 	return false
 }
 
-// revokeInSystem plans to revoke a user of those keys. "*" revokes each known user by its key: as a wildcard it would also end the
+// revokeInSystem plans to revoke users of those keys. "*" revokes each known user by its key: as a wildcard it would also end the
 // directory's own credentials.
-func (s *Space) revokeInSystem(user, account string, known []trust.Issued) (*systemEdit, error) {
+func (s *Space) revokeInSystem(users []string, account string, known []trust.Issued) (*systemEdit, error) {
+	all := slices.Contains(users, jwt.All) && account == ""
 	known = slices.DeleteFunc(slices.Clone(known), func(i trust.Issued) bool {
-		return user != i.User && (user != jwt.All || account != "") || !s.signedBySystemKey(i)
+		return !all && !slices.Contains(users, i.User) || !s.signedBySystemKey(i)
 	})
 	if len(known) == 0 {
 		return &systemEdit{}, nil
