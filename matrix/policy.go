@@ -45,6 +45,9 @@ func ParsePolicy(file string, data []byte) (*contract.Contract, error) {
 	if err == nil {
 		p.checkAges(c)
 		c.Statements, c.Tests = policyStatements(root), policyTests(p.m.Get("tests"), c)
+		if p.m.Has("users") {
+			c.Users = policyUsers(p.m.Get("users"), c)
+		}
 		err = r.Err()
 	}
 	if err != nil {
@@ -81,7 +84,7 @@ type policyExport struct {
 }
 
 var (
-	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "tests"}
+	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "users", "tests"}
 	policyName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,63}$`)
 	idWord     = regexp.MustCompile(`[A-Z0-9]+`)
 )
@@ -96,7 +99,7 @@ func (p *policy) read(root source.Node) {
 	if !wantMap(root, "the policy", "begin with policy: NAME, then profiles:") {
 		return
 	}
-	p.m = root.MapRefusing(map[string]string{"users": "make each credential with cotalctl mint PROFILE --set NAME=VALUE"}, policyKeys...)
+	p.m = root.Map(policyKeys...)
 	matching(p.m.Need("policy"), policyName, `lower-case letters, digits and '-', such as "shop"`)
 	if p.accounts = accounts(asList(p.m.Get("accounts"))); len(p.accounts) == 0 {
 		p.accounts = []string{"main"}

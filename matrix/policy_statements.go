@@ -20,7 +20,7 @@ func policyStatements(root source.Node) []contract.Statement {
 	}
 	for _, top := range root.Reporting(&source.Report{}).Entries() {
 		switch top.Name {
-		case "policy", "tests":
+		case "policy", "users", "tests":
 		case "profiles", "streams", "buckets", "objects":
 			for _, owner := range top.Value.Entries() {
 				out = append(out, contract.Statement{Section: top.Name, Name: owner.Name})

@@ -108,7 +108,7 @@ func TestPolicySchema(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	refused := []string{"do: wach", "users", "misspelt key", "profile is a list", "space", "consume of a subject",
+	refused := []string{"do: wach", "users is a list", "misspelt key", "profile is a list", "space", "consume of a subject",
 		"duration without a unit"}
 	for _, tt := range badPolicies(t) {
 		if slices.Contains(refused, tt.name) && validate(t, schema, []byte(tt.text)) == nil {

@@ -42,31 +42,16 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 // testUser reads who is tested. In web.alice, alice is the value of the one parameter that params does not give.
 func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
 	profile, name, _ := strings.Cut(f.Name, ".")
-	test := contract.Test{User: f.Name, Profile: profile, Values: map[string]string{}}
-	known := slices.DeleteFunc(contract.SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
+	test := contract.Test{User: f.Name, Profile: profile}
+	known := ownProfiles(c)
 	if !slices.Contains(known, profile) {
 		f.Key.Fail(fmt.Sprintf("test %s: profile %q is not declared", f.Name, profile), "", "",
 			cmp.Or(source.Suggest(profile, known), "write PROFILE or PROFILE.USER with one of "+strings.Join(known, ", ")))
 		return test, false
 	}
-	var names, missing []string
-	for _, p := range c.Profiles[profile].Params {
-		names = append(names, p.Name)
-		if !params.Has(p.Name) && p.Default == nil && p.Name != c.Space {
-			missing = append(missing, p.Name)
-		}
-	}
-	given := params.Map(names...)
-	for _, param := range slices.DeleteFunc(names, func(name string) bool { return !params.Has(name) }) {
-		var values []string
-		for _, v := range given.Get(param).OneOrMore() {
-			values = append(values, v.Text())
-		}
-		test.Values[param] = strings.Join(values, ",")
-	}
-	if len(missing) == 1 && name != "" {
-		test.Values[missing[0]] = name
-	} else if len(missing) > 0 {
+	var missing []string
+	p := c.Profiles[profile]
+	if test.Values, missing = paramValues(p, name, params.Map(paramNames(p)...)); len(missing) > 0 {
 		f.Key.Fail(fmt.Sprintf("test %s: no value for %s", f.Name, strings.Join(missing, ", ")), "", "",
 			fmt.Sprintf("%s.alice gives one parameter the value alice; write the others as params: {%s: VALUE}", profile, missing[0]))
 		return test, false

@@ -2,11 +2,14 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -20,7 +23,9 @@ import (
 type applyCmd struct {
 	File  string   `arg:"" help:"Policy file." placeholder:"FILE"`
 	Yes   bool     `short:"y" help:"Apply without asking."`
-	Force bool     `help:"With --yes: also apply settings that can delete stored messages."`
+	Force bool     `help:"With --yes: also apply settings that can delete stored messages, or take out more than half of the users."`
+	Out   string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
+	Renew []string `help:"Replace the credential of a listed user, or of all of a profile, even if revoked by hand; repeatable." placeholder:"NAME"`
 	Adopt []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds string   `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	planFlags
@@ -64,7 +69,10 @@ func (c *applyCmd) load(a *app) (req space.ApplyRequest, err error) {
 		return req, err
 	}
 	fit := c.fitFlags.before(a, "apply", c.Timeout)
-	req.Creds, req.Fit, req.Adopt = c.Creds, &fit, c.Adopt
+	if c.Out == "" || c.Out == "-" {
+		return req, exit.Usage(fmt.Errorf("--out, got %q, want a directory", c.Out), "credentials are never printed")
+	}
+	req.Creds, req.Fit, req.Adopt, req.Out, req.Renew = c.Creds, &fit, c.Adopt, show.Path(kong.ExpandPath(c.Out)), c.Renew
 	if req.Text, err = a.files.Read(c.File, source.MaxBytes); err != nil {
 		return req, exit.Failed(err, "apply takes a policy file; cotalctl init policy.yaml writes one")
 	}
@@ -74,7 +82,7 @@ func (c *applyCmd) load(a *app) (req space.ApplyRequest, err error) {
 	if err := compiles(req.Policy); err != nil {
 		return req, err
 	}
-	if err := apply.RunTests(req.Policy); err != nil {
+	if err := cmp.Or(apply.CheckUsers(req.Policy), apply.RunTests(req.Policy)); err != nil {
 		return req, err
 	}
 	return req, apply.Audit(req.Policy, a.now())
@@ -97,7 +105,11 @@ func (c *applyCmd) attempt(a *app, req space.ApplyRequest, confirmed *apply.Plan
 		return plan, err
 	}
 	if plan.Pending() {
-		if err := rollout.Apply(); err != nil {
+		err := rollout.Apply()
+		if !c.json() {
+			printLines(a.stdout, plan.Files(req.Out)...)
+		}
+		if err != nil {
 			return plan, err
 		}
 	}
@@ -128,7 +140,10 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case c.Plan && len(repairs) > 0:
 		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to set that right")
-	case !c.Plan && c.Yes && !c.Force && len(deletes) > 0:
+	case c.Plan || !c.Yes || c.Force:
+	case len(plan.With(apply.Revokes)) > 0:
+		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), "add --force if that is meant")
+	case len(deletes) > 0:
 		return exit.Refused(fmt.Errorf("the new settings of %s can delete messages; nothing was changed", apply.Names(deletes)),
 			"add --force if that is meant")
 	}

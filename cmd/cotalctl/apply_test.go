@@ -42,7 +42,8 @@ func (p policyDir) apply(code int, policy, flags string, want ...string) {
 	p.Helper()
 	file := p.dir + ".yaml"
 	p.check(os.WriteFile(file, []byte("policy: shop\n"+policy), 0o600))
-	out, _ := command(p, code, append([]string{"apply", file, "--dir", p.dir, "--timeout", patience.String()}, strings.Fields(flags)...)...)
+	out, _ := command(p, code, append([]string{"apply", file, "--dir", p.dir, "--out", p.out(), "--timeout", patience.String()},
+		strings.Fields(flags)...)...)
 	for _, line := range want {
 		if !regexp.MustCompile("(?m)" + line).MatchString(out) {
 			p.Errorf("want %s in:\n%s", line, out)
@@ -199,7 +200,7 @@ func (p policyDir) stopAt(steps int, policy string) bool {
 		}
 		return nil
 	}}
-	r, err := space.PlanApply(env, space.ApplyRequest{Request: space.Request{Dir: p.dir, Timeout: patience}, Policy: c, Text: text})
+	r, err := space.PlanApply(env, space.ApplyRequest{Request: space.Request{Dir: p.dir, Timeout: patience}, Policy: c, Text: text, Out: p.out()})
 	if err == nil {
 		defer r.Close()
 		err = r.Apply()
@@ -212,8 +213,8 @@ func (p policyDir) stopAt(steps int, policy string) bool {
 
 func TestApplyFinishesAStoppedRun(t *testing.T) {
 	t.Parallel()
-	first := "profiles: {web: {publish: a}, gone: {publish: g}, " + fullProfile("a") + "}"
-	next := "buckets: {b: {}}\nprofiles: {web: {publish: b}, added: {publish: c}, " + fullProfile("b") + "}"
+	first := "profiles: {web: {publish: a}, gone: {publish: g}, " + fullProfile("a") + "}\nusers: {web: [stays, leaves], full: bob}"
+	next := "buckets: {b: {}}\nprofiles: {web: {publish: b}, added: {publish: c}, " + fullProfile("b") + "}\nusers: {web: stays, full: bob}"
 	stride := 1
 	if testing.Short() {
 		stride = 4
@@ -223,14 +224,18 @@ func TestApplyFinishesAStoppedRun(t *testing.T) {
 		more = p.stopAt(step, first)
 		p.apply(0, first, "--yes")
 		web, gone, full := p.mint("web"), p.mint("gone"), p.mint("full", "--set", "user=alice")
+		stays, leaves, bob := p.handOut("web.stays.creds"), p.handOut("web.leaves.creds"), p.handOut("full.bob.creds")
 		visit(t, p.dir, func(d *trust.Dir, url string) {
 			more = p.stopAt(step, next) || more
 			p.apply(0, next, "--yes")
 			p.apply(0, next, "--plan", `\Ashop: nothing to do`)
 			p.publishes(creds(t, url, web), "b", "a")
 			p.publishes(creds(t, url, p.mint("added")), "c", "a")
-			wantRefused(t, url, gone)
-			wantRefused(t, url, full)
+			p.publishes(creds(t, url, stays), "b", "a")
+			p.publishes(creds(t, url, p.handOut("full.bob.creds")), "b", "a")
+			for _, ended := range []string{gone, full, leaves, bob} {
+				wantRefused(t, url, ended)
+			}
 			acc, err := d.Account("shop", "")
 			p.check(err)
 			if got := len(acc.Claims.SigningKeys); got != 3 {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -48,7 +49,7 @@ func (c *matrixCheckCmd) Run(a *app) error {
 		if err := compiles(ct); err != nil {
 			return err
 		}
-		if err := apply.RunTests(ct); err != nil {
+		if err := cmp.Or(apply.CheckUsers(ct), apply.RunTests(ct)); err != nil {
 			return err
 		}
 		if ct.Policy {

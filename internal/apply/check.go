@@ -35,17 +35,37 @@ func refuse(probs contract.Problems) error {
 	return exit.Refused(probs.Err(), "")
 }
 
+// Invalid reports an error at the test or user that caused it.
+func Invalid(pos contract.Pos, who string, err error) error {
+	p := &contract.Problem{What: err.Error()}
+	if probs := (contract.Problems{}); errors.As(err, &probs) {
+		p = probs[0]
+	}
+	return &contract.Problem{Pos: pos, What: who + ": " + p.What, Got: p.Got, Want: p.Want, Hint: p.Hint}
+}
+
+// CheckUsers fails at the first listed user whose values do not fit the profile.
+func CheckUsers(c *contract.Contract) error {
+	topology, _ := c.Topology("")
+	for _, u := range c.Users {
+		in, err := Input(c, c.Profiles[u.Profile], u.Values)
+		if err == nil {
+			_, err = compile.NewScope(c, topology, c.Profiles[u.Profile], in)
+		}
+		if err != nil {
+			return Invalid(u.Pos, "user "+u.Name, err)
+		}
+	}
+	return nil
+}
+
 // RunTests refuses a policy that fails one of its tests. A test that cannot be run is an error in the file, not a refusal.
 func RunTests(c *contract.Contract) error {
 	var failed contract.Problems
 	for _, t := range c.Tests {
 		failure, err := runTest(c, t)
 		if err != nil {
-			invalid := &contract.Problem{Pos: t.Pos, What: fmt.Sprintf("test %s: %s", t.User, err)}
-			if probs := (contract.Problems{}); errors.As(err, &probs) {
-				invalid.What, invalid.Got, invalid.Want, invalid.Hint = "test "+t.User+": "+probs[0].What, probs[0].Got, probs[0].Want, probs[0].Hint
-			}
-			return invalid
+			return Invalid(t.Pos, "test "+t.User, err)
 		}
 		if failure != nil {
 			failed = append(failed, failure)
@@ -56,7 +76,7 @@ func RunTests(c *contract.Contract) error {
 
 // runTest returns how a test fails, or nil.
 func runTest(c *contract.Contract, t contract.Test) (*contract.Problem, error) {
-	u, err := testedUser(c, t)
+	u, err := userWith(c, t.Profile, t.Values)
 	if err != nil {
 		return nil, err
 	}
@@ -89,19 +109,6 @@ func grantedBy(row *contract.Row) string {
 		return "every profile is granted its inbox and $SYS.REQ.USER.INFO"
 	}
 	return "granted at " + row.Pos.String()
-}
-
-func testedUser(c *contract.Contract, t contract.Test) (*user, error) {
-	var sets []string
-	for _, name := range contract.SortedKeys(t.Values) {
-		sets = append(sets, name+"="+t.Values[name])
-	}
-	values, err := compile.ParseSet(c.Profiles[t.Profile], sets)
-	if err != nil {
-		return nil, err
-	}
-	values[compile.SpaceParam] = c.Name
-	return newUser(c, c.Profiles[t.Profile], compile.Input{Values: values})
 }
 
 // testedSubjects are the subjects that a test is about. s is the store that it names, or nil.

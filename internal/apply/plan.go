@@ -27,9 +27,10 @@ const (
 	KindBucket   = "bucket"
 	KindObjects  = "object store"
 	KindConsumer = "consumer"
+	KindUser     = "user"
 )
 
-var kinds = []string{KindPolicy, KindAccount, KindProfile, KindStream, KindBucket, KindObjects, KindConsumer}
+var kinds = []string{KindPolicy, KindAccount, KindProfile, KindStream, KindBucket, KindObjects, KindConsumer, KindUser}
 
 // Effect says what an item means for the run.
 type Effect string
@@ -40,6 +41,7 @@ const (
 	Change  Effect = "change"  // the file asks for it
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a setting that can delete stored messages
+	Revokes Effect = "revokes" // more than half of the users are taken out
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not in force while it lasts
 	Refused Effect = "refused" // impossible, so nothing is applied
 )
@@ -62,6 +64,15 @@ type Reissue struct {
 	Reason      string `json:"reason"`
 }
 
+// Credential is a file that was written for a listed user.
+type Credential struct {
+	User    string `json:"user"`
+	Key     string `json:"key"` // public
+	File    string `json:"file"`
+	Inbox   string `json:"inbox"`   // the prefix that its client must set
+	Expires int64  `json:"expires"` // Unix seconds
+}
+
 // Plan is what applying a policy changes, and what came of it.
 type Plan struct {
 	Schema    string         `json:"schema"`
@@ -70,6 +81,7 @@ type Plan struct {
 	Items     []Item         `json:"items"`
 	Reissue   []Reissue      `json:"reissue"`
 	Reconnect map[string]int `json:"reconnect"` // connected users, by profile
+	Written   []Credential   `json:"written"`
 	Applied   bool           `json:"applied"`
 	Servers   []string       `json:"servers"` // that hold the policy
 	Counted   bool           `json:"counted"` // these are known to be all servers
@@ -78,7 +90,7 @@ type Plan struct {
 // NewPlan returns an empty plan.
 func NewPlan(policy, target string) *Plan {
 	return &Plan{Schema: Schema, Policy: policy, Target: target, Items: []Item{}, Reissue: []Reissue{}, Reconnect: map[string]int{},
-		Servers: []string{}}
+		Written: []Credential{}, Servers: []string{}}
 }
 
 // Add puts items in their places and drops repeats.
@@ -100,9 +112,10 @@ func (p *Plan) Warn(effect Effect, kind, name, text string) {
 // With returns the names of the items that have one of the effects.
 func (p *Plan) With(effects ...Effect) []string {
 	var names []string
+	seen := map[string]bool{}
 	for _, item := range p.Items {
-		if slices.Contains(effects, item.Effect) && !slices.Contains(names, item.Name) {
-			names = append(names, item.Name)
+		if slices.Contains(effects, item.Effect) && !seen[item.Name] {
+			names, seen[item.Name] = append(names, item.Name), true
 		}
 	}
 	return names
@@ -110,7 +123,7 @@ func (p *Plan) With(effects ...Effect) []string {
 
 // Pending reports whether the target differs from the policy.
 func (p *Plan) Pending() bool {
-	return len(p.With(Change, Repair, Deletes, Refused))+len(p.Reissue) > 0
+	return len(p.With(Change, Repair, Deletes, Revokes, Refused))+len(p.Reissue) > 0
 }
 
 // Same reports whether two plans do the same. The numbers of messages and of connected users, and clients' consumers, may differ.

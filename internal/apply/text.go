@@ -1,8 +1,11 @@
 package apply
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
@@ -14,8 +17,8 @@ func (p *Plan) Lines() []string {
 	if p.Pending() {
 		out = append(out, p.Policy+" into "+p.Target)
 	}
-	width := 0
-	for _, item := range p.Items {
+	items, width := p.folded(), 0
+	for _, item := range items {
 		if item.Text != "" {
 			width = max(width, len(item.Name))
 		}
@@ -24,7 +27,7 @@ func (p *Plan) Lines() []string {
 		if whole := p.whole(mark); whole != "" {
 			out = append(out, mark+" "+whole)
 		}
-		for _, item := range p.Items {
+		for _, item := range items {
 			if item.Mark != mark || item.Text == "" {
 				continue
 			}
@@ -36,6 +39,38 @@ func (p *Plan) Lines() []string {
 		}
 	}
 	return append(out, p.users()...)
+}
+
+// folded joins the users of whom the plan says the same into one item.
+func (p *Plan) folded() []Item {
+	var out []Item
+	names := map[Item][]string{}
+	for _, item := range p.Items {
+		if name := item.Name; item.Kind == KindUser {
+			item.Name = ""
+			names[item] = append(names[item], name)
+		}
+		if len(names[item]) <= 1 {
+			out = append(out, item)
+		}
+	}
+	for i, item := range out {
+		if item.Kind == KindUser {
+			out[i].Name = Names(names[item])
+		}
+	}
+	return out
+}
+
+// Files says how many credentials were written into dir and when the first expires, if any were.
+func (p *Plan) Files(dir string) []string {
+	if len(p.Written) == 0 {
+		return nil
+	}
+	first := slices.MinFunc(p.Written, func(a, b Credential) int { return cmp.Compare(a.Expires, b.Expires) })
+	return []string{fmt.Sprintf("%s in %s, valid until %s", describe.Count(len(p.Written), "credential"), dir,
+		time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)),
+		fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
 // whole lists what is added or removed as a whole: "profiles billing, web; bucket sessions".
@@ -79,7 +114,7 @@ func (p *Plan) users() []string {
 	if users == 1 {
 		line += "s"
 	}
-	if len(p.Reissue) == 0 {
+	if len(p.Reissue) == 0 && !slices.ContainsFunc(p.Items, func(i Item) bool { return i.Kind == KindUser && i.Effect != Note }) {
 		line += ", no credential changes"
 	}
 	return append(out, line)

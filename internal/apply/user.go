@@ -18,6 +18,27 @@ type user struct {
 	perms   subject.Permissions // as the server reads the credential
 }
 
+// Input turns the values of a test or a listed user into the compiler's input.
+func Input(c *contract.Contract, p *contract.Profile, written map[string]string) (compile.Input, error) {
+	var sets []string
+	for _, name := range contract.SortedKeys(written) {
+		sets = append(sets, name+"="+written[name])
+	}
+	values, err := compile.ParseSet(p, sets)
+	if err == nil {
+		values[compile.SpaceParam] = c.Name
+	}
+	return compile.Input{Values: values}, err
+}
+
+func userWith(c *contract.Contract, profile string, written map[string]string) (*user, error) {
+	in, err := Input(c, c.Profiles[profile], written)
+	if err != nil {
+		return nil, err
+	}
+	return newUser(c, c.Profiles[profile], in)
+}
+
 func newUser(c *contract.Contract, p *contract.Profile, in compile.Input) (*user, error) {
 	topology, _ := c.Topology("")
 	u := &user{policy: c, account: topology.Account(p.Name, p.Home)}

@@ -61,6 +61,7 @@ type Contract struct {
 	Fixtures   *Fixtures // nil: the contract declares none
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
+	Users      []User      // nil if the policy has no users:
 	Statements []Statement // of a policy
 	Warnings   []*Problem  // lines of a policy that are valid and probably not what was meant
 }

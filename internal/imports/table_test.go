@@ -192,7 +192,8 @@ var table = map[string]rule{
 		never: map[string]string{natsGo: "rules judge values, they gather none"},
 	},
 	"doctor": {
-		may:   []string{"internal/contract", "internal/greeting", "internal/junit", "internal/shape", "internal/trust", "audit", "compile", "matrix", jwt, nkeys, natsGo, semver},
+		may: []string{"internal/contract", "internal/greeting", "internal/junit", "internal/shape", "internal/trust", "audit", "compile", "matrix", jwt, nkeys, natsGo, semver,
+			"golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a check of a live cluster starts nothing"},
 	},
 	"internal/provision": {
@@ -216,7 +217,8 @@ var table = map[string]rule{
 	"internal/space": {
 		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
-			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver},
+			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver,
+			"golang.org/x/sync/errgroup"},
 		never:      map[string]string{opa: whyNoOPA},
 		mayNotName: map[string]string{"os/exec": "the broker that it may need runs in this process"},
 	},

@@ -159,7 +159,7 @@ type accountEdit struct {
 	dropOld   bool
 	revoke    map[string][]revocation // by account
 	untrust   map[string][]string     // signing keys to take out, by account
-	outdated  []trust.Issued          // full credentials to revoke, because they allow more than the policy
+	outdated  []trust.Issued          // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space
 }
 

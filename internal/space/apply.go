@@ -23,6 +23,8 @@ type ApplyRequest struct {
 	Policy *contract.Contract
 	Text   []byte   // that Policy was loaded from
 	Adopt  []string // stores to take over, as the policy names them
+	Out    string   // directory for the credentials of listed users
+	Renew  []string // users, or profiles, whose credentials are replaced
 }
 
 // Rollout is the plan of a policy for a directory, which stays locked until Close.
@@ -37,6 +39,13 @@ type Rollout struct {
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
 	stores  *provision.Plan
+
+	out     string
+	renew   []string
+	roster  *trust.Roster
+	due     []contract.User // who gets a credential
+	orders  []userOrder     // one for each of due
+	written []apply.Credential
 }
 
 // PlanApply compares a policy with a directory and its servers. Unless the request is PlanOnly, a missing directory is made.
@@ -47,13 +56,13 @@ func PlanApply(env *Env, req ApplyRequest) (*Rollout, error) {
 	if isVacant(req.Dir) {
 		target += " (new, with an operator of its own)"
 	}
-	r := &Rollout{Plan: apply.NewPlan(s.name, target), s: s, text: req.Text}
+	r := &Rollout{Plan: apply.NewPlan(s.name, target), s: s, text: req.Text, out: req.Out, renew: req.Renew}
 	adopt, err := r.adopted(req.Adopt)
-	if err = errors.Join(err, CheckName(s.contract, s.name), s.trustable()); err != nil {
+	if err = errors.Join(err, checkRenew(req.Renew, s.contract), CheckName(s.contract, s.name), s.trustable()); err != nil {
 		return nil, err
 	}
 	stores := func() error { return r.planStores(adopt) }
-	if err := inTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planAccounts, r.planSystem, stores,
+	if err := inTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem, stores,
 		r.checkConsumers, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
@@ -178,17 +187,20 @@ func (r *Rollout) Apply() error {
 	policy := func() error { return s.dir.WritePolicy(s.name, r.text) }
 	stores := func() error { return r.stores.Apply(s.env.Context, s.env.applied) }
 	system := func() error { return s.applySystem(r.system) }
-	err := inTurn(log, r.writeAccounts, r.writeKeys, policy, s.writeRecord, s.writeConfig, s.recordServers, r.push, system, stores)
+	err := inTurn(r.prepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord, s.writeConfig, s.recordServers,
+		r.push, r.issueUsers, system, stores)
 	r.Plan.Applied = err == nil
 	return err
 }
 
 func (r *Rollout) writeAccounts() error {
 	s := r.s
+	var users []string
 	for _, i := range s.edit.outdated {
-		if err := s.dir.RecordRevoked(s.name, i.User, nil, s.env.Now()); err != nil {
-			return err
-		}
+		users = append(users, i.User)
+	}
+	if err := s.dir.RecordRevoked(s.name, users, nil, s.env.Now()); err != nil {
+		return err
 	}
 	for range 2 { // the second pass adds the imports from accounts that the first one made
 		for _, acc := range s.accounts {

@@ -27,19 +27,28 @@ type Order struct {
 	Gate     int               // bytes; 0 is the profile's own
 	Template *compile.Template // the scope of the issuer's key; nil: the permissions stand in the credential
 	After    int64             // Unix seconds: everything that was issued until then is revoked
+	Name     string            // "" is made from the profile and its values
+	Key      string            // the user's public key; "" draws a new one
+	Seed     []byte            // of Key; nil if the holder keeps it
 }
 
-// Issue compiles and mints a credential with a new user key. The issuer is made by the caller, who holds the account's keys.
-func (e *Env) Issue(o Order, issuer *mint.Issuer) (*mint.Credential, error) {
-	seed := make([]byte, 32)
+func (e *Env) newUserKey() (seed []byte, public string, err error) {
+	seed = make([]byte, 32)
 	if _, err := io.ReadFull(e.Rand, seed); err != nil {
-		return nil, fmt.Errorf("user key: %w", err)
+		return nil, "", fmt.Errorf("user key: %w", err)
 	}
-	public, err := mint.UserPublic(seed)
-	if err != nil {
-		return nil, err
+	public, err = mint.UserPublic(seed)
+	return seed, public, err
+}
+
+// Issue compiles and mints a credential. The issuer is made by the caller, who holds the account's keys.
+func (e *Env) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err error) {
+	if o.Key == "" {
+		if o.Seed, o.Key, err = e.newUserKey(); err != nil {
+			return nil, err
+		}
 	}
-	o.Input.UserKey = public
+	o.Input.UserKey = o.Key
 	scope, err := NewScope(o.Contract, o.Topology, o.Profile, o.Input)
 	if err != nil {
 		return nil, err
@@ -52,8 +61,11 @@ func (e *Env) Issue(o Order, issuer *mint.Issuer) (*mint.Credential, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: o.userName(), UserSeed: seed, Now: now, TTL: o.TTL,
+	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: cmp.Or(o.Name, o.userName()), UserSeed: o.Seed, Now: now, TTL: o.TTL,
 		Gate: cmp.Or(o.Gate, o.Contract.GateOf(o.Profile)), Scoped: o.Template != nil}
+	if o.Seed == nil {
+		r.UserPublic = o.Key
+	}
 	if r.Tags, err = o.tags(scope); err != nil {
 		return nil, err
 	}

@@ -20,8 +20,8 @@ import (
 
 // revocation takes back what a user was issued until a time.
 type revocation struct {
-	user string
-	at   time.Time
+	user, account string // public keys
+	at            time.Time
 }
 
 // revokeTarget is what the argument of Revoke stands for.
@@ -74,7 +74,15 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := s.findTarget(arg, names, records)
+	roster, err := s.dir.Roster(s.name)
+	if err != nil {
+		return nil, err
+	}
+	named := records
+	if m := roster.Users[arg]; m != nil && m.Newest().Expires < s.env.Now().Unix() { // apply would renew it
+		named = append(slices.Clone(records), m.Newest())
+	}
+	t, err := s.findTarget(arg, names, named)
 	if err != nil {
 		return nil, err
 	}
@@ -96,16 +104,29 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 		return nil, err
 	}
 	return s.newChange(newPlan(s.name, append(s.accountUpdates(), system.actions...)...), func() error {
-		for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) { // so that it can leave the account when it has expired
-			if err := s.dir.RecordRevoked(s.name, r.user, t.given, s.env.Now()); err != nil {
-				return err
-			}
+		if err := s.recordRevoked(t, roster); err != nil {
+			return err
 		}
 		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil || t.file == "" {
 			return err
 		}
 		return s.keptOut(t.file)
 	}), nil
+}
+
+// recordRevoked notes until when each revocation is needed, and which listed users apply must no longer renew.
+func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
+	var users []string
+	for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) {
+		users = append(users, r.user)
+		for _, m := range roster.Users {
+			m.Revoked = m.Revoked || r.account == m.Newest().Account && (r.user == jwt.All || r.user == m.Newest().User)
+		}
+	}
+	if err := s.dir.WriteRoster(s.name, roster, s.env.Now()); err != nil {
+		return err
+	}
+	return s.dir.RecordRevoked(s.name, users, t.given, s.env.Now())
 }
 
 // noteOthers names the other credentials of a holder on record: each has a key of its own, and goes on working.
@@ -185,7 +206,7 @@ func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issu
 			needed = needed || !isRevoked(acc.Claims.Revocations, i)
 		}
 	}
-	return revocation{user: user, at: time.Unix(at, 0)}, needed
+	return revocation{user: user, account: acc.Public, at: time.Unix(at, 0)}, needed
 }
 
 // ownsCredential refuses a credential of another account than those of the space.

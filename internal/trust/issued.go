@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -92,7 +93,7 @@ func issuedName(file string) (expires int64, ok bool) {
 	return expires, err == nil
 }
 
-// Issued is the records of a space's credentials that have not expired, by expiry and user.
+// Issued is the records of a space's credentials that have not expired: those on the roster, then the others by expiry and user.
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err := checkName("space", space); err != nil {
 		return nil, err
@@ -101,7 +102,11 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := []Issued{}
+	roster, err := d.Roster(space)
+	if err != nil {
+		return nil, err
+	}
+	out := append([]Issued{}, slices.DeleteFunc(roster.Records(), func(i Issued) bool { return i.Expires < now.Unix() })...)
 	for _, n := range names {
 		expires, ok := issuedName(n)
 		if !ok || expires < now.Unix() {

@@ -18,11 +18,12 @@ const expiryMargin = 24 * time.Hour
 
 func revokedRel(space string) string { return filepath.Join("spaces", space, revokedFile) }
 
-// RecordRevoked keeps until when the revocation of a user is needed, so that it can leave the account afterwards. It is called before
+// RecordRevoked keeps until when the revocation of each user is needed, so that it can leave the account afterwards. It is called before
 // EnsureAccount revokes the user. Known are credentials that the caller knows of beside those on record; without any, and with one
 // that does not expire, the revocation stays for ever. So does an earlier one of that user that was made without this record.
-func (d *Dir) RecordRevoked(space, user string, known []Issued, now time.Time) error {
-	if !nkeys.IsValidPublicUserKey(user) { // "*" revokes users of whom nothing is known
+func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
+	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
+	if len(users) == 0 { // "*" revokes users of whom nothing is known
 		return nil
 	}
 	records, err := d.Issued(space, now)
@@ -42,11 +43,14 @@ func (d *Dir) RecordRevoked(space, user string, known []Issued, now time.Time) e
 			delete(until, u)
 		}
 	}
-	last, recorded := until[user]
-	delete(until, user)
-	if recorded || !revoked[user] {
-		if expires, known := lastExpiry(user, append(records, known...)); known {
-			until[user] = max(last, expires)
+	records = append(records, known...)
+	for _, user := range users {
+		last, recorded := until[user]
+		delete(until, user)
+		if recorded || !revoked[user] {
+			if expires, known := lastExpiry(user, records); known {
+				until[user] = max(last, expires)
+			}
 		}
 	}
 	return d.writeNote(revokedRel(space), until)

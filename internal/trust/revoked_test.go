@@ -74,7 +74,7 @@ func TestRevocationsGo(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		if err := d.RecordRevoked("main", key, known, at); err != nil {
+		if err := d.RecordRevoked("main", []string{key}, known, at); err != nil {
 			t.Fatal(err)
 		}
 		return key
@@ -82,10 +82,10 @@ func TestRevocationsGo(t *testing.T) {
 	old := userKey(t)
 	names[old] = "old"
 	revoke(old) // by a release that kept no record
-	if err := d.RecordRevoked("main", old, []trust.Issued{{User: old, Expires: at.Add(time.Hour).Unix()}}, at); err != nil {
+	if err := d.RecordRevoked("main", []string{old}, []trust.Issued{{User: old, Expires: at.Add(time.Hour).Unix()}}, at); err != nil {
 		t.Fatal(err)
 	}
-	if err := d.RecordRevoked("main", jwt.All, nil, at); err != nil {
+	if err := d.RecordRevoked("main", []string{jwt.All}, nil, at); err != nil {
 		t.Fatal(err)
 	}
 	revoke(old, jwt.All, user("hour", time.Hour), user("days", time.Hour, 48*time.Hour), user("unknown"), user("for ever", time.Hour, 0))

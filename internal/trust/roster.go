@@ -1,0 +1,86 @@
+package trust
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Roster is what apply has issued to the users that a policy lists (ADR 47).
+type Roster struct {
+	Users map[string]*Member `json:"users"` // by name
+	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
+}
+
+// Member is one listed user.
+type Member struct {
+	Seed    []byte            `json:"seed,omitempty"` // raw; none if the holder keeps it
+	Values  map[string]string `json:"values"`         // the parameters that it was issued with
+	Issued  []Issued          `json:"issued"`         // one for each signing key, the newest last
+	RenewAt int64             `json:"renew_at"`       // Unix seconds
+	Digest  string            `json:"digest"`         // SHA-256 of the newest credential's file
+	Revoked bool              `json:"revoked"`        // by hand, so it is not renewed
+}
+
+// Newest is the record of the user's current credential.
+func (m *Member) Newest() Issued { return m.Issued[len(m.Issued)-1] }
+
+// Add records a new credential. It stands for the earlier ones of its signing key too, and keeps their expiry if that is later.
+func (m *Member) Add(next Issued) {
+	if at := slices.IndexFunc(m.Issued, func(i Issued) bool { return i.Issuer == next.Issuer }); at >= 0 {
+		next.IssuedAt, next.Expires = max(next.IssuedAt, m.Issued[at].IssuedAt), max(next.Expires, m.Issued[at].Expires)
+		m.Issued = slices.Delete(m.Issued, at, at+1)
+	}
+	m.Issued = append(m.Issued, next)
+}
+
+// End takes a user off the roster.
+func (r *Roster) End(name string) {
+	r.Ended = append(r.Ended, r.Users[name].Issued...)
+	delete(r.Users, name)
+}
+
+// Records lists all credentials, expired ones too.
+func (r *Roster) Records() []Issued {
+	out := slices.Clone(r.Ended)
+	for _, m := range contract.Sorted(r.Users) {
+		out = append(out, m.Issued...)
+	}
+	return out
+}
+
+func rosterRel(space string) string { return filepath.Join("spaces", space, "users.json") }
+
+// Roster reads the roster of a space, which is empty if the space has none.
+func (d *Dir) Roster(space string) (*Roster, error) {
+	r := &Roster{}
+	there, err := d.readNote(rosterRel(space), r)
+	damaged := there && r.Users == nil
+	for _, m := range r.Users {
+		damaged = damaged || m == nil || len(m.Issued) == 0
+	}
+	if err == nil && damaged {
+		err = fmt.Errorf("%s: the records of users are incomplete", d.join(rosterRel(space)))
+	}
+	if err != nil {
+		return nil, withHint(err, `restore the file; or remove it, run cotalctl revoke "*", and apply the policy again`)
+	}
+	if !there {
+		r.Users = map[string]*Member{}
+	}
+	return r, nil
+}
+
+// WriteRoster replaces the roster, without the ended credentials that have expired.
+func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
+	there, err := d.exists(rosterRel(space))
+	if err = errors.Join(err, checkName("space", space)); err != nil || !there && len(r.Users) == 0 {
+		return err
+	}
+	ended := slices.DeleteFunc(slices.Clone(r.Ended), func(i Issued) bool { return expired(i.Expires, now) })
+	return d.writeNote(rosterRel(space), Roster{r.Users, ended})
+}

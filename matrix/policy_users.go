@@ -1,0 +1,148 @@
+package matrix
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// maxUsers keeps an account that revokes all of them well below the 1 MiB that a server takes by default.
+const maxUsers = 5000
+
+var (
+	userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // it becomes part of a file name
+	userKey  = regexp.MustCompile(`^U[A-Z2-7]{55}$`)
+)
+
+// policyUsers reads the users of a policy whose profiles are loaded. The result is not nil.
+func policyUsers(n source.Node, c *contract.Contract) []contract.User {
+	out := []contract.User{}
+	if !wantMap(n, "users", "write users: {PROFILE: [alice, bob]}") {
+		return out
+	}
+	taken := map[string]contract.User{} // by key, and by name in lower case: some file systems ignore case
+	for _, group := range n.Entries() {
+		p := profileOfUsers(group, c)
+		if p == nil {
+			continue
+		}
+		for _, f := range listedUsers(group.Value) {
+			if len(out) == maxUsers {
+				f.Key.Fail(fmt.Sprintf("more than %d users", maxUsers), "", "", "make the others with cotalctl mint")
+				return out
+			}
+			u := readUser(f, p)
+			if other, twice := taken[strings.ToLower(u.Name)]; twice {
+				f.Key.Fail(fmt.Sprintf("user %s is listed already, in line %d", other.Name, other.Pos.Line), "", "", "names must differ by more than case")
+			} else if other, twice := taken[u.Key]; twice && u.Key != "" {
+				f.Key.Fail("user "+u.Name+" has the key of "+other.Name, "", "", "give each a key of its own: revoking one would end both")
+			}
+			taken[strings.ToLower(u.Name)], taken[u.Key], out = u, u, append(out, u)
+		}
+	}
+	return out
+}
+
+func profileOfUsers(group source.Field, c *contract.Contract) *contract.Profile {
+	topology, _ := c.Topology("")
+	switch p := c.Profiles[group.Name]; {
+	case p == nil || p.Builtin:
+		group.Key.Fail(fmt.Sprintf("users: profile %q is not declared", group.Name), "", "",
+			cmp.Or(source.Suggest(group.Name, ownProfiles(c)), "write users: {PROFILE: [alice, bob]}"))
+	case topology.Account(p.Name, p.Home) == contract.SystemAccount:
+		group.Key.Fail("users: profile "+p.Name+" is in the system account", "", "", "make its credentials with cotalctl mint")
+	default:
+		return p
+	}
+	return nil
+}
+
+// ownProfiles names the profiles that the policy declares.
+func ownProfiles(c *contract.Contract) []string {
+	return slices.DeleteFunc(contract.SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
+}
+
+// listedUsers reads [alice, bob] as {alice: {}, bob: {}}.
+func listedUsers(n source.Node) []source.Field {
+	if n.IsMap() {
+		return n.Entries()
+	}
+	var out []source.Field
+	for _, item := range anyNumber(n) {
+		if item.IsMap() {
+			item.Fail("a user with settings in a list", "", "", "write all users of the profile as a map: {alice: {key: U…}, bob: {}}")
+			continue
+		}
+		out = append(out, source.Field{Name: item.Text(), Key: item, Value: item.Build(source.Object{})})
+	}
+	return out
+}
+
+func readUser(f source.Field, p *contract.Profile) contract.User {
+	u := contract.User{Pos: f.Key.Pos(), Name: p.Name + "." + f.Name, Profile: p.Name}
+	if !userName.MatchString(f.Name) || contract.Redact(f.Name) != f.Name {
+		f.Key.Fail("the name of a user", fmt.Sprintf("%q", f.Name), "a letter or digit, then up to 63 of these or '_', '.', '-'", "")
+		return u
+	}
+	if !wantMap(f.Value, "user "+u.Name, "write "+f.Name+": {} or give its parameters") {
+		return u
+	}
+	settings := f.Value.Map(append(paramNames(p), "key")...)
+	var missing []string
+	if u.Values, missing = paramValues(p, f.Name, settings); len(missing) > 0 {
+		f.Key.Fail("user "+u.Name+": no value for "+strings.Join(missing, ", "), "", "",
+			fmt.Sprintf("the name fills one parameter that is no list; write the others as %s: {%s: VALUE}", f.Name, missing[0]))
+	}
+	if _, isParam := u.Values["key"]; settings.Has("key") && !isParam {
+		if u.Key = settings.Get("key").Text(); !userKey.MatchString(u.Key) {
+			settings.Get("key").Fail("user "+u.Name+": key is not a public user key", "", "56 characters that begin with U", "never write a seed here")
+		}
+	}
+	return u
+}
+
+func paramNames(p *contract.Profile) (names []string) {
+	for _, param := range p.Params {
+		names = append(names, param.Name)
+	}
+	return names
+}
+
+// paramValues reads the parameters of one user. If exactly one that is no list is not given, name is its value.
+func paramValues(p *contract.Profile, name string, given source.Map) (values map[string]string, missing []string) {
+	values = map[string]string{}
+	var single []string
+	for _, param := range p.Params {
+		switch {
+		case given.Has(param.Name):
+			var items []string
+			for _, item := range anyNumber(given.Get(param.Name)) {
+				items = append(items, item.Text())
+			}
+			slices.Sort(items)
+			values[param.Name] = strings.Join(items, ",")
+		case param.Default != nil:
+		case param.Type.Kind == contract.TypeList:
+			missing = append(missing, param.Name)
+		default:
+			single = append(single, param.Name)
+		}
+	}
+	if len(single) == 1 && name != "" {
+		values[single[0]], single = name, nil
+	}
+	return values, append(missing, single...)
+}
+
+// anyNumber reads one item or a list, which may be empty.
+func anyNumber(n source.Node) []source.Node {
+	if n.IsList() {
+		return n.Elements()
+	}
+	return n.OneOrMore()
+}
