@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// maxUsers keeps an account that revokes all of them well below the 1 MiB that a server takes by default.
+// maxUsers lets an account revoke all of them twice within the 1 MiB that a server takes by default.
 const maxUsers = 5000
 
 var (
@@ -78,7 +78,9 @@ func listedUsers(n source.Node) []source.Field {
 			item.Fail("a user with settings in a list", "", "", "write all users of the profile as a map: {alice: {key: U…}, bob: {}}")
 			continue
 		}
-		out = append(out, source.Field{Name: item.Text(), Key: item, Value: item.Build(source.Object{})})
+		if name := item.Text(); item.IsText() { // else Text has reported it
+			out = append(out, source.Field{Name: name, Key: item, Value: item.Build(source.Object{})})
+		}
 	}
 	return out
 }

@@ -25,7 +25,7 @@ type applyCmd struct {
 	Yes   bool     `short:"y" help:"Apply without asking."`
 	Force bool     `help:"With --yes: also apply settings that can delete stored messages, or take out more than half of the users."`
 	Out   string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
-	Renew []string `help:"Replace the credential of a listed user, or of all of a profile, even if revoked by hand; repeatable." placeholder:"NAME"`
+	Renew []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
 	Creds string   `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	planFlags
@@ -72,7 +72,8 @@ func (c *applyCmd) load(a *app) (req space.ApplyRequest, err error) {
 	if c.Out == "" || c.Out == "-" {
 		return req, exit.Usage(fmt.Errorf("--out, got %q, want a directory", c.Out), "credentials are never printed")
 	}
-	req.Creds, req.Fit, req.Adopt, req.Out, req.Renew = c.Creds, &fit, c.Adopt, show.Path(kong.ExpandPath(c.Out)), c.Renew
+	req.Creds, req.Fit, req.Adopt = c.Creds, &fit, c.Adopt
+	req.Out, req.Renew, req.Force = show.Path(kong.ExpandPath(c.Out)), c.Renew, c.Force
 	if req.Text, err = a.files.Read(c.File, source.MaxBytes); err != nil {
 		return req, exit.Failed(err, "apply takes a policy file; cotalctl init policy.yaml writes one")
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -85,6 +86,11 @@ func TestApplyWithTheHoldersKey(t *testing.T) {
 			t.Error("the JWT with the old room is still admitted")
 		}
 	})
+	moved := chat + "    bob: {rooms: b, key: " + public + "}"
+	p.apply(0, moved, "--yes --force")
+	command(t, 1, "revoke", "web.alice", "--dir", p.dir)
+	command(t, 0, "revoke", "web.bob", "--dir", p.dir)
+	p.apply(3, strings.Replace(moved, "bob", "carol", 1), "--yes", "its key was revoked by hand as web.bob")
 }
 
 func TestApplyRenewsInTheLastThird(t *testing.T) {
@@ -120,5 +126,42 @@ func TestApplyRenewsInTheLastThird(t *testing.T) {
 		if got := len(acc.Claims.Revocations); got != tt.revocations {
 			t.Errorf("day %d: got %d revocations, want %d", tt.day, got, tt.revocations)
 		}
+	}
+}
+
+func TestRevokeByEitherName(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, `profiles: {web: {publish: "u.{site}.{user}"}}`+"\nusers: {web: {a: {site: s}, b: {site: s}, c: {site: s}}}", "--yes")
+	visit(t, p.dir, func(_ *trust.Dir, url string) {
+		for user, name := range map[string]string{"a": "web.a", "b": "web.s.b"} {
+			minted := p.mint("web", "--set", "site=s", "--set", "user="+user)
+			command(t, 0, "revoke", name, "--dir", p.dir)
+			wantRefused(t, url, minted)
+			wantRefused(t, url, p.handOut("web."+user+".creds"))
+		}
+		wantServed(t, creds(t, url, p.handOut("web.c.creds")))
+	})
+}
+
+func TestRevokeAfterAStoppedApply(t *testing.T) {
+	t.Parallel()
+	const next = chat + "    alice: {rooms: b}"
+	for step, more := 1, true; more; step++ {
+		p := newPolicyDir(t)
+		p.apply(0, chat+"    alice: {rooms: a}", "--yes")
+		more = p.stopAt(step, next)
+		command(t, 0, "revoke", "web.alice", "--dir", p.dir)
+		p.apply(0, next, "--yes", "^! web.alice +revoked by hand")
+	}
+}
+
+func TestGrantsChangeWhileUsersAreLeftOut(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	for _, grants := range []string{"a", "[a, b]", "b"} {
+		policy := "profiles: {" + fullProfile(grants) + "}"
+		p.apply(0, policy, "--yes")
+		p.apply(0, policy+"\nusers: {full: alice}", "--yes", "^1 credential in")
 	}
 }

@@ -68,7 +68,7 @@ func (p *Plan) Files(dir string) []string {
 		return nil
 	}
 	first := slices.MinFunc(p.Written, func(a, b Credential) int { return cmp.Compare(a.Expires, b.Expires) })
-	return []string{fmt.Sprintf("%s in %s, valid until %s", describe.Count(len(p.Written), "credential"), dir,
+	return []string{fmt.Sprintf("%s in %s, valid at least until %s", describe.Count(len(p.Written), "credential"), dir,
 		time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)),
 		fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }

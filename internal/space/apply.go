@@ -25,6 +25,7 @@ type ApplyRequest struct {
 	Adopt  []string // stores to take over, as the policy names them
 	Out    string   // directory for the credentials of listed users
 	Renew  []string // users, or profiles, whose credentials are replaced
+	Force  bool     // a profile in Renew includes its users who were revoked by hand, and a lost roster is started again
 }
 
 // Rollout is the plan of a policy for a directory, which stays locked until Close.
@@ -42,6 +43,7 @@ type Rollout struct {
 
 	out     string
 	renew   []string
+	force   bool
 	roster  *trust.Roster
 	due     []contract.User // who gets a credential
 	orders  []userOrder     // one for each of due
@@ -56,7 +58,7 @@ func PlanApply(env *Env, req ApplyRequest) (*Rollout, error) {
 	if isVacant(req.Dir) {
 		target += " (new, with an operator of its own)"
 	}
-	r := &Rollout{Plan: apply.NewPlan(s.name, target), s: s, text: req.Text, out: req.Out, renew: req.Renew}
+	r := &Rollout{Plan: apply.NewPlan(s.name, target), s: s, text: req.Text, out: req.Out, renew: req.Renew, force: req.Force}
 	adopt, err := r.adopted(req.Adopt)
 	if err = errors.Join(err, checkRenew(req.Renew, s.contract), CheckName(s.contract, s.name), s.trustable()); err != nil {
 		return nil, err

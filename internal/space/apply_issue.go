@@ -158,8 +158,12 @@ func (r *Rollout) issueUser(u contract.User, o userOrder, signer *userSigner) ([
 		m = &trust.Member{Seed: o.Seed, Values: u.Values}
 		r.roster.Users[u.Name] = m
 	}
+	alias := o.userName()
+	if alias == u.Profile { // without values, nothing says that it is the same user
+		alias = ""
+	}
 	m.Add(trust.Issued{User: cred.PublicKey, Account: signer.Account(), Issuer: signer.PublicKey(), Profile: u.Profile, Name: u.Name,
-		Tags: o.tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires})
+		Alias: alias, Tags: o.tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires})
 	m.RenewAt, m.Digest = cred.Expires-(cred.Expires-cred.IssuedAt)/3, digest(text)
 	r.written = append(r.written, apply.Credential{User: u.Name, Key: cred.PublicKey, File: r.fileOf(u), Expires: cred.Expires, Inbox: o.inbox})
 	return text, nil

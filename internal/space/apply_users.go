@@ -23,6 +23,7 @@ type userPlan struct {
 	accounts map[string]*trust.Account       // by public key
 	revoked  map[string][]jwt.RevocationList // by account: what the directory and the servers hold
 	outdated map[string]bool                 // user keys whose full credential allows too much
+	barred   map[string]string               // by key: the users who were revoked by hand
 	items    []apply.Item
 }
 
@@ -47,9 +48,14 @@ func (r *Rollout) planUsers() error {
 	if err := p.read(); err != nil {
 		return err
 	}
+	if !r.roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.force {
+		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), trust.LostRosterHint)
+	}
+	r.roster.InUse = r.roster.InUse || len(r.s.contract.Users) > 0
+	p.reviewRoster()
 	if r.s.contract.Users != nil {
 		p.removeUnlisted()
-	} else if n := len(r.roster.Users); n > 0 {
+	} else if n := len(r.roster.Admitted()); n > 0 {
 		r.Plan.Warn(apply.Note, apply.KindPolicy, r.s.name, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
 	}
 	for _, u := range r.s.contract.Users {
@@ -95,18 +101,41 @@ func (p *userPlan) read() (err error) {
 	return nil
 }
 
+// reviewRoster notes what other programs revoked, and what the changed profiles do to credentials. It also runs for a policy without users.
+func (p *userPlan) reviewRoster() {
+	p.barred = map[string]string{}
+	for _, name := range contract.SortedKeys(p.roster.Users) {
+		m := p.roster.Users[name]
+		newest := m.Newest()
+		switch {
+		case m.Revoked || slices.ContainsFunc(p.revoked[newest.Account], func(l jwt.RevocationList) bool { return isRevoked(l, newest) }):
+			m.Revoked, p.barred[newest.User] = true, name
+		case p.outdated[newest.User] && p.s.contract.Users == nil: // else it would look revoked by hand afterwards
+			p.roster.End(name)
+		case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
+			m.Digest = ""
+		}
+	}
+}
+
 func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
 	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
 }
 
+// removeUnlisted leaves those who were revoked by hand on the roster, so that an older version of the policy does not let them in again.
 func (p *userPlan) removeUnlisted() {
-	gone, before := maps.Clone(p.roster.Users), len(p.roster.Users)
+	gone := p.roster.Admitted()
+	before := len(gone)
 	for _, u := range p.s.contract.Users {
 		delete(gone, u.Name)
 	}
+	byAlias := map[string]*trust.Member{}
+	for _, m := range contract.Sorted(gone) {
+		byAlias[cmp.Or(m.Newest().Alias, m.Newest().Name)] = m
+	}
 	for _, i := range p.issued {
-		if m := gone[i.Name]; m != nil && m.Newest().User != i.User && !slices.Contains(p.s.dropped, i.Issuer) {
-			p.say(apply.Look, apply.Note, i.Name, "a credential from mint goes on working: cotalctl revoke NAME ends it")
+		if m := byAlias[i.Name]; m != nil && m.Newest().User != i.User && !slices.Contains(p.s.dropped, i.Issuer) {
+			p.say(apply.Look, apply.Note, i.Name, "a credential from mint goes on working: give the name to cotalctl revoke to end it")
 		}
 	}
 	for _, name := range contract.SortedKeys(gone) {
@@ -121,19 +150,21 @@ func (p *userPlan) removeUnlisted() {
 // needsCredential plans one listed user.
 func (p *userPlan) needsCredential(u contract.User) bool {
 	m := p.roster.Users[u.Name]
+	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.renew, u.Name) {
+		p.say(apply.Look, apply.Refused, u.Name, "refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
+		return false
+	}
 	if m == nil {
 		p.say(apply.Add, apply.Change, u.Name, "")
 		return true
 	}
-	newest := m.Newest()
-	m.Revoked = m.Revoked || slices.ContainsFunc(p.revoked[newest.Account], func(l jwt.RevocationList) bool { return isRevoked(l, newest) })
 	reason := p.whyReplaced(u, m)
-	if slices.Contains(p.renew, u.Name) || slices.Contains(p.renew, u.Profile) {
+	if slices.Contains(p.renew, u.Name) || slices.Contains(p.renew, u.Profile) && (!m.Revoked || p.force) {
 		if reason = "--renew"; m.Revoked {
 			reason += ", although it was revoked by hand"
 		}
 	} else if m.Revoked {
-		p.say(apply.Look, apply.Note, u.Name, "revoked by hand: stays out until --renew NAME")
+		p.say(apply.Look, apply.Note, u.Name, "revoked by hand: stays out until you give the name to --renew")
 		return false
 	}
 	if reason != "" {
@@ -142,7 +173,6 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 		return true
 	}
 	if reason = p.whyRenewed(u, m); reason != "" {
-		m.Digest = "" // so that the next run renews it if this one is killed
 		p.say(apply.Add, apply.Change, u.Name, "renewed: "+reason)
 	}
 	return reason != ""
@@ -169,7 +199,7 @@ func (p *userPlan) whyRenewed(u contract.User, m *trust.Member) string {
 	switch newest := m.Newest(); {
 	case p.s.env.Now().Unix() > m.RenewAt:
 		return "less than a third of the lifetime is left"
-	case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == u.Profile && !r.Ended }):
+	case m.Digest == "":
 		return "the profile changed"
 	case !p.recorded(newest.Issuer) && newest.Issuer != p.accounts[newest.Account].Signing:
 		return "the account has a new signing key"

@@ -26,7 +26,8 @@ func (s *Space) trustable() error {
 		return nil
 	}
 	return exit.Failed(fmt.Errorf("server %s cannot trust the keys of %s, which are not made yet", connect.Redacted(s.req.Server), show.Path(s.req.Dir)),
-		"provision the space without --server first, and run the server on what cotalctl broker config prints")
+		"name its directory with --dir; for a new one, provision the space without --server first, "+
+			"and run the server on what cotalctl broker config prints")
 }
 
 // greet makes sure of a broker elsewhere before anything is written: that it answers, lets the directory's system credential

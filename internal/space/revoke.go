@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -31,8 +32,22 @@ type revokeTarget struct {
 	given []trust.Issued // that credential
 }
 
+// recordsNamed finds the credentials of a policy's user, whether apply or mint made them. Those of a listed user count even when expired,
+// because apply would renew them. A key that has moved to another listed user does not.
+func recordsNamed(name string, records []trust.Issued, roster *trust.Roster) []trust.Issued {
+	all, alias := append(roster.Records(), records...), name
+	for _, i := range all {
+		if i.Name == name {
+			alias = cmp.Or(i.Alias, alias)
+		}
+	}
+	return slices.DeleteFunc(all, func(i trust.Issued) bool {
+		return name == "" || i.Name != name && i.Name != alias && i.Alias != name || cmp.Or(roster.NameOf(i.User), i.Name) != i.Name
+	})
+}
+
 // findTarget resolves the argument of Revoke. A file wins over a user of the same name.
-func (s *Space) findTarget(arg string, accounts []string, records []trust.Issued) (revokeTarget, error) {
+func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) (revokeTarget, error) {
 	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
 		return revokeTarget{users: []string{arg}}, nil
 	}
@@ -49,17 +64,16 @@ func (s *Space) findTarget(arg string, accounts []string, records []trust.Issued
 		unknown = exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
 	}
 	var t revokeTarget
-	for _, i := range records {
-		if i.Name == arg && arg != "" {
-			if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
-				return t, err
-			}
-			t.users = append(t.users, i.User)
+	for _, i := range named {
+		if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
+			return t, err
 		}
+		t.users = append(t.users, i.User)
 	}
 	if t.users == nil {
 		return t, unknown
 	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
 	return t, nil
 }
 
@@ -78,11 +92,7 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	named := records
-	if m := roster.Users[arg]; m != nil && m.Newest().Expires < s.env.Now().Unix() { // apply would renew it
-		named = append(slices.Clone(records), m.Newest())
-	}
-	t, err := s.findTarget(arg, names, named)
+	t, err := s.findTarget(arg, names, recordsNamed(arg, records, roster))
 	if err != nil {
 		return nil, err
 	}
@@ -121,6 +131,11 @@ func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
 		users = append(users, r.user)
 		for _, m := range roster.Users {
 			m.Revoked = m.Revoked || r.account == m.Newest().Account && (r.user == jwt.All || r.user == m.Newest().User)
+		}
+	}
+	for _, i := range roster.Ended { // a killed apply may have been about to replace it
+		if roster.Users[i.Name] == nil && slices.Contains(t.users, i.User) {
+			roster.Users[i.Name] = &trust.Member{Issued: []trust.Issued{i}, Revoked: true}
 		}
 	}
 	if err := s.dir.WriteRoster(s.name, roster, s.env.Now()); err != nil {
@@ -222,6 +237,9 @@ func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
 	}
 	if s.signedBySystemKey(cred) {
 		return nil
+	}
+	if len(names) < len(s.topology.Accounts) && s.ownsCredential(cred, s.topology.Accounts) == nil {
+		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
 	}
 	if cred.Account == s.dir.SystemAccount() {
 		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),

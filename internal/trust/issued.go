@@ -24,7 +24,8 @@ type Issued struct {
 	Account  string   `json:"account"` // public key
 	Issuer   string   `json:"issuer"`  // public key that signed it
 	Profile  string   `json:"profile"`
-	Name     string   `json:"name,omitempty"` // of a policy's user, such as web.alice
+	Name     string   `json:"name,omitempty"`  // of a policy's user, such as web.alice
+	Alias    string   `json:"alias,omitempty"` // of a listed user: the name that mint gives to the same values
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"` // Unix seconds
 	Expires  int64    `json:"expires"`   // Unix seconds

@@ -1,8 +1,8 @@
 package trust
 
 import (
-	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"time"
@@ -14,6 +14,7 @@ import (
 type Roster struct {
 	Users map[string]*Member `json:"users"` // by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
+	InUse bool               `json:"-"`     // the space has a roster, or is to get one
 }
 
 // Member is one listed user.
@@ -38,10 +39,27 @@ func (m *Member) Add(next Issued) {
 	m.Issued = append(m.Issued, next)
 }
 
+// Admitted returns the users who were not revoked by hand.
+func (r *Roster) Admitted() map[string]*Member {
+	out := maps.Clone(r.Users)
+	maps.DeleteFunc(out, func(_ string, m *Member) bool { return m.Revoked })
+	return out
+}
+
 // End takes a user off the roster.
 func (r *Roster) End(name string) {
 	r.Ended = append(r.Ended, r.Users[name].Issued...)
 	delete(r.Users, name)
+}
+
+// NameOf returns the listed user who holds a key and was not revoked by hand, or "".
+func (r *Roster) NameOf(key string) string {
+	for name, m := range r.Users {
+		if !m.Revoked && m.Newest().User == key {
+			return name
+		}
+	}
+	return ""
 }
 
 // Records lists all credentials, expired ones too.
@@ -52,6 +70,9 @@ func (r *Roster) Records() []Issued {
 	}
 	return out
 }
+
+// LostRosterHint says what to do without a usable roster.
+const LostRosterHint = `restore spaces/NAME/users.json; or remove it and the credentials, run cotalctl revoke "*", and apply with --force`
 
 func rosterRel(space string) string { return filepath.Join("spaces", space, "users.json") }
 
@@ -67,9 +88,9 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 		err = fmt.Errorf("%s: the records of users are incomplete", d.join(rosterRel(space)))
 	}
 	if err != nil {
-		return nil, withHint(err, `restore the file; or remove it, run cotalctl revoke "*", and apply the policy again`)
+		return nil, withHint(err, LostRosterHint)
 	}
-	if !there {
+	if r.InUse = there; !there {
 		r.Users = map[string]*Member{}
 	}
 	return r, nil
@@ -77,10 +98,9 @@ func (d *Dir) Roster(space string) (*Roster, error) {
 
 // WriteRoster replaces the roster, without the ended credentials that have expired.
 func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
-	there, err := d.exists(rosterRel(space))
-	if err = errors.Join(err, checkName("space", space)); err != nil || !there && len(r.Users) == 0 {
+	if err := checkName("space", space); err != nil || !r.InUse {
 		return err
 	}
 	ended := slices.DeleteFunc(slices.Clone(r.Ended), func(i Issued) bool { return expired(i.Expires, now) })
-	return d.writeNote(rosterRel(space), Roster{r.Users, ended})
+	return d.writeNote(rosterRel(space), Roster{Users: r.Users, Ended: ended})
 }
