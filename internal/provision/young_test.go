@@ -3,7 +3,6 @@ package provision_test
 import (
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
@@ -29,11 +28,13 @@ func TestYoungAccount(t *testing.T) {
 	enable := func(c *jwt.AccountClaims) { c.Limits.JetStreamLimits = enabled }
 	other.UpdateAccount(t, w.accounts["main"], enable)
 	refused := make(chan struct{})
-	once := sync.OnceFunc(func() { close(refused) })
 	nc := other.Connect(t, w.accounts["main"].User(t, jwt.Permissions{}))
 	if _, err := nc.Subscribe(">", func(m *nats.Msg) {
 		if strings.Contains(string(m.Data), `"err_code":10039`) {
-			once()
+			// While ">" is subscribed, a request that no stream hears yet times out instead of getting "no responders".
+			if m.Sub.Unsubscribe() == nil && nc.Flush() == nil {
+				close(refused)
+			}
 		}
 	}); err != nil {
 		t.Fatal(err)
