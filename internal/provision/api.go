@@ -137,11 +137,19 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 // api calls one JetStream API subject ("STREAM.INFO.x") and decodes its answer into out. The leader of JetStream may not have acted on a new
 // account yet that every server holds: it answers that JetStream is not enabled for it, has done nothing, and is asked again.
 func (c *Conn) api(ctx context.Context, tail string, body, out any) error {
+	return c.retry(ctx, func(ctx context.Context) (bool, error) {
+		err := c.call(ctx, tail, body, out)
+		return isCode(err, codeNotForAccount), err
+	})
+}
+
+// retry repeats an attempt while it asks for that, within the connection's timeout.
+func (c *Conn) retry(ctx context.Context, attempt func(context.Context) (again bool, err error)) error {
 	ctx, stop := context.WithTimeout(ctx, c.nc.Opts.Timeout)
 	defer stop()
 	for {
-		err := c.call(ctx, tail, body, out)
-		if !isCode(err, codeNotForAccount) {
+		again, err := attempt(ctx)
+		if !again {
 			return err
 		}
 		select {
@@ -213,7 +221,11 @@ func (c *Conn) del(ctx context.Context, bucket, key string, over *row) error {
 
 func (c *Conn) write(ctx context.Context, bucket, key string, value []byte, header nats.Header) error {
 	subject := "$KV." + bucket + "." + key
-	reply, err := c.request(ctx, &nats.Msg{Subject: subject, Data: value, Header: header})
+	var reply *nats.Msg
+	err := c.retry(ctx, func(ctx context.Context) (again bool, err error) {
+		reply, err = c.request(ctx, &nats.Msg{Subject: subject, Data: value, Header: header})
+		return errors.Is(err, nats.ErrNoResponders), err // this server may not have heard of a new bucket yet
+	})
 	if err != nil {
 		return err
 	}
