@@ -43,7 +43,7 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
 	profile, name, _ := strings.Cut(f.Name, ".")
 	test := contract.Test{User: f.Name, Profile: profile}
-	known := ownProfiles(c)
+	known := contract.DeclaredProfiles(c)
 	if !slices.Contains(known, profile) {
 		f.Key.Fail(fmt.Sprintf("test %s: profile %q is not declared", f.Name, profile), "", "",
 			cmp.Or(source.Suggest(profile, known), "write PROFILE or PROFILE.USER with one of "+strings.Join(known, ", ")))

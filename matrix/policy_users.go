@@ -53,18 +53,13 @@ func profileOfUsers(group source.Field, c *contract.Contract) *contract.Profile 
 	switch p := c.Profiles[group.Name]; {
 	case p == nil || p.Builtin:
 		group.Key.Fail(fmt.Sprintf("users: profile %q is not declared", group.Name), "", "",
-			cmp.Or(source.Suggest(group.Name, ownProfiles(c)), "write users: {PROFILE: [alice, bob]}"))
+			cmp.Or(source.Suggest(group.Name, contract.DeclaredProfiles(c)), "write users: {PROFILE: [alice, bob]}"))
 	case topology.Account(p.Name, p.Home) == contract.SystemAccount:
 		group.Key.Fail("users: profile "+p.Name+" is in the system account", "", "", "make its credentials with cotalctl mint")
 	default:
 		return p
 	}
 	return nil
-}
-
-// ownProfiles names the profiles that the policy declares.
-func ownProfiles(c *contract.Contract) []string {
-	return slices.DeleteFunc(contract.SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
 }
 
 // listedUsers reads [alice, bob] as {alice: {}, bob: {}}.

@@ -14,13 +14,7 @@ import (
 
 // printPolicyCheck reports a policy that loads and compiles.
 func printPolicyCheck(a *app, c *contract.Contract) {
-	var own []string
-	for _, p := range contract.Sorted(c.Profiles) {
-		if !p.Builtin {
-			own = append(own, p.Name)
-		}
-	}
-	fmt.Fprintf(a.stdout, "%s: ok: profiles %s\n", c.Name, strings.Join(own, ", "))
+	fmt.Fprintf(a.stdout, "%s: ok: profiles %s\n", c.Name, strings.Join(contract.DeclaredProfiles(c), ", "))
 	if len(c.Tests) > 0 {
 		fmt.Fprintf(a.stdout, "%s: %s passed\n", c.Name, describe.Count(len(c.Tests), "test"))
 	}

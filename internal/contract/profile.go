@@ -1,6 +1,7 @@
 package contract
 
 import (
+	"slices"
 	"strings"
 	"time"
 )
@@ -51,6 +52,11 @@ type Profile struct {
 	SourceNetworks []string // CIDR blocks; empty: any address
 
 	Cite string
+}
+
+// DeclaredProfiles returns the sorted names of the profiles that are not built in.
+func DeclaredProfiles(c *Contract) []string {
+	return slices.DeleteFunc(SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
 }
 
 // InboxFamily is a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It is "" where the profile has no Inbox, or

@@ -51,7 +51,7 @@ func LoadContract(name string) (*contract.Contract, error) {
 func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	p, ok := c.Profiles[name]
 	if !ok {
-		names := slices.DeleteFunc(contract.SortedKeys(c.Profiles), func(n string) bool { return c.Profiles[n].Builtin })
+		names := contract.DeclaredProfiles(c)
 		return nil, exit.Usage(fmt.Errorf("profile is not declared by %s, got %q, want one of %s", c.Name, name, strings.Join(names, ", ")),
 			source.Suggest(name, names))
 	}
