@@ -2,34 +2,32 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strings"
 
-	"github.com/alecthomas/kong"
-
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type applyCmd struct {
-	File  string   `arg:"" help:"Policy file." placeholder:"FILE"`
-	Yes   bool     `short:"y" help:"Apply without asking."`
-	Force bool     `help:"With --yes: also apply settings that can delete stored messages, or take out more than half of the users."`
-	Out   string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
-	Renew []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
-	Adopt []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
-	Creds string   `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
+	Yes      bool     `short:"y" help:"Apply without asking."`
+	Force    bool     `help:"With --yes: also apply settings that can delete stored messages, or take out more than half of the users."`
+	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
+	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
+	Adopt    []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
+	Creds    string   `type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
+	Previous bool     `help:"Return to the policy that the last change replaced."`
 	planFlags
 	dirFlag
+	nscFlags
+	confFlags
 	serverFlags
 	fitFlags
 }
@@ -41,17 +39,21 @@ func (applyCmd) Help() string {
 }
 
 func (c *applyCmd) Run(a *app) error {
-	req, err := c.load(a)
+	into, err := c.target(a)
+	if err != nil {
+		return err
+	}
+	req, err := c.load(a, into)
 	if err != nil {
 		return err
 	}
 	req.PlanOnly = c.Plan || !c.Yes
-	plan, err := c.attempt(a, req, nil)
+	plan, err := c.attempt(a, into, req, nil)
 	if err == nil && plan.Pending() && !c.Plan && !c.Yes {
-		// The directory is not locked while the question is open, so the plan is made again after the answer.
+		// The target is not locked while the question is open, so the plan is made again after the answer.
 		if err = c.confirm(a, plan); err == nil {
 			req.PlanOnly = false
-			plan, err = c.attempt(a, req, plan)
+			plan, err = c.attempt(a, into, req, plan)
 		}
 	}
 	if plan != nil && c.json() {
@@ -60,45 +62,14 @@ func (c *applyCmd) Run(a *app) error {
 	return err
 }
 
-// load reads the flags and the policy, which must compile and pass its tests and its audit.
-func (c *applyCmd) load(a *app) (req space.ApplyRequest, err error) {
-	if err := c.fitFlags.check(a); err != nil {
-		return req, err
-	}
-	if req.Request, err = c.request(c.Dir, ""); err != nil {
-		return req, err
-	}
-	fit := c.fitFlags.before(a, "apply", c.Timeout)
-	if c.Out == "" || c.Out == "-" {
-		return req, exit.Usage(fmt.Errorf("--out, got %q, want a directory", c.Out), "credentials are never printed")
-	}
-	req.Creds, req.Fit, req.Adopt = c.Creds, &fit, c.Adopt
-	req.Out, req.Renew, req.Force = show.Path(kong.ExpandPath(c.Out)), c.Renew, c.Force
-	if req.Text, err = a.files.Read(c.File, source.MaxBytes); err != nil {
-		return req, exit.Failed(err, "apply takes a policy file; cotalctl init policy.yaml writes one")
-	}
-	if req.Policy, err = matrix.ParsePolicy(c.File, req.Text); err != nil {
-		return req, err
-	}
-	if err := compiles(req.Policy); err != nil {
-		return req, err
-	}
-	if err := cmp.Or(apply.CheckUsers(req.Policy), apply.RunTests(req.Policy)); err != nil {
-		return req, err
-	}
-	return req, apply.Audit(req.Policy, a.now())
-}
-
 // attempt makes a plan and, unless the request is PlanOnly, applies it. confirmed is the plan that the user agreed to, if any.
-func (c *applyCmd) attempt(a *app, req space.ApplyRequest, confirmed *apply.Plan) (*apply.Plan, error) {
-	env := a.env()
-	env.Applied = nil // the plan names the steps
-	rollout, err := space.PlanApply(env, req)
+func (c *applyCmd) attempt(a *app, into target.Target, req target.Request, confirmed *apply.Plan) (*apply.Plan, error) {
+	rollout, err := into.Plan(req)
 	if err != nil {
 		return nil, err
 	}
 	defer rollout.Close()
-	plan := rollout.Plan
+	plan := rollout.Plan()
 	if confirmed == nil && !c.json() {
 		printLines(a.stdout, plan.Lines()...)
 	}
@@ -108,13 +79,16 @@ func (c *applyCmd) attempt(a *app, req space.ApplyRequest, confirmed *apply.Plan
 	if plan.Pending() {
 		err := rollout.Apply()
 		if !c.json() {
-			printLines(a.stdout, plan.Files(req.Out)...)
+			printLines(a.stdout, plan.Files(string(req.Out))...)
+			showPasswords(a.stdout, plan)
 		}
 		if err != nil {
 			return plan, err
 		}
 	}
-	err = rollout.Conclude()
+	if err = rollout.Conclude(); err == nil && !c.Plan {
+		err = target.State{Home: into.Home(), Policy: plan.Policy}.Settle()
+	}
 	if !c.json() && len(plan.With(apply.Unmet)) == 0 {
 		printLines(a.stdout, plan.Outcome(c.noServer(a)))
 	}
@@ -124,6 +98,10 @@ func (c *applyCmd) attempt(a *app, req space.ApplyRequest, confirmed *apply.Plan
 func (c *applyCmd) noServer(a *app) string {
 	switch {
 	case c.Offline:
+		return "no server was told: run it again with --server URL"
+	case c.Conf != "":
+		return "no server was told: start it, then run apply again"
+	case c.Nsc != "":
 		return "no server was told: run it again with --server URL"
 	case a.given["dir"]:
 		return "no server was told: cotalctl broker run --dir " + show.Arg(c.Dir) + " starts one"
@@ -186,6 +164,15 @@ func canAnswer(stdin io.Reader) bool {
 	info, _ := f.Stat()
 	null, _ := os.Stat(os.DevNull)
 	return !os.SameFile(info, null)
+}
+
+// showPasswords prints new passwords where a person reads them, and never into a file or a log.
+func showPasswords(w io.Writer, plan *apply.Plan) {
+	for _, cred := range plan.Written {
+		if cred.Password != "" && isTerminal(w) {
+			fmt.Fprintf(w, "password of %s, shown once: %s\n", cred.User, cred.Password)
+		}
+	}
 }
 
 // printLines prints lines that may hold names which a server sent.

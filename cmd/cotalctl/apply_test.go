@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -188,19 +189,29 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 	})
 }
 
-// stopAt applies a policy and stops after so many writes, as a kill would. It reports whether there were that many.
-func (p policyDir) stopAt(steps int, policy string) bool {
+// request is for the policy shop, as the command would make it.
+func (p policyDir) request(policy string) target.Request {
 	text := []byte("policy: shop\n" + policy)
 	c, err := matrix.ParsePolicy("policy.yaml", text)
 	p.check(err)
+	return target.Request{Policy: c, Text: text, Out: target.Out(p.out()), Timeout: patience,
+		Context: bounded(p), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
+}
+
+func (p policyDir) stopAt(steps int, policy string) bool {
+	return p.stopIn(space.Target{Dir: p.dir}, p.request(policy), steps)
+}
+
+// stopIn applies a policy and stops after so many writes, as a kill would. It reports whether there were that many.
+func (p policyDir) stopIn(into target.Target, req target.Request, steps int) bool {
 	stop := errors.New("stopped")
-	env := &space.Env{Context: bounded(p), Now: time.Now, Rand: rand.Reader, Notes: io.Discard, Wrote: func(string) error {
+	req.Wrote = func(string) error {
 		if steps--; steps <= 0 {
 			return stop
 		}
 		return nil
-	}}
-	r, err := space.PlanApply(env, space.ApplyRequest{Request: space.Request{Dir: p.dir, Timeout: patience}, Policy: c, Text: text, Out: p.out()})
+	}
+	r, err := into.Plan(req)
 	if err == nil {
 		defer r.Close()
 		err = r.Apply()
@@ -271,5 +282,21 @@ func TestApplyOnACluster(t *testing.T) {
 		if info.Config.Replicas != want {
 			t.Errorf("%s: got %d replicas, want %d", name, info.Config.Replicas, want)
 		}
+	}
+}
+
+func TestApplyFinishesAStoppedReturn(t *testing.T) {
+	t.Parallel()
+	const first, second = "profiles: {web: {publish: a}}", "profiles: {web: {publish: b}}"
+	p := newPolicyDir(t)
+	p.apply(0, first, "--yes")
+	for step, more := 1, true; more; step++ {
+		p.apply(0, second, "--yes")
+		req := p.request(first)
+		req.Returning = true
+		more = p.stopIn(space.Target{Dir: p.dir}, req, step)
+		p.apply(0, second, "--previous --yes")
+		p.apply(0, first, "--plan", "nothing to do")
+		p.apply(0, first, "--previous --plan", `^\+ web +publish b`)
 	}
 }

@@ -1,9 +1,7 @@
 package main
 
 import (
-	"crypto/rand"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,7 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 func (p policyDir) out() string { return p.dir + "-creds" }
@@ -103,17 +100,15 @@ func TestApplyRenewsInTheLastThird(t *testing.T) {
 		day, revocations int
 		renewed          []string
 	}{{19, 1, nil}, {21, 1, []string{"web.alice"}}, {22, 1, nil}, {60, 0, []string{"web.alice"}}, {90, 0, []string{"web.alice"}}} {
-		text := fmt.Appendf(nil, "policy: shop\n"+policy, tt.day) // a revocation leaves only with another change of the account
-		c, err := matrix.ParsePolicy("policy.yaml", text)
-		p.check(err)
-		env := &space.Env{Context: t.Context(), Now: func() time.Time { return time.Now().AddDate(0, 0, tt.day) }, Rand: rand.Reader, Notes: io.Discard}
-		r, err := space.PlanApply(env, space.ApplyRequest{Request: space.Request{Dir: p.dir, Timeout: patience}, Policy: c, Text: text, Out: p.out()})
+		req := p.request(fmt.Sprintf(policy, tt.day)) // a revocation leaves only with another change of the account
+		req.Now = func() time.Time { return time.Now().AddDate(0, 0, tt.day) }
+		r, err := space.Target{Dir: p.dir}.Plan(req)
 		p.check(err)
 		err = r.Apply()
 		r.Close()
 		p.check(err)
 		var renewed []string
-		for _, w := range r.Plan.Written {
+		for _, w := range r.Plan().Written {
 			renewed = append(renewed, w.User)
 		}
 		if diff := cmp.Diff(tt.renewed, renewed); diff != "" {

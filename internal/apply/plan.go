@@ -71,6 +71,9 @@ type Credential struct {
 	File    string `json:"file"`
 	Inbox   string `json:"inbox"`   // the prefix that its client must set
 	Expires int64  `json:"expires"` // Unix seconds
+
+	// Password is a new password, which is shown once on a terminal.
+	Password string `json:"-"`
 }
 
 // Plan is what applying a policy changes, and what came of it.

@@ -214,8 +214,13 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
 	},
+	"internal/apply/target": {
+		may: []string{"compile", "internal/apply", "internal/contract", "internal/exit", "internal/provision", "internal/shape", "internal/show",
+			"internal/source", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
+		never: map[string]string{opa: whyNoOPA},
+	},
 	"internal/space": {
-		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/describe", "internal/shape",
+		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
 			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver,
 			"golang.org/x/sync/errgroup"},
@@ -285,7 +290,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
 		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
-		"internal/apply", "internal/audittest", "internal/page", "internal/mutants"}},
+		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", nil},

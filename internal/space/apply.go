@@ -10,83 +10,73 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// ApplyRequest asks for a policy to be put into force in the space of its name.
-type ApplyRequest struct {
-	Request
-	Policy *contract.Contract
-	Text   []byte   // that Policy was loaded from
-	Adopt  []string // stores to take over, as the policy names them
-	Out    string   // directory for the credentials of listed users
-	Renew  []string // users, or profiles, whose credentials are replaced
-	Force  bool     // a profile in Renew includes its users who were revoked by hand, and a lost roster is started again
+// Target is a directory as the target of apply. A policy goes into the space of its name.
+type Target struct {
+	Dir string
+	Fit *FitRequest
 }
+
+// Home implements target.Target.
+func (t Target) Home() string { return filepath.Join(t.Dir, "spaces") }
 
 // Rollout is the plan of a policy for a directory, which stays locked until Close.
 type Rollout struct {
-	Plan *apply.Plan
-
+	plan    *apply.Plan
+	req     target.Request
+	state   target.State
 	s       *Space
-	text    []byte
 	old     *contract.Contract // the policy as last applied; nil if there is none
 	diff    []apply.Item       // from old to the new policy
 	issued  []trust.Issued     // credentials that the accounts admit
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
-	stores  *provision.Plan
+	stores  *target.Stores
 
-	out     string
-	renew   []string
-	force   bool
 	roster  *trust.Roster
 	due     []contract.User // who gets a credential
 	orders  []userOrder     // one for each of due
 	written []apply.Credential
 }
 
-// PlanApply compares a policy with a directory and its servers. Unless the request is PlanOnly, a missing directory is made.
-func PlanApply(env *Env, req ApplyRequest) (*Rollout, error) {
-	s := &Space{env: env, req: req.Request, name: req.Policy.Name, contract: req.Policy, applying: true}
+// Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
+func (t Target) Plan(req target.Request) (target.Rollout, error) {
+	s := &Space{name: req.Policy.Name, contract: req.Policy, applying: true,
+		env: &Env{Context: req.Context, Now: req.Now, Rand: req.Rand, Notes: req.Notes, Wrote: req.Wrote},
+		req: Request{Dir: t.Dir, Fit: t.Fit, Server: req.Server, Offline: req.Offline, Creds: req.Creds, Options: req.Options,
+			Timeout: req.Timeout, PlanOnly: req.PlanOnly}}
 	s.topology, _ = s.contract.Topology("")
-	target := show.Path(req.Dir)
-	if isVacant(req.Dir) {
-		target += " (new, with an operator of its own)"
+	where := show.Path(t.Dir)
+	if isVacant(t.Dir) {
+		where += " (new, with an operator of its own)"
 	}
-	r := &Rollout{Plan: apply.NewPlan(s.name, target), s: s, text: req.Text, out: req.Out, renew: req.Renew, force: req.Force}
-	adopt, err := r.adopted(req.Adopt)
-	if err = errors.Join(err, checkRenew(req.Renew, s.contract), CheckName(s.contract, s.name), s.trustable()); err != nil {
+	r := &Rollout{plan: apply.NewPlan(s.name, where), s: s, req: req, state: target.State{Home: t.Home(), Policy: s.name}}
+	if err := errors.Join(CheckName(s.contract, s.name), s.trustable()); err != nil {
 		return nil, err
 	}
-	stores := func() error { return r.planStores(adopt) }
-	if err := inTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem, stores,
-		r.checkConsumers, r.planRecord); err != nil {
+	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem,
+		r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
 	}
 	return r, nil
 }
 
-// inTurn runs steps until one fails.
-func inTurn(steps ...func() error) error {
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// Plan implements target.Rollout.
+func (r *Rollout) Plan() *apply.Plan { return r.plan }
 
 // Close unlocks the directory and ends the connections.
 func (r *Rollout) Close() {
 	for _, key := range r.newKeys {
 		key.Wipe()
 	}
+	r.stores.Close()
 	r.s.Close()
 }
 
@@ -117,7 +107,7 @@ func (r *Rollout) readRecord() error {
 		}
 	}
 	r.diff = apply.Diff(r.old, s.contract)
-	r.Plan.Add(apply.Notes(r.old, s.contract)...)
+	r.plan.Add(apply.Notes(r.old, s.contract)...)
 	return r.keepAccounts()
 }
 
@@ -146,7 +136,7 @@ func (r *Rollout) noteOthers() error {
 	}
 	others, err := s.dir.Spaces()
 	if others = slices.DeleteFunc(others, func(name string) bool { return name == s.name }); len(others) > 0 {
-		r.Plan.Warn(apply.Note, apply.KindPolicy, s.name, "new beside "+apply.Names(others)+
+		r.plan.Warn(apply.Note, apply.KindPolicy, s.name, "new beside "+apply.Names(others)+
 			", whose credentials stay valid and whose streams are not taken over")
 	}
 	return err
@@ -160,20 +150,42 @@ func (r *Rollout) connect() error {
 		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
 			"stop that broker and start it here, or name it with --server")
 	}
-	return inTurn(r.s.start, r.s.heard, r.s.beFit, r.s.greet)
+	return target.InTurn(r.s.start, r.s.heard, r.s.beFit, r.s.greet)
+}
+
+func (r *Rollout) planStores() (err error) {
+	s, sp := r.s, r.s.space()
+	offline := s.dir == nil || s.broker != nil // only the directory's own stores change
+	sp.Adopt, sp.Single, sp.Servers = r.req.Adopt, offline, len(s.servers)
+	r.stores = &target.Stores{Plan: r.plan, Old: r.old, Space: sp}
+	if offline {
+		if r.stores.Fleeting, err = s.inMemory(); err != nil {
+			return err
+		}
+	}
+	var fresh []string
+	for _, acc := range s.accounts {
+		if acc.fresh {
+			fresh = append(fresh, acc.name)
+		}
+	}
+	if err = r.stores.Compare(s.env.Context, fresh); err == nil && !r.stores.Exist() {
+		s.info.Replicas = sp.Replicas
+	}
+	return err
 }
 
 // planRecord adds what changes in the directory alone.
 func (r *Rollout) planRecord() error {
-	if r.Plan.Pending() {
+	if r.plan.Pending() {
 		return nil
 	}
 	if len(r.diff) > 0 {
-		r.Plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "only the directory's copy of the policy changes")
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "only the directory's copy of the policy changes")
 	}
 	done, err := r.s.configured()
 	if err == nil && !done {
-		r.Plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "server.conf is out of date: written again")
+		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "server.conf is out of date: written again")
 	}
 	return err
 }
@@ -182,16 +194,13 @@ func (r *Rollout) planRecord() error {
 // policy is replaced, and a key is on record, where mint finds it, only after its account and seed are written.
 func (r *Rollout) Apply() error {
 	s := r.s
-	if refused := r.stores.Refused(); len(refused) > 0 {
-		return &provision.RefusedError{Actions: refused}
-	}
 	log := func() error { return s.fitness.record("") }
-	policy := func() error { return s.dir.WritePolicy(s.name, r.text) }
-	stores := func() error { return r.stores.Apply(s.env.Context, s.env.applied) }
+	policy := func() error { return r.state.Record(r.req) }
+	stores := func() error { return r.stores.Apply(s.env.Context) }
 	system := func() error { return s.applySystem(r.system) }
-	err := inTurn(r.prepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord, s.writeConfig, s.recordServers,
+	err := target.InTurn(r.prepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord, s.writeConfig, s.recordServers,
 		r.push, r.issueUsers, system, stores)
-	r.Plan.Applied = err == nil
+	r.plan.Applied = err == nil
 	return err
 }
 
@@ -242,12 +251,12 @@ func (r *Rollout) push() error {
 // or if a consumer delivers more than the policy grants.
 func (r *Rollout) Conclude() error {
 	s := r.s
-	if r.Plan.Applied { // clients had the old grants until the push
-		if err := r.checkConsumers(); err != nil {
+	if r.plan.Applied {
+		if err := r.stores.CheckConsumers(s.env.Context); err != nil {
 			return err
 		}
 	}
-	r.Plan.Servers = append(r.Plan.Servers, s.told()...)
+	r.plan.Servers = append(r.plan.Servers, s.told()...)
 	if len(s.servers) > 0 {
 		others, err := s.untold()
 		if err != nil {
@@ -256,11 +265,7 @@ func (r *Rollout) Conclude() error {
 		if len(others) > 0 {
 			return s.notTold(others)
 		}
-		r.Plan.Counted = true
+		r.plan.Counted = true
 	}
-	if unmet := r.Plan.With(apply.Unmet); len(unmet) > 0 {
-		return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for consumer %s", apply.Names(unmet)),
-			"have its client update the filter, or delete it with nats consumer rm STREAM NAME; then run apply again")
-	}
-	return nil
+	return r.stores.Unmet()
 }

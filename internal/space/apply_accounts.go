@@ -39,12 +39,12 @@ func (r *Rollout) planAccounts() error {
 			return strings.HasPrefix(line, "signing_keys") || strings.HasPrefix(line, "revocations")
 		})
 		if acc.stale && len(rest) > 0 {
-			r.Plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
-		} else if (acc.change != trust.None || acc.stale) && !r.Plan.Pending() {
-			r.Plan.Warn(apply.Repair, apply.KindAccount, label, "the account is set back: "+apply.Names(s.accountActions(acc)[0].Diff))
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
+		} else if (acc.change != trust.None || acc.stale) && !r.plan.Pending() {
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is set back: "+apply.Names(s.accountActions(acc)[0].Diff))
 		}
 		if slices.ContainsFunc(acc.kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
-			r.Plan.Warn(apply.Note, apply.KindAccount, label, "somebody added a signing key, whose users the policy does not bind: left alone")
+			r.plan.Warn(apply.Note, apply.KindAccount, label, "somebody added a signing key, whose users the policy does not bind: left alone")
 		}
 	}
 	return nil
@@ -58,7 +58,7 @@ func (r *Rollout) planSystem() (err error) {
 	for _, a := range r.system.actions {
 		_, name, _ := strings.Cut(a.Name, "/")
 		if !r.edited(apply.KindProfile, name) {
-			r.Plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
+			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
 		}
 		users := r.credentials(func(i trust.Issued) bool { return i.Profile == name && r.s.signedBySystemKey(i) })
 		if a.Action != provision.Update {
@@ -79,12 +79,12 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 			out = append(out, claims)
 		}
 		if err != nil || claims.IssuedAt < acc.had.Claims.IssuedAt {
-			r.Plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name), "a server does not hold the policy as last applied: pushed")
+			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name), "a server does not hold the policy as last applied: pushed")
 			continue
 		}
 		for _, k := range r.s.info.Scoped {
 			for _, edit := range scopeEdits(userScope(acc.had.Claims, k.Key), userScope(claims, k.Key)) {
-				r.Plan.Warn(apply.Repair, apply.KindProfile, k.Profile,
+				r.plan.Warn(apply.Repair, apply.KindProfile, k.Profile,
 					fmt.Sprintf("somebody %s: set back; the profile is at %s", edit, r.s.contract.Profiles[k.Profile].Pos))
 			}
 		}
@@ -105,7 +105,7 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 			return err
 		}
 		if edits := scopeEdits(had, next); len(edits) > 0 && !r.edited(apply.KindProfile, k.Profile) {
-			r.Plan.Warn(apply.Change, apply.KindProfile, k.Profile, "changes with the rest of the policy: "+apply.Names(edits))
+			r.plan.Warn(apply.Change, apply.KindProfile, k.Profile, "changes with the rest of the policy: "+apply.Names(edits))
 		}
 		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return len(scopeEdits(next, userScope(c, k.Key))) > 0 }) {
 			changed[k.Key] = k.Profile
@@ -119,7 +119,7 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 	for _, i := range live {
 		if profile := changed[i.Issuer]; profile != "" && !seen[i.User] {
 			seen[i.User] = true
-			r.Plan.Reconnect[profile]++
+			r.plan.Reconnect[profile]++
 		}
 	}
 	return err

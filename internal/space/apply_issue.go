@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -137,7 +138,7 @@ func (r *Rollout) issueUsers() (err error) {
 			return err
 		}
 	}
-	return inTurn(r.writeRoster, func() error { return r.writeFiles(files) }, r.removeEndedFiles)
+	return target.InTurn(r.writeRoster, func() error { return r.writeFiles(files) }, r.removeEndedFiles)
 }
 
 // issueUser returns the text of the user's file.

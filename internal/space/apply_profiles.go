@@ -26,7 +26,7 @@ func (r *Rollout) planProfiles() error {
 			item.Text = "profile removed: " + describe.Count(n, "credential") + " will be refused for good"
 		}
 		if item.Kind == apply.KindProfile || item.Kind == apply.KindPolicy {
-			r.Plan.Add(item)
+			r.plan.Add(item)
 		}
 	}
 	r.planFull()
@@ -91,7 +91,7 @@ func (r *Rollout) credentials(match func(trust.Issued) bool) []trust.Issued {
 // reissue says that credentials must be replaced, if there are any and their profile still exists.
 func (r *Rollout) reissue(creds []trust.Issued, ended bool, reason string) {
 	if len(creds) > 0 && r.s.contract.Profiles[creds[0].Profile] != nil {
-		r.Plan.Reissue = append(r.Plan.Reissue, apply.Reissue{Profile: creds[0].Profile, Credentials: len(creds), Ended: ended, Reason: reason})
+		r.plan.Reissue = append(r.plan.Reissue, apply.Reissue{Profile: creds[0].Profile, Credentials: len(creds), Ended: ended, Reason: reason})
 	}
 }
 
@@ -193,7 +193,7 @@ func (r *Rollout) ensureKey(p *contract.Profile) error {
 	var probs contract.Problems
 	if _, err := s.template(k, nil); errors.As(err, &probs) {
 		if r.edited(apply.KindProfile, p.Name) {
-			r.Plan.Warn(apply.Note, apply.KindProfile, p.Name, "gets full credentials, to be handed out again after each change: "+
+			r.plan.Warn(apply.Note, apply.KindProfile, p.Name, "gets full credentials, to be handed out again after each change: "+
 				probs[0].Pos.String()+" cannot be a template")
 		}
 		return nil
@@ -207,7 +207,7 @@ func (r *Rollout) ensureKey(p *contract.Profile) error {
 	k.Key, r.newKeys = public, append(r.newKeys, key)
 	s.info = s.info.WithScoped(k.Name, &k)
 	if !r.edited(apply.KindProfile, p.Name) {
-		r.Plan.Warn(apply.Repair, apply.KindProfile, p.Name, "gets a new signing key")
+		r.plan.Warn(apply.Repair, apply.KindProfile, p.Name, "gets a new signing key")
 	}
 	return nil
 }

@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -27,28 +27,13 @@ type userPlan struct {
 	items    []apply.Item
 }
 
-// checkRenew refuses a name after --renew that stands for no listed user.
-func checkRenew(names []string, c *contract.Contract) error {
-	var known []string
-	for _, u := range c.Users {
-		known = append(known, u.Name, u.Profile)
-	}
-	for _, name := range names {
-		if !slices.Contains(known, name) {
-			return exit.Usage(fmt.Errorf("--renew, got %q, want a user or profile that is listed under users", name),
-				cmp.Or(source.Suggest(name, known), "a user is named with its profile, as in web.alice"))
-		}
-	}
-	return nil
-}
-
 // planUsers decides who gets a credential and whose are revoked. It edits the roster, which is written only by Apply.
 func (r *Rollout) planUsers() error {
 	p := &userPlan{Rollout: r, accounts: map[string]*trust.Account{}, revoked: map[string][]jwt.RevocationList{}, outdated: map[string]bool{}}
 	if err := p.read(); err != nil {
 		return err
 	}
-	if !r.roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.force {
+	if !r.roster.InUse && r.old != nil && len(r.old.Users) > 0 && !r.req.Force {
 		return exit.Refused(errors.New("users.json is missing, so the listed users' credentials cannot be revoked"), trust.LostRosterHint)
 	}
 	r.roster.InUse = r.roster.InUse || len(r.s.contract.Users) > 0
@@ -56,7 +41,7 @@ func (r *Rollout) planUsers() error {
 	if r.s.contract.Users != nil {
 		p.removeUnlisted()
 	} else if n := len(r.roster.Admitted()); n > 0 {
-		r.Plan.Warn(apply.Note, apply.KindPolicy, r.s.name, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+		r.plan.Warn(apply.Note, apply.KindPolicy, r.s.name, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
 	}
 	for _, u := range r.s.contract.Users {
 		if p.needsCredential(u) {
@@ -64,8 +49,8 @@ func (r *Rollout) planUsers() error {
 		}
 	}
 	p.revokeEnded()
-	r.Plan.Add(p.items...)
-	return inTurn(r.tryIssuing, r.checkFiles)
+	r.plan.Add(p.items...)
+	return target.InTurn(r.tryIssuing, r.checkFiles)
 }
 
 func (p *userPlan) read() (err error) {
@@ -112,7 +97,7 @@ func (p *userPlan) reviewRoster() {
 			m.Revoked, p.barred[newest.User] = true, name
 		case p.outdated[newest.User] && p.s.contract.Users == nil: // else it would look revoked by hand afterwards
 			p.roster.End(name)
-		case slices.ContainsFunc(p.Plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
+		case slices.ContainsFunc(p.plan.Reissue, func(r apply.Reissue) bool { return r.Profile == newest.Profile && !r.Ended }):
 			m.Digest = ""
 		}
 	}
@@ -143,14 +128,14 @@ func (p *userPlan) removeUnlisted() {
 		p.say(apply.Remove, apply.Change, name, "revoked")
 	}
 	if 2*len(gone) > before {
-		p.Plan.Warn(apply.Revokes, apply.KindPolicy, p.s.name, fmt.Sprintf("takes out %d of %s", len(gone), describe.Count(before, "user")))
+		p.plan.Warn(apply.Revokes, apply.KindPolicy, p.s.name, fmt.Sprintf("takes out %d of %s", len(gone), describe.Count(before, "user")))
 	}
 }
 
 // needsCredential plans one listed user.
 func (p *userPlan) needsCredential(u contract.User) bool {
 	m := p.roster.Users[u.Name]
-	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.renew, u.Name) {
+	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.req.Renew, u.Name) {
 		p.say(apply.Look, apply.Refused, u.Name, "refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
 		return false
 	}
@@ -159,7 +144,7 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 		return true
 	}
 	reason := p.whyReplaced(u, m)
-	if slices.Contains(p.renew, u.Name) || slices.Contains(p.renew, u.Profile) && (!m.Revoked || p.force) {
+	if slices.Contains(p.req.Renew, u.Name) || slices.Contains(p.req.Renew, u.Profile) && (!m.Revoked || p.req.Force) {
 		if reason = "--renew"; m.Revoked {
 			reason += ", although it was revoked by hand"
 		}
@@ -204,7 +189,7 @@ func (p *userPlan) whyRenewed(u contract.User, m *trust.Member) string {
 	case !p.recorded(newest.Issuer) && newest.Issuer != p.accounts[newest.Account].Signing:
 		return "the account has a new signing key"
 	}
-	if text, err := readCredential(p.fileOf(u)); err != nil || digest(text) != m.Digest {
+	if text, err := target.ReadFile(p.fileOf(u)); err != nil || digest(text) != m.Digest {
 		return "the file is missing or out of date"
 	}
 	return ""

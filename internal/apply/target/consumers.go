@@ -1,23 +1,25 @@
-package space
+package target
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// checkConsumers adds the consumers that deliver more than the policy grants, in place of those found before.
-func (r *Rollout) checkConsumers() error {
-	s := r.s
-	declared, err := shape.Declare(s.contract, s.topology, s.name, 1)
+// CheckConsumers adds the consumers that deliver more than the policy grants, in place of those found before.
+// Clients have their old grants until the servers are told, so a target calls it again after that.
+func (s *Stores) CheckConsumers(ctx context.Context) error {
+	declared, err := shape.Declare(s.Space.Contract, s.Space.Topology, s.Space.Name, 1)
 	if err != nil {
 		return err
 	}
 	planned := map[[2]string]provision.Action{}
-	for _, a := range r.stores.Actions {
+	for _, a := range s.steps.Actions {
 		planned[[2]string{a.Account, a.Name}] = a
 	}
 	var found []apply.Item
@@ -26,7 +28,7 @@ func (r *Rollout) checkConsumers() error {
 		if store == nil || store.Actual == nil {
 			continue
 		}
-		configs, err := s.session.Consumers(s.env.Context, stream.Account, stream.Name)
+		configs, err := s.session.Consumers(ctx, stream.Account, stream.Name)
 		if err != nil {
 			// An error that a busy or broken consumer causes must not keep grants from being taken away.
 			found = append(found, apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: stream.Name, Effect: apply.Unmet,
@@ -36,16 +38,16 @@ func (r *Rollout) checkConsumers() error {
 		if store.Actual["sources"] != nil || store.Actual["subject_transform"] != nil {
 			stored = nil
 		}
-		readers := apply.NewReaders(s.contract, stream.ID, stream.Account, stored)
+		readers := apply.NewReaders(s.Space.Contract, stream.ID, stream.Account, stored)
 		for _, config := range configs {
 			if c := existingConsumer(declared, stream, config); planned[[2]string{stream.Account, c.Name}].Action != provision.Update {
 				found = append(found, readers.Exceeds(c)...)
 			}
 		}
 	}
-	r.Plan.Items = slices.DeleteFunc(r.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
-	r.Plan.Add(found...)
-	return s.env.Context.Err()
+	s.Plan.Items = slices.DeleteFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && i.Kind == apply.KindConsumer })
+	s.Plan.Add(found...)
+	return ctx.Err()
 }
 
 func existingConsumer(declared *shape.Space, stream shape.Stream, config shape.Config) apply.Consumer {
@@ -69,4 +71,13 @@ func configTexts(config shape.Config, key string) (out []string) {
 		out = append(out, fmt.Sprint(v))
 	}
 	return out
+}
+
+// Unmet fails if a consumer delivers more than the policy grants.
+func (s *Stores) Unmet() error {
+	if unmet := s.Plan.With(apply.Unmet); len(unmet) > 0 {
+		return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for consumer %s", apply.Names(unmet)),
+			"have its client update the filter, or delete it with nats consumer rm STREAM NAME; then run apply again")
+	}
+	return nil
 }

@@ -1,7 +1,8 @@
-package space
+package target
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -61,9 +62,9 @@ func managed(c *contract.Contract) (map[string]shape.Config, error) {
 	return out, nil
 }
 
-// adopted returns the streams behind the names given with --adopt.
-func (r *Rollout) adopted(names []string) ([]string, error) {
-	all, err := managed(r.s.contract)
+// Adopted returns the streams behind the names given with --adopt.
+func Adopted(policy *contract.Contract, names []string) ([]string, error) {
+	all, err := managed(policy)
 	var known, streams []string
 	for _, stream := range contract.SortedKeys(all) {
 		if _, name := storeName(stream); !strings.Contains(name, "/") {
@@ -81,101 +82,115 @@ func (r *Rollout) adopted(names []string) ([]string, error) {
 	return streams, err
 }
 
-// planStores compares streams, buckets and consumers with the policy.
-func (r *Rollout) planStores(adopt []string) (err error) {
-	s := r.s
-	sp := s.space()
-	sp.Adopt, sp.Single, sp.Servers = adopt, r.offline(), len(s.servers)
-	if len(s.servers) >= clusterReplicas {
-		sp.Replicas = max(sp.Replicas, clusterReplicas)
-	}
-	s.session = sp.Open()
-	var fresh []string
-	for _, acc := range s.accounts {
-		if acc.fresh {
-			fresh = append(fresh, acc.name)
-		}
-	}
-	if r.stores, err = s.session.Plan(s.env.Context, fresh); err != nil {
-		return err
-	}
-	if !slices.ContainsFunc(r.stores.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil }) {
-		s.info.Replicas = sp.Replicas
-	}
-	return r.describeStores()
+// Stores is the part of a rollout that concerns streams, buckets and consumers.
+type Stores struct {
+	Plan     *apply.Plan
+	Old      *contract.Contract          // the policy as last applied, or nil
+	Space    *provision.Space            // the new policy, and the way to its accounts
+	Fleeting func(provision.Action) bool // reports a store in the memory of a broker that ends with this run; may be nil
+
+	diff    []apply.Item
+	session *provision.Session
+	steps   *provision.Plan
 }
 
-// offline reports whether no server runs, so that only the directory's own stores change.
-func (r *Rollout) offline() bool { return r.s.dir == nil || r.s.broker != nil }
+// Compare adds to the plan how the servers differ from the policy. The accounts in fresh are not asked, and count as empty.
+func (s *Stores) Compare(ctx context.Context, fresh []string) (err error) {
+	s.Close()
+	if s.Space.Servers >= clusterReplicas {
+		s.Space.Replicas = max(s.Space.Replicas, clusterReplicas)
+	}
+	s.diff, s.session = apply.Diff(s.Old, s.Space.Contract), s.Space.Open()
+	if s.steps, err = s.session.Plan(ctx, fresh); err != nil {
+		return err
+	}
+	if err := s.describe(); err != nil {
+		return err
+	}
+	return s.CheckConsumers(ctx)
+}
 
-func (r *Rollout) describeStores() error {
-	before, err := managed(r.old)
+// Exist reports whether Compare found any store.
+func (s *Stores) Exist() bool {
+	return slices.ContainsFunc(s.steps.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil })
+}
+
+// Apply creates and updates what Compare found.
+func (s *Stores) Apply(ctx context.Context) error {
+	return s.steps.Apply(ctx, nil)
+}
+
+// Close ends the connections. s may be nil.
+func (s *Stores) Close() {
+	if s != nil && s.session != nil {
+		s.session.Close()
+	}
+}
+
+func (s *Stores) describe() error {
+	before, err := managed(s.Old)
 	if err != nil {
 		return err
 	}
-	inMemory, err := r.s.inMemory()
-	if err != nil {
-		return err
-	}
-	for _, a := range r.stores.Actions {
+	for _, a := range s.steps.Actions {
 		item := apply.Item{Mark: apply.Look, Kind: apply.KindConsumer, Name: a.Name, Effect: apply.Change}
 		if a.Store != nil {
 			item.Kind, item.Name = storeName(a.Name)
 		}
 		switch {
 		case a.Action == provision.Refuse:
-			r.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
+			s.Plan.Warn(apply.Refused, item.Kind, item.Name, "refused: "+a.Reason)
 		case a.Action == provision.Create:
-			r.describeNew(item, before[a.Name] != nil, r.offline() && inMemory(a))
+			s.describeNew(item, before[a.Name] != nil, s.Fleeting != nil && s.Fleeting(a))
 		case a.Action == provision.Update && a.Store != nil:
-			r.describeUpdate(item, a, before[a.Name])
+			s.describeUpdate(item, a, before[a.Name])
 		case a.Action == provision.Update:
-			if len(r.diff) == 0 {
+			if len(s.diff) == 0 {
 				item.Effect = apply.Repair
 			}
-			r.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 		case a.Store != nil && a.Store.Ownership != provision.Owned:
-			r.Plan.Add(leftAlone(item, a.Store))
+			s.Plan.Add(leftAlone(item, a.Store))
 		case a.Reason != "":
-			r.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
+			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
 		}
 	}
 	return nil
 }
 
 // describeNew adds a store or consumer that is created. A fleeting one is in the memory of the broker in this process.
-func (r *Rollout) describeNew(item apply.Item, declaredBefore, fleeting bool) {
+func (s *Stores) describeNew(item apply.Item, declaredBefore, fleeting bool) {
 	switch {
 	case declaredBefore && fleeting:
-		r.addEdits(item)
+		s.addEdits(item)
 	case declaredBefore:
-		r.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server: created")
+		s.Plan.Warn(apply.Repair, item.Kind, item.Name, "is missing on the server: created")
 	case fleeting:
-		r.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run makes it at each start; on other servers run apply")
+		s.Plan.Warn(apply.Note, item.Kind, item.Name, "in memory: cotalctl broker run makes it at each start; on other servers run apply")
 		fallthrough
 	default:
 		item.Mark = apply.Add
-		r.Plan.Add(item)
+		s.Plan.Add(item)
 	}
 }
 
 // addEdits adds the settings of a store that were edited in the file, and reports whether there are any.
-func (r *Rollout) addEdits(store apply.Item) bool {
-	edits := slices.DeleteFunc(slices.Clone(r.diff), func(i apply.Item) bool {
+func (s *Stores) addEdits(store apply.Item) bool {
+	edits := slices.DeleteFunc(slices.Clone(s.diff), func(i apply.Item) bool {
 		return i.Kind != store.Kind || i.Name != store.Name || i.Text == ""
 	})
-	r.Plan.Add(edits...)
+	s.Plan.Add(edits...)
 	return len(edits) > 0
 }
 
 // describeUpdate adds the changes of an existing store. before is its configuration as last applied, or nil.
-func (r *Rollout) describeUpdate(item apply.Item, a provision.Action, before shape.Config) {
-	edited := r.addEdits(item)
+func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shape.Config) {
+	edited := s.addEdits(item)
 	if a.Store.Ownership == provision.Adopted {
-		r.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
+		s.Plan.Add(apply.Item{Mark: apply.Add, Kind: item.Kind, Name: item.Name, Text: "adopted", Effect: apply.Change})
 		before = nil
 	} else if len(a.Store.Changes) == 0 { // its new replicas are still catching up
-		r.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
+		s.Plan.Warn(apply.Change, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 	}
 	drift := shape.Diff(a.Store.Actual, before)
 	for _, c := range a.Store.Changes {
@@ -183,13 +198,13 @@ func (r *Rollout) describeUpdate(item apply.Item, a provision.Action, before sha
 		switch {
 		case c.Field == "metadata":
 		case before != nil && drifted && !(edited && c.Field == "num_replicas"): // unstated replicas may have been any number
-			r.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
+			s.Plan.Warn(apply.Repair, item.Kind, item.Name, "differs from the policy as last applied: "+c.String())
 		case before == nil || !edited:
-			r.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
+			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
 		}
 		if deletesMessages(c) && a.Store.Messages > 0 {
 			item.Effect, item.Text, item.Messages = apply.Deletes, "the new "+c.Field+" can delete messages", &a.Store.Messages
-			r.Plan.Add(item)
+			s.Plan.Add(item)
 		}
 	}
 }

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// targetsOfFlag names the targets that a flag is for, if it is not for all.
+var targetsOfFlag = map[string][]string{
+	"dir": {"dir"}, "cluster": {"dir"}, "skip-doctor": {"dir"}, "creds": {"dir", "nsc"},
+	"nsc": {"nsc"}, "nsc-store": {"nsc"}, "nsc-keys": {"nsc"},
+	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf"}, "without": {"conf"}, "wait": {"conf"},
+}
+
+// target is where the flags say that the policy goes.
+func (c *applyCmd) target(a *app) (target.Target, error) {
+	chosen, open := "dir", c.dirTarget
+	switch {
+	case c.Conf != "":
+		chosen, open = "conf", c.confTarget
+	case c.Nsc != "":
+		chosen, open = "nsc", c.nscTarget
+	}
+	for _, flag := range contract.SortedKeys(targetsOfFlag) {
+		switch targets := targetsOfFlag[flag]; {
+		case !a.given[flag] || slices.Contains(targets, chosen):
+		case flag == targets[0]:
+			return nil, exit.Usage(errors.New("want one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
+		default:
+			return nil, exit.Usage(fmt.Errorf("--%s is only for --%s", flag, strings.Join(targets, " and --")), "")
+		}
+	}
+	return open(a)
+}
+
+func (c *applyCmd) dirTarget(a *app) (target.Target, error) {
+	fit := c.fitFlags.before(a, "apply", c.Timeout)
+	return space.Target{Dir: c.Dir, Fit: &fit}, nil
+}
+
+// load reads the flags and the policy, which must compile and pass its tests and its audit.
+func (c *applyCmd) load(a *app, into target.Target) (req target.Request, err error) {
+	servers, err := c.request("", "")
+	if err := cmp.Or(c.fitFlags.check(a), err); err != nil {
+		return req, err
+	}
+	if c.Out == "" || c.Out == "-" {
+		return req, exit.Usage(fmt.Errorf("--out, got %q, want a directory", c.Out), "credentials are never printed")
+	}
+	env := a.env()
+	req = target.Request{Returning: c.Previous, Out: target.Out(show.Path(kong.ExpandPath(c.Out))), Renew: c.Renew, Force: c.Force,
+		Server: c.Server, Servers: c.Servers, Offline: c.Offline, Creds: c.Creds, Options: servers.Options, Timeout: servers.Timeout,
+		Context: env.Context, Now: env.Now, Rand: env.Rand, Notes: env.Notes, Wrote: env.Wrote}
+	file := c.File
+	if c.Previous {
+		if file, err = c.previousFile(a, into.Home()); err != nil {
+			return req, err
+		}
+	}
+	if req.Policy, req.Text, err = readPolicy(a, file); err != nil {
+		return req, err
+	}
+	if err := compiles(req.Policy); err != nil {
+		return req, err
+	}
+	req.Adopt, err = target.Adopted(req.Policy, c.Adopt)
+	if err := cmp.Or(err, target.CheckRenew(c.Renew, req.Policy), apply.CheckUsers(req.Policy), apply.RunTests(req.Policy)); err != nil {
+		return req, err
+	}
+	return req, apply.Audit(req.Policy, a.now())
+}
+
+func readPolicy(a *app, file string) (*contract.Contract, []byte, error) {
+	const hint = "apply takes a policy file; cotalctl init policy.yaml writes one"
+	if file == "" {
+		return nil, nil, exit.Usage(errors.New(`expected "<file>"`), hint)
+	}
+	text, err := a.files.Read(file, source.MaxBytes)
+	if err != nil {
+		return nil, nil, exit.Failed(err, hint)
+	}
+	policy, err := matrix.ParsePolicy(file, text)
+	return policy, text, err
+}
+
+// previousFile is the target's earlier version of the policy that the file names, or of its only policy.
+func (c *applyCmd) previousFile(a *app, home string) (string, error) {
+	if c.File != "" {
+		policy, _, err := readPolicy(a, c.File)
+		if err != nil {
+			return "", err
+		}
+		return target.State{Home: home, Policy: policy.Name}.Previous()
+	}
+	switch names, err := target.Policies(home); {
+	case err != nil:
+		return "", err
+	case len(names) == 0:
+		return "", exit.Refused(fmt.Errorf("%s holds no applied policy", show.Path(home)), "name the target with --dir, --nsc or --conf")
+	case len(names) > 1:
+		return "", exit.Usage(fmt.Errorf("the target has the policies %s", apply.Names(names)), "name one: cotalctl apply FILE --previous")
+	default:
+		return target.State{Home: home, Policy: names[0]}.Previous()
+	}
+}
