@@ -42,10 +42,10 @@ fuzz:
 	GO="$(GO)" .ci/fuzz $(FUZZTIME)
 
 # Mints, compiles and provisions beside what they are made of, in one run; BENCH takes flags, such as BENCH='-d 1m'.
-# The doctor is measured beside the stock client, which the other module has.
+# The doctor and apply are measured with the stock programs, which the other module has.
 bench:
 	$(GO) run ./internal/bench -o docs/performance.md $(BENCH)
-	cd interop && $(GO) test -count=1 -run TestDoctorTiming -timing ../docs/performance.md .
+	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.

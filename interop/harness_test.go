@@ -122,6 +122,13 @@ func serveUntil(t *testing.T, program, config string) (url string, stop func()) 
 	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
 		t.Fatal(err)
 	}
+	url, _, stop = serveFile(t, program, file)
+	return url, stop
+}
+
+// serveFile is serveUntil for a configuration file. text is the log of the start.
+func serveFile(t *testing.T, program, file string) (url, text string, stop func()) {
+	t.Helper()
 	cmd := exec.Command(program, "-c", file)
 	log, err := cmd.StderrPipe()
 	if err != nil {
@@ -131,7 +138,7 @@ func serveUntil(t *testing.T, program, config string) (url string, stop func()) 
 		t.Fatal(err)
 	}
 	watchdog := time.AfterFunc(patience, func() { _ = cmd.Process.Kill() }) // ends the scan of a server that never gets ready
-	url, text := scanLog(log)
+	url, text = scanLog(log)
 	watchdog.Stop()
 	drained := make(chan struct{})
 	go func() { defer close(drained); _, _ = io.Copy(io.Discard, log) }()
@@ -144,7 +151,7 @@ func serveUntil(t *testing.T, program, config string) (url string, stop func()) 
 	if url == "" {
 		t.Fatalf("nats-server does not get ready:\n%s", text)
 	}
-	return url, stop
+	return url, text, stop
 }
 
 func scanLog(log io.Reader) (url, text string) {

@@ -1,7 +1,6 @@
 package interop
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"flag"
@@ -18,10 +17,11 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
-var timing = flag.String("timing", "", "measure the doctor beside nats-server's own tools, and write the figures into this file")
+var timing = flag.String("timing", "", "run the measurements, and write their figures into this file")
 
 // Targets of the doctor on a cluster of three.
 const (
@@ -233,6 +233,10 @@ func replaceSection(path, section string) error {
 	if err != nil {
 		return err
 	}
-	before, _, _ := bytes.Cut(data, []byte("\n"+heading))
-	return os.WriteFile(path, append(append(bytes.TrimRight(before, "\n"), "\n\n"...), section...), 0o644)
+	title, _, _ := strings.Cut(section, "\n")
+	kept, rest, _ := strings.Cut(string(data), "\n"+title+"\n")
+	if next := strings.Index(rest, "\n## "); next >= 0 {
+		kept += rest[next:]
+	}
+	return os.WriteFile(path, []byte(strings.TrimRight(kept, "\n")+"\n\n"+section), 0o644)
 }
