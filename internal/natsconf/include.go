@@ -33,7 +33,7 @@ func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 		if err == nil || !strings.HasPrefix(err.Error(), "error parsing include file '"+probe) {
 			continue
 		}
-		at, m := position(u.path, text, word[0]), includePath.FindStringSubmatch(text[word[1]-1:])
+		at, m := Position(u.path, text, word[0]), includePath.FindStringSubmatch(text[word[1]-1:])
 		if m == nil {
 			return "", problem(at, "include", "no path that the server can read", "a path in quotes", "")
 		}
@@ -78,7 +78,8 @@ func (u *unit) include(written string, at contract.Pos) (*Node, *contract.Proble
 	return u.file(path, data)
 }
 
-func position(path, text string, offset int) contract.Pos {
+// Position is the line and column of a byte in the text of a file.
+func Position(path, text string, offset int) contract.Pos {
 	before := text[:offset]
 	return contract.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
 }

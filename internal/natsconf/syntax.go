@@ -62,7 +62,7 @@ func (u *unit) syntaxError(text string, err error) *contract.Problem {
 			_, err := u.parse(text[:n])
 			return err != nil && err.Error() == said
 		})
-		p.Pos = position(u.path, text, max(0, n-1))
+		p.Pos = Position(u.path, text, max(0, n-1))
 	}
 	return p
 }

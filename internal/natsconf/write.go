@@ -80,7 +80,7 @@ func (w *writer) children(parent *Node) {
 			w.WriteString(quoteKey(n.Key) + ": ")
 		}
 		if value != nil {
-			w.line(n, literal(value))
+			w.line(n, Literal(value))
 			continue
 		}
 		brackets := "{}"
@@ -108,7 +108,8 @@ func quoteKey(key string) string {
 
 var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\x00", `\x00`)
 
-func literal(value any) string {
+// Literal writes a single value as the parser reads it.
+func Literal(value any) string {
 	switch v := value.(type) {
 	case string:
 		return `"` + escaper.Replace(v) + `"`

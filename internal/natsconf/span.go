@@ -1,0 +1,169 @@
+package natsconf
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Span is the place of a value in the text of its file. The server's parser gives no byte offsets, so this file has a scanner of its
+// own. It expects text that the parser accepts; a caller that edits by spans must load the result again and compare.
+type Span struct {
+	File       string
+	Key        string // without quotes; "" for an element of a list
+	From       int    // offset of the key, or Start
+	Start, End int    // of the value, with its brackets or quotes
+	Children   []*Span
+}
+
+type scanner struct {
+	file, text string
+	at         int
+}
+
+const blanks = " \t\r\n\v\f"
+
+func (s *scanner) peek() byte {
+	if s.at < len(s.text) {
+		return s.text[s.at]
+	}
+	return 0
+}
+
+func (s *scanner) skip(chars string) {
+	for strings.IndexByte(chars, s.peek()) >= 0 {
+		s.at++
+	}
+}
+
+// until stops at the next of chars. With escapes, the character after a backslash does not count.
+func (s *scanner) until(chars string, escapes bool) {
+	for s.peek() != 0 && strings.IndexByte(chars, s.peek()) < 0 {
+		if escapes && s.peek() == '\\' {
+			s.next()
+		}
+		s.next()
+	}
+}
+
+func (s *scanner) next() { s.at = min(s.at+1, len(s.text)) }
+
+// entries reads to the closing bracket, or for 0 to the end of the text.
+func (s *scanner) entries(closing byte) (out []*Span) {
+	between := blanks + ",;"
+	if closing == 0 {
+		between += "{}" // the top level may stand in braces
+	}
+	for s.skip(between); s.peek() != closing && s.peek() != 0; s.skip(between) {
+		if s.peek() == '#' || strings.HasPrefix(s.text[s.at:], "//") {
+			s.until("\r\n", false)
+			continue
+		}
+		span := &Span{File: s.file, From: s.at}
+		if closing != ']' {
+			span.Key = s.key()
+		}
+		s.value(span)
+		if out = append(out, span); s.at == span.From {
+			s.next()
+		}
+	}
+	s.next()
+	return out
+}
+
+func (s *scanner) key() string {
+	from := s.at
+	if quote := s.peek(); quote == '"' || quote == '\'' {
+		s.next()
+		s.until(string(quote), false)
+		s.next()
+	} else {
+		s.until(blanks+":=", false)
+	}
+	key := strings.Trim(s.text[from:s.at], `"'`)
+	if s.skip(blanks); s.peek() == ':' || s.peek() == '=' {
+		s.next()
+	}
+	s.skip(blanks)
+	return key
+}
+
+func (s *scanner) value(span *Span) {
+	span.Start = s.at
+	switch first := s.peek(); first {
+	case '{':
+		s.next()
+		span.Children = s.entries('}')
+	case '[':
+		s.next()
+		span.Children = s.entries(']')
+	case '"', '\'':
+		s.next()
+		s.until(string(first), first == '"')
+		s.next()
+	case '(':
+		block, _, _ := strings.Cut(s.text[s.at:], "\n)\n")
+		s.at = min(s.at+len(block)+2, len(s.text))
+	default:
+		if s.until(" \t\r\n;,]}'", true); s.peek() == '\'' {
+			s.next()
+		}
+	}
+	span.End = s.at
+}
+
+// spanKey is the key under which a block of a skeleton holds its number.
+const spanKey = "\x01span"
+
+// skeleton numbers the blocks and lists of texts. The parser then carries the numbers through includes and variables.
+type skeleton struct{ spans []*Span }
+
+// of replaces each list of a text by its number, and adds its number to each block.
+func (k *skeleton) of(file, text string) []byte {
+	var out []byte
+	var walk func([]*Span)
+	done := 0
+	walk = func(spans []*Span) {
+		for _, s := range spans {
+			switch number := len(k.spans); {
+			case strings.HasPrefix(text[s.Start:], "["):
+				out, done, k.spans = fmt.Appendf(out, "%s[%d]", text[done:s.Start], number), s.End, append(k.spans, s)
+			case strings.HasPrefix(text[s.Start:], "{"):
+				out, done, k.spans = fmt.Appendf(out, "%s{'%s':%d,", text[done:s.Start], spanKey, number), s.Start+1, append(k.spans, s)
+				walk(s.Children)
+			}
+		}
+	}
+	walk((&scanner{file: file, text: text}).entries(0))
+	return append(out, text[done:]...)
+}
+
+// Spans finds where the blocks and lists outside of lists are written, also behind a variable or in an included file. The children of
+// a list and of its span correspond. texts holds the files that c was loaded from, by path. A value that was not found has no entry.
+func (c *Config) Spans(texts map[string]string) map[*Node]*Span {
+	k, out := &skeleton{}, map[*Node]*Span{}
+	read := func(path string) ([]byte, error) { return k.of(path, texts[path]), nil }
+	if numbered, err := Load(Options{Read: read}, c.path, k.of(c.path, texts[c.path])); err == nil {
+		k.match(c.Root, numbered.Root, out)
+	}
+	return out
+}
+
+func (k *skeleton) match(n, numbered *Node, out map[*Node]*Span) {
+	byKey := map[string]*Node{}
+	for _, c := range numbered.Children {
+		byKey[c.Key] = c
+	}
+	number := byKey[spanKey]
+	if n.List {
+		number = byKey[""]
+	}
+	if i := number.Int(); number != nil && i >= 0 && i < int64(len(k.spans)) && (!n.List || len(k.spans[i].Children) == len(n.Children)) {
+		out[n] = k.spans[i]
+	}
+	for _, c := range n.Fields() {
+		if other := byKey[c.Key]; other != nil {
+			k.match(c, other, out)
+		}
+	}
+}
