@@ -1,13 +1,29 @@
 package main
 
 import (
-	"errors"
+	"fmt"
+	"time"
 
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 )
 
 type confFlags struct {
-	Conf string `hidden:""`
+	Conf       string        `help:"Apply to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
+	Account    string        `help:"With --conf: the account that takes the users, where there are several." placeholder:"NAME"`
+	AdoptLogin []string      `sep:"none" help:"With --conf: take over a login with its password; repeatable." placeholder:"LOGIN[=USER]"`
+	Without    []string      `help:"With --conf: give up max_payload, max_subscriptions, source_networks or expires." placeholder:"KEY"`
+	Wait       time.Duration `default:"1m" help:"With --conf: longest wait for you to reload the servers." placeholder:"DURATION"`
 }
 
-func (c *applyCmd) confTarget(*app) (target.Target, error) { return nil, errors.ErrUnsupported }
+func (c *applyCmd) confTarget(*app) (target.Target, error) {
+	if c.Wait < 0 {
+		return nil, exit.Usage(fmt.Errorf("--wait, got %s, want 0 or more", c.Wait), "")
+	}
+	path := show.Path(kong.ExpandPath(c.Conf))
+	return conf.Target{Path: path, Account: c.Account, AdoptLogins: c.AdoptLogin, Without: c.Without, Wait: c.Wait}, nil
+}

@@ -214,6 +214,12 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
 	},
+	"internal/apply/conf": {
+		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
+			"internal/exit", "internal/greeting", "internal/natsconf", "internal/provision", "internal/show", "internal/source",
+			"internal/subject", "internal/trust", jwt, nkeys, natsGo, "golang.org/x/crypto/bcrypt"},
+		never: map[string]string{opa: whyNoOPA},
+	},
 	"internal/apply/target": {
 		may: []string{"compile", "internal/apply", "internal/contract", "internal/exit", "internal/provision", "internal/shape", "internal/show",
 			"internal/source", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
@@ -288,7 +294,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
-		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl",
+		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
 		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},

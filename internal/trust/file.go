@@ -75,7 +75,7 @@ func ReplaceFile(path string, data []byte) error {
 		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
 		return withHint(fmt.Errorf("write %s: %w", path, bare(err)), "the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
 	}
-	return syncDir(filepath.Dir(path))
+	return SyncDir(filepath.Dir(path))
 }
 
 // bare drops the path of the temporary file from an error about it.
@@ -99,8 +99,8 @@ func writeSynced(path string, data []byte) error {
 	return errors.Join(err, f.Close())
 }
 
-// syncDir makes a rename durable where the system can sync directories.
-func syncDir(path string) error {
+// SyncDir makes a rename durable where the system can sync directories.
+func SyncDir(path string) error {
 	f, err := os.Open(path)
 	if err != nil {
 		return fmt.Errorf("sync: %w", err)

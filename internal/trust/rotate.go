@@ -189,7 +189,7 @@ func (d *Dir) removeFile(rel string) error {
 	if err != nil {
 		return fmt.Errorf("remove: %w", err)
 	}
-	if err := syncDir(filepath.Dir(d.join(rel))); err != nil {
+	if err := SyncDir(filepath.Dir(d.join(rel))); err != nil {
 		return err
 	}
 	return d.wrote(rel)

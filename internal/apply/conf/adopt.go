@@ -1,0 +1,96 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// adoptions reads --adopt-login, and returns the site's login for each user of the policy.
+func (r *rollout) adoptions() (map[string]string, error) {
+	out, taken := map[string]string{}, map[string]bool{}
+	for _, arg := range r.AdoptLogins {
+		id, name := arg, arg
+		if i := strings.LastIndexByte(arg, '='); i >= 0 { // the name from a certificate has = too
+			id, name = arg[:i], arg[i+1:]
+		}
+		var users []string
+		for _, u := range r.Policy.Users {
+			if u.Name == name || u.Name == u.Profile+"."+name {
+				users = append(users, u.Name)
+			}
+		}
+		if len(users) != 1 || id == "" {
+			return nil, exit.Usage(fmt.Errorf("--adopt-login %s fits %s of the policy, want one", arg, describe.Count(len(users), "user")),
+				"list it under users, and write --adopt-login LOGIN=PROFILE.NAME")
+		}
+		if out[users[0]] != "" || taken[id] {
+			return nil, exit.Usage(fmt.Errorf("--adopt-login %s repeats a login or a user", arg), "each user has one login")
+		}
+		out[users[0]], taken[id] = id, true
+	}
+	return out, nil
+}
+
+// adopt gives a user a login of the site.
+func (r *rollout) adopt(u contract.User, id string) error {
+	e, found := r.outside[id]
+	switch p := r.Policy.Profiles[u.Profile]; {
+	case !found:
+		return refusal(r.site.Root.At, "there is no login "+id+" to adopt outside the marks",
+			cmp.Or(source.Suggest(id, contract.SortedKeys(r.outside)), "name the user or nkey of an entry in a list of users"))
+	case u.Key != "" && u.Key != id:
+		return refusal(u.Pos, "user "+u.Name+" has a key of its own and cannot take the login "+id, "leave out key")
+	case p.Inbox.Source != subject.Inbox:
+		r.say(apply.Look, apply.Note, u.Name,
+			"its requests time out unless the program sets the inbox prefix "+p.Inbox.Source+", or the profile has inbox: shared")
+	}
+	if old := r.rec.Logins[u.Name]; old != nil && old.Kind != removed {
+		r.end(old)
+		r.say(apply.Look, apply.Change, u.Name, "its present login ends")
+	}
+	r.rec.Logins[u.Name] = &login{User: u.Name, Kind: adopted, ID: id, Account: e.place.account, Since: r.rec.Revision + 1}
+	r.say(apply.Add, apply.Change, u.Name, "takes over the login "+id+": its secret stays, its rights become those of "+u.Profile)
+	return nil
+}
+
+// identityKeys are the fields that an adopted entry keeps.
+var identityKeys = []string{"user", "username", "pass", "password", "nkey", "proxy_required"}
+
+// adoptedIdentity returns those fields as they are written, so a password may stay a variable. It moves the entry if need be.
+func (r *rollout) adoptedIdentity(l *login) (string, error) {
+	e, moved := r.inside[l.ID]
+	if !moved {
+		e = r.outside[l.ID]
+		r.draft.cuts = append(r.draft.cuts, e)
+	}
+	switch name := "login " + l.ID; {
+	case e.place.account != l.Account:
+		return "", refusal(e.At, name+" is in account "+e.place.account+", and "+l.User+" belongs in "+l.Account, "apply moves no adopted login")
+	case !moved && slices.ContainsFunc(r.site.marked, func(c *section) bool { return c.holds(e.span) }):
+		return "", refusal(e.At, name+" belongs to another policy", "move its line outside that policy's marks, and take it out of that policy")
+	case len(e.span.Children) == 0:
+		return "", refusal(e.At, name+" is listed through a variable", "write its entry directly in the list")
+	case slices.ContainsFunc(r.site.anonymous(), func(n *natsconf.Node) bool { return n.Text() == l.ID }):
+		return "", refusal(e.At, name+" is the no_auth_user: clients without a login would get its profile", "give those a user of their own")
+	case l.Protected && e.Get("password").Text() == "":
+		return "", refusal(e.At, name+" has lost its password, and apply keeps no copy", "put it back, or give "+l.User+" to --renew")
+	}
+	l.Protected = e.Get("password").Text() != ""
+	var fields []string
+	for _, field := range e.span.Children {
+		if slices.Contains(identityKeys, strings.ToLower(field.Key)) {
+			fields = append(fields, r.site.text(field))
+		}
+	}
+	return strings.Join(fields, ", "), nil
+}

@@ -1,0 +1,135 @@
+// Package conf applies a policy to a nats-server configuration without JWTs. It keeps the policy's users, exports and imports between
+// marks in the lists that the server reads, proves that nothing else changes, and asks each server whether it has reloaded.
+// See docs/apply-conf.md and ADR 49.
+package conf
+
+import (
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// Target is a server configuration.
+type Target struct {
+	Path        string        // of the file that the server is started with
+	Account     string        // of the site, for the policy's first account; "" if there is no choice
+	AdoptLogins []string      // LOGIN or LOGIN=USER
+	Without     []string      // settings of profiles that are given up
+	Wait        time.Duration // for servers that the user must reload
+}
+
+// Home is that of target.Target.
+func (t Target) Home() string { return filepath.Join(filepath.Dir(t.Path), "cotalctl") }
+
+type rollout struct {
+	Target
+	target.Request
+	state    target.State
+	topology *contract.Topology
+	now      int64
+	unlock   func()
+	plan     *apply.Plan
+	items    []apply.Item // for the plan, which sorts at each addition
+
+	site            *site
+	inside, outside map[string]entry   // the site's logins, see site.logins
+	accounts        map[string]string  // the site's name for each account of the policy
+	old             *contract.Contract // as last applied, or nil
+	stored          []byte             // the record as it was read
+	rec             *record
+	drifted         bool // the sections are not as they were written
+
+	draft  draft
+	change *change // nil if the configuration stays
+
+	addresses []string
+	servers   []server
+	unproven  bool // a server was signaled and cannot be asked
+}
+
+// Plan is that of target.Target.
+func (t Target) Plan(req target.Request) (target.Rollout, error) {
+	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
+		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
+	r.topology, _ = req.Policy.Topology("")
+	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.checkAccounts, r.review, r.findServers,
+		r.planUsers, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planStores, r.finishPlan); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *rollout) open() error {
+	if _, err := os.Stat(r.Path); err == nil { // the lock would make the folders of a mistyped path
+		unlock, err := target.Lock(r.Request, r.Home())
+		if err != nil {
+			return err
+		}
+		r.unlock = unlock
+	}
+	var err error
+	if r.site, err = readSite(r.Path, r.Policy.Name, natsconf.ReadFile); err == nil {
+		r.old, err = r.state.Applied()
+	}
+	return err
+}
+
+func (r *rollout) say(mark string, effect apply.Effect, user, text string) {
+	r.items = append(r.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: user, Text: text, Effect: effect})
+}
+
+func (r *rollout) warn(effect apply.Effect, text string) {
+	r.plan.Warn(effect, apply.KindPolicy, r.Policy.Name, text)
+}
+
+func (r *rollout) step(name string) func() error { return func() error { return r.Step(name) } }
+
+// finishPlan adds the file's own changes, and makes the plan pending for work that no item names.
+func (r *rollout) finishPlan() error {
+	if names := contract.Sorted(r.accounts); len(names) > 1 {
+		r.plan.Target = "accounts " + apply.Names(names) + " of " + r.Path
+	} else if names[0] != natsconf.GlobalAccount {
+		r.plan.Target = "account " + names[0] + " of " + r.Path
+	}
+	diff := apply.Diff(r.old, r.Policy)
+	for _, item := range diff {
+		if item.Kind == apply.KindProfile || item.Kind == apply.KindPolicy {
+			r.items = append(r.items, item)
+		}
+	}
+	r.plan.Add(append(r.items, apply.Notes(r.old, r.Policy)...)...)
+	switch {
+	case r.plan.Pending():
+	case r.change != nil:
+		r.warn(apply.Change, "the lines between the marks are out of date: written again")
+	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
+		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
+	}
+	return nil
+}
+
+// Plan is that of target.Rollout.
+func (r *rollout) Plan() *apply.Plan { return r.plan }
+
+// Close is that of target.Rollout.
+func (r *rollout) Close() { r.unlock() }
+
+// Apply is that of target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
+// are written, so the next run can finish a killed one.
+func (r *rollout) Apply() error {
+	if len(r.undelivered()) > 0 {
+		if err := r.Out.Prepare(); err != nil {
+			return err
+		}
+	}
+	policy := func() error { return r.state.Record(r.Request) }
+	err := target.InTurn(r.writeChange, policy, r.reload, r.deliver, r.applyStores)
+	r.plan.Applied = err == nil
+	return err
+}

@@ -1,0 +1,189 @@
+package conf
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+const expiresKey = "expires"
+
+// limits are the settings of a profile that a plain configuration does not have.
+var limits = map[string]func(*contract.Profile) bool{
+	"max_payload":       func(p *contract.Profile) bool { return p.MaxPayload > 0 },
+	"max_subscriptions": func(p *contract.Profile) bool { return p.Subs > 0 },
+	"source_networks":   func(p *contract.Profile) bool { return len(p.SourceNetworks) > 0 },
+}
+
+// position is where the policy has the value at a path of keys, or the nearest value above it.
+func (r *rollout) position(keys ...string) contract.Pos {
+	file := r.Policy.Name
+	if profiles := apply.Profiles(r.Policy); len(profiles) > 0 {
+		file = profiles[0].Pos.File
+	}
+	n := source.Parse(&source.Report{}, file, r.Text)
+	for _, key := range keys {
+		for _, f := range n.Entries() {
+			if f.Name == key {
+				n = f.Value
+			}
+		}
+	}
+	return n.Pos()
+}
+
+// checkLimits refuses each limit that was not given up by name.
+func (r *rollout) checkLimits() error {
+	known := append(contract.SortedKeys(limits), expiresKey)
+	for _, key := range r.Without {
+		if !slices.Contains(known, key) {
+			return exit.Usage(fmt.Errorf("--without, got %q, want one of %s", key, strings.Join(known, ", ")), source.Suggest(key, known))
+		}
+	}
+	var probs contract.Problems
+	for _, p := range apply.Profiles(r.Policy) {
+		for _, key := range contract.SortedKeys(limits) {
+			switch {
+			case !limits[key](p):
+			case slices.Contains(r.Without, key):
+				r.plan.Warn(apply.Note, apply.KindProfile, p.Name, key+" is not enforced (--without)")
+			default:
+				probs = append(probs, &contract.Problem{Pos: r.position("profiles", p.Name, key),
+					What: p.Name + ": " + key + ": a plain configuration has no limits for one user", Hint: "--without " + key + " gives it up here"})
+			}
+		}
+	}
+	if len(probs) > 0 {
+		return exit.Refused(probs.Err(), "")
+	}
+	return nil
+}
+
+// candidates are the accounts of the site that can take users of a policy.
+func (s *site) candidates() (names []string) {
+	for _, n := range s.Accounts() {
+		if name := natsconf.AccountName(n); name != s.SystemAccount() {
+			names = append(names, name)
+		}
+	}
+	if len(names) == 0 || s.list(place{natsconf.GlobalAccount, usersKey}) != nil {
+		names = append(names, natsconf.GlobalAccount)
+	}
+	return names
+}
+
+// chooseAccounts finds the site's account for each of the policy. It makes none: a first accounts block takes JetStream from
+// everybody outside it at the next restart.
+func (r *rollout) chooseAccounts() error {
+	r.accounts = map[string]string{}
+	free := r.site.candidates()
+	for i, name := range r.topology.Accounts {
+		was := r.appliedAccount(name)
+		chosen := cmp.Or(was, name)
+		if i == 0 && r.Account != "" {
+			chosen = r.Account
+		} else if len(r.topology.Accounts) == 1 && len(free) == 1 {
+			chosen = free[0]
+		}
+		at := slices.Index(free, chosen)
+		if at < 0 {
+			at = slices.IndexFunc(free, func(other string) bool { return strings.EqualFold(other, chosen) })
+		}
+		if at < 0 {
+			return r.noAccount(chosen)
+		}
+		if was != "" && was != free[at] {
+			return refusal(r.site.block(was).At, "policy "+r.Policy.Name+" is in account "+was+", and its streams cannot move",
+				"leave out --account, or give the policy for the other account another name")
+		}
+		r.accounts[name] = free[at]
+		free = slices.Delete(free, at, at+1)
+	}
+	return nil
+}
+
+// appliedAccount is the site's account that an account of the policy went into, if it still exists.
+func (r *rollout) appliedAccount(name string) string {
+	if was := r.rec.Accounts[name]; was != "" && r.site.block(was) != nil {
+		return was
+	}
+	if len(r.topology.Accounts) == 1 && len(r.site.sections) == 1 {
+		for p := range r.site.sections {
+			return p.account
+		}
+	}
+	return ""
+}
+
+func (r *rollout) noAccount(name string) error {
+	at, known := cmp.Or(r.site.Root.Get("accounts"), r.site.Root).At, strings.Join(r.site.candidates(), ", ")
+	switch {
+	case name == r.Account:
+		return exit.Usage(fmt.Errorf("--account, got %q, want one of %s", name, known), "")
+	case len(r.topology.Accounts) == 1:
+		return refusal(at, "the configuration has several accounts: "+known, "name one with --account NAME")
+	}
+	return refusal(r.position("accounts"), r.Path+" has no account "+name+", and apply makes none",
+		"add "+name+": {} to its accounts block; a first such block takes JetStream from the users outside it at the next restart")
+}
+
+// checkAccounts refuses accounts in which the policy would not be in force, and a change that locks out anonymous clients.
+func (r *rollout) checkAccounts() error {
+	root := r.site.Root
+	callout := root.Get("authorization", "auth_callout")
+	delegated := callout.Get("allowed_accounts").Items()
+	for _, name := range r.topology.Accounts {
+		account := r.accounts[name]
+		global := account == natsconf.GlobalAccount
+		if callout != nil && (global || len(delegated) == 0 ||
+			slices.ContainsFunc(delegated, func(n *natsconf.Node) bool { return n.Unknown() || n.Text() == account })) {
+			return refusal(callout.At, "the callout service decides on the logins of account "+account+", whatever its list says",
+				"use an account that allowed_accounts of the callout leaves out")
+		}
+		if js := r.site.block(account).Get("jetstream"); !global && hasStores(r.Policy, name) && !js.Enabled() && !js.Unknown() {
+			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
+				"add jetstream: enabled to it")
+		}
+	}
+	if r.site.open() {
+		const what = "clients connect without a login now, and the first user locks them out"
+		if !r.Force {
+			return refusal(root.At, what, "add --force if that is meant; to keep them, list {user: anonymous} and set no_auth_user: anonymous")
+		}
+		r.warn(apply.Change, what)
+	}
+	for _, n := range r.site.anonymous() {
+		r.warn(apply.Note, fmt.Sprintf("%s: clients without a login act as %s, which the policy does not limit", n.At.File, n.Text()))
+	}
+	return nil
+}
+
+// anonymous returns the no_auth_user settings.
+func (s *site) anonymous() []*natsconf.Node {
+	const key = "no_auth_user"
+	return slices.Concat(s.Root.Get(key).Items(), s.Root.Get("websocket", key).Items(), s.Root.Get("mqtt", key).Items())
+}
+
+// checkListeners refuses a login that its listener would not look up in the list.
+func (s *site) checkListeners(l *login, p *contract.Profile) error {
+	own := s.Root.Get("leafnodes", "authorization")
+	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {
+		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect", "move them to the users of their accounts")
+	}
+	for _, via := range [][2]string{{contract.ViaMQTT, "mqtt"}, {contract.ViaMQTTWS, "mqtt"}, {contract.ViaWebSocket, "websocket"},
+		{contract.ViaStandard, ""}} {
+		n := s.Root.Get(strings.Fields(via[1] + " tls verify_and_map")...)
+		if l.Kind == madePassword && p.ConnectsVia(via[0]) && (n.True() || n.Unknown()) {
+			return refusal(n.At, "this listener takes user names from certificates, so the password of "+l.User+" would not work",
+				"list the certificate's name as a user, and take it over with --adopt-login NAME="+l.User)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package conf
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// setting is one value of a configuration, without its position.
+type setting struct {
+	depth             int
+	key               string
+	value             any
+	list, used, unset bool
+}
+
+// foreign lists every value but those of the policy: its sections, the logins that it adopts, and lists that hold nothing else.
+// nodes correspond to settings.
+func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
+	ours, lists := map[*natsconf.Span]bool{}, map[*natsconf.Node]bool{}
+	for _, e := range d.cuts {
+		ours[e.span] = true
+	}
+	for _, p := range s.places() {
+		lists[s.list(p)] = true
+		for _, e := range s.entries(p) {
+			ours[e.span] = ours[e.span] || s.sections[p].holds(e.span)
+		}
+	}
+	var walk func(n *natsconf.Node, depth int, variable bool)
+	walk = func(n *natsconf.Node, depth int, variable bool) {
+		settings, nodes = append(settings, setting{depth, n.Key, n.Value, n.List, n.Used, n.Unset}), append(nodes, n)
+		count, editable := len(settings), n.List && s.spans[n] != nil && (lists[n] || variable)
+		for i, c := range slices.SortedStableFunc(slices.Values(n.Children), func(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }) {
+			if !editable || !ours[s.spans[n].Children[i]] {
+				walk(c, depth+1, variable || c.Used)
+			}
+		}
+		if len(settings) == count && (editable && !n.Used || depth == 1 && n.Name == "authorization") {
+			settings, nodes = settings[:count-1], nodes[:count-1]
+		}
+	}
+	walk(s.Root, 0, false)
+	return settings, nodes
+}
+
+// unused names the variables to which only the replaced text referred. The server takes such a variable for an unknown key.
+func unused(before, after *site, d draft) (names []string) {
+	was, _ := before.foreign(d)
+	is, _ := after.foreign(d)
+	for i := range min(len(was), len(is)) {
+		if was[i].key == is[i].key && was[i].used && !is[i].used {
+			names = append(names, was[i].key)
+		}
+	}
+	return names
+}
+
+// prove fails unless the server reads the draft in the edited site, and everything else as before.
+func prove(before, after *site, d draft) error {
+	const hint = "write the list directly in its block, and use it nowhere else"
+	was, nodes := before.foreign(d)
+	if is, _ := after.foreign(d); !slices.Equal(was, is) {
+		i := 0
+		for i < min(len(was), len(is)) && was[i] == is[i] {
+			i++
+		}
+		return refusal(nodes[max(0, i-1)].At, "the list cannot be extended without changing what the server reads here", hint)
+	}
+	for _, p := range before.places() {
+		read := slices.DeleteFunc(after.entries(p), func(e entry) bool { return !after.sections[p].holds(e.span) })
+		written := slices.DeleteFunc(slices.Clone(d.lines[p]), func(line string) bool { return strings.HasPrefix(line, "#") })
+		if !slices.EqualFunc(read, written, func(e entry, line string) bool { return strings.HasPrefix(line, after.text(e.span)) }) {
+			return refusal(before.Root.At, "the server would not read what is inserted into the "+p.String(), hint)
+		}
+	}
+	inside, _ := after.logins()
+	for _, e := range d.cuts {
+		if moved, ok := inside[e.id()]; !ok || moved.Get("password").Text() != e.Get("password").Text() {
+			return refusal(e.At, "login "+e.id()+" would not keep its name and password", "write both directly in its entry")
+		}
+	}
+	return nil
+}
+
+// accepted fails if the server refuses the edited site for a new reason. It returns the reasons that were there before, such as a key
+// of a newer server.
+func accepted(before, after *site) ([]natsconf.Refusal, error) {
+	found := after.Refusals()
+	if len(found) == 0 {
+		return nil, nil
+	}
+	known := before.Refusals()
+	for _, r := range found {
+		if !slices.ContainsFunc(known, func(k natsconf.Refusal) bool { return k.Reason == r.Reason }) {
+			return nil, refusal(contract.Pos{File: r.At.File}, "with the policy in it, the server would refuse this file: "+r.Reason,
+				"change that setting first")
+		}
+	}
+	return known, nil
+}
+
+// writeOrder sorts changed files so that a server can start after each rename: an import needs its export.
+func writeOrder(s *site, changed map[string]string) (order []string, err error) {
+	left, done := contract.SortedKeys(changed), map[string]string{}
+	for len(left) > 1 {
+		i := slices.IndexFunc(left, func(file string) bool {
+			tried := maps.Clone(done)
+			tried[file] = changed[file]
+			between, err := s.with(tried)
+			if err == nil {
+				_, err = accepted(s, between)
+			}
+			return err == nil && (s.open() || !between.open())
+		})
+		if i < 0 {
+			return nil, refusal(s.Root.At, "the server would refuse a change of only one of "+apply.Names(left),
+				"put these accounts into one file, or add and remove the exports one at a time")
+		}
+		done[left[i]], order = changed[left[i]], append(order, left[i])
+		left = slices.Delete(left, i, i+1)
+	}
+	return append(order, left...), nil
+}

@@ -1,0 +1,103 @@
+package conf
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+const reloadCommand = "nats-server --signal reload"
+
+// signal reloads the server of the configuration's pid_file, and reports whether it did.
+func (r *rollout) signal() bool {
+	name := cmp.Or(r.site.Root.Get("pid_file"), r.site.Root.Get("pidfile")).Text()
+	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
+		text, _ := source.ReadFileUpTo(path, 64)
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalReload(pid, r.Path) {
+			return true
+		}
+	}
+	return false
+}
+
+// reload has the servers read the configuration, and waits until all show its digest or the time is over.
+func (r *rollout) reload() error {
+	if r.Offline || r.change == nil && len(r.lacking()) == 0 {
+		return nil
+	}
+	for i := range r.servers {
+		r.servers[i].holds = false
+	}
+	signaled := r.signal()
+	if len(r.servers) == 0 {
+		r.unproven = signaled
+		return nil
+	}
+	if signaled {
+		r.await(r.Timeout, func() bool { return r.serverThat(func(s server) bool { return s.holds }) != "" })
+	}
+	if lacking := r.lacking(); len(lacking) > 0 {
+		fmt.Fprintf(r.Notes, "waiting up to %s for %s to load the new configuration; run there: %s\n", r.Wait,
+			describe.Count(len(lacking), "server"), reloadCommand)
+		r.await(r.Wait, func() bool { return len(r.lacking()) == 0 })
+	}
+	return cmp.Or(r.Context.Err(), r.Step("reload"))
+}
+
+// await asks the servers at least once, and then less and less often: each refused login is a line in their logs.
+func (r *rollout) await(limit time.Duration, done func() bool) {
+	ctx, cancel := context.WithTimeout(r.Context, limit)
+	defer cancel()
+	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+		if r.survey(); done() || ctx.Err() != nil {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}
+
+// serverThat returns the URL of the first server that fits, or "".
+func (r *rollout) serverThat(fits func(server) bool) string {
+	if i := slices.IndexFunc(r.servers, fits); i >= 0 {
+		return r.servers[i].url
+	}
+	return ""
+}
+
+// Conclude is that of target.Rollout.
+func (r *rollout) Conclude() error {
+	for _, s := range r.servers {
+		if s.holds {
+			r.plan.Servers = append(r.plan.Servers, s.String())
+		}
+	}
+	var what, hint string
+	switch lacking := r.lacking(); {
+	case r.unproven:
+		what, hint = "the server was signaled, but not found at the address in "+r.Path, "run it again with --server URL to see whether it reloaded"
+	case len(lacking) > 0:
+		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
+			describe.Count(len(r.plan.Servers)+len(lacking), "server"), strings.Join(lacking, ", "))
+		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
+	default:
+		r.plan.Counted = len(r.servers) > 0 && r.counted()
+		return (&target.Stores{Plan: r.plan}).Unmet()
+	}
+	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
+	return exit.Refused(errors.New(what), hint)
+}

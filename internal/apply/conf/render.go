@@ -1,0 +1,217 @@
+package conf
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+const userInfo = "$SYS.REQ.USER.INFO"
+
+// lookups let the tool plan a stream or consumer that the policy in force does not declare yet. They show no message.
+var lookups = []string{"$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.INFO.*.*", "$JS.API.CONSUMER.LIST.*"}
+
+func quoted(texts []string) string {
+	out := make([]string, len(texts))
+	for i, text := range texts {
+		out[i] = natsconf.Literal(text)
+	}
+	return "[" + strings.Join(out, ", ") + "]"
+}
+
+func direction(p jwt.Permission) string {
+	var fields []string
+	if len(p.Allow) > 0 {
+		fields = append(fields, "allow: "+quoted(p.Allow))
+	}
+	if len(p.Deny) > 0 {
+		fields = append(fields, "deny: "+quoted(p.Deny))
+	}
+	return "{" + strings.Join(fields, ", ") + "}"
+}
+
+// userEntry always has permissions, so that the site's default_permissions do not apply.
+func userEntry(identity string, p *contract.Profile, perms jwt.Permissions) string {
+	return fmt.Sprintf("{%s, allowed_connection_types: %s, permissions: {publish: %s, subscribe: %s}}", identity,
+		quoted(p.ConnectionTypes()), direction(perms.Pub), direction(perms.Sub))
+}
+
+func keyIdentity(key string) string { return "nkey: " + natsconf.Literal(key) }
+
+// comment is what entryComment reads.
+func comment(user, kind string, expires int64) string {
+	if expires == 0 {
+		return " # " + user + " " + kind
+	}
+	return " # " + user + " " + kind + " until " + date(expires)
+}
+
+// grants compiles a profile in an account of the policy.
+func (r *rollout) grants(p *contract.Profile, account string, values map[string]string, key string) (jwt.Permissions, string, error) {
+	in, err := apply.Input(r.Policy, p, values)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	in.UserKey = key
+	scope, err := compile.NewScope(r.Policy, r.topology, p, in)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	set, err := compile.Compile(scope, account)
+	if err != nil {
+		return jwt.Permissions{}, "", err
+	}
+	inbox, err := scope.Text(p.Inbox)
+	return set.JWT(), inbox, err
+}
+
+func (r *rollout) addLine(account, key, line string) {
+	p := place{r.accounts[account], key}
+	r.draft.lines[p] = append(r.draft.lines[p], line)
+}
+
+func (r *rollout) draftLogins() error {
+	for _, l := range contract.Sorted(r.rec.Logins) {
+		if l.Kind == removed {
+			r.addLine(r.topology.Accounts[0], usersKey, fmt.Sprintf("# %s removed %q", l.User, l.ID))
+		} else if err := r.draftLogin(l, r.Policy.Profiles[l.profile()]); err != nil {
+			return err
+		}
+	}
+	for _, p := range apply.Profiles(r.Policy) {
+		if r.topology.Account(p.Name, p.Home) == contract.SystemAccount {
+			r.plan.Warn(apply.Note, apply.KindProfile, p.Name, "is in the system account, where a policy lists no users: nobody holds it here")
+		}
+	}
+	return nil
+}
+
+func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
+	account := r.topology.Account(p.Name, p.Home)
+	if l.Account != r.accounts[account] {
+		l.Account, l.Since = r.accounts[account], r.rec.Revision+1
+	}
+	perms, inbox, err := r.grants(p, account, l.Values, "")
+	if l.Account == "" {
+		err = errors.New("its profile has moved to the system account")
+	}
+	if err != nil {
+		return apply.Invalid(p.Pos, "user "+l.User, err)
+	}
+	identity, err := r.identity(l)
+	if err != nil {
+		return err
+	}
+	text := userEntry(identity, p, perms)
+	l.Sum, l.inbox = checksum(text), inbox
+	r.addLine(account, usersKey, text+comment(l.User, l.Kind, l.Expires))
+	if l.Old != nil {
+		r.addLine(account, usersKey, userEntry(keyIdentity(l.Old.ID), p, perms)+comment(l.User, replaced, l.Old.Expires))
+	}
+	return r.site.checkListeners(l, p)
+}
+
+// identity is the fields of an entry that say who logs in.
+func (r *rollout) identity(l *login) (string, error) {
+	switch e, taken := r.outside[l.ID]; {
+	case l.Kind == adopted:
+		return r.adoptedIdentity(l)
+	case taken:
+		return "", refusal(e.At, "the login of "+l.User+" is already listed outside the marks",
+			"delete it there, or take it over with --adopt-login "+l.ID+"="+l.User)
+	case l.Kind == madePassword:
+		return "user: " + natsconf.Literal(l.ID) + ", password: " + natsconf.Literal(l.Hash), nil
+	}
+	return keyIdentity(l.ID), nil
+}
+
+// draftExports writes each export for its importers alone, and their imports.
+func (r *rollout) draftExports() error {
+	for _, row := range r.Policy.Rows {
+		op := row.Op
+		if op.Kind != contract.OpShare {
+			continue
+		}
+		if err := r.checkExport(row); err != nil {
+			return err
+		}
+		var importers []string
+		shared, from := natsconf.Literal(op.Subject.Source), natsconf.Literal(r.accounts[op.From])
+		for _, to := range op.To {
+			importers = append(importers, r.accounts[to])
+			r.addLine(to, importsKey, fmt.Sprintf("{%s: {account: %s, subject: %s}}", op.Type, from, shared))
+		}
+		r.addLine(op.From, exportsKey, fmt.Sprintf("{%s: %s, accounts: %s}", op.Type, shared, quoted(importers)))
+	}
+	return nil
+}
+
+func (r *rollout) checkExport(row *contract.Row) error {
+	op := row.Op
+	for _, name := range append([]string{op.From}, op.To...) {
+		account := r.accounts[name]
+		if account == "" || account == natsconf.GlobalAccount {
+			return refusal(row.Pos, "account "+name+" cannot export or import here", "put it into an account of the accounts block")
+		}
+		if slices.ContainsFunc(contract.Sorted(r.outside), func(e entry) bool { return e.place.account == account }) {
+			r.plan.Warn(apply.Note, apply.KindAccount, account, "the policy's exports and imports also apply to its other users")
+		}
+	}
+	p := place{r.accounts[op.From], exportsKey}
+	for _, e := range r.site.entries(p) { // the server merges equal exports, and picks one of two that overlap
+		if other := e.Get(op.Type).Text(); other != "" && !r.site.sections[p].holds(e.span) {
+			if _, overlap := subject.Intersect(subject.Pattern(other), subject.Pattern(op.Subject.Source)); overlap {
+				return refusal(e.At, "this export overlaps "+op.Subject.Source+" of the policy", "keep only one of the two")
+			}
+		}
+	}
+	return nil
+}
+
+// proofSubject is the grant by which a server shows what it has loaded.
+func (r *rollout) proofSubject(digest string) string {
+	return "_cotalctl." + r.Policy.Name + "." + digest
+}
+
+// sealed completes the draft with the tool's own logins, which carry the digest. The digest covers the revision: a server that
+// loaded a hand edit must not look like one that loaded its repair. kept are the variables that each list must go on using.
+func (r *rollout) sealed(revision int, kept map[place][]string) (d draft, digest string, err error) {
+	d = draft{revision, maps.Clone(r.draft.lines), r.draft.cuts}
+	all := []string{strconv.Itoa(revision)}
+	for _, account := range r.topology.Accounts {
+		for _, key := range []string{usersKey, exportsKey, importsKey} {
+			all = append(all, d.lines[place{r.accounts[account], key}]...)
+		}
+	}
+	digest = checksum(strings.Join(all, "\n"))
+	tool := r.Policy.Profiles[r.Policy.Roles[contract.RoleProvision]]
+	for _, account := range r.topology.Accounts {
+		p, key := place{r.accounts[account], usersKey}, r.toolKey(r.accounts[account]).public
+		perms, _, err := r.grants(tool, account, nil, key)
+		if err != nil {
+			return d, "", err
+		}
+		perms.Pub.Allow.Add(append([]string{userInfo}, lookups...)...)
+		perms.Sub.Allow.Add(r.proofSubject(digest))
+		identity, note := "", " # the login of cotalctl apply"
+		for _, variable := range kept[p] {
+			identity += "nkey: " + variable + ", "
+		}
+		if identity != "" {
+			note += "; only the last nkey counts, the others are there because the server refuses an unused variable"
+		}
+		d.lines[p] = append([]string{userEntry(identity+keyIdentity(key), tool, perms) + note}, d.lines[p]...)
+	}
+	return d, digest, nil
+}

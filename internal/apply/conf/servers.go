@@ -1,0 +1,226 @@
+package conf
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/greeting"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// maxAddresses bounds how many addresses are asked, whatever the servers advertise.
+const maxAddresses = 256
+
+// server is what one address answered.
+type server struct {
+	url, id, name string
+	admits        bool  // the tool's logins
+	holds         bool  // the digest of the record
+	err           error // why it could not be asked
+	peers         []string
+}
+
+// String names the server for the user.
+func (s server) String() string {
+	if s.name == s.id { // none, or the generated one
+		return connect.Redacted(s.url)
+	}
+	return s.name
+}
+
+// listener is the URL of the configuration's client port, or "" if the file does not tell it.
+func (s *site) listener() string {
+	host, port, listen := s.Root.Get("host"), s.Root.Get("port"), s.Root.Get("listen")
+	name, number := host.Text(), strconv.FormatInt(cmp.Or(listen.Int(), port.Int(), nats.DefaultPort), 10)
+	if listen.Text() != "" {
+		name, number, _ = net.SplitHostPort(listen.Text())
+	}
+	if host.Unknown() || port.Unknown() || number == "" || number == "-1" {
+		return ""
+	}
+	if name == "" || net.ParseIP(name).IsUnspecified() {
+		name = "localhost"
+	}
+	return "nats://" + net.JoinHostPort(name, number)
+}
+
+// named are the URLs of --server. A password in one would replace the tool's login.
+func (r *rollout) named() []string {
+	return strings.Fields(strings.ReplaceAll(connect.Redacted(r.Server), ",", " "))
+}
+
+// findServers asks the servers what they hold. If nothing listens on the configuration's own port, the server is taken to be stopped.
+func (r *rollout) findServers() error {
+	if r.addresses = r.named(); r.Server == "" {
+		r.addresses = strings.Fields(r.site.listener())
+	}
+	if r.Offline || len(r.addresses) == 0 {
+		return nil
+	}
+	r.survey()
+	if !slices.ContainsFunc(r.servers, func(s server) bool { return s.err == nil }) {
+		first := r.servers[0]
+		if r.servers = nil; r.Server == "" && errors.Is(first.err, nats.ErrNoServers) {
+			return nil
+		}
+		return connect.Explained("server "+first.url, first.err)
+	}
+	if lacking := r.lacking(); r.rec.Digest != "" && len(lacking) > 0 {
+		r.warn(apply.Repair, "not in force on "+strings.Join(lacking, ", "))
+	}
+	return r.Context.Err()
+}
+
+// survey asks each address, and those that the servers advertise. Servers that were seen to hold the digest are not asked again.
+func (r *rollout) survey() {
+	var found []server
+	seen := map[string]bool{}
+	for done := 0; done < len(r.addresses); {
+		for _, s := range r.askAll(r.addresses[done:]) {
+			// Several URLs after --server are taken for the whole list where the advertised addresses cannot be reached from here.
+			hidden := s.id == "" && s.err != nil && len(r.named()) > 1 && done >= len(r.named())
+			if id := cmp.Or(s.id, s.url); !seen[id] && !hidden {
+				found, seen[id] = append(found, s), true
+			}
+			for _, peer := range s.peers {
+				if !slices.Contains(r.addresses, peer) && len(r.addresses) < maxAddresses {
+					r.addresses = append(r.addresses, peer)
+				}
+			}
+			done++
+		}
+	}
+	slices.SortStableFunc(found, func(a, b server) int { return cmp.Compare(a.String(), b.String()) })
+	r.servers = found
+}
+
+func (r *rollout) askAll(addresses []string) []server {
+	out := make([]server, len(addresses))
+	var group sync.WaitGroup
+	for i, address := range addresses {
+		if at := slices.IndexFunc(r.servers, func(s server) bool { return s.url == address && s.holds }); at >= 0 {
+			out[i] = r.servers[at]
+		} else {
+			group.Go(func() { out[i] = r.ask(address) })
+		}
+	}
+	group.Wait()
+	return out
+}
+
+// ask logs in to each account on record, since they may be in different files.
+func (r *rollout) ask(address string) server {
+	s, accounts, holds := server{url: address}, r.rec.Accounts, true
+	if len(accounts) == 0 {
+		accounts = r.accounts
+	}
+	for _, account := range contract.Sorted(accounts) {
+		conn, err := r.dial(address, account)
+		if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrNkeysNotSupported) {
+			return r.greet(s)
+		} else if s.err = err; err != nil {
+			return s
+		}
+		nc := conn.NATS()
+		holds = holds && r.granted(nc, r.proofSubject(r.rec.Digest))
+		s.id, s.name, s.peers = nc.ConnectedServerId(), nc.ConnectedServerName(), slices.Sorted(slices.Values(nc.DiscoveredServers()))
+		conn.Close()
+	}
+	s.admits, s.holds = true, holds
+	return s
+}
+
+// greet reads the name of a server that refuses the tool's login. If that fails, its URL names it.
+func (r *rollout) greet(s server) server {
+	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
+	defer cancel()
+	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {
+		info, _ := greeting.Way{}.Ask(ctx, s.url[strings.LastIndexByte(s.url, '/')+1:])
+		s.id, s.name = info.ID, info.Name
+	}
+	return s
+}
+
+func (r *rollout) dial(address, account string) (*provision.Conn, error) {
+	key := r.toolKey(account)
+	opts := slices.Concat([]nats.Option{nats.Nkey(key.public, key.Sign), nats.CustomInboxPrefix(subject.Inbox + "_" + key.public),
+		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options,
+		[]nats.Option{r.hostName(address), connect.Reach(r.Timeout)})
+	conn, err := connect.Interruptible(r.Context, func() (*provision.Conn, error) { return provision.Dial(address, opts...) })
+	if err == nil && slices.Contains(conn.NATS().DiscoveredServers(), conn.NATS().ConnectedUrl()) {
+		conn.Close() // the client library went on to another server of the cluster
+		return nil, nats.ErrAuthorization
+	}
+	return conn, err
+}
+
+// hostName accepts, at an advertised IP address, a certificate for the host that the user named.
+func (r *rollout) hostName(address string) nats.Option {
+	return func(o *nats.Options) error {
+		name := greeting.HostName(r.addresses[:1])
+		if name == "" || greeting.HostName([]string{address}) != "" {
+			return nil
+		}
+		way, err := connect.Way(&nats.Conn{Opts: *o})
+		way.Name = name
+		o.TLSConfig = way.Config(address[strings.LastIndexByte(address, '/')+1:])
+		return err
+	}
+}
+
+// granted reports whether the server lets this login subscribe to the proof subject by name.
+func (r *rollout) granted(nc *nats.Conn, proof string) bool {
+	if r.site.Root.Get("no_system_account").True() { // nobody answers userInfo
+		allowed := func(name string) bool {
+			_, err := nc.SubscribeSync(name)
+			return cmp.Or(err, nc.FlushTimeout(r.Timeout), nc.LastError()) == nil
+		}
+		return allowed(proof) && !allowed(r.proofSubject("other"))
+	}
+	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
+	defer cancel()
+	var answer struct {
+		Data struct {
+			Permissions struct{ Subscribe struct{ Allow []string } }
+		}
+	}
+	msg, err := nc.RequestWithContext(ctx, userInfo, nil)
+	return err == nil && json.Unmarshal(msg.Data, &answer) == nil && slices.Contains(answer.Data.Permissions.Subscribe.Allow, proof)
+}
+
+// lacking names the servers that do not show the digest.
+func (r *rollout) lacking() (names []string) {
+	for _, s := range r.servers {
+		if s.err != nil {
+			names = append(names, fmt.Sprintf("%s (cannot be asked: %v)", s, s.err))
+		} else if !s.holds {
+			names = append(names, s.String())
+		}
+	}
+	if missing := r.Servers - len(r.servers); missing > 0 && !r.Offline {
+		names = append(names, describe.Count(missing, "server")+" of --servers that cannot be found")
+	}
+	return names
+}
+
+// counted reports whether the servers that were found are known to be all.
+func (r *rollout) counted() bool {
+	cluster := r.site.Root.Get("cluster")
+	return r.Servers > 0 ||
+		r.site.Root.Get("gateway") == nil && !cluster.Get("no_advertise").True() && len(cluster.Get("routes").Items()) <= len(r.servers)
+}

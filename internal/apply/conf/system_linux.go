@@ -1,0 +1,52 @@
+package conf
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// copyAttributes keeps the access control list and the SELinux label, by which the server may be allowed to read the file.
+func copyAttributes(from, to string) error {
+	get := func(path, name string) []byte {
+		value := make([]byte, 64<<10)
+		n, _ := syscall.Getxattr(path, name, value) // most files have none
+		return value[:max(0, n)]
+	}
+	for _, name := range []string{"system.posix_acl_access", "security.selinux"} {
+		if value := get(from, name); !bytes.Equal(value, get(to, name)) {
+			if err := syscall.Setxattr(to, name, value, 0); err != nil {
+				return fmt.Errorf("keep %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+// signalReload reports whether the process is a nats-server on this configuration and took the signal. A pid file may be stale or
+// come from a container, and SIGHUP ends most other programs.
+func signalReload(pid int, config string) bool {
+	process, err := os.FindProcess(pid) // holds on to the process, so its number cannot be reused after the check
+	if err != nil {
+		return false
+	}
+	defer process.Release()
+	dir := "/proc/" + strconv.Itoa(pid)
+	name, _ := os.ReadFile(dir + "/comm")
+	args, _ := os.ReadFile(dir + "/cmdline")
+	reads := slices.ContainsFunc(strings.Split(string(args), "\x00"), func(arg string) bool {
+		if strings.HasPrefix(arg, "-") {
+			_, arg, _ = strings.Cut(arg, "=")
+		}
+		if !filepath.IsAbs(arg) {
+			arg = dir + "/cwd/" + arg
+		}
+		return sameFile(arg, config)
+	})
+	return string(name) == "nats-server\n" && reads && process.Signal(syscall.SIGHUP) == nil
+}

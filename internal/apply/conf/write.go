@@ -1,0 +1,105 @@
+package conf
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// staged is a new file beside the one that it is to replace.
+type staged struct{ temporary, path string }
+
+func sameFile(a, b string) bool {
+	first, _ := os.Stat(a)
+	second, _ := os.Stat(b)
+	return os.SameFile(first, second)
+}
+
+// writeChange needs all its disk space before the first rename.
+func (r *rollout) writeChange() error {
+	if r.change == nil {
+		return nil
+	}
+	var files []staged
+	for _, path := range r.change.order {
+		file, err := r.stage(path)
+		if file.temporary != "" {
+			defer os.Remove(file.temporary)
+		}
+		if err != nil {
+			return notWritten(path, err)
+		}
+		files = append(files, file)
+	}
+	if err := target.InTurn(r.step("staged"), r.recordChange); err != nil {
+		return err
+	}
+	if err := r.site.unchanged(); err != nil {
+		return errors.Join(err, r.restoreRecord())
+	}
+	for i, file := range files {
+		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
+			return errors.Join(notWritten(file.path, err), r.restoreRecord())
+		} else if err != nil {
+			return exit.Failed(err, "run it again to write the remaining files")
+		}
+		if err := cmp.Or(trust.SyncDir(filepath.Dir(file.path)), r.Step(filepath.Base(file.path))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func notWritten(path string, err error) error {
+	return exit.Failed(fmt.Errorf("write %s: %w; nothing was changed", path, err),
+		"apply replaces the file by a rename: it needs free space and write access to the folder, and must run as the file's owner or root")
+}
+
+func (r *rollout) restoreRecord() error {
+	if r.stored == nil {
+		return os.Remove(r.state.Path(recordFile))
+	}
+	return r.state.Write(r.Request, recordFile, r.stored)
+}
+
+// stage writes the new text beside the file that a path leads to, with the same owner, mode and attributes.
+func (r *rollout) stage(path string) (file staged, err error) {
+	for _, other := range contract.SortedKeys(r.site.texts) {
+		if other != path && sameFile(other, path) {
+			return file, fmt.Errorf("it is also included as %s", other)
+		}
+	}
+	if file.path, err = filepath.EvalSymlinks(path); err != nil {
+		return file, err
+	}
+	info, err := os.Stat(file.path)
+	if err != nil {
+		return file, err
+	}
+	file.temporary = filepath.Join(filepath.Dir(file.path), "."+filepath.Base(file.path)+"."+r.Policy.Name+".tmp")
+	_ = os.Remove(file.temporary) // of a killed run; if it stays, the next call fails
+	f, err := os.OpenFile(file.temporary, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return file, err
+	}
+	_, err = f.WriteString(r.change.texts[path])
+	return file, cmp.Or(err, keepOwner(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
+}
+
+// unchanged fails if a file is not as it was read. Editors do not take the lock.
+func (s *site) unchanged() error {
+	for _, path := range contract.SortedKeys(s.texts) {
+		if data, err := natsconf.ReadFile(path); err != nil || string(data) != s.texts[path] {
+			return exit.Refused(fmt.Errorf("%s was edited while apply ran; nothing was changed", path), "run it again")
+		}
+	}
+	return nil
+}
