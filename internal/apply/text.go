@@ -68,9 +68,11 @@ func (p *Plan) Files(dir string) []string {
 		return nil
 	}
 	first := slices.MinFunc(p.Written, func(a, b Credential) int { return cmp.Compare(a.Expires, b.Expires) })
-	return []string{fmt.Sprintf("%s in %s, valid at least until %s", describe.Count(len(p.Written), "credential"), dir,
-		time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)),
-		fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
+	line := describe.Count(len(p.Written), "credential") + " in " + dir
+	if first.Expires != 0 {
+		line += ", valid at least until " + time.Unix(first.Expires, 0).UTC().Format(time.RFC3339)
+	}
+	return []string{line, fmt.Sprintf("each client sets its inbox prefix, such as %s for %s", first.Inbox, first.User)}
 }
 
 // whole lists what is added or removed as a whole: "profiles billing, web; bucket sessions".

@@ -127,7 +127,7 @@ func (k *skeleton) of(file, text string) []byte {
 		for _, s := range spans {
 			switch number := len(k.spans); {
 			case strings.HasPrefix(text[s.Start:], "["):
-				out, done, k.spans = fmt.Appendf(out, "%s[%d]", text[done:s.Start], number), s.End, append(k.spans, s)
+				out, done, k.spans = fmt.Appendf(out, "%s[%d,]", text[done:s.Start], number), s.End, append(k.spans, s)
 			case strings.HasPrefix(text[s.Start:], "{"):
 				out, done, k.spans = fmt.Appendf(out, "%s{'%s':%d,", text[done:s.Start], spanKey, number), s.Start+1, append(k.spans, s)
 				walk(s.Children)

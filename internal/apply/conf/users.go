@@ -154,7 +154,9 @@ func (r *rollout) lifetime(l *login) int64 {
 func (r *rollout) planExpiry(l *login) error {
 	life := r.lifetime(l)
 	switch {
-	case l.Old == nil || l.Old.Ends == 0:
+	case l.Old == nil, l.Old.Ends == 0 && (l.Secret != "" || len(r.servers) == 0):
+	case l.Old.Ends == 0: // the record was lost
+		r.say(apply.Look, apply.Change, l.User, "the key from before its renewal gets a new end date")
 	case r.now > l.Old.Ends:
 		l.Old = nil
 		r.say(apply.Remove, apply.Change, l.User, "the key from before its renewal ends")
