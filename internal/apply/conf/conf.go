@@ -42,14 +42,16 @@ type rollout struct {
 	old             *contract.Contract // as last applied, or nil
 	stored          []byte             // the record as it was read
 	rec             *record
-	drifted         bool // the sections are not as they were written
+	drifted         bool     // the sections are not as they were written
+	deleted         []*login // by hand, since the last run
 
 	draft  draft
 	change *change // nil if the configuration stays
 
 	addresses []string
 	servers   []server
-	unproven  bool // a server was signaled and cannot be asked
+	unproven  bool     // a server was signaled and cannot be asked
+	lingering []string // leaf nodes that have old grants
 }
 
 // Plan is that of target.Target.
@@ -58,7 +60,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
 	r.topology, _ = req.Policy.Topology("")
 	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.checkAccounts, r.review, r.findServers,
-		r.planUsers, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planStores, r.finishPlan); err != nil {
+		r.planUsers, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planStores, r.finishPlan); err != nil {
 		r.Close()
 		return nil, err
 	}

@@ -39,10 +39,12 @@ func (r *rollout) reviewLogin(l *login) {
 	written := c != nil && c.revision >= l.Since
 	e, present := r.inside[l.ID]
 	_, outside := r.outside[l.ID]
+	oldGone := l.Old != nil && c != nil && c.revision == l.Since-1 && r.inside[l.Old.ID].Node == nil // during an interrupted renewal
 	switch {
 	case l.Kind == removed:
-	case !present && (written || l.Kind == adopted && !outside): // only the configuration has an adopted password
+	case !present && (written || oldGone || l.Kind == adopted && !outside): // only the configuration has an adopted password
 		r.end(l)
+		r.deleted = append(r.deleted, l)
 		r.rec.Logins[l.User] = &login{User: l.User, Kind: removed, ID: l.ID, Account: l.Account}
 	case !written || c.revision != r.rec.Revision || l.Sum == "" || l.Sum == checksum(r.site.text(e.span)):
 	case l.Kind == adopted:

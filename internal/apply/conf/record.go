@@ -44,6 +44,8 @@ type record struct {
 	Sections map[string]string `json:"sections"` // checksums, by place
 	Logins   map[string]*login `json:"logins"`   // by user
 	Ended    []*login          `json:"ended"`    // whose files are yet to be removed
+
+	Stale map[string]staleLeaf `json:"stale"` // by public key or user name
 }
 
 // login is how a listed user gets in.
@@ -93,14 +95,14 @@ func (rec *record) valid() bool {
 			return false
 		}
 	}
-	return len(rec.Seed) == seedBytes && rec.Logins != nil && !slices.Contains(rec.Ended, nil)
+	return len(rec.Seed) == seedBytes && rec.Logins != nil && rec.Stale != nil && !slices.Contains(rec.Ended, nil)
 }
 
 func (r *rollout) readRecord() (err error) {
 	if r.stored, err = r.state.Read(recordFile); err != nil {
 		return err
 	}
-	r.rec = &record{Logins: map[string]*login{}}
+	r.rec = &record{Logins: map[string]*login{}, Stale: map[string]staleLeaf{}}
 	if r.stored == nil {
 		r.rec.Version = recordVersion
 		r.rec.Seed, err = r.random(seedBytes)

@@ -53,6 +53,7 @@ func (r *rollout) reload() error {
 			describe.Count(len(lacking), "server"), reloadCommand)
 		r.await(r.Wait, func() bool { return len(r.lacking()) == 0 })
 	}
+	r.settleLeaves()
 	return cmp.Or(r.Context.Err(), r.Step("reload"))
 }
 
@@ -94,6 +95,9 @@ func (r *rollout) Conclude() error {
 		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
 			describe.Count(len(r.plan.Servers)+len(lacking), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
+	case len(r.lingering) > 0:
+		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)
+		hint = "a reload does not reach them: restart the leaf node, or the server that it is connected to"
 	default:
 		r.plan.Counted = len(r.servers) > 0 && r.counted()
 		return (&target.Stores{Plan: r.plan}).Unmet()

@@ -203,6 +203,9 @@ func (r *rollout) sealed(revision int, kept map[place][]string) (d draft, digest
 			return d, "", err
 		}
 		perms.Pub.Allow.Add(append([]string{userInfo}, lookups...)...)
+		if r.site.takesLeaves() {
+			perms.Pub.Allow.Add(connections)
+		}
 		perms.Sub.Allow.Add(r.proofSubject(digest))
 		identity, note := "", " # the login of cotalctl apply"
 		for _, variable := range kept[p] {

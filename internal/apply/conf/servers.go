@@ -150,10 +150,19 @@ func (r *rollout) greet(s server) server {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
 	if !strings.Contains(s.url, "ws://") && !strings.Contains(s.url, "wss://") {
-		info, _ := greeting.Way{}.Ask(ctx, s.url[strings.LastIndexByte(s.url, '/')+1:])
+		info, _ := greeting.Way{}.Ask(ctx, hostPort(s.url))
 		s.id, s.name = info.ID, info.Name
 	}
 	return s
+}
+
+func hostPort(url string) string {
+	url = strings.TrimRight(url, "/")
+	address := url[strings.LastIndexByte(url, '/')+1:]
+	if _, _, err := net.SplitHostPort(address); err != nil {
+		address += ":" + strconv.Itoa(nats.DefaultPort)
+	}
+	return address
 }
 
 func (r *rollout) dial(address, account string) (*provision.Conn, error) {
@@ -178,7 +187,7 @@ func (r *rollout) hostName(address string) nats.Option {
 		}
 		way, err := connect.Way(&nats.Conn{Opts: *o})
 		way.Name = name
-		o.TLSConfig = way.Config(address[strings.LastIndexByte(address, '/')+1:])
+		o.TLSConfig = way.Config(hostPort(address))
 		return err
 	}
 }
@@ -192,15 +201,29 @@ func (r *rollout) granted(nc *nats.Conn, proof string) bool {
 		}
 		return allowed(proof) && !allowed(r.proofSubject("other"))
 	}
+	var answer struct {
+		Permissions struct{ Subscribe struct{ Allow []string } }
+	}
+	return r.request(nc, userInfo, nil, &answer) == nil && slices.Contains(answer.Permissions.Subscribe.Allow, proof)
+}
+
+// request reads the data of a system request's answer.
+func (r *rollout) request(nc *nats.Conn, name string, options map[string]any, data any) error {
 	ctx, cancel := context.WithTimeout(r.Context, r.Timeout)
 	defer cancel()
-	var answer struct {
-		Data struct {
-			Permissions struct{ Subscribe struct{ Allow []string } }
-		}
+	body, _ := json.Marshal(options) // strings and booleans
+	msg, err := nc.RequestWithContext(ctx, name, body)
+	if err != nil {
+		return err
 	}
-	msg, err := nc.RequestWithContext(ctx, userInfo, nil)
-	return err == nil && json.Unmarshal(msg.Data, &answer) == nil && slices.Contains(answer.Data.Permissions.Subscribe.Allow, proof)
+	answer := struct {
+		Data  any
+		Error *struct{ Description string }
+	}{Data: data}
+	if err := json.Unmarshal(msg.Data, &answer); err != nil || answer.Error == nil {
+		return err
+	}
+	return errors.New(answer.Error.Description)
 }
 
 // lacking names the servers that do not show the digest.
