@@ -175,7 +175,8 @@ func (s *site) anonymous() []*natsconf.Node {
 func (s *site) checkListeners(l *login, p *contract.Profile) error {
 	own := s.Root.Get("leafnodes", "authorization")
 	if n := cmp.Or(own.Get("user"), own.Get("nkey"), own.Get(usersKey)); n != nil && p.Leaf() {
-		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect", "move them to the users of their accounts")
+		return refusal(n.At, "leaf nodes have logins of their own here, so "+l.User+" could not connect",
+			"move them to the users of their accounts")
 	}
 	for _, via := range [][2]string{{contract.ViaMQTT, "mqtt"}, {contract.ViaMQTTWS, "mqtt"}, {contract.ViaWebSocket, "websocket"},
 		{contract.ViaStandard, ""}} {

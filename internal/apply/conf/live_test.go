@@ -215,3 +215,14 @@ func TestEveryExample(t *testing.T) {
 		f.equal(len(plan.Servers), 1)
 	}
 }
+
+func TestLoginsAreAppliedWithoutJetStream(t *testing.T) {
+	t.Parallel()
+	f := running(t, twoUsers)
+	f.apply(aliceBob)
+	bob := f.key("web.bob")
+	_, err := f.try(stream + alice)
+	f.matches(fmt.Sprint(err), "the logins are applied, .* JetStream is not enabled")
+	f.equal(f.admits(f.key("web.alice"), bob), []bool{true, false})
+	f.apply(alice)
+}

@@ -36,7 +36,7 @@ func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
 	walk = func(n *natsconf.Node, depth int, variable bool) {
 		settings, nodes = append(settings, setting{depth, n.Key, n.Value, n.List, n.Used, n.Unset}), append(nodes, n)
 		count, editable := len(settings), n.List && s.spans[n] != nil && (lists[n] || variable)
-		for i, c := range slices.SortedStableFunc(slices.Values(n.Children), func(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }) {
+		for i, c := range slices.SortedStableFunc(slices.Values(n.Children), byKey) {
 			if !editable || !ours[s.spans[n].Children[i]] {
 				walk(c, depth+1, variable || c.Used)
 			}
@@ -48,6 +48,8 @@ func (s *site) foreign(d draft) (settings []setting, nodes []*natsconf.Node) {
 	walk(s.Root, 0, false)
 	return settings, nodes
 }
+
+func byKey(a, b *natsconf.Node) int { return cmp.Compare(a.Key, b.Key) }
 
 // unused names the variables to which only the replaced text referred. The server takes such a variable for an unknown key.
 func unused(before, after *site, d draft) (names []string) {

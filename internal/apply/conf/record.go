@@ -153,7 +153,7 @@ func (r *rollout) catchUp() error {
 	if r.site.revision() <= r.rec.Revision {
 		return nil
 	}
-	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept, their grants rewritten")
+	r.warn(apply.Change, recordFile+" is missing or older than the configuration: the logins between the marks are kept")
 	rec := r.rec
 	rec.Revision, rec.Digest, rec.Sections, rec.Logins = r.site.revision(), "", nil, map[string]*login{}
 	for _, p := range r.site.places() {

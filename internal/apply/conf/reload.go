@@ -90,7 +90,8 @@ func (r *rollout) Conclude() error {
 	var what, hint string
 	switch lacking := r.lacking(); {
 	case r.unproven:
-		what, hint = "the server was signaled, but not found at the address in "+r.Path, "run it again with --server URL to see whether it reloaded"
+		what = "the server was signaled, but not found at the address in " + r.Path
+		hint = "run it again with --server URL to see whether it reloaded"
 	case len(lacking) > 0:
 		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
 			describe.Count(len(r.plan.Servers)+len(lacking), "server"), strings.Join(lacking, ", "))

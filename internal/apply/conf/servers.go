@@ -138,10 +138,11 @@ func (r *rollout) ask(address string) server {
 		}
 		nc := conn.NATS()
 		holds = holds && r.granted(nc, r.proofSubject(r.rec.Digest))
-		s.id, s.name, s.peers = nc.ConnectedServerId(), nc.ConnectedServerName(), slices.Sorted(slices.Values(nc.DiscoveredServers()))
+		s.id, s.name = nc.ConnectedServerId(), nc.ConnectedServerName()
 		conn.Close()
 	}
-	s.admits, s.holds = true, holds
+	s.peers, s.err = r.advertised(address, contract.Sorted(accounts)[0])
+	s.admits, s.holds = true, holds && s.err == nil
 	return s
 }
 
@@ -165,17 +166,28 @@ func hostPort(url string) string {
 	return address
 }
 
+// dial tries one address alone. After a failure the client library would go on to the advertised ones, and report their result.
 func (r *rollout) dial(address, account string) (*provision.Conn, error) {
+	return r.dialWith(address, account, nats.IgnoreDiscoveredServers())
+}
+
+func (r *rollout) dialWith(address, account string, more ...nats.Option) (*provision.Conn, error) {
 	key := r.toolKey(account)
 	opts := slices.Concat([]nats.Option{nats.Nkey(key.public, key.Sign), nats.CustomInboxPrefix(subject.Inbox + "_" + key.public),
-		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options,
+		nats.Name("cotalctl"), nats.Timeout(r.Timeout), nats.NoReconnect()}, r.Options, more,
 		[]nats.Option{r.hostName(address), connect.Reach(r.Timeout)})
-	conn, err := connect.Interruptible(r.Context, func() (*provision.Conn, error) { return provision.Dial(address, opts...) })
-	if err == nil && slices.Contains(conn.NATS().DiscoveredServers(), conn.NATS().ConnectedUrl()) {
-		conn.Close() // the client library went on to another server of the cluster
-		return nil, nats.ErrAuthorization
+	return connect.Interruptible(r.Context, func() (*provision.Conn, error) { return provision.Dial(address, opts...) })
+}
+
+// advertised returns the URLs that a server gives its clients.
+func (r *rollout) advertised(address, account string) ([]string, error) {
+	conn, err := r.dialWith(address, account)
+	if err != nil {
+		return nil, err
 	}
-	return conn, err
+	defer conn.Close()
+	err = conn.NATS().FlushTimeout(r.Timeout) // they may follow the login
+	return slices.Sorted(slices.Values(conn.NATS().DiscoveredServers())), err
 }
 
 // hostName accepts, at an advertised IP address, a certificate for the host that the user named.

@@ -2,10 +2,13 @@ package conf
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -36,7 +39,14 @@ func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, e
 	unasked := slices.DeleteFunc(slices.Clone(r.topology.Accounts), func(name string) bool {
 		return r.rec.Accounts[name] == r.accounts[name] && (hasStores(r.Policy, name) || hasStores(r.old, name))
 	})
-	return stores, stores.Compare(r.Context, unasked)
+	err := stores.Compare(r.Context, unasked)
+	if errors.Is(err, nats.ErrNoResponders) {
+		if len(r.Policy.Resources) == 0 { // only the last policy had stores, and they were never made
+			return stores, stores.Compare(r.Context, r.topology.Accounts)
+		}
+		err = fmt.Errorf("JetStream is not enabled on the server: %w", err)
+	}
+	return stores, err
 }
 
 // planStores shows only the file's changes until a server admits the tool's login. A fault of JetStream must not keep grants from
@@ -83,7 +93,9 @@ func (r *rollout) applyStores() error {
 			fmt.Fprintln(r.Notes, item.Mark, strings.Trim(strconv.QuoteToGraphic(item.Name+"  "+item.Text), `"`))
 		}
 	}
-	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet && !slices.Contains(found.Items, i) })
+	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool {
+		return i.Effect == apply.Unmet && !slices.Contains(found.Items, i)
+	})
 	r.plan.Add(news.Items...)
 	if len(news.With(apply.Refused)) > 0 || len(news.With(apply.Deletes)) > 0 && !r.Force {
 		return exit.Refused(fmt.Errorf("the logins are applied, but no stream or bucket, because of %s",
