@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -68,7 +69,7 @@ func (c *compileCmd) Run(a *app) error {
 	if c.Scoped {
 		return c.templates(a, ct, topology, profile, in, accounts)
 	}
-	scope, err := space.NewScope(ct, topology, profile, in)
+	scope, err := issue.NewScope(ct, topology, profile, in)
 	if err != nil {
 		return err
 	}
@@ -98,13 +99,13 @@ type compileDocument struct {
 // documents are the sets of a profile in each account.
 func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.Document, error) {
-	sets, err := space.Granted(c, t, scope, profile, accounts)
+	sets, err := issue.Granted(c, t, scope, profile, accounts)
 	if err != nil {
 		return nil, err
 	}
 	out := []*compile.Document{}
 	for _, set := range sets {
-		doc, err := space.Document(set, profile, scope)
+		doc, err := issue.Document(set, profile, scope)
 		if err != nil {
 			return nil, err
 		}

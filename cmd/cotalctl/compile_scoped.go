@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -41,7 +42,7 @@ func (c *compileCmd) templates(a *app, ct *contract.Contract, topology *contract
 	accounts []string) error {
 	docs := []*scopeDocument{}
 	for _, account := range accounts {
-		if err := space.Unscopable(profile, account); err != nil {
+		if err := issue.Unscopable(profile, account); err != nil {
 			return err
 		}
 		t, err := compile.NewTemplate(ct, topology, profile, in, account)

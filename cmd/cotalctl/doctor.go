@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -180,7 +181,7 @@ func (c *doctorCmd) connect(a *app, ct *contract.Contract) (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if has, err := space.Credential(creds); err == nil && has.Expires <= a.now().Unix() {
+	if has, err := issue.Credential(creds); err == nil && has.Expires <= a.now().Unix() {
 		return nil, exit.Failed(fmt.Errorf("%s: the credential expired at %s", show.Path(creds), time.Unix(has.Expires, 0).UTC().Format(time.RFC3339)),
 			"make the system credentials anew: cotalctl rotate system")
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/fixtures"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -39,7 +40,7 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		doc, err := space.Document(set, p, scope)
+		doc, err := issue.Document(set, p, scope)
 		if err != nil {
 			return err
 		}

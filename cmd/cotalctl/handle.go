@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
@@ -80,7 +81,7 @@ func (c *handleCompileCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	doc, err := space.Document(set, profile, scope)
+	doc, err := issue.Document(set, profile, scope)
 	if err != nil {
 		return err
 	}
@@ -166,11 +167,11 @@ func compileHandle(ct *contract.Contract, topology *contract.Topology, profile *
 	if err != nil {
 		return nil, nil, err
 	}
-	scope, err := space.NewScope(ct, topology, profile, in)
+	scope, err := issue.NewScope(ct, topology, profile, in)
 	if err != nil {
 		return nil, nil, err
 	}
-	sets, err := space.Granted(ct, topology, scope, profile, []string{account})
+	sets, err := issue.Granted(ct, topology, scope, profile, []string{account})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -11,20 +11,20 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/natstest"
-	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 // redeem mints the credential that a redemption would, with the account's key: for minutes, and never for longer than an hour.
 func redeem(t testing.TB, ct *contract.Contract, account *natstest.Account, in compile.Input) natstest.Creds {
 	t.Helper()
-	issuer, err := space.IssuerFrom(account.Key, account.PublicKey())
+	issuer, err := issue.IssuerFrom(account.Key, account.PublicKey())
 	if err != nil {
 		t.Fatal(err)
 	}
 	topology, _ := ct.Topology("")
-	env := &space.Env{Now: time.Now, Rand: rand.Reader}
-	o := space.Order{Contract: ct, Topology: topology, Profile: ct.Profiles[redeemedProfile], Input: in, TTL: time.Hour + time.Second}
+	env := issue.Minter{Now: time.Now, Rand: rand.Reader}
+	o := issue.Order{Contract: ct, Topology: topology, Profile: ct.Profiles[redeemedProfile], Input: in, TTL: time.Hour + time.Second}
 	if _, err := env.Issue(o, issuer); err == nil {
 		t.Error("a redeemed credential is minted for more than an hour")
 	}

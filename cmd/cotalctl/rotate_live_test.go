@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -286,7 +287,7 @@ func again(t testing.TB, d *trust.Dir, file string, iat int64) *mint.Credential 
 		t.Fatal(err)
 	}
 	defer key.Wipe()
-	issuer, err := space.IssuerFrom(key, a.Public)
+	issuer, err := issue.IssuerFrom(key, a.Public)
 	if err != nil {
 		t.Fatal(err)
 	}

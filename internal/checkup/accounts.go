@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -40,7 +41,7 @@ func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name 
 				return nil, nil, err
 			}
 		}
-		all, err := space.Passages(ct, t, name)
+		all, err := jwtplan.Passages(ct, t, name)
 		if err != nil {
 			return nil, nil, err
 		}

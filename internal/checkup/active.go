@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/fixtures"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
-	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -108,7 +108,7 @@ func (s *Space) again(o *fixtures.Order) (*mint.Credential, error) {
 		return nil, err
 	}
 	defer kp.Wipe()
-	issuer, err := space.IssuerFrom(kp, acc.Public)
+	issuer, err := issue.IssuerFrom(kp, acc.Public)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +117,7 @@ func (s *Space) again(o *fixtures.Order) (*mint.Credential, error) {
 	if _, err := io.ReadFull(s.env.Rand, r.UserSeed); err != nil {
 		return nil, fmt.Errorf("user key: %w", err)
 	}
-	if r.Now, err = s.env.IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
+	if r.Now, err = s.env.Minter().IssueTime(acc.Claims.Revocations[jwt.All]); err != nil {
 		return nil, err
 	}
 	r.TTL, r.Gate = activeTTL, 0
@@ -137,7 +137,7 @@ func (s *Space) scratch() (*scratch, error) {
 	if p == nil || s.name == "" {
 		return nil, nil
 	}
-	scope, err := space.NewScope(s.contract, s.topology, p, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, UserKey: compile.PlaceholderKey})
+	scope, err := issue.NewScope(s.contract, s.topology, p, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}, UserKey: compile.PlaceholderKey})
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	shapes "github.com/cotalctl/cotalctl/internal/shape"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -94,7 +95,7 @@ func (s *Space) mint(p *contract.Profile, account string, ttl time.Duration) ([]
 	s.minting.Lock()
 	defer s.minting.Unlock()
 	in := compile.Input{Values: map[string]any{compile.SpaceParam: s.name}}
-	cred, _, err := s.env.IssueIn(s.dir, s.name, account, space.Order{Contract: s.contract, Topology: s.topology, Profile: p, Input: in, TTL: ttl})
+	cred, _, err := s.env.IssueIn(s.dir, s.name, account, issue.Order{Contract: s.contract, Topology: s.topology, Profile: p, Input: in, TTL: ttl})
 	if err != nil {
 		return nil, err
 	}

@@ -206,7 +206,7 @@ var table = map[string]rule{
 	"internal/show": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf}},
 	"internal/connect": {
 		may: []string{"internal/exit", "internal/greeting", "internal/mint", "internal/show", "internal/source", "internal/subject", "doctor",
-			jwt, natsGo},
+			jwt, natsGo, semver},
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
 	"internal/apply": {
@@ -219,8 +219,25 @@ var table = map[string]rule{
 			"internal/source", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/issue": {
+		may: []string{"audit", "compile", "internal/contract", "internal/exit", "internal/mint", "internal/show", "internal/source",
+			"internal/trust", jwt, nkeys},
+		never: map[string]string{opa: whyNoOPA},
+	},
+	"internal/apply/jwtplan": {
+		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/contract", "internal/describe", "internal/issue",
+			"internal/mint", "internal/trust", jwt},
+		never: map[string]string{opa: whyNoOPA},
+	},
+	"internal/apply/nsc": {
+		may: []string{"compile", "internal/apply", "internal/apply/jwtplan", "internal/apply/target", "internal/connect", "internal/contract",
+			"internal/describe", "internal/exit", "internal/issue", "internal/provision", "internal/show", "internal/source", "internal/trust",
+			jwt, nkeys, natsGo},
+		never: map[string]string{opa: whyNoOPA},
+	},
 	"internal/space": {
-		may: []string{"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
+		may: []string{"internal/apply/jwtplan", "internal/issue",
+			"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
 			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver,
 			"golang.org/x/sync/errgroup"},
@@ -229,7 +246,7 @@ var table = map[string]rule{
 	},
 	"internal/checkup": {
 		may: []string{"compile", "doctor", "internal/connect", "internal/contract", "internal/exit", "internal/fixtures", "internal/mint",
-			"internal/shape", "internal/show", "internal/space", "internal/trust", jwt, natsGo},
+			"internal/shape", "internal/show", "internal/space", "internal/trust", "internal/apply/jwtplan", "internal/issue", jwt, natsGo},
 		never:      map[string]string{opa: whyNoOPA},
 		mayNotName: map[string]string{"os/exec": "looking starts nothing"},
 	},
@@ -288,7 +305,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
-		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl",
+		"internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
 		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},

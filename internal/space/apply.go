@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -33,16 +34,10 @@ type Rollout struct {
 	state   target.State
 	s       *Space
 	old     *contract.Contract // the policy as last applied; nil if there is none
-	diff    []apply.Item       // from old to the new policy
-	issued  []trust.Issued     // credentials that the accounts admit
+	planner *jwtplan.Planner
 	newKeys []nkeys.KeyPair
 	system  *systemEdit
 	stores  *target.Stores
-
-	roster  *trust.Roster
-	due     []contract.User // who gets a credential
-	orders  []userOrder     // one for each of due
-	written []apply.Credential
 }
 
 // Plan implements target.Target. Unless the request is PlanOnly, a missing directory is made.
@@ -106,8 +101,7 @@ func (r *Rollout) readRecord() error {
 				"give the policy another name, or name another directory with --dir")
 		}
 	}
-	r.diff = apply.Diff(r.old, s.contract)
-	r.plan.Add(apply.Notes(r.old, s.contract)...)
+	r.planner = jwtplan.New(r.req, r.plan, r.old)
 	return r.keepAccounts()
 }
 
@@ -180,7 +174,7 @@ func (r *Rollout) planRecord() error {
 	if r.plan.Pending() {
 		return nil
 	}
-	if len(r.diff) > 0 {
+	if len(r.planner.Diff) > 0 {
 		r.plan.Warn(apply.Change, apply.KindPolicy, r.s.name, "only the directory's copy of the policy changes")
 	}
 	done, err := r.s.configured()
@@ -198,8 +192,8 @@ func (r *Rollout) Apply() error {
 	policy := func() error { return r.state.Record(r.req) }
 	stores := func() error { return r.stores.Apply(s.env.Context) }
 	system := func() error { return s.applySystem(r.system) }
-	err := target.InTurn(r.prepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord, s.writeConfig, s.recordServers,
-		r.push, r.issueUsers, system, stores)
+	err := target.InTurn(r.planner.PrepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
+		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, stores)
 	r.plan.Applied = err == nil
 	return err
 }

@@ -2,14 +2,13 @@ package space
 
 import (
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
-	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -57,14 +56,14 @@ func (r *Rollout) planSystem() (err error) {
 	}
 	for _, a := range r.system.actions {
 		_, name, _ := strings.Cut(a.Name, "/")
-		if !r.edited(apply.KindProfile, name) {
+		if !r.planner.Edited(apply.KindProfile, name) {
 			r.plan.Warn(apply.Repair, apply.KindProfile, name, "its key in the system account differs from the policy: "+a.Action+"d")
 		}
-		users := r.credentials(func(i trust.Issued) bool { return i.Profile == name && r.s.signedBySystemKey(i) })
+		users := r.planner.Credentials(func(i trust.Issued) bool { return i.Profile == name && r.s.signedBySystemKey(i) })
 		if a.Action != provision.Update {
-			r.reissue(users, true, "the profile gets another signing key")
+			r.planner.Reissue(users, true, "the profile gets another signing key")
 		} else if added := apply.NewParams(r.old, r.s.contract, name); added != "" {
-			r.reissue(users, false, "the profile has the new parameter "+added)
+			r.planner.Reissue(users, false, "the profile has the new parameter "+added)
 		}
 	}
 	return nil
@@ -83,10 +82,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 			continue
 		}
 		for _, k := range r.s.info.Scoped {
-			for _, edit := range scopeEdits(userScope(acc.had.Claims, k.Key), userScope(claims, k.Key)) {
-				r.plan.Warn(apply.Repair, apply.KindProfile, k.Profile,
-					fmt.Sprintf("somebody %s: set back; the profile is at %s", edit, r.s.contract.Profiles[k.Profile].Pos))
-			}
+			r.planner.NoteDrift(k.Profile, jwtplan.ScopeIn(acc.had.Claims, k.Key), jwtplan.ScopeIn(claims, k.Key))
 		}
 	}
 	return out
@@ -96,7 +92,7 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error {
 	changed := map[string]string{} // profiles, by key
 	for _, k := range r.s.info.Scoped {
-		had := userScope(acc.had.Claims, k.Key)
+		had := jwtplan.ScopeIn(acc.had.Claims, k.Key)
 		if had == nil {
 			continue
 		}
@@ -104,10 +100,8 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 		if err != nil {
 			return err
 		}
-		if edits := scopeEdits(had, next); len(edits) > 0 && !r.edited(apply.KindProfile, k.Profile) {
-			r.plan.Warn(apply.Change, apply.KindProfile, k.Profile, "changes with the rest of the policy: "+apply.Names(edits))
-		}
-		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return len(scopeEdits(next, userScope(c, k.Key))) > 0 }) {
+		r.planner.NoteScope(k.Profile, had, next)
+		if slices.ContainsFunc(held, func(c *jwt.AccountClaims) bool { return len(jwtplan.ScopeEdits(next, jwtplan.ScopeIn(c, k.Key))) > 0 }) {
 			changed[k.Key] = k.Profile
 		}
 	}
@@ -123,35 +117,4 @@ func (r *Rollout) planScopes(acc *accountState, held []*jwt.AccountClaims) error
 		}
 	}
 	return err
-}
-
-// scopeEdits says what was done to one scope to get another: "added publish a.>".
-func scopeEdits(from, to *jwt.UserScope) []string {
-	switch {
-	case from == nil:
-		return nil
-	case to == nil:
-		return []string{"removed its signing key or the key's scope"}
-	}
-	return limitEdits(from.Template, to.Template)
-}
-
-func limitEdits(a, b jwt.UserPermissionLimits) []string {
-	var out []string
-	lists := map[string][2][]string{"publish": {a.Pub.Allow, b.Pub.Allow}, "subscribe": {a.Sub.Allow, b.Sub.Allow},
-		"deny publish": {a.Pub.Deny, b.Pub.Deny}, "deny subscribe": {a.Sub.Deny, b.Sub.Deny},
-		"source_networks": {a.Src, b.Src}, "connection_types": {a.AllowedConnectionTypes, b.AllowedConnectionTypes}}
-	for _, name := range contract.SortedKeys(lists) {
-		for i, verb := range []string{"removed", "added"} {
-			for _, entry := range lists[name][i] {
-				if !slices.Contains(lists[name][1-i], entry) {
-					out = append(out, verb+" "+name+" "+entry)
-				}
-			}
-		}
-	}
-	if a.NatsLimits != b.NatsLimits || a.BearerToken != b.BearerToken || !slices.Equal(a.Times, b.Times) || !reflect.DeepEqual(a.Resp, b.Resp) {
-		out = append(out, "changed its limits")
-	}
-	return out
 }

@@ -9,12 +9,12 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
-	"golang.org/x/mod/semver"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -39,7 +39,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, err
 	}
-	cred, _, err := d.env.IssueIn(d.dir, d.space, account, Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
+	cred, _, err := d.env.IssueIn(d.dir, d.space, account, issue.Order{Contract: d.contract, Topology: d.topology, Profile: p, Input: in})
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +58,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, d.unreachable(err, cred.ConnectBytes(clientName))
 	}
-	if err := errors.Join(d.checkLooked(conn.NATS()), checkVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
+	if err := errors.Join(d.checkLooked(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -116,13 +116,3 @@ func (d *dialer) options() []nats.Option {
 func (d *dialer) unreachable(err error, line int) error {
 	return connect.NotConnected("server "+connect.Redacted(d.url), err, line, d.contract.Broker.Margin)
 }
-
-// checkVersion refuses a server below the contract's floor.
-func checkVersion(got, floor string) error {
-	if floor != "" && semver.Compare("v"+got, canonical(floor)) < 0 {
-		return exit.Refused(fmt.Errorf("server version, got %s, want at least %s", got, floor), "upgrade nats-server before a space is provisioned on it")
-	}
-	return nil
-}
-
-func canonical(version string) string { return semver.Canonical("v" + version) }

@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -61,7 +62,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 		return nil, err
 	}
 	defer nc.Close()
-	if err := checkVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
+	if err := connect.CheckVersion(nc.ConnectedServerVersion(), d.contract.Broker.Floor); err != nil {
 		return nil, err
 	}
 	if f.judge, err = consult(d.env, nc, cmp.Or(r.Wait, doctor.DefaultTimeout), doctor.Expect{Servers: r.Servers, Clusters: r.Cluster}); err != nil {
@@ -136,7 +137,7 @@ func (d *dialer) doctor() (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	has, err := Credential(path)
+	has, err := issue.Credential(path)
 	if err != nil {
 		return nil, exit.Failed(err, remedy)
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/fixtures"
+	"github.com/cotalctl/cotalctl/internal/issue"
 )
 
 // FloorsFor are the contract's version floors and the control line of its largest credential: of its fixtures (§13.12), and of every
@@ -51,7 +52,7 @@ func largestSample(ct *contract.Contract, t *contract.Topology) (int, error) {
 			if err != nil {
 				return err
 			}
-			doc, err := Document(set, p, scope)
+			doc, err := issue.Document(set, p, scope)
 			if err != nil {
 				return err
 			}

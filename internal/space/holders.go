@@ -4,18 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
-	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -25,9 +23,6 @@ type held struct {
 	left     []trust.Issued // of the old key, and their holder has no other
 	fresh    int            // of the new key
 }
-
-// never is when a credential without an expiry expires.
-const never = 1<<62 - 1
 
 // generations are the tags that differ between two credentials of one holder.
 var generations = []string{"uid:", "instance:"}
@@ -52,7 +47,7 @@ func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotati
 	var old []trust.Issued
 	for _, i := range records {
 		switch {
-		case isRevoked(revoked, i):
+		case jwtplan.IsRevoked(revoked, i):
 		case i.Issuer == r.New:
 			fresh[holderOf(i)] = true
 			h.fresh++
@@ -68,15 +63,6 @@ func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotati
 		}
 	}
 	return h
-}
-
-func isRevoked(list jwt.RevocationList, i trust.Issued) bool {
-	for _, user := range []string{i.User, jwt.All} {
-		if at, ok := list[user]; ok && at >= i.IssuedAt {
-			return true
-		}
-	}
-	return false
 }
 
 // issued is the credentials of an account that are on record, kept with the space or connected now, and have not expired. Who is
@@ -137,7 +123,7 @@ func (s *Space) live(acc *trust.Account) ([]trust.Issued, error) {
 	out := make([]trust.Issued, len(users))
 	for i, u := range users {
 		out[i] = trust.Issued{User: u.User, Account: acc.Public, Issuer: u.Issuer, Profile: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt,
-			Expires: cmp.Or(u.Expires, never)}
+			Expires: cmp.Or(u.Expires, issue.Never)}
 	}
 	return out, nil
 }
@@ -147,26 +133,5 @@ func (s *Space) keptCreds(name string) (trust.Issued, error) {
 	if err != nil {
 		return trust.Issued{}, err
 	}
-	return Credential(path)
-}
-
-// Credential reads the record of a .creds or .jwt file from its own JWT.
-func Credential(path string) (trust.Issued, error) {
-	data, err := source.ReadFile(path)
-	if err != nil {
-		return trust.Issued{}, err
-	}
-	var c *jwt.UserClaims
-	if parsed, perr := mint.ReadCreds(data); perr == nil {
-		c = parsed.Claims
-	} else if c, err = jwt.DecodeUserClaims(strings.TrimSpace(string(data))); err != nil {
-		if filepath.Ext(path) == ".creds" {
-			err = perr
-		} else {
-			err = errors.New("it holds no user JWT with a valid signature")
-		}
-		return trust.Issued{}, fmt.Errorf("%s: %w", show.Path(path), err)
-	}
-	return trust.Issued{User: c.Subject, Account: cmp.Or(c.IssuerAccount, c.Issuer), Issuer: c.Issuer, Profile: c.Name, Tags: c.Tags,
-		IssuedAt: c.IssuedAt, Expires: cmp.Or(c.Expires, never)}, nil
+	return issue.Credential(path)
 }

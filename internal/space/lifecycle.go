@@ -5,6 +5,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
@@ -36,7 +37,7 @@ func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, err
 	if err == nil {
 		err = s.noteMemory(plan, memoryOfHolder)
 	}
-	return s.change(plan, BadInput(err))
+	return s.change(plan, issue.BadInput(err))
 }
 
 // RemoveHolder plans the exact removal of what one holder owns. Whatever was once provisioned can go.
@@ -49,7 +50,7 @@ func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 		return nil, err
 	}
 	plan, err := s.session.PlanRemoval(s.env.Context, lifecycle, in)
-	return s.change(plan, BadInput(err))
+	return s.change(plan, issue.BadInput(err))
 }
 
 // change is the change of a plan that is all there is to do.
@@ -79,17 +80,17 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 	if err != nil {
 		return in, err
 	}
-	_, err = NewScope(s.contract, s.topology, profile, in)
+	_, err = issue.NewScope(s.contract, s.topology, profile, in)
 	return in, err
 }
 
 // mintable refuses a holder that could get no credential: everything that compile and mint refuse of its parameters.
 func (s *Space) mintable(lifecycle string, in compile.Input) error {
 	profile := s.contract.Profiles[s.contract.Lifecycles[lifecycle].Profile]
-	scope, err := NewScope(s.contract, s.topology, profile, in)
+	scope, err := issue.NewScope(s.contract, s.topology, profile, in)
 	if err != nil {
 		return err
 	}
-	_, err = Granted(s.contract, s.topology, scope, profile, compile.Accounts(s.contract, s.topology, profile))
+	_, err = issue.Granted(s.contract, s.topology, scope, profile, compile.Accounts(s.contract, s.topology, profile))
 	return err
 }

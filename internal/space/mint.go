@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -122,8 +123,8 @@ func (m *minting) plain() (*Minted, error) {
 	return out, err
 }
 
-func (m *minting) order(in compile.Input) Order {
-	o := Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL}
+func (m *minting) order(in compile.Input) issue.Order {
+	o := issue.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL}
 	if m.Gate != nil {
 		o.Gate = *m.Gate
 	}
@@ -158,7 +159,7 @@ func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile
 		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
 	}
 	in.UserKey = claims.Subject
-	bound, err := NewScope(m.contract, m.topology, m.profile, in)
+	bound, err := issue.NewScope(m.contract, m.topology, m.profile, in)
 	if err != nil {
 		return "", err
 	}

@@ -11,13 +11,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
-
-// unfitError says that a template cannot give one user what that user's parameters compile to.
-type unfitError struct{ error }
-
-func (e unfitError) Unwrap() error { return e.error }
 
 // ofPolicy mints with the profile's scoped key. Without one, or where it cannot express this user's values, it mints a full credential.
 func (m *minting) ofPolicy() (*Minted, error) {
@@ -33,7 +29,7 @@ func (m *minting) ofPolicy() (*Minted, error) {
 		return m.plain()
 	}
 	out, err := m.withKey(k)
-	if !errors.As(err, &unfitError{}) {
+	if !errors.As(err, &issue.UnfitError{}) {
 		return out, err
 	}
 	if out, err = m.plain(); err == nil {
@@ -65,24 +61,6 @@ func (m *minting) input() (compile.Input, error) {
 	return in, nil
 }
 
-// userName is the name in a credential. In a policy it is the profile and the value of each parameter that is no list, in the
-// alphabetical order of the parameters: web.alice.
-func (o Order) userName() string {
-	if !o.Contract.Policy || o.Profile.Builtin {
-		if o.Template != nil {
-			return ""
-		}
-		return o.Profile.Name
-	}
-	name := o.Profile.Name
-	for _, key := range contract.SortedKeys(o.Input.Values) {
-		if text, ok := o.Input.Values[key].(string); ok && key != compile.SpaceParam {
-			name += "." + text
-		}
-	}
-	return name
-}
-
 // Consumer is a consumer that a user may work with. A client that chooses another name or filter is refused.
 type Consumer struct {
 	Stream, Name string
@@ -92,7 +70,7 @@ type Consumer struct {
 
 // consumers reads the consumers of the profile's consume lines from the user's grants.
 func (m *minting) consumers(in compile.Input) ([]Consumer, error) {
-	scope, err := NewScope(m.contract, m.topology, m.profile, in)
+	scope, err := issue.NewScope(m.contract, m.topology, m.profile, in)
 	if err != nil {
 		return nil, err
 	}

@@ -10,8 +10,10 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -46,7 +48,7 @@ func (m *minting) repair(command string) string {
 }
 
 func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
-	shape := fixed(k, m.record.Space, nil)
+	shape := jwtplan.Fixed(k, m.record.Space, nil)
 	template, err := compile.NewTemplate(m.contract, m.topology, m.profile, shape, k.Account)
 	if err != nil {
 		return nil, err
@@ -71,13 +73,13 @@ func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 		return nil, exit.Refused(fmt.Errorf("scoped key %s: the account holds another template than contract %s gives", k.Name, m.contract.Name),
 			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))
 	}
-	issuer, err := IssuerFrom(kp, acc.Public)
+	issuer, err := issue.IssuerFrom(kp, acc.Public)
 	if err != nil {
 		return nil, err
 	}
 	o := m.order(in)
 	o.Account, o.Template, o.After = k.Account, template, acc.Claims.Revocations[jwt.All]
-	cred, err := m.env.Issue(o, issuer)
+	cred, err := m.env.Minter().Issue(o, issuer)
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,8 @@
 package space
 
 import (
-	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -57,20 +55,4 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 	}
 	in.Values[compile.SpaceParam] = space
 	return in, nil
-}
-
-// scope binds the parameters; what does not fit is a usage error where it came from a flag.
-func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) (*compile.Scope, error) {
-	s, err := compile.NewScope(c, t, p, in)
-	return s, BadInput(err)
-}
-
-// BadInput makes a usage error of problems that came from flags; those of a file keep their positions and mean that the command
-// could not run.
-func BadInput(err error) error {
-	var problems contract.Problems
-	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *contract.Problem) bool { return p.Pos != (contract.Pos{}) }) {
-		return exit.Usage(err, "")
-	}
-	return err
 }

@@ -42,7 +42,7 @@ func (s *Space) greet() error {
 	if err := s.connectSystem(); err != nil {
 		return err
 	}
-	return checkVersion(s.system.ConnectedServerVersion(), s.contract.Broker.Floor)
+	return connect.CheckVersion(s.system.ConnectedServerVersion(), s.contract.Broker.Floor)
 }
 
 // sameContract refuses a contract of another name than the one that the space was provisioned with: its profiles could no

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
@@ -88,11 +89,11 @@ func (p *keyProbe) mint() (*mint.Credential, error) {
 		return nil, err
 	}
 	defer key.Wipe()
-	issuer, err := IssuerFrom(key, p.key.account.Public)
+	issuer, err := issue.IssuerFrom(key, p.key.account.Public)
 	if err != nil {
 		return nil, err
 	}
-	now, err := w.env.IssueTime(p.key.account.Claims.Revocations[jwt.All])
+	now, err := w.env.Minter().IssueTime(p.key.account.Claims.Revocations[jwt.All])
 	if err != nil {
 		return nil, err
 	}

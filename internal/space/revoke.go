@@ -13,9 +13,11 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -55,7 +57,7 @@ func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) 
 	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
 		"or the name of a policy's user", arg), hint)
 	if strings.ContainsAny(arg, "./") {
-		cred, err := Credential(arg)
+		cred, err := issue.Credential(arg)
 		if err == nil {
 			return revokeTarget{[]string{cred.User}, arg, []trust.Issued{cred}}, s.ownsCredential(cred, accounts)
 		} else if !errors.Is(err, fs.ErrNotExist) {
@@ -164,7 +166,7 @@ func (s *Space) noteOthers(cred trust.Issued, records []trust.Issued) {
 // takenBack reports whether a credential was revoked before.
 func (s *Space) takenBack(i trust.Issued) bool {
 	return slices.ContainsFunc(s.accounts, func(acc accountState) bool {
-		return acc.had != nil && acc.had.Public == i.Account && isRevoked(acc.had.Claims.Revocations, i)
+		return acc.had != nil && acc.had.Public == i.Account && jwtplan.IsRevoked(acc.had.Claims.Revocations, i)
 	})
 }
 
@@ -218,7 +220,7 @@ func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issu
 	for _, i := range known {
 		if i.Account == acc.Public && (user == jwt.All || i.User == user) {
 			at = max(at, i.IssuedAt)
-			needed = needed || !isRevoked(acc.Claims.Revocations, i)
+			needed = needed || !jwtplan.IsRevoked(acc.Claims.Revocations, i)
 		}
 	}
 	return revocation{user: user, account: acc.Public, at: time.Unix(at, 0)}, needed

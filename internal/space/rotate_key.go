@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -221,7 +222,7 @@ func (s *Space) ends(k *keyRotation, act *provision.Action, abandon bool) error 
 func who(i trust.Issued) string {
 	tags := tagsWithout(i, "profile:", "space:", "principal:") // these are said elsewhere in the line
 	until := "without an end,"
-	if i.Expires != never {
+	if i.Expires != issue.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
 	}
 	return strings.Join(append(append([]string{i.Profile}, tags...), "of user", i.User+",", until), " ")

@@ -7,6 +7,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -113,7 +114,7 @@ func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	used, err := Credential(cmp.Or(s.req.Creds, path))
+	used, err := issue.Credential(cmp.Or(s.req.Creds, path))
 	if err != nil {
 		return nil, nil, err
 	}

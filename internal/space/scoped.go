@@ -10,9 +10,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -38,7 +39,7 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := Unscopable(profile, account); err != nil {
+	if err := issue.Unscopable(profile, account); err != nil {
 		return nil, err
 	}
 	in, err := r.Input(profile, s.name)
@@ -166,18 +167,6 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 	return s.editScoped(k, provision.Delete, func() error { return s.dir.DropSigningKey(k.Key) })
 }
 
-// Unscopable is why no scoped key of the profile can be: none of its credentials is written, or its account takes no key.
-func Unscopable(profile *contract.Profile, account string) error {
-	if profile.Trust == contract.TrustSealed || profile.Lifetime.Class == contract.LifetimeNone {
-		return &mint.SealedError{Profile: profile.Name, Reason: "trust " + profile.Trust + ", lifetime " + profile.Lifetime.Class}
-	}
-	if account == contract.SystemAccount {
-		return exit.Refused(fmt.Errorf("profile %s stands in the system account, whose signing key is not kept", profile.Name),
-			"no key of that account can be added")
-	}
-	return nil
-}
-
 func noScoped(info trust.SpaceInfo, space, name string) error {
 	has := "none at all"
 	if len(info.Scoped) > 0 {
@@ -191,24 +180,13 @@ func noScoped(info trust.SpaceInfo, space, name string) error {
 		"make it: cotalctl provision scoped "+name+" --space "+space)
 }
 
-// fixed are the parameters that a template fixes.
-func fixed(k trust.ScopedKey, space string, pos map[string]contract.Pos) compile.Input {
-	in := compile.Input{Values: map[string]any{compile.SpaceParam: space}, Pos: pos}
-	for name, v := range k.Params {
-		if in.Values[name] = v; v == nil {
-			in.Values[name] = contract.Null{}
-		}
-	}
-	return in
-}
-
 // NoTemplate is a refusal where a row cannot be a template; what is wrong with the parameters themselves is as elsewhere.
 func NoTemplate(err error) error {
 	var probs contract.Problems
 	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *contract.Problem) bool { return p.Row != "" }) {
 		return exit.Refused(err, "")
 	}
-	return BadInput(err)
+	return issue.BadInput(err)
 }
 
 func (s *Space) template(k trust.ScopedKey, pos map[string]contract.Pos) (*compile.Template, error) {
@@ -217,7 +195,7 @@ func (s *Space) template(k trust.ScopedKey, pos map[string]contract.Pos) (*compi
 		return nil, exit.Refused(fmt.Errorf("scoped key %s of space %s: profile %s is not declared by %s", k.Name, s.name, k.Profile, s.contract.Name),
 			"remove it: cotalctl deprovision scoped "+k.Name)
 	}
-	return compile.NewTemplate(s.contract, s.topology, profile, fixed(k, s.name, pos), k.Account)
+	return compile.NewTemplate(s.contract, s.topology, profile, jwtplan.Fixed(k, s.name, pos), k.Account)
 }
 
 // scopes puts the scoped keys of the record into the claims of their account.
@@ -248,7 +226,7 @@ func (s *Space) scopeOf(k trust.ScopedKey) (*jwt.UserScope, error) {
 	if s.contract.Policy {
 		role = s.name + "/" + k.Name
 	}
-	return t.Scope(k.Key, role, "profile "+k.Profile+" of "+s.contract.Name, s.contract.Profiles[k.Profile]), nil
+	return jwtplan.Scope(s.contract, t, k, role), nil
 }
 
 // scopeDiff says which entries of a template change, in its four lists, and what that does to those who hold it.

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
@@ -190,7 +191,7 @@ func (s *Space) revokeInSystem(users []string, account string, known []trust.Iss
 	}
 	var diff []string
 	for _, i := range known {
-		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return !isRevoked(c.Revocations, i) }) {
+		if slices.ContainsFunc(e.held, func(c *jwt.AccountClaims) bool { return !jwtplan.IsRevoked(c.Revocations, i) }) {
 			e.next.RevokeAt(i.User, time.Unix(max(s.env.Now().Unix(), i.IssuedAt), 0))
 			diff = append(diff, "revocations: + "+i.User)
 		}

@@ -112,8 +112,13 @@ func (d *Dir) Activation(space, account, importer string, subject jwt.Subject, k
 		return "", err
 	}
 	defer key.Wipe()
+	return SignActivation(key, exporter.Public, importer, subject, kind, now)
+}
+
+// SignActivation lets an account import a private export. key is one of the exporter's.
+func SignActivation(key nkeys.KeyPair, exporter, importer string, subject jwt.Subject, kind jwt.ExportType, now time.Time) (string, error) {
 	c := jwt.NewActivationClaims(importer)
-	c.Name, c.ImportSubject, c.ImportType, c.IssuerAccount = string(subject), subject, kind, exporter.Public
+	c.Name, c.ImportSubject, c.ImportType, c.IssuerAccount = string(subject), subject, kind, exporter
 	c.Type, c.Version = jwt.ActivationClaim, claimsVersion
 	vr := jwt.CreateValidationResults()
 	c.Validate(vr)

@@ -3,9 +3,7 @@ package trust
 import (
 	"bytes"
 	"cmp"
-	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -57,15 +55,11 @@ type entries map[position]any
 
 // tokenEntries are the entries of a JWT whose signature was checked.
 func tokenEntries(token string) (entries, error) {
-	parts := strings.Split(token, ".")
-	if len(parts) != 3 {
-		return nil, errors.New("account JWT, got another number of parts, want 3")
+	var doc Document
+	if err := Payload(token, &doc); err != nil {
+		return nil, fmt.Errorf("account claims: %w", err)
 	}
-	text, err := base64.RawURLEncoding.DecodeString(parts[1])
-	if err != nil {
-		return nil, fmt.Errorf("account JWT: %w", err)
-	}
-	return readEntries(text)
+	return doc.entries(), nil
 }
 
 func claimsEntries(c *jwt.AccountClaims) (entries, error) {
@@ -77,25 +71,29 @@ func claimsEntries(c *jwt.AccountClaims) (entries, error) {
 }
 
 func readEntries(text []byte) (entries, error) {
-	var doc map[string]any
+	var doc Document
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()
 	if err := dec.Decode(&doc); err != nil {
 		return nil, fmt.Errorf("account claims: %w", err)
 	}
+	return doc.entries(), nil
+}
+
+func (d Document) entries() entries {
 	out := entries{}
-	account, _ := doc[accountClaims].(map[string]any)
+	account, _ := d[accountClaims].(map[string]any)
 	for claim, v := range account {
 		out.cut(claim, v)
 	}
-	for name, v := range doc {
+	for name, v := range d {
 		switch name {
 		case accountClaims, "iat", "jti", "iss": // every signing changes the last three
 		default:
 			out[position{name: name}] = v
 		}
 	}
-	return out, nil
+	return out
 }
 
 // cut adds a claim: by field or key where it is an object, by entry where it is a list whose entries have names.

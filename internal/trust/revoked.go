@@ -89,6 +89,9 @@ func (d *Dir) expiredUsers(space string, now time.Time) ([]string, error) {
 	return slices.Collect(maps.Keys(until)), err
 }
 
+// Expired reports whether no server admits a credential any more, also one whose clock is behind.
+func (i Issued) Expired(now time.Time) bool { return expired(i.Expires, now) }
+
 func expired(expires int64, now time.Time) bool {
 	return expires < now.Add(-expiryMargin).Unix()
 }

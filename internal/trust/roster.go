@@ -19,12 +19,13 @@ type Roster struct {
 
 // Member is one listed user.
 type Member struct {
-	Seed    []byte            `json:"seed,omitempty"` // raw; none if the holder keeps it
-	Values  map[string]string `json:"values"`         // the parameters that it was issued with
-	Issued  []Issued          `json:"issued"`         // one for each signing key, the newest last
-	RenewAt int64             `json:"renew_at"`       // Unix seconds
-	Digest  string            `json:"digest"`         // SHA-256 of the newest credential's file
-	Revoked bool              `json:"revoked"`        // by hand, so it is not renewed
+	Seed    []byte            `json:"seed,omitempty"`   // raw; none if the holder keeps it
+	Stored  bool              `json:"stored,omitempty"` // the seed is in the key store of nsc
+	Values  map[string]string `json:"values"`           // the parameters that it was issued with
+	Issued  []Issued          `json:"issued"`           // one for each signing key, the newest last
+	RenewAt int64             `json:"renew_at"`         // Unix seconds
+	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
+	Revoked bool              `json:"revoked"`          // by hand, so it is not renewed
 }
 
 // Newest is the record of the user's current credential.

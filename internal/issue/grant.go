@@ -1,7 +1,9 @@
-package space
+package issue
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/audit"
@@ -62,4 +64,32 @@ func gate(c *contract.Contract, t *contract.Topology, profile *contract.Profile,
 			Hint: "it comes of row " + strings.Join(f.Rows, ", ") + ": take it out of the parameters"})
 	}
 	return exit.Refused(probs.Err(), "")
+}
+
+// scope binds the parameters; what does not fit is a usage error where it came from a flag.
+func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) (*compile.Scope, error) {
+	s, err := compile.NewScope(c, t, p, in)
+	return s, BadInput(err)
+}
+
+// BadInput makes a usage error of problems that came from flags; those of a file keep their positions and mean that the command
+// could not run.
+func BadInput(err error) error {
+	var problems contract.Problems
+	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *contract.Problem) bool { return p.Pos != (contract.Pos{}) }) {
+		return exit.Usage(err, "")
+	}
+	return err
+}
+
+// Unscopable is why no scoped key of the profile can be: none of its credentials is written, or its account takes no key.
+func Unscopable(profile *contract.Profile, account string) error {
+	if profile.Trust == contract.TrustSealed || profile.Lifetime.Class == contract.LifetimeNone {
+		return &mint.SealedError{Profile: profile.Name, Reason: "trust " + profile.Trust + ", lifetime " + profile.Lifetime.Class}
+	}
+	if account == contract.SystemAccount {
+		return exit.Refused(fmt.Errorf("profile %s stands in the system account, whose signing key is not kept", profile.Name),
+			"no key of that account can be added")
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
-package space
+package issue
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ func TestIssueTime(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			reads := 0
-			env := &Env{Context: t.Context(), Now: func() time.Time {
+			env := Minter{Context: t.Context(), Now: func() time.Time {
 				if reads++; reads > 1 && tt.tick {
 					return time.Unix(second+1, 0)
 				}
@@ -34,8 +35,8 @@ func TestIssueTime(t *testing.T) {
 			if (err == nil) != (tt.want != 0) || err == nil && got.Unix() != tt.want {
 				t.Fatalf("got %d, %v, want %d", got.Unix(), err, tt.want)
 			}
-			if err != nil && codeOf(t, err) != exit.CodeFindings {
-				t.Errorf("exit %d, want %d", codeOf(t, err), exit.CodeFindings)
+			if coded := new(exit.Error); err != nil && (!errors.As(err, &coded) || coded.Code != exit.CodeFindings) {
+				t.Errorf("exit %d, want %d", coded.Code, exit.CodeFindings)
 			}
 		})
 	}

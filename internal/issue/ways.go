@@ -1,4 +1,4 @@
-package space
+package issue
 
 import (
 	"cmp"
@@ -38,7 +38,7 @@ func (o Order) cheaper(err error, issuer *mint.Issuer, r mint.Request) error {
 		}
 		r := r
 		r.Set = set
-		if r.Tags, err = o.tags(scope); err != nil {
+		if r.Tags, err = o.Tags(scope); err != nil {
 			return 0, false
 		}
 		claims, err := issuer.Claims(r)
@@ -73,7 +73,7 @@ func (o Order) scopedSize(issuer *mint.Issuer, r mint.Request) (int, bool) {
 	}
 	r.Scoped, r.Name = true, ""
 	o.Template = t
-	if r.Tags, err = o.tags(scope); err != nil {
+	if r.Tags, err = o.Tags(scope); err != nil {
 		return 0, false
 	}
 	claims, err := issuer.Claims(r)

@@ -1,0 +1,86 @@
+// Package jwtplan makes the decisions that all targets with account JWTs share: which profile has which scoped signing key, who gets a
+// credential, and whose credential ends. Where accounts, keys and records are stored is up to the target.
+package jwtplan
+
+import (
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Planner plans one run. The target fills in what it holds, then calls PlanProfiles and PlanUsers.
+type Planner struct {
+	Req      target.Request
+	Plan     *apply.Plan
+	Topology *contract.Topology
+	Old      *contract.Contract // the policy as last applied, or nil
+	Diff     []apply.Item       // from Old to the new policy
+
+	// For PlanProfiles.
+	Keys          []trust.ScopedKey                    // it replaces them with those of the new policy
+	Issued        []trust.Issued                       // credentials that the accounts admit
+	System        string                               // public key of the system account
+	OwnSystemKeys bool                                 // the target plans the keys of that account itself
+	Usable        func(trust.ScopedKey) (bool, error)  // false if the key's seed is lost for good
+	NewKey        func(profile string) (string, error) // returns the public key
+
+	// For PlanUsers.
+	Roster   *trust.Roster
+	Accounts map[string]*Account // by public key
+	Altered  map[string]bool     // by name: users whose JWT somebody else signed again
+	Unfiled  map[string]bool     // by name: users whose JWT the target has yet to store
+
+	// The results.
+	Dropped []string // signing keys that leave their account
+	Revoke  []trust.Issued
+	Orders  []UserOrder
+
+	due     []contract.User // one for each order
+	files   map[string][]byte
+	written []apply.Credential
+}
+
+// New starts a plan. old is nil if the policy was never applied.
+func New(req target.Request, plan *apply.Plan, old *contract.Contract) *Planner {
+	topology, _ := req.Policy.Topology("")
+	plan.Add(apply.Notes(old, req.Policy)...)
+	return &Planner{Req: req, Plan: plan, Topology: topology, Old: old, Diff: apply.Diff(old, req.Policy), Roster: &trust.Roster{},
+		Accounts: map[string]*Account{}, Altered: map[string]bool{}, Unfiled: map[string]bool{}, files: map[string][]byte{}}
+}
+
+// Minter uses the clock and the randomness of the request.
+func (r *Planner) Minter() issue.Minter {
+	return issue.Minter{Context: r.Req.Context, Now: r.Req.Now, Rand: r.Req.Rand}
+}
+
+func (r *Planner) keyNamed(name string) (trust.ScopedKey, bool) {
+	return trust.SpaceInfo{Scoped: r.Keys}.ScopedKey(name)
+}
+
+func (r *Planner) setKey(name string, k *trust.ScopedKey) {
+	r.Keys = trust.SpaceInfo{Scoped: r.Keys}.WithScoped(name, k).Scoped
+}
+
+// Account is an account before the run.
+type Account struct {
+	Claims  *jwt.AccountClaims   // as the target stores them
+	Held    []*jwt.AccountClaims // as servers hold them
+	Signing string               // the key that must have signed full credentials; "" if any will do
+}
+
+// Trusts reports whether a key may sign users of the account.
+func (a *Account) Trusts(key string) bool {
+	return key == a.Claims.Subject || a.Claims.SigningKeys.Contains(key)
+}
+
+// revokes reports whether the target or a server revokes a credential. a may be nil.
+func (a *Account) revokes(i trust.Issued) bool {
+	in := func(c *jwt.AccountClaims) bool { return IsRevoked(c.Revocations, i) }
+	return a != nil && (in(a.Claims) || slices.ContainsFunc(a.Held, in))
+}

@@ -1,0 +1,98 @@
+package jwtplan
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Fixed are the parameters that a template fixes.
+func Fixed(k trust.ScopedKey, space string, pos map[string]contract.Pos) compile.Input {
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: space}, Pos: pos}
+	for name, v := range k.Params {
+		if in.Values[name] = v; v == nil {
+			in.Values[name] = contract.Null{}
+		}
+	}
+	return in
+}
+
+// Template compiles the profile of a key, which the policy must declare.
+func Template(policy *contract.Contract, k trust.ScopedKey) (*compile.Template, error) {
+	topology, _ := policy.Topology("")
+	return compile.NewTemplate(policy, topology, policy.Profiles[k.Profile], Fixed(k, policy.Name, nil), k.Account)
+}
+
+// Scope is the entry of a key in its account.
+func Scope(c *contract.Contract, t *compile.Template, k trust.ScopedKey, role string) *jwt.UserScope {
+	return t.Scope(k.Key, role, "profile "+k.Profile+" of "+c.Name, c.Profiles[k.Profile])
+}
+
+// ScopeIn is the scope that an account gives a key, or nil.
+func ScopeIn(claims *jwt.AccountClaims, key string) *jwt.UserScope {
+	scope, _ := claims.SigningKeys[key].(*jwt.UserScope)
+	return scope
+}
+
+// ScopeEdits says what was done to one scope to get another: "added publish a.>".
+func ScopeEdits(from, to *jwt.UserScope) []string {
+	switch {
+	case from == nil:
+		return nil
+	case to == nil:
+		return []string{"removed its signing key or the key's scope"}
+	}
+	return limitEdits(from.Template, to.Template)
+}
+
+func limitEdits(a, b jwt.UserPermissionLimits) []string {
+	var out []string
+	lists := map[string][2][]string{"publish": {a.Pub.Allow, b.Pub.Allow}, "subscribe": {a.Sub.Allow, b.Sub.Allow},
+		"deny publish": {a.Pub.Deny, b.Pub.Deny}, "deny subscribe": {a.Sub.Deny, b.Sub.Deny},
+		"source_networks": {a.Src, b.Src}, "connection_types": {a.AllowedConnectionTypes, b.AllowedConnectionTypes}}
+	for _, name := range contract.SortedKeys(lists) {
+		for i, verb := range []string{"removed", "added"} {
+			for _, entry := range lists[name][i] {
+				if !slices.Contains(lists[name][1-i], entry) {
+					out = append(out, verb+" "+name+" "+entry)
+				}
+			}
+		}
+	}
+	if a.NatsLimits != b.NatsLimits || a.BearerToken != b.BearerToken || !slices.Equal(a.Times, b.Times) || !reflect.DeepEqual(a.Resp, b.Resp) {
+		out = append(out, "changed its limits")
+	}
+	return out
+}
+
+// IsRevoked reports whether a list of revocations covers a credential.
+func IsRevoked(list jwt.RevocationList, i trust.Issued) bool {
+	for _, user := range []string{i.User, jwt.All} {
+		if at, ok := list[user]; ok && at >= i.IssuedAt {
+			return true
+		}
+	}
+	return false
+}
+
+// NoteScope reports a scope that changes although the lines of its profile do not.
+func (r *Planner) NoteScope(profile string, had, next *jwt.UserScope) {
+	if edits := ScopeEdits(had, next); len(edits) > 0 && !r.Edited(apply.KindProfile, profile) {
+		r.Plan.Warn(apply.Change, apply.KindProfile, profile, "changes with the rest of the policy: "+apply.Names(edits))
+	}
+}
+
+// NoteDrift reports what somebody else did to the scope of a profile.
+func (r *Planner) NoteDrift(profile string, applied, found *jwt.UserScope) {
+	for _, edit := range ScopeEdits(applied, found) {
+		r.Plan.Warn(apply.Repair, apply.KindProfile, profile,
+			fmt.Sprintf("somebody %s: set back; the profile is at %s", edit, r.Req.Policy.Profiles[profile].Pos))
+	}
+}

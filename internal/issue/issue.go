@@ -1,0 +1,158 @@
+// Package issue turns a profile and its parameters into a credential: it compiles, checks the invariants and mints. The caller holds the keys.
+package issue
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+// Minter has the clock and the randomness that credentials are made with.
+type Minter struct {
+	Context context.Context
+	Now     func() time.Time
+	Rand    io.Reader
+}
+
+// Order asks for one credential.
+type Order struct {
+	Contract *contract.Contract
+	Topology *contract.Topology
+	Profile  *contract.Profile
+	Account  string // "" is the profile's own
+	Input    compile.Input
+	TTL      time.Duration
+	Gate     int               // bytes; 0 is the profile's own
+	Template *compile.Template // the scope of the issuer's key; nil: the permissions stand in the credential
+	After    int64             // Unix seconds: everything that was issued until then is revoked
+	Name     string            // "" is made from the profile and its values
+	Key      string            // the user's public key; "" draws a new one
+	Seed     []byte            // of Key; nil if the holder keeps it
+}
+
+// NewUserKey draws the raw seed of a user.
+func (e Minter) NewUserKey() (seed []byte, public string, err error) {
+	seed = make([]byte, 32)
+	if _, err := io.ReadFull(e.Rand, seed); err != nil {
+		return nil, "", fmt.Errorf("user key: %w", err)
+	}
+	public, err = mint.UserPublic(seed)
+	return seed, public, err
+}
+
+// Issue compiles and mints a credential. The issuer is made by the caller, who holds the account's keys.
+func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err error) {
+	if o.Key == "" {
+		if o.Seed, o.Key, err = e.NewUserKey(); err != nil {
+			return nil, err
+		}
+	}
+	o.Input.UserKey = o.Key
+	scope, err := NewScope(o.Contract, o.Topology, o.Profile, o.Input)
+	if err != nil {
+		return nil, err
+	}
+	sets, err := Granted(o.Contract, o.Topology, scope, o.Profile, []string{o.Account})
+	if err != nil {
+		return nil, err
+	}
+	now, err := e.IssueTime(o.After)
+	if err != nil {
+		return nil, err
+	}
+	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: cmp.Or(o.Name, o.UserName()), UserSeed: o.Seed, Now: now, TTL: o.TTL,
+		Gate: cmp.Or(o.Gate, o.Contract.GateOf(o.Profile)), Scoped: o.Template != nil}
+	if o.Seed == nil {
+		r.UserPublic = o.Key
+	}
+	if r.Tags, err = o.Tags(scope); err != nil {
+		return nil, err
+	}
+	cred, err := issuer.Mint(r)
+	if err != nil {
+		return nil, o.cheaper(err, issuer, r)
+	}
+	return cred, nil
+}
+
+// Tags are those of the credential; with a template, which gives its user by them what the parameters compile to, neither more nor less.
+func (o Order) Tags(scope *compile.Scope) ([]string, error) {
+	if o.Template == nil {
+		return scope.Tags()
+	}
+	tags, err := o.Template.UserTags(scope)
+	if err == nil {
+		err = o.Template.Same(scope, tags, o.Input.UserKey)
+	}
+	if err != nil {
+		return nil, UnfitError{exit.Refused(err, "")}
+	}
+	return tags, nil
+}
+
+// longestWait is how far in the future a revocation may lie for minting to wait until it is past.
+const longestWait = 3 * time.Second
+
+// IssueTime is now, once that is after a revocation of every user: the broker refuses what was issued in its second. A credential
+// of the future would be let in, and survive the next revocation, so minting waits instead.
+func (e Minter) IssueTime(after int64) (time.Time, error) {
+	now := e.Now()
+	if now.Unix() > after {
+		return now, nil
+	}
+	wait := time.Unix(after+1, 0).Sub(now)
+	if wait <= longestWait {
+		select {
+		case <-e.Context.Done():
+			return now, e.Context.Err()
+		case <-time.After(wait):
+		}
+		if now = e.Now(); now.Unix() > after {
+			return now, nil
+		}
+	}
+	until, it := time.Unix(after, 0).UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)
+	return now, exit.Refused(fmt.Errorf("every user who is issued until %s is revoked, and it is %s", until, it),
+		"mint after that time; where it is wrong, see to the clock that the revocation was made with")
+}
+
+// IssuerFrom is an issuer that signs with a key of an account.
+func IssuerFrom(kp nkeys.KeyPair, account string) (*mint.Issuer, error) {
+	seed, err := kp.Seed()
+	if err != nil {
+		return nil, err
+	}
+	return mint.NewIssuer(seed, account)
+}
+
+// UnfitError says that a template cannot give one user what that user's parameters compile to.
+type UnfitError struct{ error }
+
+func (e UnfitError) Unwrap() error { return e.error }
+
+// UserName is the name in a credential. In a policy it is the profile and the value of each parameter that is no list, in the
+// alphabetical order of the parameters: web.alice.
+func (o Order) UserName() string {
+	if !o.Contract.Policy || o.Profile.Builtin {
+		if o.Template != nil {
+			return ""
+		}
+		return o.Profile.Name
+	}
+	name := o.Profile.Name
+	for _, key := range contract.SortedKeys(o.Input.Values) {
+		if text, ok := o.Input.Values[key].(string); ok && key != compile.SpaceParam {
+			name += "." + text
+		}
+	}
+	return name
+}

@@ -1,0 +1,45 @@
+package issue
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Credential reads the record of a .creds or .jwt file from its own JWT.
+func Credential(path string) (trust.Issued, error) {
+	data, err := source.ReadFile(path)
+	if err != nil {
+		return trust.Issued{}, err
+	}
+	var c *jwt.UserClaims
+	if parsed, perr := mint.ReadCreds(data); perr == nil {
+		c = parsed.Claims
+	} else if c, err = jwt.DecodeUserClaims(strings.TrimSpace(string(data))); err != nil {
+		if filepath.Ext(path) == ".creds" {
+			err = perr
+		} else {
+			err = errors.New("it holds no user JWT with a valid signature")
+		}
+		return trust.Issued{}, fmt.Errorf("%s: %w", show.Path(path), err)
+	}
+	return RecordOf(c), nil
+}
+
+// RecordOf is the record of a user JWT.
+func RecordOf(c *jwt.UserClaims) trust.Issued {
+	return trust.Issued{User: c.Subject, Account: cmp.Or(c.IssuerAccount, c.Issuer), Issuer: c.Issuer, Profile: c.Name, Tags: c.Tags,
+		IssuedAt: c.IssuedAt, Expires: cmp.Or(c.Expires, Never)}
+}
+
+// Never is when a credential without an expiry expires.
+const Never = 1<<62 - 1
