@@ -131,14 +131,20 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 
 // confirm asks on the terminal.
 func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
+	if c.json() || !isTerminal(a.stdout) {
+		return ask(a, "apply?", plan.Lines())
+	}
+	return ask(a, "apply?", nil)
+}
+
+// ask fails unless the user answers yes. It first prints the lines that the user has not seen yet.
+func ask(a *app, question string, unseen []string) error {
 	no := exit.Refused(errors.New("not confirmed; nothing was changed"), "answer y on a terminal, or add --yes")
 	if !canAnswer(a.stdin) {
 		return no
 	}
-	if c.json() || !isTerminal(a.stdout) { // the user has not seen it yet
-		printLines(a.stderr, plan.Lines()...)
-	}
-	fmt.Fprint(a.stderr, "apply? [y/N] ")
+	printLines(a.stderr, unseen...)
+	fmt.Fprint(a.stderr, question+" [y/N] ")
 	answer := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(a.stdin).ReadString('\n') // no answer is a no

@@ -87,6 +87,7 @@ func settle(changed time.Time) {
 
 type cli struct {
 	Apply       applyCmd       `cmd:"" help:"Put a policy file into force: plan, confirm, apply."`
+	Sign        signCmd        `cmd:"" help:"Review and sign the change of an nsc account, where the operator's key is kept offline."`
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`

@@ -1,0 +1,203 @@
+package nsc
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// planKeys decides on the signing keys. One that somebody took out of the store's account is not put back: it may have leaked.
+func (r *rollout) planKeys() error {
+	for _, a := range r.accounts {
+		r.readKeys(a)
+	}
+	r.NewKey = r.newKey
+	r.Usable = func(k trust.ScopedKey) (bool, error) { // a seed that is missing here may be in a colleague's key store
+		return !r.Req.Force || !slices.Contains(r.Req.Renew, k.Profile) || r.store.firstHeld(k.Key) != "", nil
+	}
+	for _, i := range r.rec.Records() {
+		acc := r.Accounts[i.Account]
+		if acc != nil && acc.Trusts(i.Issuer) && i.Expires >= r.Req.Now().Unix() && !jwtplan.IsRevoked(acc.Claims.Revocations, i) {
+			r.Issued = append(r.Issued, i)
+		}
+	}
+	if err := r.PlanProfiles(); err != nil {
+		return err
+	}
+	for _, a := range r.accounts {
+		if err := r.dropStrays(a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// readKeys finds the recorded keys of an account, and the users that people have made with them.
+func (r *rollout) readKeys(a *account) {
+	a.part.Keys = contract.Sorted(r.rec.Keys)
+	users := contract.SortedKeys(a.users)
+	for _, profile := range contract.SortedKeys(r.rec.Keys) {
+		key := r.rec.Keys[profile]
+		if !a.stored.SigningKeys.Contains(key) {
+			continue
+		}
+		if a.role == "" {
+			r.Dropped = append(r.Dropped, key)
+		} else {
+			r.Keys = append(r.Keys, trust.ScopedKey{Name: profile, Profile: profile, Account: a.role, Key: key})
+		}
+		for _, name := range users {
+			if u := a.users[name]; u.Issuer == key && r.rec.Users[name] == nil {
+				u.Profile = profile
+				r.Issued = append(r.Issued, u.Issued)
+			}
+		}
+	}
+}
+
+// newKey prefers the key that an earlier run drew, which the operator may have signed since.
+func (r *rollout) newKey(profile string) (string, error) {
+	if r.drawn[profile] = r.store.firstHeld(r.rec.Drawn[profile]); r.drawn[profile] != "" {
+		return r.drawn[profile], nil
+	}
+	key, public, err := trust.NewSigningKey(r.Req.Rand)
+	if err == nil {
+		r.drawn[profile] = public
+		r.seeds[public], err = key.Seed()
+	}
+	return public, err
+}
+
+// dropStrays finds the keys that have a role of the policy and are not on record.
+func (r *rollout) dropStrays(a *account) error {
+	for _, v := range a.versions() {
+		for _, key := range contract.SortedKeys(v.SigningKeys) {
+			scope := jwtplan.ScopeIn(v.AccountClaims, key)
+			if scope == nil || !a.part.owns(scope.Role) || r.Recorded(key) || slices.Contains(r.Dropped, key) {
+				continue
+			}
+			if !slices.Contains(r.rec.Accounts, a.name) && !r.Req.Force {
+				return exit.Refused(fmt.Errorf("account %s has a signing key with the role %s, of which there is no record", a.name, scope.Role),
+					"restore "+show.Path(r.state.Path(""))+", or rename the policy; --force replaces the key, which locks its users out")
+			}
+			r.Dropped = append(r.Dropped, key)
+			r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
+				fmt.Sprintf("the signing key %.8s with the role %s is not the policy's: removed, and its users are refused", key, scope.Role))
+		}
+	}
+	return nil
+}
+
+// planScopes puts the keys into the part, and says how the store and the servers differ from them.
+func (r *rollout) planScopes(a *account) error {
+	changed := map[string]string{} // profiles, by key
+	for _, k := range r.Keys {
+		if k.Account != a.role {
+			continue
+		}
+		template, err := jwtplan.Template(r.Req.Policy, k)
+		if err != nil {
+			return err
+		}
+		next := jwtplan.Scope(r.Req.Policy, template, k, r.state.Policy+"/"+k.Profile)
+		a.part.Scopes = append(a.part.Scopes, next)
+		for _, v := range a.versions() {
+			found := jwtplan.ScopeIn(v.AccountClaims, k.Key)
+			if r.drawn[k.Profile] != "" || len(jwtplan.ScopeEdits(next, found)) == 0 {
+				continue
+			}
+			changed[k.Key] = k.Profile
+			applied := jwtplan.Scope(r.Old, r.OldTemplate(k), k, next.Role) // a key without an old template was replaced
+			r.NoteScope(k.Profile, applied, next)
+			if v.IssuedAt >= a.stored.IssuedAt { // else the server is only behind
+				r.NoteDrift(k.Profile, applied, found)
+			}
+		}
+	}
+	return r.countReconnects(a, changed)
+}
+
+// plainKey returns a key without a scope that may sign for an account and whose seed is at hand, or "".
+func (r *rollout) plainKey(v version) string {
+	keys := slices.DeleteFunc(contract.SortedKeys(v.SigningKeys), func(key string) bool {
+		return v.SigningKeys[key] != nil || slices.Contains(contract.Sorted(r.rec.Keys), key)
+	})
+	if !r.operator.StrictSigningKeyUsage {
+		keys = append(keys, v.Subject)
+	}
+	return r.store.firstHeld(keys...)
+}
+
+func (r *rollout) noPlainKey(a *account, purpose string) error {
+	return r.store.noSeed("a key of account "+a.name+", which is needed for "+purpose,
+		"add one: nsc edit account "+show.Arg(a.name)+" --sk generate")
+}
+
+// signer opens a profile's key, or the plain key of an account.
+func (r *rollout) signer(id jwtplan.SignerID) (*jwtplan.Signer, error) {
+	a := r.accountFor(id.Account)
+	public := cmp.Or(id.Scoped, r.plainKey(a.stored))
+	if public == "" {
+		return nil, r.noPlainKey(a, "full credentials")
+	}
+	key, err := r.store.key(public)
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	issuer, err := issue.IssuerFrom(key, a.stored.Subject)
+	return &jwtplan.Signer{Issuer: issuer, Revoked: a.next.Revocations}, err
+}
+
+// checkSeeds proves that every order can be signed, before an old credential is ended.
+func (r *rollout) checkSeeds() error {
+	tried := map[jwtplan.SignerID]bool{}
+	for n, o := range r.Orders {
+		if key := o.Signer.Scoped; !tried[o.Signer] && r.seeds[key] == nil {
+			if tried[o.Signer] = true; key != "" && r.store.firstHeld(key) == "" {
+				return r.store.noSeed("the signing key of profile "+o.Profile.Name,
+					"replace it and all its credentials: --renew "+o.Profile.Name+" --force")
+			}
+			if _, err := r.signer(o.Signer); err != nil {
+				return err
+			}
+		}
+		if err := r.userSeed(&r.Orders[n]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// userSeed notes the seed of a new user for the key store, or reads that of a renewed one from there.
+func (r *rollout) userSeed(o *jwtplan.UserOrder) (err error) {
+	switch m := r.rec.Users[o.Name]; {
+	case o.Seed != nil:
+		r.seeds[o.Key], err = nkeys.EncodeSeed(nkeys.PrefixByteUser, o.Seed)
+		return err
+	case m == nil || !m.Stored:
+		return nil
+	case r.store.firstHeld(o.Key) == "":
+		return r.store.noSeed("the key of user "+o.Name, "replace it: --renew "+o.Name)
+	}
+	key, err := r.store.key(o.Key)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	seed, err := key.Seed()
+	if err == nil {
+		_, o.Seed, err = nkeys.DecodeSeed(seed)
+	}
+	return err
+}

@@ -1,0 +1,154 @@
+package nsc
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/provision"
+)
+
+const askAgain = 20 * time.Millisecond
+
+// heldOf asks each server which version of an account it enforces.
+func (r *rollout) heldOf(a *account) (map[string]version, error) {
+	held := map[string]version{}
+	for _, l := range r.servers.links {
+		tokens, err := provision.AccountByServer(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		if err != nil {
+			return nil, connect.Explained("account "+a.name, err)
+		}
+		for _, id := range l.ids {
+			if token, answered := tokens[id]; token != "" {
+				if held[id], err = decodeAccount(token); err != nil {
+					return nil, fmt.Errorf("account %s on server %s: %w", a.name, r.servers.names[id], err)
+				}
+			} else if answered {
+				held[id] = version{}
+			}
+		}
+	}
+	return held, nil
+}
+
+func (r *rollout) checkHeld(a *account) error {
+	now, err := r.heldOf(a)
+	for _, id := range contract.SortedKeys(now) {
+		if !a.part.same(now[id], a.held[id]) && !a.part.same(now[id], a.next) {
+			return moved(a, "on server "+r.servers.names[id])
+		}
+	}
+	return err
+}
+
+// lacking names the servers that were last seen without the next version of an account.
+func (r *rollout) lacking(a *account) (names []string) {
+	for id, name := range r.servers.names {
+		if !a.part.same(a.held[id], a.next) {
+			names = union(names, []string{name})
+		}
+	}
+	return names
+}
+
+// push tells the servers. One that does not take it is reported by Conclude: the users of the others need their credentials now.
+func (r *rollout) push() error {
+	for _, a := range r.accounts {
+		if len(r.lacking(a)) == 0 {
+			continue
+		}
+		if err := r.checkHeld(a); err != nil {
+			return err
+		}
+		for _, l := range r.servers.links {
+			load := func(ctx context.Context) error { return provision.LoadAccount(ctx, l.nc, a.stored.Subject, len(l.ids)) }
+			r.servers.pushErr = cmp.Or(r.servers.pushErr, provision.Push(r.Req.Context, l.nc, a.next.token, l.ids, load))
+		}
+		if err := r.await(a); err != nil {
+			r.servers.pushErr = cmp.Or(r.servers.pushErr, err)
+		}
+		if err := r.Req.Step("push " + a.name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// await asks until every server enforces what it acknowledged, or the time is up.
+func (r *rollout) await(a *account) (err error) {
+	ctx, cancel := context.WithTimeout(r.Req.Context, r.Req.Timeout)
+	defer cancel()
+	for {
+		if a.held, err = r.heldOf(a); err != nil || r.servers.pushErr != nil || len(r.lacking(a)) == 0 {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(askAgain):
+		}
+	}
+}
+
+// proveInForce names in the plan the servers that enforce all accounts, and fails if there are others.
+func (r *rollout) proveInForce() error {
+	s, plan := r.servers, r.Plan()
+	var lacking []string
+	for _, a := range r.accounts {
+		lacking = union(lacking, r.lacking(a))
+	}
+	for _, name := range slices.Sorted(maps.Values(s.names)) {
+		if !slices.Contains(lacking, name) {
+			plan.Servers = append(plan.Servers, name)
+		}
+	}
+	const (
+		reload = "put the output of nsc generate config --mem-resolver into its configuration, reload it, and run apply again"
+		later  = "run apply again when all servers are back"
+	)
+	notInForce := fmt.Errorf("the store has the policy, but it is not in force on %s", strings.Join(lacking, ", "))
+	switch want := max(r.Req.Servers, s.expected); {
+	case len(lacking) > 0 && errors.Is(s.pushErr, provision.ErrNobody):
+		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
+	case len(lacking) > 0 && s.pushErr != nil:
+		return exit.Refused(fmt.Errorf("%w: %s", notInForce, s.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)
+	case len(lacking) > 0:
+		return exit.Refused(notInForce, "run apply again")
+	case len(s.silent) > 0:
+		return exit.Refused(fmt.Errorf("not known to be in force on %s, which could not be asked", strings.Join(s.silent, ", ")), later)
+	case len(s.names) < want:
+		return exit.Refused(fmt.Errorf("only %d of %s answered", len(s.names), describe.Count(want, "server")), later)
+	}
+	plan.Counted = len(s.names) > 0
+	return nil
+}
+
+// countReconnects counts the connected users of keys whose scope changes. changed holds their profiles.
+func (r *rollout) countReconnects(a *account, changed map[string]string) error {
+	if len(changed) == 0 {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, l := range r.servers.links {
+		live, err := provision.LiveUsers(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		if err != nil {
+			return connect.Explained("who is connected", err)
+		}
+		for _, u := range live {
+			if profile := changed[u.Issuer]; profile != "" && !seen[u.User] {
+				seen[u.User] = true
+				r.Plan().Reconnect[profile]++
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,76 @@
+package nsc
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+const (
+	recordFile   = "record.json"
+	recordSchema = "cotalctl/nsc-record/v1"
+)
+
+// record is what apply remembers of a policy. It holds no secret, because stores are often under version control.
+type record struct {
+	Schema     string            `json:"schema"`
+	Accounts   []string          `json:"accounts"` // names in the store
+	Keys       map[string]string `json:"keys"`     // signing keys, by profile
+	Drawn      map[string]string `json:"drawn"`    // the same for new keys, which have signed nobody yet
+	Seeds      []string          `json:"seeds"`    // keys whose seed apply put into the key store
+	Filed      map[string]string `json:"filed"`    // by user: digest of the JWT that is known to have been stored
+	Unfinished bool              `json:"unfinished"`
+	trust.Roster
+}
+
+func readRecord(state target.State) (*record, error) {
+	rec := &record{}
+	err := readJSON(state.Path(recordFile), rec)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return &record{Schema: recordSchema, Filed: map[string]string{}, Roster: trust.Roster{Users: map[string]*trust.Member{}}}, nil
+	case err == nil && rec.Schema != recordSchema:
+		return nil, exit.Failed(inFile(state.Path(recordFile), fmt.Errorf("schema, got %q, want %s", rec.Schema, recordSchema)),
+			"use the release of cotalctl that wrote it")
+	case err == nil && !rec.complete():
+		err = inFile(state.Path(recordFile), errors.New("the record is incomplete"))
+	}
+	if err != nil {
+		return nil, exit.Failed(err, "restore it from a backup or from version control")
+	}
+	return rec, nil
+}
+
+func (rec *record) complete() bool {
+	for _, m := range rec.Users {
+		if m == nil || len(m.Issued) == 0 {
+			return false
+		}
+	}
+	return rec.Users != nil && rec.Filed != nil
+}
+
+func (r *rollout) write(name string, v any) error {
+	data, err := json.MarshalIndent(v, "", " ")
+	if err != nil {
+		return err
+	}
+	return r.state.Write(r.Req, name, append(data, '\n'))
+}
+
+func (r *rollout) writeRecord() error {
+	for _, m := range r.rec.Users {
+		m.Stored, m.Seed = m.Stored || m.Seed != nil, nil
+	}
+	return r.write(recordFile, r.rec)
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}

@@ -1,0 +1,107 @@
+package nsc
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/provision"
+)
+
+// hasStores reports whether a policy, which may be nil, has streams or buckets in an account of these servers.
+func hasStores(policy *contract.Contract, role string) bool {
+	if policy == nil {
+		return false
+	}
+	topology, _ := policy.Topology("")
+	return slices.ContainsFunc(contract.Sorted(policy.Resources), func(res *contract.Resource) bool {
+		return res.Domain == "" && topology.Account(res.ID, res.Home) == role
+	})
+}
+
+// planStores logs in only to the accounts in which the policy has or had streams or buckets.
+func (r *rollout) planStores() error {
+	if len(r.Plan().With(apply.Refused)) > 0 {
+		return nil
+	}
+	var unasked []string
+	for _, role := range r.Topology.Accounts {
+		a := r.accountFor(role)
+		needed, key := hasStores(r.Req.Policy, role), r.plainKey(a.stored)
+		known := slices.ContainsFunc(contract.Sorted(a.held), func(v version) bool { return v.token != "" })
+		switch {
+		case needed && len(r.servers.links) == 0:
+			r.skipStores("a server")
+			return nil
+		case needed && key == "":
+			r.skipStores("a key of account " + a.name)
+			if r.missing = r.noPlainKey(a, "streams and buckets"); r.Req.PlanOnly {
+				return nil
+			}
+			return r.missing
+		case !known || key == "" || !a.stored.Limits.IsJSEnabled() || !needed && !hasStores(r.Old, role):
+			unasked = append(unasked, role)
+		}
+	}
+	if len(r.servers.links) == 0 {
+		return nil
+	}
+	r.stores = &target.Stores{Plan: r.Plan(), Old: r.Old, Space: &provision.Space{Contract: r.Req.Policy, Topology: r.Topology,
+		Name: r.state.Policy, Replicas: 1, Adopt: r.Req.Adopt, Servers: len(r.servers.links[0].ids), Connect: r.dialAccount}}
+	return r.stores.Compare(r.Req.Context, unasked)
+}
+
+// skipStores shows only what the file changes.
+func (r *rollout) skipStores(lacking string) {
+	r.Plan().Warn(apply.Note, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed without "+lacking)
+	for _, item := range r.Diff {
+		if item.Kind != apply.KindProfile && item.Kind != apply.KindPolicy {
+			item.Effect = apply.Note
+			r.Plan().Add(item)
+		}
+	}
+}
+
+// applyStores needs only that the servers know the accounts.
+func (r *rollout) applyStores() error {
+	if r.stores == nil {
+		return nil
+	}
+	err := r.stores.Apply(r.Req.Context)
+	if err != nil {
+		return cmp.Or(r.proveInForce(), err)
+	}
+	return nil
+}
+
+// dialAccount connects with a short-lived credential of one of the tool's own profiles.
+func (r *rollout) dialAccount(ctx context.Context, role, profile string, in compile.Input) (*provision.Conn, error) {
+	signer, err := r.signer(jwtplan.SignerID{Account: role})
+	if err != nil {
+		return nil, err
+	}
+	cred, err := r.Minter().Issue(issue.Order{Contract: r.Req.Policy, Topology: r.Topology, Profile: r.Req.Policy.Profiles[profile],
+		Account: role, Input: in, After: signer.Revoked[jwt.All]}, signer.Issuer)
+	if err != nil {
+		return nil, err
+	}
+	login, err := connect.User(cred)
+	if err != nil {
+		return nil, err
+	}
+	url := r.servers.links[0].url
+	conn, err := connect.Interruptible(ctx, func() (*provision.Conn, error) { return provision.Dial(url, r.options(login)...) })
+	if err != nil {
+		return nil, connect.NotConnected("server "+connect.Redacted(url), err, cred.ConnectBytes(clientName), r.Req.Policy.Broker.Margin)
+	}
+	return conn, nil
+}

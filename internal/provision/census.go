@@ -1,0 +1,105 @@
+package provision
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+const pingStats = "$SYS.REQ.SERVER.PING.STATSZ"
+
+// SystemRequests are the subjects that Count, AccountByServer, LiveUsers and Push publish.
+func SystemRequests() []string {
+	return []string{pingStats, pingAccount, pingConnections, claimsUpdate, fmt.Sprintf(claimsLookup, "*")}
+}
+
+// Census lists the servers behind one connection in the system account.
+type Census struct {
+	Names    map[string]string // of those that answer, by id
+	Silent   []string          // names that only the others report
+	Expected int               // how many there are by their own count
+}
+
+type named struct{ ID, Name string }
+
+// Count waits until as many servers have answered as any of them sees, or for the connection's timeout.
+func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
+	c, known, active := &Census{Names: map[string]string{}}, map[string]bool{}, 0
+	err := collect(ctx, nc, pingStats, nil, func(msg *nats.Msg) (bool, error) {
+		var a struct {
+			Server named
+			Statsz struct {
+				Active    int `json:"active_servers"`
+				Routes    []named
+				JetStream struct {
+					Meta struct {
+						Size     int `json:"cluster_size"`
+						Replicas []named
+					}
+				}
+			}
+		}
+		err := json.Unmarshal(msg.Data, &a)
+		peers := map[string]bool{a.Server.Name: true} // there are several routes to each
+		for _, route := range a.Statsz.Routes {
+			peers[cmp.Or(route.Name, a.Server.Name)] = true
+		}
+		for _, replica := range a.Statsz.JetStream.Meta.Replicas {
+			known[replica.Name] = true
+		}
+		maps.Copy(known, peers)
+		c.Names[a.Server.ID], active = a.Server.Name, max(active, a.Statsz.Active, len(peers))
+		c.Expected = max(c.Expected, active, a.Statsz.JetStream.Meta.Size)
+		return len(c.Names) >= active, err
+	})
+	for _, name := range c.Names {
+		delete(known, name)
+	}
+	c.Silent = contract.SortedKeys(known)
+	return c, err
+}
+
+// AccountByServer returns the JWT that each server enforces, by server id: "" if it does not know the account.
+func AccountByServer(ctx context.Context, nc *nats.Conn, account string, servers int) (map[string]string, error) {
+	loaded, held := 0, map[string]string{}
+	err := collect(ctx, nc, pingConnections, fmt.Appendf(nil, `{"acc":%q,"limit":1}`, account), func(*nats.Msg) (bool, error) {
+		loaded++ // see LoadAccount
+		return loaded >= servers, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return held, collect(ctx, nc, pingAccount, fmt.Appendf(nil, `{"account":%q}`, account), func(msg *nats.Msg) (bool, error) {
+		var a struct {
+			Server named
+			Data   struct {
+				Account struct{ JWT string } `json:"account_detail"`
+			}
+		}
+		err := json.Unmarshal(msg.Data, &a)
+		held[a.Server.ID] = a.Data.Account.JWT
+		return len(held) >= loaded, err
+	})
+}
+
+// collect is answers within the connection's timeout, which is an error only if no server answered.
+func collect(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
+	defer cancel()
+	heard := false
+	err := answers(ctx, nc, subject, body, func(msg *nats.Msg) (bool, error) {
+		heard = true
+		return take(msg)
+	})
+	if heard && errors.Is(err, context.DeadlineExceeded) {
+		return nil
+	}
+	return err
+}
