@@ -51,6 +51,7 @@ func TestScripts(t *testing.T) {
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits": exits, "lacks": lacks, "broker": broker, "onlynone": onlyNone, "remap": remap, "sameas": sameAs, "truncate": truncate,
 			"oldserver": oldServer, "holdlock": holdLock, "snapshot": snapshot, "stockserver": stockServerOn, "killstock": killStock, "edit": edit,
+			"nscstore":    nscStore,
 			"certificate": certificate,
 			"encode":      encode,
 		},
@@ -61,6 +62,7 @@ func TestScripts(t *testing.T) {
 			return os.Geteuid() == 0, nil
 		},
 		Setup: func(env *testscript.Env) error {
+			env.Values["T"] = env.T()
 			env.Setenv("REPO", repo)
 			env.Setenv("GOGC", os.Getenv("GOGC")) // of "make test": a script inherits no environment
 			env.Setenv("U", "aaaaaaaaaaaaaaaaaaaaaaaaaa")

@@ -167,15 +167,28 @@ func (r *rollout) planAccounts() error {
 		changes := edits(a.stored, a.next)
 		if a.changes = len(changes) > 0; !a.changes {
 			a.next = a.stored
-		} else if !r.Plan().Pending() {
-			r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "set back: "+apply.Names(changes))
 		}
+		r.noteSetBack(a, changes)
 		r.checkLimits(a)
 		if err := r.compareServers(a); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// noteSetBack reports the changes of an account that nothing else in the plan explains.
+func (r *rollout) noteSetBack(a *account, changes []string) {
+	if r.Plan().Pending() {
+		edited := r.Edited(apply.KindPolicy, r.state.Policy)
+		changes = slices.DeleteFunc(changes, func(line string) bool {
+			kind := strings.Fields(line)[1]
+			return edited || r.Old == nil || kind != "export" && kind != "import"
+		})
+	}
+	if len(changes) > 0 {
+		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "set back: "+apply.Names(changes))
+	}
 }
 
 // compareServers refuses to push over a difference that is not the policy's.
@@ -193,7 +206,8 @@ func (r *rollout) compareServers(a *account) error {
 		case len(outside) > 0:
 			return exit.Refused(fmt.Errorf("account %s differs outside of the policy (store → server %s): %s; nothing was changed",
 				a.name, server, apply.Names(outside)),
-				fmt.Sprintf("if the store is right: nsc push -a %[1]s; if the server is right: nsc pull -a %[1]s --overwrite-newer", show.Arg(a.name)))
+				fmt.Sprintf("if the store is right: nsc push -a %s; if the server is right: nsc pull -A -F, which replaces all accounts",
+					show.Arg(a.name)))
 		case !a.part.same(a.stored, held):
 			behind = union(behind, []string{server})
 		}

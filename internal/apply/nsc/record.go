@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -54,6 +55,16 @@ func (rec *record) complete() bool {
 		}
 	}
 	return rec.Users != nil && rec.Filed != nil
+}
+
+// checkRecord refuses to go on with half of what the last run kept, which would replace every key.
+func (r *rollout) checkRecord() error {
+	lost := r.Old == nil && len(r.rec.Keys)+len(r.rec.Users) > 0 || r.Old != nil && len(r.rec.Accounts) == 0
+	if !lost || r.Req.Force {
+		return nil
+	}
+	return exit.Refused(fmt.Errorf("%s has lost policy.yaml or %s", show.Path(r.state.Path("")), recordFile),
+		"restore it from a backup or from version control; --force replaces the signing keys, which locks their users out")
 }
 
 func (r *rollout) write(name string, v any) error {

@@ -55,7 +55,8 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		r.rec, err = readRecord(r.state)
 		return err
 	}
-	if err := target.InTurn(read, r.readAccounts, r.connect, r.planKeys, r.planUsers, r.planAccounts, r.planStores, r.planRecord); err != nil {
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.planUsers, r.planAccounts,
+		r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
 	}
