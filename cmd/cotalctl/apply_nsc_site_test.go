@@ -35,7 +35,9 @@ func newNscSite(t *testing.T) nscSite {
 
 func nscSiteOf(t *testing.T, server *natstest.Server) nscSite {
 	p := newPolicyDir(t)
-	return nscSite{p, server, server.WriteNscStore(t, p.dir)}
+	s := nscSite{p, server, server.WriteNscStore(t, p.dir)}
+	s.push(s.read(s.file("APP.jwt"))) // a server takes seconds to give up on an account that it does not know
+	return s
 }
 
 func (s nscSite) target() nsc.Target {
@@ -131,9 +133,12 @@ func nscStore(ts *testscript.TestScript, neg bool, args []string) {
 	}
 	t := ts.Value("T").(testing.TB)
 	server := natstest.Start(t, natstest.FullResolver(t))
-	server.NewAccount(t, "ACME")
-	server.NewAccount(t, "PLAIN", func(c *jwt.AccountClaims) {
+	acme := server.NewAccount(t, "ACME")
+	plain := server.NewAccount(t, "PLAIN", func(c *jwt.AccountClaims) {
 		c.Limits.JetStreamLimits, c.Limits.DisallowBearer, c.Limits.LeafNodeConn = jwt.JetStreamLimits{}, true, 0
 	})
+	for _, a := range []*natstest.Account{server.Account, acme, plain} {
+		ts.Check(server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
+	}
 	ts.Setenv("OPERATOR_SEED", server.WriteNscStore(t, ts.MkAbs(args[0])))
 }

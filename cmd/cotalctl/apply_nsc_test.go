@@ -38,6 +38,7 @@ func TestNscKeepsTheRest(t *testing.T) {
 	token, err := doc.Sign(s.key(s.operatorSeed), time.Now(), 0)
 	s.check(err)
 	s.store(token)
+	s.push(token)
 	s.apply(0, nscWeb, "--yes")
 	doc, after := body(s.read(s.file("APP.jwt")))
 	after["signing_keys"] = after["signing_keys"].([]any)[:1]
@@ -170,11 +171,11 @@ func TestNscOwnKey(t *testing.T) {
 
 func TestNscReadsAgainBeforeWriting(t *testing.T) {
 	t.Parallel()
-	s := newNscSite(t)
-	for _, put := range []func(string){s.store, s.push} {
+	for _, put := range []func(nscSite, string){nscSite.store, nscSite.push} {
+		s := newNscSite(t)
 		r, err := s.target().Plan(s.request(nscWeb))
 		s.check(err)
-		put(s.edited(func(c *jwt.AccountClaims) { c.Limits.Conn += 10 }))
+		put(s, s.edited(func(c *jwt.AccountClaims) { c.Limits.Conn += 10 }))
 		if err := r.Apply(); err == nil || !strings.Contains(err.Error(), "meanwhile") {
 			t.Errorf("got %v, want a refusal", err)
 		}
@@ -248,18 +249,18 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 		}
 	})
 	s, last := nscSiteOf(t, servers[0]), servers[2]
-	s.push(s.read(s.file("APP.jwt")))
 	s.apply(3, nscWeb, "--yes --timeout 2s", "not in force on "+last.Name()+":", "resolver: MEMORY")
 	s.publishes(s.login("web.bob"), "a.bob", "a.alice")
-	wantRefused(t, last.URL(), s.credsOf("web.bob"))
+	bob := natstest.Creds{JWT: s.read(s.file("users/web.bob.jwt")), Seed: s.read(s.seedFile(s.user("web.bob").Subject))}
+	refusal := func() string { return strings.Join(last.Login(t, bob), "") } // a client library would move on to another server
+	if got := refusal(); !strings.Contains(got, "Authorization Violation") {
+		t.Errorf("login at %s: got %q, want a refusal", last.Name(), got)
+	}
 	s.apply(3, nscWeb, "--plan", "differs from the store on "+last.Name()+":")
 	_, err := s.Connect(t, s.System.User(t, jwt.Permissions{})).Request("$SYS.REQ.ACCOUNT."+s.claims().Subject+".CLAIMS.UPDATE",
 		[]byte(s.read(s.file("APP.jwt"))), patience)
 	s.check(err)
-	natstest.Await(t, func() string {
-		return strings.Join(last.Login(t, natstest.Creds{JWT: s.read(s.file("users/web.bob.jwt")),
-			Seed: s.read(s.seedFile(s.user("web.bob").Subject))}), "")
-	})
+	natstest.Await(t, refusal)
 	s.apply(0, nscWeb, "--yes", "in force on 3 of 3 servers")
 	s.apply(3, nscWeb, "--plan --servers 4", "only 3 of 4 servers answered")
 	last.Shutdown()
