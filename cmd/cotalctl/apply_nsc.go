@@ -33,7 +33,8 @@ type signCmd struct {
 
 // Help is the example under the flags.
 func (signCmd) Help() string {
-	return "Shows what the file changes in the signed account, asks, and signs. It needs no store and no server. See cotalctl explain apply-nsc."
+	return examples("cotalctl sign change.json --key operator.nk") + "\n\n" +
+		"Shows what the file changes in the signed account, asks, and signs. It needs no store and no server. See cotalctl explain apply-nsc."
 }
 
 func (c *signCmd) Run(a *app) error {

@@ -270,8 +270,9 @@ func TestNscNamesTheServerThatLacksIt(t *testing.T) {
 func TestNscExports(t *testing.T) {
 	t.Parallel()
 	server := natstest.Start(t, natstest.FullResolver(t))
-	server.NewAccount(t, "CENTER")
+	center := server.NewAccount(t, "CENTER")
 	s := nscSiteOf(t, server)
+	s.push(center.JWT(t))
 	const policy = "accounts: [app, center]\nexports: [{stream: news, from: center, to: [app]}]\n" +
 		"profiles: {web: {subscribe: news}, desk: {account: center, publish: news}}\nusers: {web: a, desk: b}"
 	s.apply(0, policy, "--yes")

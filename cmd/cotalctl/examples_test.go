@@ -56,6 +56,7 @@ func TestExamples(t *testing.T) {
 		}
 		switch own {
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
+		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
@@ -109,6 +110,8 @@ func (r *rollout) proveInForce() error {
 	for _, name := range slices.Sorted(maps.Values(s.names)) {
 		if !slices.Contains(lacking, name) {
 			plan.Servers = append(plan.Servers, name)
+		} else {
+			plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, "not in force on "+name)
 		}
 	}
 	const (
