@@ -1,4 +1,4 @@
-// Package issue turns a profile and its parameters into a credential: it compiles, checks the invariants and mints. The caller holds the keys.
+// Package issue turns a profile and its parameters into a credential: it compiles, checks the invariants and mints.
 package issue
 
 import (

@@ -149,6 +149,7 @@ func (r *Planner) issueUser(u contract.User, o *UserOrder, signer *Signer) ([]by
 	m.Add(trust.Issued{User: cred.PublicKey, Account: signer.Account(), Issuer: signer.PublicKey(), Profile: u.Profile, Name: u.Name,
 		Alias: alias, Tags: o.tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires})
 	m.RenewAt, m.Digest = cred.Expires-(cred.Expires-cred.IssuedAt)/3, Digest(text)
-	r.written = append(r.written, apply.Credential{User: u.Name, Key: cred.PublicKey, File: r.fileOf(u), Expires: cred.Expires, Inbox: o.inbox})
+	r.written = append(r.written,
+		apply.Credential{User: u.Name, Key: cred.PublicKey, File: r.fileOf(u), Expires: cred.Expires, Inbox: o.inbox})
 	return text, nil
 }

@@ -107,7 +107,7 @@ func (r *Planner) OldTemplate(k trust.ScopedKey) *compile.Template {
 		return nil
 	}
 	topology, _ := r.Old.Topology("")
-	if !slices.Contains(topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // a run that renamed the first account was killed
+	if !slices.Contains(topology.Accounts, k.Account) && k.Account != contract.SystemAccount { // renamed by a killed run
 		k.Account = topology.Accounts[0]
 	}
 	t, err := Template(r.Old, k)

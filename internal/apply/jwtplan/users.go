@@ -32,7 +32,8 @@ func (r *Planner) PlanUsers() error {
 	if r.Req.Policy.Users != nil {
 		p.removeUnlisted()
 	} else if n := len(r.Roster.Admitted()); n > 0 {
-		r.Plan.Warn(apply.Note, apply.KindPolicy, r.Req.Policy.Name, describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
+		r.Plan.Warn(apply.Note, apply.KindPolicy, r.Req.Policy.Name,
+			describe.Count(n, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
 	}
 	for _, u := range r.Req.Policy.Users {
 		if p.needsCredential(u) {
@@ -86,7 +87,8 @@ func (p *userPlan) removeUnlisted() {
 		p.say(apply.Remove, apply.Change, name, "revoked")
 	}
 	if 2*len(gone) > before {
-		p.Plan.Warn(apply.Revokes, apply.KindPolicy, p.Req.Policy.Name, fmt.Sprintf("takes out %d of %s", len(gone), describe.Count(before, "user")))
+		p.Plan.Warn(apply.Revokes, apply.KindPolicy, p.Req.Policy.Name,
+			fmt.Sprintf("takes out %d of %s", len(gone), describe.Count(before, "user")))
 	}
 }
 
@@ -94,7 +96,8 @@ func (p *userPlan) removeUnlisted() {
 func (p *userPlan) needsCredential(u contract.User) bool {
 	m := p.Roster.Users[u.Name]
 	if other := p.barred[u.Key]; other != "" && (m == nil || m.Newest().User != u.Key) && !slices.Contains(p.Req.Renew, u.Name) {
-		p.say(apply.Look, apply.Refused, u.Name, "refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
+		p.say(apply.Look, apply.Refused, u.Name,
+			"refused: its key was revoked by hand as "+other+"; use another key, or give the name to --renew")
 		return false
 	}
 	if m == nil {

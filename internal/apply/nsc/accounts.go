@@ -97,7 +97,9 @@ func (r *rollout) readAccounts() error {
 }
 
 func (r *rollout) profilesIn(role string) []*contract.Profile {
-	return slices.DeleteFunc(apply.Profiles(r.Req.Policy), func(p *contract.Profile) bool { return r.Topology.Account(p.Name, p.Home) != role })
+	return slices.DeleteFunc(apply.Profiles(r.Req.Policy), func(p *contract.Profile) bool {
+		return r.Topology.Account(p.Name, p.Home) != role
+	})
 }
 
 func (r *rollout) addSystemAccount() error {

@@ -102,7 +102,8 @@ func (r *rollout) join(url string, login []nats.Option) error {
 	if err != nil {
 		return connect.Explained(what, err)
 	}
-	if err := connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor); err != nil || s.names[nc.ConnectedServerId()] != "" {
+	err = connect.CheckVersion(nc.ConnectedServerVersion(), r.Req.Policy.Broker.Floor)
+	if err != nil || s.names[nc.ConnectedServerId()] != "" {
 		nc.Close()
 		return err
 	}

@@ -22,7 +22,7 @@ type Search struct {
 	Getenv        func(string) string
 }
 
-// Find looks for ACCOUNT or OPERATOR/ACCOUNT as nsc does: in the named store, around the working directory, in nsc.json, in the default place.
+// Find looks for [OPERATOR/]ACCOUNT as nsc does: in the named store, around the working directory, in nsc.json, in the default place.
 func (s Search) Find(name string) (Target, error) {
 	root, operator, err := s.selected()
 	if err != nil {
