@@ -28,7 +28,7 @@ type applyCmd struct {
 	dirFlag
 	nscFlags
 	confFlags
-	serverFlags
+	serverFlags `set:"or_servers=; those that the store or configuration names"`
 	fitFlags
 }
 

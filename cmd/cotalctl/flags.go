@@ -99,8 +99,8 @@ func (f tlsFlags) options() ([]nats.Option, error) {
 
 // serverFlags reach a broker that is not the directory's own.
 type serverFlags struct {
-	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
-	Offline bool     `help:"Change the directory alone, though it has servers elsewhere: they are told by a later run with --server."`
+	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
+	Offline bool     `help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
 	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 }
