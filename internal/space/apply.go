@@ -189,10 +189,11 @@ func (r *Rollout) planRecord() error {
 func (r *Rollout) Apply() error {
 	s := r.s
 	log := func() error { return s.fitness.record("") }
+	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
 	stores := func() error { return r.stores.Apply(s.env.Context) }
 	system := func() error { return s.applySystem(r.system) }
-	err := target.InTurn(r.planner.PrepareOut, log, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
+	err := target.InTurn(r.planner.PrepareOut, log, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
 		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, stores)
 	r.plan.Applied = err == nil
 	return err

@@ -39,7 +39,8 @@ func (r *rollout) writeChange() error {
 		}
 		files = append(files, file)
 	}
-	if err := target.InTurn(r.step("staged"), r.recordChange); err != nil {
+	begin := func() error { return r.state.Begin(r.Request) }
+	if err := target.InTurn(r.step("staged"), begin, r.recordChange); err != nil {
 		return err
 	}
 	if err := r.site.unchanged(); err != nil {

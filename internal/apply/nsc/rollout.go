@@ -130,6 +130,9 @@ func (r *rollout) begin() error {
 		delete(r.rec.Filed, o.Name)
 	}
 	r.rec.Unfinished = true
+	if err := r.state.Begin(r.Req); err != nil {
+		return err
+	}
 	return r.keepSeeds()
 }
 

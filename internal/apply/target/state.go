@@ -22,7 +22,7 @@ import (
 const (
 	appliedFile   = "policy.yaml"
 	previousFile  = "previous.yaml"
-	returningFile = "returning.yaml" // the goal of an unfinished --previous, so that running it again does not turn back
+	returningFile = "returning.yaml" // what --previous applies while a run is unfinished
 )
 
 // State is the folder in which apply keeps what it knows of one policy.
@@ -69,19 +69,23 @@ func (s State) Applied() (*contract.Contract, error) {
 	return policy, nil
 }
 
+// Begin comes before the first change of a target. If the run is then killed, --previous undoes it, or finishes it if it was a return.
+func (s State) Begin(req Request) error {
+	old, err := s.Read(appliedFile)
+	switch {
+	case err != nil || old == nil || bytes.Equal(old, req.Text):
+		return err
+	case req.Returning:
+		return s.Write(req, returningFile, req.Text)
+	}
+	return s.Write(req, returningFile, old)
+}
+
 // Record keeps the policy of the request as the applied one, and the one that it replaces as the previous one.
 func (s State) Record(req Request) error {
 	old, err := s.Read(appliedFile)
-	if err != nil || bytes.Equal(old, req.Text) {
-		return err
-	}
-	if req.Returning {
-		err = s.Write(req, returningFile, req.Text)
-	} else {
-		err = s.Settle()
-	}
-	if err == nil && old != nil {
-		err = s.Write(req, previousFile, old)
+	if err == nil && old != nil && !bytes.Equal(old, req.Text) {
+		err = InTurn(func() error { return s.Begin(req) }, func() error { return s.Write(req, previousFile, old) })
 	}
 	if err != nil {
 		return err
@@ -89,7 +93,7 @@ func (s State) Record(req Request) error {
 	return s.Write(req, appliedFile, req.Text)
 }
 
-// Settle notes that no --previous is under way.
+// Settle notes that the run is finished.
 func (s State) Settle() error {
 	if _, err := os.Lstat(s.Path(returningFile)); err != nil {
 		return nil
