@@ -76,3 +76,23 @@ func TestApplyNamesOtherPolicies(t *testing.T) {
 	command(t, 0, "apply", p.dir+".yaml", "--dir", p.dir, "--yes")
 	p.apply(0, profiles, "--plan", `^! shop +new beside old, whose credentials stay valid`)
 }
+
+func TestApplyBesideStoresOfOthers(t *testing.T) {
+	t.Parallel()
+	p := newPolicyDir(t)
+	p.apply(0, "profiles: {root: {admin: true}}", "--yes")
+	visit(t, p.dir, func(_ *trust.Dir, url string) {
+		js, err := creds(t, url, p.mint("root")).JetStream()
+		p.check(err)
+		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b"})
+		p.check(err)
+		_, err = js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.a", "old.>"}})
+		p.check(err)
+		const ownKeys = "buckets: {b: {}}\n" + `profiles: {w: {kv: {bucket: b, keys: "{user}.>", do: write}}}`
+		p.apply(0, "buckets: {b: {}}\nprofiles: {w: {kv: {bucket: b, do: write}}}", "--yes")
+		p.apply(3, ownKeys, "--yes", `^! b +allows rollups`)
+		p.apply(0, ownKeys, "--yes --adopt b")
+		p.apply(3, ownKeys+"\nstreams: {S: {subjects: s.>}}", "--yes --adopt S", `^! S +would no longer store all of old.>`)
+		p.apply(0, ownKeys+"\nstreams: {S: {subjects: [s.>, old.>]}}", "--yes --adopt S")
+	})
+}

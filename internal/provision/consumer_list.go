@@ -25,7 +25,7 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shap
 			return nil, err
 		}
 		if len(page.Missing) > 0 {
-			return nil, fmt.Errorf("consumers %q of stream %s do not answer; see what cotalctl doctor says", page.Missing, stream)
+			return nil, fmt.Errorf("consumers %q of stream %s do not answer: a server that holds them may be down", page.Missing, stream)
 		}
 		for _, info := range page.Consumers {
 			out = append(out, info.Config)

@@ -34,6 +34,7 @@ type Store struct {
 	Messages  uint64
 	Actual    shape.Config // nil if it does not exist
 	Changes   []shape.Change
+	Rollups   bool // it is left alone and allows rollups, which the policy forbids
 }
 
 // policyResources plans the streams of a policy, and lists the other streams of the account.
@@ -87,15 +88,16 @@ func (p *planner) orderUpdates(declared map[string]shape.Config) {
 
 func (p *planner) policyResource(r *contract.Resource, declared shape.Config, actual *streamInfo) {
 	name := declared["name"].(string)
+	rollups := actual != nil && actual.Config["allow_rollup_hdrs"] == true && r.Config["allow_rollup_hdrs"] == false
 	switch {
 	case r.Domain != "":
 		p.leave(name, Remote, nil)
 	case r.Unmanaged && actual == nil:
 		p.leave(name, Absent, nil)
 	case r.Unmanaged:
-		p.leave(name, Unmanaged, actual)
+		p.leave(name, Unmanaged, actual).Rollups = rollups
 	case actual != nil && !p.marked(actual) && !slices.Contains(p.space.Adopt, name):
-		p.leave(name, Unmarked, actual)
+		p.leave(name, Unmarked, actual).Rollups = rollups
 	default:
 		store := p.complete(r, declared, actual)
 		a := p.streamAction(r, declared, actual)
@@ -144,13 +146,14 @@ func (s *streamInfo) metadata() map[string]any {
 }
 
 // leave lists a stream that is left alone.
-func (p *planner) leave(name string, why Ownership, info *streamInfo) {
+func (p *planner) leave(name string, why Ownership, info *streamInfo) *Store {
 	store := &Store{Ownership: why}
 	if info != nil {
 		store.Messages, store.Actual = info.State.Messages, info.Config
 	}
 	p.actions = append(p.actions, Action{Kind: KindStream, Name: name, Account: p.account, Action: None, Diff: []string{"left alone"},
 		Store: store})
+	return store
 }
 
 // takesConsumers reports whether the consumers of a policy can be made on a stream.
@@ -198,7 +201,7 @@ func (c *Conn) streams(ctx context.Context) (map[string]*streamInfo, error) {
 			return nil, err
 		}
 		if len(page.Missing) > 0 {
-			return nil, fmt.Errorf("streams %q do not answer; see what cotalctl doctor says", page.Missing)
+			return nil, fmt.Errorf("streams %q do not answer: a server that holds them may be down", page.Missing)
 		}
 		for _, info := range page.Streams {
 			out[fmt.Sprint(info.Config["name"])] = info

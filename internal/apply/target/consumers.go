@@ -73,11 +73,15 @@ func configTexts(config shape.Config, key string) (out []string) {
 	return out
 }
 
-// Unmet fails if a consumer delivers more than the policy grants.
+// Unmet fails if a consumer or a store that apply may not change allows more than the policy grants.
 func (s *Stores) Unmet() error {
-	if unmet := s.Plan.With(apply.Unmet); len(unmet) > 0 {
-		return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for consumer %s", apply.Names(unmet)),
-			"have its client update the filter, or delete it with nats consumer rm STREAM NAME; then run apply again")
+	first := slices.IndexFunc(s.Plan.Items, func(i apply.Item) bool { return i.Effect == apply.Unmet })
+	if first < 0 {
+		return nil
 	}
-	return nil
+	hint := "the lines with ! say why; change that on the server, or take the stream or bucket over with --adopt"
+	if s.Plan.Items[first].Kind == apply.KindConsumer {
+		hint = "have its client update the filter, or delete it with nats consumer rm STREAM NAME; then run apply again"
+	}
+	return exit.Refused(fmt.Errorf("the grants are applied, but the policy is not in force for %s", apply.Names(s.Plan.With(apply.Unmet))), hint)
 }

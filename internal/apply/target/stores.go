@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/shape"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // clusterReplicas is how many replicas a new stream gets where there are at least so many servers.
@@ -151,6 +152,9 @@ func (s *Stores) describe() error {
 			s.Plan.Warn(item.Effect, item.Kind, item.Name, strings.Join(a.Diff, ", "))
 		case a.Store != nil && a.Store.Ownership != provision.Owned:
 			s.Plan.Add(leftAlone(item, a.Store))
+			if a.Store.Rollups {
+				s.Plan.Warn(apply.Unmet, item.Kind, item.Name, "allows rollups, so whoever may write a part of it can erase all of it")
+			}
 		case a.Reason != "":
 			s.Plan.Warn(apply.Note, item.Kind, item.Name, a.Reason)
 		}
@@ -202,11 +206,28 @@ func (s *Stores) describeUpdate(item apply.Item, a provision.Action, before shap
 		case before == nil || !edited:
 			s.Plan.Warn(apply.Change, item.Kind, item.Name, c.String())
 		}
+		if lost := lostSubject(c); lost != "" && a.Store.Ownership == provision.Adopted {
+			s.Plan.Warn(apply.Deletes, item.Kind, item.Name, "would no longer store all of "+lost)
+		}
 		if deletesMessages(c) && a.Store.Messages > 0 {
 			item.Effect, item.Text, item.Messages = apply.Deletes, "the new "+c.Field+" can delete messages", &a.Store.Messages
 			s.Plan.Add(item)
 		}
 	}
+}
+
+// lostSubject returns an old subject of a stream that its new subjects do not cover, or "".
+func lostSubject(c shape.Change) string {
+	var kept []subject.Pattern
+	for _, text := range configTexts(shape.Config{c.Field: c.New}, "subjects") {
+		kept = append(kept, subject.Pattern(text))
+	}
+	for _, text := range configTexts(shape.Config{c.Field: c.Old}, "subjects") {
+		if _, lost := subject.WitnessOutside(subject.Pattern(text), kept); lost {
+			return text
+		}
+	}
+	return ""
 }
 
 func deletesMessages(c shape.Change) bool {
