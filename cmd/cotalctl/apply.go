@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -120,6 +121,9 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 	case c.Plan && len(repairs) > 0:
 		return exit.Refused(fmt.Errorf("not as last applied: %s", apply.Names(repairs)), "run it without --plan to set that right")
 	case c.Plan || !c.Yes || c.Force:
+	case slices.ContainsFunc(plan.Items, func(i apply.Item) bool { return i.Effect == apply.Revokes && i.Kind == apply.KindUser }):
+		return exit.Refused(errors.New("an adopted login would be deleted with its password; nothing was changed"),
+			"move its line outside the marks to keep it, or add --force")
 	case len(plan.With(apply.Revokes)) > 0:
 		return exit.Refused(errors.New("more than half of the users would be revoked; nothing was changed"), "add --force if that is meant")
 	case len(deletes) > 0:

@@ -41,7 +41,7 @@ const (
 	Change  Effect = "change"  // the file asks for it
 	Repair  Effect = "repair"  // the target differs from the policy as it was last applied
 	Deletes Effect = "deletes" // a setting that can delete stored messages
-	Revokes Effect = "revokes" // more than half of the users are taken out
+	Revokes Effect = "revokes" // more than half of the users are taken out, or a user loses a password for good
 	Unmet   Effect = "unmet"   // apply cannot change it, and the policy is not in force while it lasts
 	Refused Effect = "refused" // impossible, so nothing is applied
 )

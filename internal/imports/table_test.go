@@ -217,7 +217,7 @@ var table = map[string]rule{
 	"internal/apply/conf": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
 			"internal/exit", "internal/greeting", "internal/natsconf", "internal/provision", "internal/show", "internal/source",
-			"internal/subject", "internal/trust", jwt, nkeys, natsGo, "golang.org/x/crypto/bcrypt"},
+			"internal/subject", "internal/trust", "internal/apply/jwtplan", jwt, nkeys, natsGo, "golang.org/x/crypto/bcrypt"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/target": {

@@ -43,9 +43,9 @@ func (r *rollout) adoptions() (map[string]string, error) {
 
 // adopt gives a user a login of the site.
 func (r *rollout) adopt(u contract.User, id string) error {
-	e, found := r.outside[id]
+	e := r.adoptable(id)
 	switch p := r.Policy.Profiles[u.Profile]; {
-	case !found:
+	case e.Node == nil:
 		return refusal(r.site.Root.At, "there is no login "+id+" to adopt outside the marks",
 			cmp.Or(source.Suggest(id, contract.SortedKeys(r.outside)), "name the user or nkey of an entry in a list of users"))
 	case u.Key != "" && u.Key != id:
@@ -54,6 +54,9 @@ func (r *rollout) adopt(u contract.User, id string) error {
 		r.say(apply.Look, apply.Note, u.Name,
 			"its requests time out unless the program sets the inbox prefix "+p.Inbox.Source+", or the profile has inbox: shared")
 	}
+	if r.ignoresSharedInbox(u.Profile) {
+		r.say(apply.Look, apply.Note, u.Name, "no longer answers the site's users outside the policy, unless serve has askers: "+subject.Inbox)
+	}
 	if old := r.rec.Logins[u.Name]; old != nil && old.Kind != removed {
 		r.end(old)
 		r.say(apply.Look, apply.Change, u.Name, "its present login ends")
@@ -61,6 +64,23 @@ func (r *rollout) adopt(u contract.User, id string) error {
 	r.rec.Logins[u.Name] = &login{User: u.Name, Kind: adopted, ID: id, Account: e.place.account, Since: r.rec.Revision + 1}
 	r.say(apply.Add, apply.Change, u.Name, "takes over the login "+id+": its secret stays, its rights become those of "+u.Profile)
 	return nil
+}
+
+// adoptable is the entry of a login that no user of the policy has. Its Node is nil if there is none.
+func (r *rollout) adoptable(id string) entry { return cmp.Or(r.outside[id], r.strays[id]) }
+
+// ignoresSharedInbox reports whether a profile serves requests, but may not answer on the default inbox.
+func (r *rollout) ignoresSharedInbox(profile string) (serves bool) {
+	for _, row := range r.Policy.Rows {
+		if !row.Holds(profile) || row.Deny {
+			continue
+		}
+		if to := row.Op.Subject.Source; row.Op.Kind == contract.OpPublish && (to == subject.Inbox+".>" || to == ">") {
+			return false
+		}
+		serves = serves || row.Short == "serve"
+	}
+	return serves
 }
 
 // identityKeys are the fields that an adopted entry keeps.

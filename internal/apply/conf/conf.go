@@ -23,7 +23,7 @@ type Target struct {
 	Wait        time.Duration // for servers that the user must reload
 }
 
-// Home is that of target.Target.
+// Home implements target.Target.
 func (t Target) Home() string { return filepath.Join(filepath.Dir(t.Path), "cotalctl") }
 
 type rollout struct {
@@ -42,25 +42,29 @@ type rollout struct {
 	old             *contract.Contract // as last applied, or nil
 	stored          []byte             // the record as it was read
 	rec             *record
-	drifted         bool     // the sections are not as they were written
-	deleted         []*login // by hand, since the last run
+	drifted         bool             // the sections are not as they were written
+	deleted         []*login         // by hand, since the last run
+	strays          map[string]entry // logins between the marks that are not on record, by id
 
 	draft  draft
 	change *change // nil if the configuration stays
 
-	addresses []string
-	servers   []server
-	unproven  bool     // a server was signaled and cannot be asked
-	lingering []string // leaf nodes that have old grants
+	addresses  []string
+	servers    []server
+	unreached  bool     // no server answers, although one is expected to run
+	firstReach bool     // no earlier run reached a server
+	unproven   bool     // a server was signaled and cannot be asked
+	lingering  []string // leaf nodes that have old grants
 }
 
-// Plan is that of target.Target.
+// Plan implements target.Target.
 func (t Target) Plan(req target.Request) (target.Rollout, error) {
 	r := &rollout{Target: t, Request: req, state: target.State{Home: t.Home(), Policy: req.Policy.Name}, now: req.Now().Unix(),
 		unlock: func() {}, plan: apply.NewPlan(req.Policy.Name, t.Path), draft: draft{lines: map[place][]string{}}}
 	r.topology, _ = req.Policy.Topology("")
 	if err := target.InTurn(r.checkLimits, r.open, r.readRecord, r.catchUp, r.chooseAccounts, r.checkAccounts, r.review, r.findServers,
-		r.planUsers, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves, r.planStores, r.finishPlan); err != nil {
+		r.planUsers, r.reportStrays, r.draftLogins, r.draftExports, r.planFiles, r.planChange, r.planLeaves,
+		r.planStores, r.finishPlan); err != nil {
 		r.Close()
 		return nil, err
 	}
@@ -116,13 +120,13 @@ func (r *rollout) finishPlan() error {
 	return nil
 }
 
-// Plan is that of target.Rollout.
+// Plan implements target.Rollout.
 func (r *rollout) Plan() *apply.Plan { return r.plan }
 
-// Close is that of target.Rollout.
+// Close implements target.Rollout.
 func (r *rollout) Close() { r.unlock() }
 
-// Apply is that of target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
+// Apply implements target.Rollout. New secrets are on record before the configuration names them, and stay there until their files
 // are written, so the next run can finish a killed one.
 func (r *rollout) Apply() error {
 	if len(r.undelivered()) > 0 {

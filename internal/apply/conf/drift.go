@@ -1,13 +1,22 @@
 package conf
 
 import (
+	"cmp"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
 // review compares the sections with the record, and notes who was deleted by hand.
 func (r *rollout) review() error {
 	r.inside, r.outside = r.site.logins()
+	r.strays = map[string]entry{}
+	r.restoreLeaving()
 	known := map[string]bool{}
 	for _, l := range contract.Sorted(r.rec.Logins) {
 		if known[l.ID] = l.Kind != removed || known[l.ID]; l.Old != nil {
@@ -23,10 +32,10 @@ func (r *rollout) review() error {
 			r.warn(apply.Repair, "the "+p.String()+" lack the last apply, which was interrupted or overwritten: written again")
 		default:
 			r.warn(apply.Repair, "the lines between the marks in "+c.file+" were edited by hand: written again")
-			for _, e := range r.site.entries(p) {
-				if c.holds(e.span) && e.id() != "" && !known[e.id()] && e.id() != r.toolKey(p.account).public {
-					r.say(apply.Look, apply.Repair, e.id(), "added by hand between the marks: removed; to keep it, move it outside them")
-				}
+		}
+		for _, e := range r.site.entries(p) {
+			if r.site.sections[p].holds(e.span) && e.id() != "" && !known[e.id()] && e.id() != r.toolKey(p.account).public {
+				r.strays[e.id()] = e
 			}
 		}
 		r.drifted = true
@@ -46,13 +55,90 @@ func (r *rollout) reviewLogin(l *login) {
 		r.end(l)
 		r.deleted = append(r.deleted, l)
 		r.rec.Logins[l.User] = &login{User: l.User, Kind: removed, ID: l.ID, Account: l.Account}
+	case present && !written && l.Kind == madePassword && e.Get("password").Text() != l.Hash:
+		r.say(apply.Look, apply.Repair, l.User, "the password between the marks was replaced earlier, and ends")
 	case !written || c.revision != r.rec.Revision || l.Sum == "" || l.Sum == checksum(r.site.text(e.span)):
 	case l.Kind == adopted:
 		r.say(apply.Look, apply.Repair, l.User, "edited by hand: its grants are set back, its password stays as it is now")
+		r.reportEdits(l, e)
 	default:
 		r.say(apply.Look, apply.Repair, l.User, "edited by hand: set back")
+		r.reportEdits(l, e)
 	}
 	if written && l.Old != nil && r.inside[l.Old.ID].Node == nil {
+		if r.outside[l.Old.ID].Node != nil {
+			r.say(apply.Look, apply.Note, l.User, "the key from before its renewal stands outside the marks and goes on working")
+		}
 		l.Old = nil
 	}
+}
+
+// restoreLeaving puts the logins back on record whose removal a killed run never wrote to the configuration.
+func (r *rollout) restoreLeaving() {
+	for _, l := range r.rec.Leaving {
+		if e, ok := r.inside[l.ID]; ok && r.site.sections[e.place].revision < r.rec.Revision {
+			r.rec.Logins[l.User] = &l
+			r.rec.Ended = slices.DeleteFunc(r.rec.Ended, func(ended *login) bool { return ended.ID == l.ID && ended.Hash == l.Hash })
+		}
+	}
+	r.rec.Leaving = nil
+}
+
+// reportStrays names the logins between the marks that end because no user has them.
+func (r *rollout) reportStrays() error {
+	for _, l := range r.rec.Logins {
+		if l.Kind == adopted || l.Kind == ownKey {
+			delete(r.strays, l.ID)
+		}
+	}
+	for _, e := range contract.Sorted(r.strays) {
+		c := r.site.sections[e.place]
+		m := entryComment.FindStringSubmatch(r.site.texts[c.file][e.span.End:])
+		if m == nil || c.revision == r.rec.Revision {
+			r.say(apply.Look, apply.Repair, e.id(), "added by hand between the marks: removed; to keep it, move it outside them")
+			continue
+		}
+		text := "the file still has a login that was taken out earlier: it ends"
+		if lists(r.Policy, m[1]) {
+			text += "; if it has not leaked, --adopt-login " + e.id() + "=" + m[1] + " keeps it"
+		}
+		r.say(apply.Look, apply.Repair, m[1], text)
+	}
+	return nil
+}
+
+// reportEdits says how the grants of an entry differ from those of the last policy, if that is known.
+func (r *rollout) reportEdits(l *login, e entry) {
+	if r.old == nil || r.old.Profiles[l.profile()] == nil {
+		return
+	}
+	p := r.old.Profiles[l.profile()]
+	topology, _ := r.old.Topology("")
+	perms, _, err := grants(r.old, p, topology.Account(p.Name, p.Home), l.Values, "")
+	if err != nil {
+		return
+	}
+	var was, is jwt.UserScope
+	was.Template.Pub, is.Template.Pub = perms.Pub, readDirection(e.Get("permissions", "publish"))
+	was.Template.Sub, is.Template.Sub = perms.Sub, readDirection(e.Get("permissions", "subscribe"))
+	was.Template.AllowedConnectionTypes, is.Template.AllowedConnectionTypes = p.ConnectionTypes(), texts(e.Get("allowed_connection_types"))
+	for _, edit := range jwtplan.ScopeEdits(&was, &is) {
+		r.say(apply.Look, apply.Repair, l.User, "somebody "+edit)
+	}
+}
+
+func readDirection(n *natsconf.Node) jwt.Permission {
+	if cmp.Or(n.Get("allow"), n.Get("deny")) == nil {
+		return jwt.Permission{Allow: texts(n)}
+	}
+	return jwt.Permission{Allow: texts(n.Get("allow")), Deny: texts(n.Get("deny"))}
+}
+
+func texts(n *natsconf.Node) (out []string) {
+	for _, item := range n.Items() {
+		if item.Text() != "" {
+			out = append(out, item.Text())
+		}
+	}
+	return out
 }

@@ -94,7 +94,7 @@ func TestKilledAfterEachStep(t *testing.T) {
 		}))
 		if !errors.Is(err, killed) {
 			f.check(err)
-			f.equal(steps, 9)
+			f.equal(steps, 11)
 			return
 		}
 		for range 2 { // also if the server reads what the killed run left
@@ -152,6 +152,11 @@ func TestServerThatDidNotReloadIsNamed(t *testing.T) {
 		f.equal(plan.Outcome(""), "in force on 3 of 3 servers: n1, n2, n3")
 	}
 	f.refused("3 of 4 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 4 })
+	f.refused("3 of 6 servers", aliceBob, noReload, func(_ *Target, r *target.Request) { r.Servers = 6 })
+	f.refused("not on n2$", stream+alice, two) // the stream fails too: there is no JetStream
+	plan, err := f.try(stream+alice, planOnly)
+	f.check(err)
+	f.says(plan, "(?s)not in force on n2.*cannot be compared")
 }
 
 func TestProofWithoutSystemAccount(t *testing.T) {
@@ -193,9 +198,10 @@ func TestFirstRunDeletesNoMessageUnasked(t *testing.T) {
 		f.check(err)
 		return info.Config.MaxAge
 	}
-	const policy = "streams: {ORDERS: {subjects: orders.>, max_age: 1h}}\n" + alice
+	const policy = "streams: {ORDERS: {subjects: orders.>, max_age: 1h}, NEW: {subjects: new}}\n" + alice
 	adopt := func(_ *Target, r *target.Request) { r.Adopt = []string{"ORDERS"} }
-	f.refused("but no stream or bucket, because of ORDERS", policy, adopt)
+	f.refused("did not show the changes of ORDERS", policy, adopt, forced)
+	f.equal(f.servers[0].GlobalAccount().JetStreamUsage().Streams, 2)
 	f.equal(maxAge(), time.Duration(0))
 	f.says(f.apply(policy, adopt), "can delete messages")
 	f.equal(maxAge(), time.Hour)

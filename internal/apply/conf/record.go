@@ -46,6 +46,9 @@ type record struct {
 	Ended    []*login          `json:"ended"`    // whose files are yet to be removed
 
 	Stale map[string]staleLeaf `json:"stale"` // by public key or user name
+
+	Leaving []login `json:"leaving,omitempty"` // ended by this revision; kept only until the sections are written
+	Reached bool    `json:"reached,omitempty"` // a server has answered in some run
 }
 
 // login is how a listed user gets in.

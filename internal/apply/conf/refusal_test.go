@@ -89,6 +89,8 @@ func TestEditedMeanwhile(t *testing.T) {
 	edited, rec := f.read("nats.conf")+"debug: true\n", f.read("cotalctl/shop/logins.json")
 	f.refused("was edited while apply ran", aliceBob, atSteps(func(string) error { f.write("nats.conf", edited); return nil }))
 	f.equal([]string{f.read("nats.conf"), f.read("cotalctl/shop/logins.json")}, []string{edited, rec})
+	_, err := target.State{Home: f.path("cotalctl"), Policy: "shop"}.Previous()
+	f.equal(err != nil, true)
 	f.apply(aliceBob)
 }
 

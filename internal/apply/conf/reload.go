@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -20,12 +21,12 @@ import (
 
 const reloadCommand = "nats-server --signal reload"
 
-// signal reloads the server of the configuration's pid_file, and reports whether it did.
-func (r *rollout) signal() bool {
+// signal reports whether the server of the configuration's pid_file took the signal. 0 only tests that it runs.
+func (r *rollout) signal(signal syscall.Signal) bool {
 	name := cmp.Or(r.site.Root.Get("pid_file"), r.site.Root.Get("pidfile")).Text()
 	for _, path := range []string{name, filepath.Join(filepath.Dir(r.Path), name)} {
 		text, _ := source.ReadFileUpTo(path, 64)
-		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalReload(pid, r.Path) {
+		if pid, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil && pid > 0 && signalServer(pid, r.Path, signal) {
 			return true
 		}
 	}
@@ -34,13 +35,13 @@ func (r *rollout) signal() bool {
 
 // reload has the servers read the configuration, and waits until all show its digest or the time is over.
 func (r *rollout) reload() error {
-	if r.Offline || r.change == nil && len(r.lacking()) == 0 {
+	if r.Offline || r.change == nil && len(r.lacking()) == 0 && !r.unreached {
 		return nil
 	}
 	for i := range r.servers {
 		r.servers[i].holds = false
 	}
-	signaled := r.signal()
+	signaled := r.signal(syscall.SIGHUP)
 	if len(r.servers) == 0 {
 		r.unproven = signaled
 		return nil
@@ -80,8 +81,18 @@ func (r *rollout) serverThat(fits func(server) bool) string {
 	return ""
 }
 
-// Conclude is that of target.Rollout.
+// Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
+	if r.firstReach && !r.PlanOnly {
+		if err := r.writeRecord(); err != nil {
+			return err
+		}
+	}
+	return target.InTurn(r.checkServers, (&target.Stores{Plan: r.plan}).Unmet)
+}
+
+// checkServers puts the servers that hold the policy into the plan, and fails if there are others.
+func (r *rollout) checkServers() error {
 	for _, s := range r.servers {
 		if s.holds {
 			r.plan.Servers = append(r.plan.Servers, s.String())
@@ -92,16 +103,19 @@ func (r *rollout) Conclude() error {
 	case r.unproven:
 		what = "the server was signaled, but not found at the address in " + r.Path
 		hint = "run it again with --server URL to see whether it reloaded"
+	case r.unreached:
+		what = "the files are written, but " + noAnswer
+		hint = "start the server or name the running ones with --server URL, and run it again; --offline writes only the files"
 	case len(lacking) > 0:
 		what = fmt.Sprintf("in force on %d of %s, not on %s", len(r.plan.Servers),
-			describe.Count(len(r.plan.Servers)+len(lacking), "server"), strings.Join(lacking, ", "))
+			describe.Count(max(len(r.servers), r.Servers), "server"), strings.Join(lacking, ", "))
 		hint = "give it the new files, run " + reloadCommand + " there, then apply again; if it refuses a file, only its log says why"
 	case len(r.lingering) > 0:
 		what = "leaf nodes are still connected with their old grants: " + apply.Names(r.lingering)
 		hint = "a reload does not reach them: restart the leaf node, or the server that it is connected to"
 	default:
 		r.plan.Counted = len(r.servers) > 0 && r.counted()
-		return (&target.Stores{Plan: r.plan}).Unmet()
+		return nil
 	}
 	r.plan.Warn(apply.Unmet, apply.KindPolicy, r.Policy.Name, what)
 	return exit.Refused(errors.New(what), hint)

@@ -58,13 +58,15 @@ func comment(user, kind string, expires int64) string {
 }
 
 // grants compiles a profile in an account of the policy.
-func (r *rollout) grants(p *contract.Profile, account string, values map[string]string, key string) (jwt.Permissions, string, error) {
-	in, err := apply.Input(r.Policy, p, values)
+func grants(c *contract.Contract, p *contract.Profile, account string, values map[string]string,
+	key string) (jwt.Permissions, string, error) {
+	topology, _ := c.Topology("")
+	in, err := apply.Input(c, p, values)
 	if err != nil {
 		return jwt.Permissions{}, "", err
 	}
 	in.UserKey = key
-	scope, err := compile.NewScope(r.Policy, r.topology, p, in)
+	scope, err := compile.NewScope(c, topology, p, in)
 	if err != nil {
 		return jwt.Permissions{}, "", err
 	}
@@ -102,7 +104,7 @@ func (r *rollout) draftLogin(l *login, p *contract.Profile) error {
 	if l.Account != r.accounts[account] {
 		l.Account, l.Since = r.accounts[account], r.rec.Revision+1
 	}
-	perms, inbox, err := r.grants(p, account, l.Values, "")
+	perms, inbox, err := grants(r.Policy, p, account, l.Values, "")
 	if l.Account == "" {
 		err = errors.New("its profile has moved to the system account")
 	}
@@ -198,7 +200,7 @@ func (r *rollout) sealed(revision int, kept map[place][]string) (d draft, digest
 	tool := r.Policy.Profiles[r.Policy.Roles[contract.RoleProvision]]
 	for _, account := range r.topology.Accounts {
 		p, key := place{r.accounts[account], usersKey}, r.toolKey(r.accounts[account]).public
-		perms, _, err := r.grants(tool, account, nil, key)
+		perms, _, err := grants(r.Policy, tool, account, nil, key)
 		if err != nil {
 			return d, "", err
 		}

@@ -114,9 +114,13 @@ func (r *rollout) planFiles() error {
 }
 
 // deliver writes the files and forgets the secrets. A renewed key replaces one that works, so it waits until every server admits it.
+// The file of an ended login stays until one server admits the new login.
 func (r *rollout) deliver() error {
 	inForce := len(r.servers) > 0 && len(r.lacking()) == 0
-	due := slices.DeleteFunc(r.undelivered(), func(l *login) bool { return l.Old != nil && !inForce })
+	unloaded := (r.unreached || len(r.servers) > 0) && r.serverThat(func(s server) bool { return s.holds }) == ""
+	due := slices.DeleteFunc(r.undelivered(), func(l *login) bool {
+		return l.Old != nil && !inForce || unloaded && slices.ContainsFunc(r.rec.Ended, func(e *login) bool { return e.User == l.User })
+	})
 	files := map[string][]byte{}
 	for _, l := range due {
 		files[r.Out.Path(l.file())] = []byte(l.Secret + "\n")
@@ -141,16 +145,21 @@ func (r *rollout) deliver() error {
 
 // removeEnded removes the files that still hold the secret of an ended login. A user may have taken its key as its own.
 func (r *rollout) removeEnded() error {
+	var waiting []*login
 	for _, l := range r.rec.Ended {
 		path, next := r.Out.Path(l.file()), r.rec.Logins[l.User]
+		if next != nil && next.Secret != "" {
+			waiting = append(waiting, l)
+			continue
+		}
 		if text, err := target.ReadFile(path); err != nil || !l.opens(text) || r.outside[l.ID].Node != nil ||
-			next != nil && next.Kind == ownKey && next.ID == l.ID {
+			next != nil && (next.Kind == ownKey || next.Kind == adopted) && next.ID == l.ID {
 			continue
 		}
 		if err := os.Remove(path); err != nil {
 			return err
 		}
 	}
-	r.rec.Ended = nil
+	r.rec.Ended = waiting
 	return nil
 }

@@ -64,8 +64,24 @@ func (r *rollout) named() []string {
 	return strings.Fields(strings.ReplaceAll(connect.Redacted(r.Server), ",", " "))
 }
 
-// findServers asks the servers what they hold. If nothing listens on the configuration's own port, the server is taken to be stopped.
+const noAnswer = "no server answers, so the policy is not known to be in force"
+
+// findServers accepts that no server answers only for a single server that was never seen to run.
 func (r *rollout) findServers() error {
+	switch err := r.askServers(); {
+	case err != nil || r.Offline:
+		return err
+	case len(r.servers) > 0:
+		r.firstReach, r.rec.Reached = !r.rec.Reached, true
+	case r.rec.Reached || r.Servers > 0 || cmp.Or(r.site.Root.Get("cluster"), r.site.Root.Get("gateway")) != nil || r.signal(0):
+		r.unreached = true
+		r.warn(apply.Repair, noAnswer+": name one with --server, or add --offline")
+	}
+	return nil
+}
+
+// askServers asks the servers what they hold. It finds none if nothing listens on the configuration's own port.
+func (r *rollout) askServers() error {
 	if r.addresses = r.named(); r.Server == "" {
 		r.addresses = strings.Fields(r.site.listener())
 	}

@@ -42,11 +42,16 @@ func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, e
 	err := stores.Compare(r.Context, unasked)
 	if errors.Is(err, nats.ErrNoResponders) {
 		if len(r.Policy.Resources) == 0 { // only the last policy had stores, and they were never made
-			return stores, stores.Compare(r.Context, r.topology.Accounts)
+			err = stores.Compare(r.Context, r.topology.Accounts)
+		} else {
+			err = fmt.Errorf("JetStream is not enabled on the server: %w", err)
 		}
-		err = fmt.Errorf("JetStream is not enabled on the server: %w", err)
 	}
-	return stores, err
+	if err != nil {
+		stores.Close()
+		return nil, err
+	}
+	return stores, nil
 }
 
 // planStores shows only the file's changes until a server admits the tool's login. A fault of JetStream must not keep grants from
@@ -54,9 +59,12 @@ func (r *rollout) compareStores(plan *apply.Plan, url string) (*target.Stores, e
 func (r *rollout) planStores() error {
 	if url := r.serverThat(func(s server) bool { return s.admits }); url != "" {
 		stores, err := r.compareStores(r.plan, url)
-		if stores.Close(); err == nil || r.change == nil && len(r.lacking()) == 0 {
-			return err
+		if stores.Close(); err == nil {
+			return nil
+		} else if r.change == nil && len(r.lacking()) == 0 {
+			return r.storesFailed(err)
 		}
+		r.warn(apply.Note, "streams and buckets cannot be compared now: "+err.Error())
 	}
 	for _, item := range apply.Diff(r.old, r.Policy) {
 		if item.Kind == apply.KindPolicy || item.Kind == apply.KindProfile {
@@ -73,36 +81,60 @@ func (r *rollout) planStores() error {
 	return nil
 }
 
-// applyStores compares again, now with the new grants of the tool's login. It stops at a risk that the plan did not show.
+// storesFailed adds to an error of the stores on which servers the logins are in force.
+func (r *rollout) storesFailed(err error) error {
+	if unmet := r.checkServers(); unmet != nil {
+		r.tell("! streams and buckets: " + err.Error())
+		return unmet
+	}
+	return fmt.Errorf("the logins are applied, on %s, but not all streams and buckets: %w", apply.Names(r.plan.Servers), err)
+}
+
+// tell prints a line after the plan. It may hold names that a server sent.
+func (r *rollout) tell(line string) {
+	line = strconv.QuoteToGraphic(line)
+	fmt.Fprintln(r.Notes, strings.NewReplacer(`\"`, `"`, `\\`, `\`).Replace(line[1:len(line)-1]))
+}
+
 func (r *rollout) applyStores() error {
 	url := r.serverThat(func(s server) bool { return s.holds })
 	if url == "" {
 		return nil
 	}
-	found := apply.NewPlan(r.Policy.Name, r.plan.Target)
-	stores, err := r.compareStores(found, url)
-	defer stores.Close()
-	if err != nil {
-		return fmt.Errorf("the logins are applied, but not the streams and buckets: %w", err)
+	if err := r.applyShownStores(url); err != nil {
+		return r.storesFailed(err)
 	}
-	news := apply.NewPlan(r.Policy.Name, r.plan.Target)
+	return r.Step("stores")
+}
+
+// applyShownStores compares again, now with the new grants of the tool's login. What exists is changed only as the plan showed.
+func (r *rollout) applyShownStores(url string) error {
+	found, news := apply.NewPlan(r.Policy.Name, r.plan.Target), apply.NewPlan(r.Policy.Name, r.plan.Target)
+	stores, err := r.compareStores(found, url)
+	if err != nil {
+		return err
+	}
+	defer stores.Close()
 	for _, item := range found.Items {
 		shown := slices.ContainsFunc(r.plan.Items, func(i apply.Item) bool { return i.Name == item.Name && i.Text == item.Text })
 		if !shown && item.Text != "" {
 			news.Add(item)
-			fmt.Fprintln(r.Notes, item.Mark, strings.Trim(strconv.QuoteToGraphic(item.Name+"  "+item.Text), `"`))
+			r.tell(item.Mark + " " + item.Name + "  " + item.Text)
 		}
 	}
 	r.plan.Items = slices.DeleteFunc(r.plan.Items, func(i apply.Item) bool {
 		return i.Effect == apply.Unmet && !slices.Contains(found.Items, i)
 	})
 	r.plan.Add(news.Items...)
-	if len(news.With(apply.Refused)) > 0 || len(news.With(apply.Deletes)) > 0 && !r.Force {
-		return exit.Refused(fmt.Errorf("the logins are applied, but no stream or bucket, because of %s",
-			apply.Names(news.With(apply.Refused, apply.Deletes))), "the lines with ! say why; run it again to see the whole plan")
+	if refused := news.With(apply.Refused); len(refused) > 0 {
+		return exit.Refused(fmt.Errorf("%s cannot be applied", apply.Names(refused)), "the lines with ! say why")
 	}
-	if err := stores.Apply(r.Context); err != nil {
+	postponed := stores.Postpone(news.With(apply.Change, apply.Repair, apply.Deletes))
+	if err = stores.Apply(r.Context); len(postponed) == 0 {
 		return err
+	} else if err != nil { // a new stream may need subjects that a postponed change frees
+		r.tell("! " + err.Error())
 	}
-	return r.Step("stores")
+	return exit.Refused(fmt.Errorf("the plan did not show the changes of %s", apply.Names(postponed)),
+		"read them above, then run it again to apply them")
 }

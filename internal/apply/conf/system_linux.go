@@ -28,9 +28,9 @@ func copyAttributes(from, to string) error {
 	return nil
 }
 
-// signalReload reports whether the process is a nats-server on this configuration and took the signal. A pid file may be stale or
+// signalServer reports whether the process is a nats-server on this configuration and took the signal. A pid file may be stale or
 // come from a container, and SIGHUP ends most other programs.
-func signalReload(pid int, config string) bool {
+func signalServer(pid int, config string, signal syscall.Signal) bool {
 	process, err := os.FindProcess(pid) // holds on to the process, so its number cannot be reused after the check
 	if err != nil {
 		return false
@@ -48,5 +48,5 @@ func signalReload(pid int, config string) bool {
 		}
 		return sameFile(arg, config)
 	})
-	return string(name) == "nats-server\n" && reads && process.Signal(syscall.SIGHUP) == nil
+	return string(name) == "nats-server\n" && reads && process.Signal(signal) == nil
 }

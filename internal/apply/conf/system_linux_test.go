@@ -41,13 +41,16 @@ func TestSignal(t *testing.T) {
 	other := exec.CommandContext(t.Context(), "tail", "-f", f.path("nats.conf"))
 	f.check(other.Start())
 	t.Cleanup(func() { _ = other.Wait() })
-	f.equal(signalReload(other.Process.Pid, f.path("nats.conf")), false)
+	f.equal(signalServer(other.Process.Pid, f.path("nats.conf"), syscall.SIGHUP), false)
 	if testing.Short() {
 		t.Skip("builds nats-server")
 	}
 	stock := natstest.StartStock(t, f.path("nats.conf"))
+	plan, err := f.try(alice, planOnly)
+	f.check(err)
+	f.says(plan, "no server answers")
 	f.write("copy.conf", f.read("nats.conf"))
-	f.equal(signalReload(stock.PID(), f.path("copy.conf")), false)
+	f.equal(signalServer(stock.PID(), f.path("copy.conf"), syscall.SIGHUP), false)
 	f.equal(f.apply(alice, noReload, func(_ *Target, r *target.Request) { r.Server = stock.URL() }).Servers, []string{stock.URL()})
 	f.refused("signaled, but not found", aliceBob)
 }

@@ -13,6 +13,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
+const staysOutside = "leaves the policy, but its login stands outside the marks and goes on working"
+
+// lists reports whether a policy, which may be nil, has the user.
+func lists(c *contract.Contract, user string) bool {
+	return c != nil && slices.ContainsFunc(c.Users, func(u contract.User) bool { return u.Name == user })
+}
+
 // planUsers brings the logins of the record in line with the users that the policy lists.
 func (r *rollout) planUsers() error {
 	adoptions, err := r.adoptions()
@@ -29,7 +36,7 @@ func (r *rollout) planUsers() error {
 	for _, u := range r.Policy.Users {
 		l := r.rec.Logins[u.Name]
 		switch id := adoptions[u.Name]; {
-		case id != "" && (l == nil || l.ID != id || l.Kind == removed && r.outside[id].Node != nil):
+		case id != "" && (l == nil || l.ID != id || l.Kind == removed && r.adoptable(id).Node != nil):
 			err = r.adopt(u, id)
 		case u.Key != "" && barred[u.Key] != "" && (l == nil || l.ID != u.Key) && !slices.Contains(r.Renew, u.Name):
 			err = refusal(u.Pos, "user "+u.Name+": its key was removed by hand as "+barred[u.Key], "use another key, or give the name to --renew")
@@ -52,15 +59,20 @@ func (r *rollout) removeUnlisted() {
 	}
 	for _, l := range contract.Sorted(r.rec.Logins) {
 		if l.Kind == removed {
+			if r.outside[l.ID].Node != nil && !listed[l.User] &&
+				(lists(r.old, l.User) || slices.ContainsFunc(r.deleted, func(d *login) bool { return d.User == l.User })) {
+				r.say(apply.Look, apply.Change, l.User, staysOutside)
+			}
 			continue
 		}
 		if before++; listed[l.User] || r.Policy.Users == nil && r.Policy.Profiles[l.profile()] != nil {
 			continue
 		}
 		gone++
+		r.rec.Leaving = append(r.rec.Leaving, *l)
 		r.end(l)
 		if _, stays := r.outside[l.ID]; stays {
-			r.say(apply.Look, apply.Change, l.User, "leaves the policy, but its login stands outside the marks and goes on working")
+			r.say(apply.Look, apply.Change, l.User, staysOutside)
 		} else {
 			r.say(apply.Remove, apply.Change, l.User, "revoked")
 		}
@@ -76,6 +88,10 @@ func (r *rollout) removeUnlisted() {
 }
 
 func (r *rollout) end(l *login) {
+	if l.Kind == adopted && r.inside[l.ID].Get("password") != nil && r.outside[l.ID].Node == nil {
+		r.say(apply.Look, apply.Revokes, l.User, "the adopted login "+l.ID+" is deleted with its password, and no later run brings it back; "+
+			"to return it to the site, first move its line outside the marks")
+	}
 	delete(r.rec.Logins, l.User)
 	if l.Secret = ""; l.file() != "" {
 		r.rec.Ended = append(r.rec.Ended, l)
@@ -109,9 +125,9 @@ func (r *rollout) planUser(u contract.User, l *login) error {
 		r.say(apply.Look, apply.Note, u.Name, "removed by hand: stays out until you give the name to --renew")
 		return nil
 	case u.Key != "" && u.Key != l.ID:
-		reason = "another key"
+		reason, r.rec.Leaving = "another key", append(r.rec.Leaving, *l)
 	case l.Kind != adopted && l.Kind != r.kindOf(u):
-		reason = "another kind of login"
+		reason, r.rec.Leaving = "another kind of login", append(r.rec.Leaving, *l)
 	case named && u.Key != "":
 		return refusal(u.Pos, "user "+u.Name+" keeps its own key, which apply cannot renew", "write the holder's new public key as key")
 	case named || all && u.Key == "":

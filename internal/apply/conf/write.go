@@ -39,16 +39,25 @@ func (r *rollout) writeChange() error {
 		}
 		files = append(files, file)
 	}
+	return r.replace(files)
+}
+
+// replace writes the record, and then renames the files.
+func (r *rollout) replace(files []staged) error {
+	restore, err := r.state.Snapshot(r.Request, recordFile, ".gitignore")
+	if err != nil {
+		return err
+	}
 	begin := func() error { return r.state.Begin(r.Request) }
 	if err := target.InTurn(r.step("staged"), begin, r.recordChange); err != nil {
 		return err
 	}
 	if err := r.site.unchanged(); err != nil {
-		return errors.Join(err, r.restoreRecord())
+		return errors.Join(err, restore())
 	}
 	for i, file := range files {
 		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
-			return errors.Join(notWritten(file.path, err), r.restoreRecord())
+			return errors.Join(notWritten(file.path, err), restore())
 		} else if err != nil {
 			return exit.Failed(err, "run it again to write the remaining files")
 		}
@@ -56,19 +65,13 @@ func (r *rollout) writeChange() error {
 			return err
 		}
 	}
-	return nil
+	r.rec.Leaving = nil
+	return r.writeRecord()
 }
 
 func notWritten(path string, err error) error {
 	return exit.Failed(fmt.Errorf("write %s: %w; nothing was changed", path, err),
 		"apply replaces the file by a rename: it needs free space and write access to the folder, and must run as the file's owner or root")
-}
-
-func (r *rollout) restoreRecord() error {
-	if r.stored == nil {
-		return os.Remove(r.state.Path(recordFile))
-	}
-	return r.state.Write(r.Request, recordFile, r.stored)
 }
 
 // stage writes the new text beside the file that a path leads to, with the same owner, mode and attributes.

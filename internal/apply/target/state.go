@@ -81,6 +81,24 @@ func (s State) Begin(req Request) error {
 	return s.Write(req, returningFile, old)
 }
 
+// Snapshot returns a function that undoes Begin and the writes of the named files, for a run that is refused after them.
+func (s State) Snapshot(req Request, names ...string) (restore func() error, err error) {
+	var steps []func() error
+	for _, name := range append(names, returningFile) {
+		data, err := s.Read(name)
+		if err != nil {
+			return nil, err
+		}
+		steps = append(steps, func() error {
+			if data == nil {
+				return os.RemoveAll(s.Path(name))
+			}
+			return s.Write(req, name, data)
+		})
+	}
+	return func() error { return InTurn(steps...) }, nil
+}
+
 // Record keeps the policy of the request as the applied one, and the one that it replaces as the previous one.
 func (s State) Record(req Request) error {
 	old, err := s.Read(appliedFile)

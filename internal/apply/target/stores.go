@@ -116,6 +116,26 @@ func (s *Stores) Exist() bool {
 	return slices.ContainsFunc(s.steps.Actions, func(a provision.Action) bool { return a.Store != nil && a.Store.Actual != nil })
 }
 
+// Postpone keeps Apply from updating the named stores and consumers, and from touching the consumers of those stores. It returns the
+// names that had an update.
+func (s *Stores) Postpone(names []string) (postponed []string) {
+	held := map[[2]string]bool{}
+	for _, a := range s.steps.Actions {
+		name := a.Name
+		if a.Store != nil {
+			_, name = storeName(name)
+		}
+		if a.Action == provision.Update && slices.Contains(names, name) {
+			postponed, held[[2]string{a.Account, a.Name}] = append(postponed, name), true
+		}
+	}
+	s.steps.Actions = slices.DeleteFunc(s.steps.Actions, func(a provision.Action) bool {
+		stream, _, _ := strings.Cut(a.Name, "/")
+		return held[[2]string{a.Account, a.Name}] || held[[2]string{a.Account, stream}]
+	})
+	return postponed
+}
+
 // Apply creates and updates what Compare found.
 func (s *Stores) Apply(ctx context.Context) error {
 	return s.steps.Apply(ctx, nil)
