@@ -185,10 +185,23 @@ func (r *reader) add(f *file) bool {
 	return true
 }
 
+// isApplyState reports whether a file is in the folder that apply keeps in an nsc store.
+func isApplyState(path string) bool {
+	dir := filepath.Dir(path)
+	if filepath.Base(path) != ".lock" {
+		dir = filepath.Join(dir, "..", "..") // cotalctl/ACCOUNT/POLICY
+	}
+	_, err := os.Stat(filepath.Join(dir, "..", ".nsc"))
+	return err == nil && filepath.Base(dir) == "cotalctl"
+}
+
 // skip passes over a file, unless it was expected to be readable.
 func (r *reader) skip(path string, expected bool, err error) bool {
 	if expected {
 		return r.fail(path, err)
+	}
+	if isApplyState(path) {
+		return false
 	}
 	s := Skipped{File: path}
 	if other, ok := errors.AsType[otherJWT](err); ok {

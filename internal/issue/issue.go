@@ -37,6 +37,7 @@ type Order struct {
 	Name     string            // "" is made from the profile and its values
 	Key      string            // the user's public key; "" draws a new one
 	Seed     []byte            // of Key; nil if the holder keeps it
+	Marks    []string          // further tags, which no template reads
 }
 
 // NewUserKey draws the raw seed of a user.
@@ -77,6 +78,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	if r.Tags, err = o.Tags(scope); err != nil {
 		return nil, err
 	}
+	r.Tags = append(r.Tags, o.Marks...)
 	cred, err := issuer.Mint(r)
 	if err != nil {
 		return nil, o.cheaper(err, issuer, r)

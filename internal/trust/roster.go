@@ -15,6 +15,9 @@ type Roster struct {
 	Users map[string]*Member `json:"users"` // by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
 	InUse bool               `json:"-"`     // the space has a roster, or is to get one
+
+	// Leaving holds, during a run, the users whose credentials a change of the policy ends. These are in Ended too.
+	Leaving map[string]*Member `json:"leaving,omitempty"`
 }
 
 // Member is one listed user.
@@ -51,6 +54,15 @@ func (r *Roster) Admitted() map[string]*Member {
 func (r *Roster) End(name string) {
 	r.Ended = append(r.Ended, r.Users[name].Issued...)
 	delete(r.Users, name)
+}
+
+// Leave is End for a user who may come back if the run is killed before the revocation.
+func (r *Roster) Leave(name string) {
+	if r.Leaving == nil {
+		r.Leaving = map[string]*Member{}
+	}
+	r.Leaving[name] = r.Users[name]
+	r.End(name)
 }
 
 // NameOf returns the listed user who holds a key and was not revoked by hand, or "".
@@ -103,5 +115,5 @@ func (d *Dir) WriteRoster(space string, r *Roster, now time.Time) error {
 		return err
 	}
 	ended := slices.DeleteFunc(slices.Clone(r.Ended), func(i Issued) bool { return expired(i.Expires, now) })
-	return d.writeNote(rosterRel(space), Roster{Users: r.Users, Ended: ended})
+	return d.writeNote(rosterRel(space), Roster{Users: r.Users, Ended: ended, Leaving: r.Leaving})
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
@@ -61,6 +62,7 @@ func (r *Planner) tryIssuing() error {
 func (r *Planner) orderFor(u contract.User, templates map[string]*compile.Template) (o UserOrder, err error) {
 	p := r.Req.Policy.Profiles[u.Profile]
 	o.Order = issue.Order{Contract: r.Req.Policy, Topology: r.Topology, Profile: p, Account: r.Topology.Account(p.Name, p.Home), Name: u.Name}
+	o.Marks = r.Marks
 	if o.Input, err = apply.Input(r.Req.Policy, p, u.Values); err != nil {
 		return o, err
 	}
@@ -93,6 +95,9 @@ func (r *Planner) orderFor(u contract.User, templates map[string]*compile.Templa
 // keyOf is the holder's own key, else the one on the roster, else a new one.
 func (r *Planner) keyOf(u contract.User) (seed []byte, public string, err error) {
 	if u.Key != "" {
+		if !nkeys.IsValidPublicUserKey(u.Key) {
+			return nil, "", errors.New("key is not a public user key: its checksum is wrong")
+		}
 		return nil, u.Key, nil
 	}
 	if m := r.Roster.Users[u.Name]; m != nil {
@@ -109,6 +114,7 @@ type Signer struct {
 
 // Mint signs the orders and puts them on the roster. The target writes the roster before WriteFiles, so that each can be revoked.
 func (r *Planner) Mint(open func(SignerID) (*Signer, error)) (err error) {
+	r.Roster.Leaving = nil // the accounts revoke them by now
 	signers := map[SignerID]*Signer{}
 	for n, o := range r.Orders {
 		if signers[o.Signer] == nil {

@@ -35,6 +35,7 @@ type Planner struct {
 	Accounts map[string]*Account // by public key
 	Altered  map[string]bool     // by name: users whose JWT somebody else signed again
 	Unfiled  map[string]bool     // by name: users whose JWT the target has yet to store
+	Marks    []string            // further tags for each credential
 
 	// The results.
 	Dropped []string // signing keys that leave their account
@@ -79,8 +80,8 @@ func (a *Account) Trusts(key string) bool {
 	return key == a.Claims.Subject || a.Claims.SigningKeys.Contains(key)
 }
 
-// revokes reports whether the target or a server revokes a credential. a may be nil.
-func (a *Account) revokes(i trust.Issued) bool {
+// Revokes reports whether the target or a server revokes a credential. a may be nil.
+func (a *Account) Revokes(i trust.Issued) bool {
 	in := func(c *jwt.AccountClaims) bool { return IsRevoked(c.Revocations, i) }
 	return a != nil && (in(a.Claims) || slices.ContainsFunc(a.Held, in))
 }

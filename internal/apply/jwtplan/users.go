@@ -21,6 +21,22 @@ type userPlan struct {
 	items    []apply.Item
 }
 
+// KeepUnrevoked puts listed users back on the roster whom a killed run took off but did not revoke. It comes before PlanUsers.
+func (r *Planner) KeepUnrevoked() {
+	for _, u := range r.Req.Policy.Users {
+		m := r.Roster.Leaving[u.Name]
+		delete(r.Roster.Leaving, u.Name)
+		if m == nil || len(m.Issued) == 0 || r.Accounts[m.Newest().Account].Revokes(m.Newest()) {
+			continue
+		}
+		r.Roster.Users[u.Name] = m
+		r.Roster.Ended = slices.DeleteFunc(r.Roster.Ended, func(i trust.Issued) bool {
+			return slices.ContainsFunc(m.Issued, func(own trust.Issued) bool { return own.User == i.User && own.IssuedAt == i.IssuedAt })
+		})
+		r.Plan.Warn(apply.Repair, apply.KindUser, u.Name, "the last run stopped before it revoked this user")
+	}
+}
+
 // PlanUsers decides who gets a credential and whose are revoked. It edits the roster, which the target writes.
 func (r *Planner) PlanUsers() error {
 	p := &userPlan{Planner: r, outdated: map[string]bool{}}
@@ -52,7 +68,7 @@ func (p *userPlan) reviewRoster() {
 		m := p.Roster.Users[name]
 		newest := m.Newest()
 		switch {
-		case m.Revoked || p.Accounts[newest.Account].revokes(newest):
+		case m.Revoked || p.Accounts[newest.Account].Revokes(newest):
 			m.Revoked, p.barred[newest.User] = true, name
 		case p.outdated[newest.User] && p.Req.Policy.Users == nil: // else it would look revoked by hand afterwards
 			p.Roster.End(name)
@@ -64,6 +80,15 @@ func (p *userPlan) reviewRoster() {
 
 func (p *userPlan) say(mark string, effect apply.Effect, name, text string) {
 	p.items = append(p.items, apply.Item{Mark: mark, Kind: apply.KindUser, Name: name, Text: text, Effect: effect})
+}
+
+// takeOff ends a user's credentials. For one that may have leaked, this holds even if the run is killed.
+func (p *userPlan) takeOff(name string) {
+	if p.Altered[name] || slices.Contains(p.Req.Renew, name) || slices.Contains(p.Req.Renew, p.Roster.Users[name].Newest().Profile) {
+		p.Roster.End(name)
+	} else {
+		p.Roster.Leave(name)
+	}
 }
 
 // removeUnlisted leaves those who were revoked by hand on the roster, so that an older version of the policy does not let them in again.
@@ -83,7 +108,7 @@ func (p *userPlan) removeUnlisted() {
 		}
 	}
 	for _, name := range contract.SortedKeys(gone) {
-		p.Roster.End(name)
+		p.takeOff(name)
 		p.say(apply.Remove, apply.Change, name, "revoked")
 	}
 	if 2*len(gone) > before {
@@ -114,7 +139,7 @@ func (p *userPlan) needsCredential(u contract.User) bool {
 		return false
 	}
 	if reason != "" {
-		p.Roster.End(u.Name)
+		p.takeOff(u.Name)
 		p.say(apply.Look, apply.Change, u.Name, "new credential, and the old one ends: "+reason)
 		return true
 	}

@@ -215,13 +215,14 @@ func (r *rollout) compareServers(a *account) error {
 		}
 	}
 	if len(behind) > 0 {
-		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name, "the policy's part differs from the store on "+apply.Names(behind)+": pushed")
+		r.Plan().Warn(apply.Repair, apply.KindAccount, a.name,
+			"the policy's part differs from the store on "+apply.Names(behind)+": needs a push")
 	}
 	if effect := apply.Repair; len(unknown) > 0 {
 		if !slices.Contains(r.rec.Accounts, a.name) {
 			effect = apply.Change
 		}
-		r.Plan().Warn(effect, apply.KindAccount, a.name, "unknown on "+apply.Names(unknown)+": the whole account is pushed")
+		r.Plan().Warn(effect, apply.KindAccount, a.name, "unknown on "+apply.Names(unknown)+": the whole account needs a push")
 	}
 	return nil
 }

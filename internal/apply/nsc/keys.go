@@ -109,6 +109,12 @@ func (r *rollout) planScopes(a *account) error {
 		if err != nil {
 			return err
 		}
+		for _, tag := range template.Tags {
+			if tag.Name == markTag {
+				return apply.Invalid(r.Req.Policy.Profiles[k.Profile].Pos, "profile "+k.Profile,
+					fmt.Errorf("the tag %s marks listed users in an nsc store; rename the parameter", markTag))
+			}
+		}
 		next := jwtplan.Scope(r.Req.Policy, template, k, r.state.Policy+"/"+k.Profile)
 		a.part.Scopes = append(a.part.Scopes, next)
 		for _, v := range a.versions() {

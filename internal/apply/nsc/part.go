@@ -150,7 +150,7 @@ func factsOf(v version) map[string]bool {
 		facts["import "+compact(i)] = true
 	}
 	for user, until := range v.Revocations {
-		facts["revocation of "+user+" until "+date(until)] = true
+		facts["revocation of "+user+": refuses its credentials issued up to "+date(until)] = true
 	}
 	return facts
 }

@@ -3,6 +3,7 @@
 package nsc
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -31,9 +32,10 @@ type rollout struct {
 	stores   *target.Stores // nil if no server is asked
 	unlock   func()
 
-	drawn   map[string]string // new signing keys, by profile
-	seeds   map[string][]byte // not yet in the key store, by public key
-	missing error             // a key that Apply needs and a plan does not
+	drawn     map[string]string // new signing keys, by profile
+	seeds     map[string][]byte // not yet in the key store, by public key
+	missing   error             // a key that Apply needs and a plan does not
+	storesErr error             // why the streams could not be compared
 }
 
 // Plan implements target.Target.
@@ -55,7 +57,7 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		r.rec, err = readRecord(r.state)
 		return err
 	}
-	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.planUsers, r.planAccounts,
+	if err := target.InTurn(read, r.checkRecord, r.readAccounts, r.connect, r.planKeys, r.mendRoster, r.planUsers, r.planAccounts,
 		r.planStores, r.planRecord); err != nil {
 		r.Close()
 		return nil, err
@@ -202,7 +204,7 @@ func (r *rollout) removeSeeds() error {
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
 	if err := r.proveInForce(); err != nil || r.stores == nil {
-		return err
+		return cmp.Or(err, r.storesErr)
 	}
 	if r.Plan().Applied {
 		if err := r.stores.CheckConsumers(r.Req.Context); err != nil {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -30,10 +31,11 @@ type change struct {
 }
 
 type accountChange struct {
-	Base   string `json:"base"` // the account's JWT in the store
-	Part   part   `json:"part"`
-	After  int64  `json:"after"` // date of the latest version on any server
-	Signed string `json:"signed,omitempty"`
+	Base   string            `json:"base"` // the account's JWT in the store
+	Part   part              `json:"part"`
+	After  int64             `json:"after"`           // date of the latest version on any server
+	Names  map[string]string `json:"names,omitempty"` // of revoked users, by key; sign cannot check them
+	Signed string            `json:"signed,omitempty"`
 }
 
 func readChange(path string) (c change, err error) {
@@ -86,10 +88,14 @@ func (r *rollout) takeSigned() error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return exit.Failed(err, "copy the signed file there again, or remove it to get a new one")
 	}
+	names := map[string]string{}
+	for _, i := range r.Revoke {
+		names[i.User] = i.Name
+	}
 	wanted, why := change{Schema: changeSchema}, ""
 	for _, a := range r.accounts {
 		if a.changes {
-			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: a.lastIssued()})
+			wanted.Accounts = append(wanted.Accounts, accountChange{Base: a.stored.token, Part: a.part, After: a.lastIssued(), Names: names})
 			why = cmp.Or(why, r.take(a, returned))
 		}
 	}
@@ -151,7 +157,7 @@ func Sign(path string, seed, operatorJWT []byte, now time.Time) (review []string
 
 // holderKeys returns the key to sign with, and the keys whose signature the holder trusts.
 func holderKeys(seed, operatorJWT []byte) (nkeys.KeyPair, []string, error) {
-	key, err := nkeys.ParseDecoratedNKey(seed)
+	key, err := nkeys.ParseDecoratedNKey(plainText(seed))
 	if err != nil || nkeys.CompatibleKeyPair(key, nkeys.PrefixByteOperator) != nil {
 		return nil, nil, exit.Usage(errors.New("--key, want a file with the seed of an operator key"), "such a seed begins with SO")
 	}
@@ -159,7 +165,7 @@ func holderKeys(seed, operatorJWT []byte) (nkeys.KeyPair, []string, error) {
 	if err != nil || operatorJWT == nil {
 		return key, []string{public}, err
 	}
-	operator, err := jwt.DecodeOperatorClaims(tokenIn(operatorJWT))
+	operator, err := jwt.DecodeOperatorClaims(tokenIn(plainText(operatorJWT)))
 	if err != nil {
 		return nil, nil, fmt.Errorf("--operator: %w", err)
 	}
@@ -189,7 +195,14 @@ func (c *accountChange) sign(key nkeys.KeyPair, trusted []string, now time.Time)
 	}
 	c.Signed = next.token
 	head := fmt.Sprintf("%s into account %s (%s), as signed on %s", c.Part.Policy, base.Name, base.Subject, date(base.IssuedAt))
-	return append([]string{head}, edits(base, next)...), next.invalid()
+	lines := []string{head}
+	for _, line := range edits(base, next) {
+		if user, _, _ := strings.Cut(strings.TrimPrefix(line, "+ revocation of "), ":"); c.Names[user] != "" {
+			line += fmt.Sprintf(" (the file calls it %q)", c.Names[user])
+		}
+		lines = append(lines, line)
+	}
+	return lines, next.invalid()
 }
 
 // check refuses a part that apply would not have written.

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -52,7 +53,16 @@ func readFile(path string) ([]byte, error) {
 	if resolved, err := filepath.EvalSymlinks(path); err == nil {
 		path = resolved
 	}
-	return target.ReadFile(path)
+	data, err := target.ReadFile(path)
+	return plainText(data), err
+}
+
+// plainText undoes what editors and shells on Windows do to a file. What is no text is left for its parser to refuse.
+func plainText(data []byte) []byte {
+	if text, err := source.Text("", data); err == nil {
+		data = text
+	}
+	return bytes.TrimSpace(data)
 }
 
 func readJSON(path string, into any) error {

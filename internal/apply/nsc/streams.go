@@ -3,6 +3,7 @@ package nsc
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/nats-io/jwt/v2"
@@ -57,7 +58,19 @@ func (r *rollout) planStores() error {
 	}
 	r.stores = &target.Stores{Plan: r.Plan(), Old: r.Old, Space: &provision.Space{Contract: r.Req.Policy, Topology: r.Topology,
 		Name: r.state.Policy, Replicas: 1, Adopt: r.Req.Adopt, Servers: len(r.servers.links[0].ids), Connect: r.dialAccount}}
-	return r.stores.Compare(r.Req.Context, unasked)
+	return r.compareStores(unasked)
+}
+
+// compareStores leaves a failure to Conclude, so that a stream which is unavailable does not keep access from being taken away.
+func (r *rollout) compareStores(unasked []string) error {
+	err := r.stores.Compare(r.Req.Context, unasked)
+	if err == nil || r.Old == nil || r.Req.Context.Err() != nil {
+		return err
+	}
+	r.stores.Close()
+	r.stores, r.storesErr = nil, fmt.Errorf("the grants are in force, but streams and buckets were not compared: %w", err)
+	r.Plan().Warn(apply.Unmet, apply.KindPolicy, r.state.Policy, "streams and buckets are neither compared nor changed: "+err.Error())
+	return nil
 }
 
 // skipStores shows only what the file changes.

@@ -16,7 +16,6 @@ import (
 
 // planUsers adds to the shared planning what people did to listed users with nsc.
 func (r *rollout) planUsers() error {
-	r.Roster = &r.rec.Roster
 	admitted := r.Roster.Admitted()
 	var items []apply.Item
 	say := func(effect apply.Effect, name, text string) {

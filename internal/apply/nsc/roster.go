@@ -1,0 +1,100 @@
+package nsc
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// markTag is the tag that names the policy in the JWT of a listed user.
+const markTag = "apply"
+
+// mendRoster corrects the record after a killed run, a damaged file or a restored backup.
+func (r *rollout) mendRoster() error {
+	mark := markTag + ":" + r.state.Policy
+	r.Roster, r.Marks = &r.rec.Roster, []string{mark}
+	r.KeepUnrevoked()
+	latest := map[string]int64{} // by key
+	for _, i := range r.rec.Records() {
+		latest[i.User] = max(latest[i.User], i.IssuedAt)
+	}
+	for _, a := range r.accounts {
+		var found []trust.Issued
+		for _, name := range contract.SortedKeys(a.users) {
+			r.forgetDamaged(a, name)
+			if u, m := a.users[name], r.rec.Users[name]; m != nil && m.Newest().User == u.User { // left to reviewFile
+				latest[u.User] = max(latest[u.User], u.IssuedAt)
+			} else {
+				u.Name = name
+				found = append(found, u.Issued)
+			}
+		}
+		for n, i := range append(found, r.connected(a)...) {
+			if slices.Contains(i.Tags, mark) && (latest[i.User] == 0 || i.IssuedAt > latest[i.User]) {
+				i.IssuedAt = cmp.Or(i.IssuedAt, r.Req.Now().Unix()) // a server may not show the JWT
+				latest[i.User] = i.IssuedAt
+				r.endUnrecorded(i, n < len(found))
+			}
+		}
+	}
+	return r.Req.Context.Err()
+}
+
+// forgetDamaged has a listed user's file written again if it holds no valid JWT.
+func (r *rollout) forgetDamaged(a *account, name string) {
+	u, m := a.users[name], r.rec.Users[name]
+	if m == nil || m.Newest().Account != a.stored.Subject || jwtplan.Digest([]byte(u.token)) == r.rec.Filed[name] {
+		return
+	}
+	if _, err := jwt.DecodeUserClaims(u.token); err != nil {
+		a.users[name] = storedUser{Issued: m.Newest(), path: u.path}
+		delete(r.rec.Filed, name)
+	}
+}
+
+// connected lists the clients of an account. A failure is only noted, so that it blocks no revocation.
+func (r *rollout) connected(a *account) (users []trust.Issued) {
+	for _, l := range r.servers.links {
+		if !slices.ContainsFunc(l.ids, func(id string) bool { return a.held[id].token != "" }) {
+			continue
+		}
+		live, err := provision.LiveUsers(r.Req.Context, l.nc, a.stored.Subject, len(l.ids))
+		if err != nil {
+			r.Plan().Warn(apply.Note, apply.KindAccount, a.name, "connected users are not compared with the record: "+err.Error())
+		}
+		for _, u := range live {
+			users = append(users, trust.Issued{User: u.User, Account: a.stored.Subject, Issuer: u.Issuer, Name: u.Name, Tags: u.Tags,
+				IssuedAt: u.IssuedAt, Expires: cmp.Or(u.Expires, issue.Never)})
+		}
+	}
+	return users
+}
+
+// endUnrecorded ends a credential that apply issued and the record lacks. Who was revoked by hand stays out. If the credential is filed in
+// the store, a revocation of the recorded one is taken for that of a later apply.
+func (r *rollout) endUnrecorded(i trust.Issued, filed bool) {
+	const text = "has a credential of this policy that " + recordFile + " lacks"
+	if r.Req.Policy.Users == nil {
+		r.Plan().Warn(apply.Note, apply.KindUser, i.Name, text+"; users: {} revokes all")
+		return
+	}
+	r.Plan().Warn(apply.Repair, apply.KindUser, i.Name, text+": it ends")
+	m := r.rec.Users[i.Name]
+	barred := m != nil && (m.Revoked || !filed && r.Accounts[m.Newest().Account].Revokes(m.Newest()))
+	if m != nil {
+		r.rec.End(i.Name)
+	}
+	if barred || r.Accounts[i.Account].Revokes(i) {
+		r.rec.Users[i.Name] = &trust.Member{Issued: []trust.Issued{i}, Revoked: true}
+	} else {
+		r.rec.Ended = append(r.rec.Ended, i)
+	}
+}
