@@ -232,7 +232,7 @@ var table = map[string]rule{
 	},
 	"internal/apply/jwtplan": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/contract", "internal/describe", "internal/issue",
-			"internal/mint", "internal/trust", jwt},
+			"internal/mint", "internal/trust", jwt, nkeys},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/nsc": {

@@ -78,7 +78,8 @@ func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 			out = append(out, claims)
 		}
 		if err != nil || claims.IssuedAt < acc.had.Claims.IssuedAt {
-			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name), "a server does not hold the policy as last applied: needs a push")
+			r.plan.Warn(apply.Repair, apply.KindAccount, r.s.accountLabel(acc.name),
+				"a server does not hold the policy as last applied: needs a push")
 			continue
 		}
 		for _, k := range r.s.info.Scoped {
