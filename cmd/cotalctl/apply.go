@@ -19,7 +19,7 @@ import (
 type applyCmd struct {
 	File     string   `arg:"" optional:"" help:"Policy file. With --previous it only names the policy." placeholder:"FILE"`
 	Yes      bool     `short:"y" help:"Apply without asking."`
-	Force    bool     `help:"With --yes: also apply settings that can delete stored messages, or take out more than half of the users."`
+	Force    bool     `help:"With --yes: also do what cannot be undone: lose messages, delete an adopted password, take out most users."`
 	Out      string   `default:"creds" help:"Directory for the credentials of the listed users." placeholder:"DIR"`
 	Renew    []string `help:"Replace the credential of a listed user, or of all of a profile (with --force also the revoked ones); repeatable." placeholder:"NAME"`
 	Adopt    []string `help:"Take over a declared stream or bucket that this policy did not make; repeatable." placeholder:"NAME"`
