@@ -1,6 +1,14 @@
 // Package answer holds the forms in which explain, who-can, users and diff answer. The packages below it work the answers out.
 package answer
 
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
 // DecisionSchema names the JSON form of a Decision.
 const DecisionSchema = "cotalctl/decision/v1"
 
@@ -49,4 +57,66 @@ type Need struct {
 	Dir      string `json:"dir"` // "publish" or "subscribe"
 	Pattern  string `json:"pattern"`
 	Optional bool   `json:"optional"` // the call works without it
+}
+
+// Document is the decision for JSON: with its schema, every list present, and no secret.
+func (d Decision) Document() Decision {
+	hide := contract.Redact
+	return Decision{Schema: DecisionSchema, Op: hide(d.Op), Subject: hide(d.Subject), Queue: hide(d.Queue), Verdict: d.Verdict,
+		Cause: hide(d.Cause), Mend: hide(d.Mend), Partial: each(d.Partial, hide),
+		Also:      each(d.Also, func(o Other) Other { return Other{hide(o.Cause), hide(o.Mend)} }),
+		Because:   each(d.Because, func(e Entry) Entry { return Entry{hide(e.Pattern), e.List, each(e.Rows, hide)} }),
+		WouldNeed: each(d.WouldNeed, func(n Need) Need { return Need{n.Dir, hide(n.Pattern), n.Optional} })}
+}
+
+func each[T, U any](list []T, convert func(T) U) []U {
+	out := make([]U, len(list))
+	for i, v := range list {
+		out[i] = convert(v)
+	}
+	return out
+}
+
+// Write prints the verdict first and what to do last.
+func (d Decision) Write(s Screen) {
+	style, head := Bad, string(d.Verdict)
+	if d.Verdict == Allow {
+		style = Good
+	}
+	if call := strings.TrimSpace(d.Op + " " + d.Subject); call != "" {
+		head += ": " + call
+	}
+	if d.Queue != "" {
+		head += " in queue " + d.Queue
+	}
+	s.Line(style, head)
+	s.Field("why", strings.Split(d.Cause, "\n")...)
+	s.Field("has", each(d.Because, Entry.String)...)
+	s.Field("needs", each(d.WouldNeed, Need.String)...)
+	s.Field("partial", d.Partial...)
+	s.Field("do", strings.Split(d.Mend, "\n")...)
+	for _, other := range d.Also {
+		fmt.Fprintln(s)
+		s.Field("or", other.Cause)
+		s.Field("do", strings.Split(other.Mend, "\n")...)
+	}
+}
+
+var listWords = map[string]string{"pub.allow": "publish", "pub.deny": "deny publish", "sub.allow": "subscribe", "sub.deny": "deny subscribe"}
+
+// String is the entry in words.
+func (e Entry) String() string {
+	text := cmp.Or(listWords[e.List], e.List) + " " + e.Pattern
+	if len(e.Rows) > 0 {
+		text += " (" + strings.Join(e.Rows, ", ") + ")"
+	}
+	return text
+}
+
+// String is the grant in words.
+func (n Need) String() string {
+	if n.Optional {
+		return n.Dir + " " + n.Pattern + " (optional)"
+	}
+	return n.Dir + " " + n.Pattern
 }

@@ -209,6 +209,7 @@ var table = map[string]rule{
 			jwt, natsGo, semver},
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
+	"internal/answer": {may: []string{"internal/contract", textM}, mayNotName: offline},
 	"internal/apply": {
 		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
