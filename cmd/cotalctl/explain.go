@@ -2,8 +2,10 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"regexp"
+	"slices"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -11,9 +13,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// explainCmd takes words, and not one name: what a page does not explain, such as an error as it was printed, is told by several.
+// maxPastedBytes bounds the text on standard input.
+const maxPastedBytes = 16 << 20
+
 type explainCmd struct {
-	What []string `arg:"" optional:"" help:"Codes of rules and checks, or names or paths of pages. Default: a list of them." placeholder:"CODE|PAGE"`
+	What []string `arg:"" optional:"" help:"An error (- is standard input), a call, a .creds file, a code or a page. Default: piped text, else a list of pages." placeholder:"ERROR|CALL|FILE|CODE|PAGE"`
+
+	Tried       string   `help:"The call that ended in the error, such as 'kv get BUCKET KEY'." placeholder:"CALL"`
+	Creds       string   `help:"Credential of the user who makes the call." placeholder:"FILE"`
+	User        string   `help:"Name of that user among the files of --in." placeholder:"NAME"`
+	In          []string `help:"Server configuration, nsc store, policy or directory with the user or its account; repeatable." placeholder:"PATH" sep:"none"`
+	Queue       string   `help:"Queue group of the subscription." placeholder:"NAME"`
+	InboxPrefix string   `help:"Inbox prefix that the client sets. Default: the one that the user may hear." placeholder:"PREFIX"`
+	borderFlags
+	Live   bool   `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
+	Server string `help:"Server URLs for --live." placeholder:"URL[,URL…]"`
+	timeoutFlag
+	tlsFlags
+	dirFlag
 	outputFlag
 }
 
@@ -22,68 +39,60 @@ func (explainCmd) Help() string {
 	return examples("cotalctl explain A001", "cotalctl explain contract-format")
 }
 
-// pageDocument is a page in cotalctl/explain/v1.
-type pageDocument struct {
-	Name  string `json:"name"`
-	Title string `json:"title"`
-	Text  string `json:"text,omitempty"` // absent in a list
-}
-
-type explainDocument struct {
-	Schema string         `json:"schema"`
-	Pages  []pageDocument `json:"pages"`
-}
-
+// Run finds out what kind of thing the words are.
 func (c *explainCmd) Run(a *app) error {
 	pages, err := manual.Read(docs.Files)
 	if err != nil {
 		return err
 	}
-	doc := explainDocument{Schema: "cotalctl/explain/v1", Pages: []pageDocument{}}
-	for _, word := range c.What {
-		page := pages.Cited(word)
-		if page == nil {
-			return noPage(pages, word)
-		}
-		doc.Pages = append(doc.Pages, pageDocument{page.Name, page.Title, pages.Text(page)})
+	switch text := strings.Join(c.What, " "); {
+	case a.given["from"] || a.given["to"]:
+		return c.explainBorder(a)
+	case text == source.StdinPath || len(c.What) == 0 && piped(a.stdin):
+		return c.explainInput(a, pages)
+	case c.Tried == "" && c.namesPages(pages):
+		return c.explainPages(a, pages)
+	default:
+		return c.explainError(a, text)
 	}
-	if len(c.What) == 0 {
-		for _, page := range pages {
-			doc.Pages = append(doc.Pages, pageDocument{Name: page.Name, Title: page.Title})
-		}
+}
+
+func piped(stdin io.Reader) bool {
+	w, isFile := stdin.(io.Writer)
+	return stdin != nil && !(isFile && isTerminal(w))
+}
+
+// explainInput explains the text on standard input. An empty input that nobody named is that of a script which asks for the list.
+func (c *explainCmd) explainInput(a *app, pages manual.Manual) error {
+	text, err := a.files.Read(source.StdinPath, maxPastedBytes)
+	if err != nil {
+		return err
 	}
-	switch {
-	case c.json():
-		return writeJSON(a.stdout, doc)
-	case len(c.What) == 0:
-		return listPages(a, doc.Pages)
+	if len(text) == 0 && len(c.What) == 0 && c.Tried == "" {
+		return c.explainPages(a, pages)
 	}
-	for i, page := range doc.Pages {
-		if i > 0 {
-			fmt.Fprintln(a.stdout)
+	return c.explainError(a, string(text))
+}
+
+var (
+	// errorWord matches the errors that are a single word: timeout, TimeoutError, NATS_NO_RESPONDERS, 503, 10059.
+	errorWord = regexp.MustCompile(`(?i)time_?d?_?out|error$|exception|violation|responders|expired$|revoked$|^nats_|^eof$|^\d{3,5}$|[\s:={]`)
+	ruleCode  = regexp.MustCompile(`^[A-Za-z]\d+$`)
+)
+
+// namesPages reports whether the words are meant as codes and pages, mistyped ones too.
+func (c *explainCmd) namesPages(pages manual.Manual) bool {
+	return !slices.ContainsFunc(c.What, func(word string) bool { return pages.Cited(word) == nil && !ruleCode.MatchString(word) }) ||
+		len(c.What) == 1 && !errorWord.MatchString(c.What[0]) ||
+		ruleCode.MatchString(c.What[0]) && pages.Cited(c.What[0]) != nil
+}
+
+// refuseFlags is an error if one of the flags was given although it has no meaning for what is explained.
+func refuseFlags(a *app, what string, flags ...string) error {
+	for _, flag := range flags {
+		if a.given[flag] {
+			return exit.Usage(fmt.Errorf("--%s does not go with %s", flag, what), "leave it out; cotalctl explain --help has examples")
 		}
-		fmt.Fprint(a.stdout, page.Text)
 	}
 	return nil
-}
-
-// noPage is the error for a word that names none, with the name that it may have meant.
-func noPage(pages manual.Manual, word string) error {
-	names := make([]string, len(pages))
-	for i, page := range pages {
-		names[i] = page.Name
-	}
-	hint := source.Suggest(word, names)
-	if hint == "" {
-		hint = source.Suggest(strings.ToUpper(word), names)
-	}
-	return exit.Usage(fmt.Errorf("%q is no code or page", word), strings.TrimSpace(hint+" cotalctl explain lists them"))
-}
-
-func listPages(a *app, pages []pageDocument) error {
-	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
-	for _, page := range pages {
-		fmt.Fprintf(w, "%s\t%s\n", page.Name, cut(page.Title, 2*listedTitle))
-	}
-	return w.Flush()
 }

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/manual"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// pageDocument is a page in cotalctl/explain/v1.
+type pageDocument struct {
+	Name  string `json:"name"`
+	Title string `json:"title"`
+	Text  string `json:"text,omitempty"` // absent in a list
+}
+
+type explainDocument struct {
+	Schema string         `json:"schema"`
+	Pages  []pageDocument `json:"pages"`
+}
+
+// explainPages prints the named pages, or the list of all.
+func (c *explainCmd) explainPages(a *app, pages manual.Manual) error {
+	doc := explainDocument{Schema: "cotalctl/explain/v1", Pages: []pageDocument{}}
+	for _, word := range c.What {
+		page := pages.Cited(word)
+		if page == nil {
+			return noPage(pages, word)
+		}
+		doc.Pages = append(doc.Pages, pageDocument{page.Name, page.Title, pages.Text(page)})
+	}
+	if len(c.What) == 0 {
+		for _, page := range pages {
+			doc.Pages = append(doc.Pages, pageDocument{Name: page.Name, Title: page.Title})
+		}
+	}
+	switch {
+	case c.json():
+		return writeJSON(a.stdout, doc)
+	case len(c.What) == 0:
+		return listPages(a, doc.Pages)
+	}
+	for i, page := range doc.Pages {
+		if i > 0 {
+			fmt.Fprintln(a.stdout)
+		}
+		fmt.Fprint(a.stdout, page.Text)
+	}
+	return nil
+}
+
+// noPage is the error for a word that names none, with the name that it may have meant.
+func noPage(pages manual.Manual, word string) error {
+	names := make([]string, len(pages))
+	for i, page := range pages {
+		names[i] = page.Name
+	}
+	hint := source.Suggest(word, names)
+	if hint == "" {
+		hint = source.Suggest(strings.ToUpper(word), names)
+	}
+	return exit.Usage(fmt.Errorf("%q is no code or page", word), strings.TrimSpace(hint+" cotalctl explain lists them"))
+}
+
+func listPages(a *app, pages []pageDocument) error {
+	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	for _, page := range pages {
+		fmt.Fprintf(w, "%s\t%s\n", page.Name, cut(page.Title, 2*listedTitle))
+	}
+	return w.Flush()
+}
