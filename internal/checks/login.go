@@ -124,12 +124,12 @@ func tooLong(ctx *Context, u *inventory.User) []Hit {
 	n := mint.ConnectBytes(u.Size, "")
 	if ctx.ControlLine > 0 {
 		return when(n > ctx.ControlLine,
-			Hit{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and max_control_line is %d", n, ctx.ControlLine),
+			Hit{LocksOut: true, Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and max_control_line is %d", n, ctx.ControlLine),
 				Was: fmt.Sprintf("a client's CONNECT of it is %d bytes, max_control_line %d", n, ctx.ControlLine)})
 	}
 	for _, s := range u.Servers {
 		if s.ConnectLine > 0 && n > s.ConnectLine {
-			return []Hit{{Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d",
+			return []Hit{{LocksOut: true, Says: fmt.Sprintf("cannot log in: its CONNECT has %d bytes, and %s of %s is %d",
 				n, s.ConnectKey, filepath.Base(s.At.File), s.ConnectLine)}}
 		}
 	}
@@ -163,7 +163,8 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 // refusedLogins warns of what locks every client out, and notes what locks some out.
 func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 	never := func(condition bool, why string) []Hit {
-		return when(condition, Hit{Severity: Warning, Says: "cannot log in: " + why, Fix: "correct that, or delete the credential"})
+		return when(condition, Hit{Severity: Warning, LocksOut: true, Says: "cannot log in: " + why,
+			Fix: "correct that, or delete the credential"})
 	}
 	hits := slices.Concat(
 		never(ctx.future(u.JWT.NotBefore), "it is not valid before "+clock(u.JWT.NotBefore)),
@@ -200,7 +201,7 @@ func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
 		if !slices.ContainsFunc(limits.Times, func(t jwt.TimeRange) bool {
 			return t.Start <= now && now < t.End || t.Start > t.End && (t.Start <= now || now < t.End)
 		}) {
-			h.Says += ": it is refused now"
+			h.Says, h.LocksOut = h.Says+": it is refused now", true
 		}
 	}
 	return []Hit{h}
@@ -239,7 +240,8 @@ func futureRevocations(ctx *Context, a *inventory.Account) (hits []Hit) {
 
 func bearer(ctx *Context, u *inventory.User) []Hit {
 	if u.Account != nil && u.Account.JWT.Limits.DisallowBearer {
-		return when(u.Limits.BearerToken, Hit{Severity: Warning, Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
+		return when(u.Limits.BearerToken, Hit{Severity: Warning, LocksOut: true,
+			Says: "bearer_token is set, and its account disallows that: the broker refuses it"})
 	}
 	h := Hit{Says: "bearer_token is set: whoever has the JWT connects, no key is asked for"}
 	if u.May != nil && u.May.MQTTOnly {

@@ -126,7 +126,7 @@ func lostEntries(u *inventory.User, rules map[string]*compile.TagRule) []Hit {
 func refusals(u *inventory.User, tooMany bool) (hits []Hit) {
 	for _, err := range u.Expansion.Refused {
 		hits = append(hits, when(errors.Is(err, inventory.ErrTooMany) == tooMany,
-			Hit{Severity: Error, Says: "the broker refuses the user: " + err.Error()})...)
+			Hit{Severity: Error, LocksOut: true, Says: "the broker refuses the user: " + err.Error()})...)
 	}
 	return hits
 }
@@ -161,6 +161,6 @@ func multiplied(u *inventory.User, _ map[string]*compile.TagRule) []Hit {
 
 func ownPermissions(_ *Context, u *inventory.User) []Hit {
 	return when(u.Scope != nil && u.Expansion == nil,
-		Hit{Says: "cannot log in: its signing key has a scope, and it has permissions or limits of its own",
+		Hit{LocksOut: true, Says: "cannot log in: its signing key has a scope, and it has permissions or limits of its own",
 			Was: "its issuer has a scope: the broker refuses the user"})
 }

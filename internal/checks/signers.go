@@ -49,10 +49,11 @@ var signerChecks = []*Check{{
 func userSigner(ctx *Context, u *inventory.User) []Hit {
 	hits := misfiled(u.Origin, "stands among the users of account %s and is of account %s", u.AccountKey())
 	if owner := ctx.issuerOwner(u); owner != "" {
-		return append(hits, Hit{Says: "names no issuer account, and its issuer is a signing key of " + owner + ": the broker finds no account for it"})
+		return append(hits, Hit{LocksOut: true,
+			Says: "names no issuer account, and its issuer is a signing key of " + owner + ": the broker finds no account for it"})
 	}
 	return append(hits, when(u.Account != nil && !u.SignedByAccount(),
-		Hit{Says: "its issuer " + u.JWT.Issuer + " is no signing key of account " + u.AccountKey()})...)
+		Hit{LocksOut: true, Says: "its issuer " + u.JWT.Issuer + " is no signing key of account " + u.AccountKey()})...)
 }
 
 // issuerOwner is the account whose signing key signed a user that names no account, or "".
@@ -66,12 +67,12 @@ func (ctx *Context) issuerOwner(u *inventory.User) string {
 func accountSigner(ctx *Context, a *inventory.Account) []Hit {
 	switch issuer, operators := a.JWT.Issuer, ctx.Estate.OperatorByKey; {
 	case issuer == a.JWT.Subject:
-		return []Hit{{Says: "the account is signed by itself, so a server with an operator refuses it",
+		return []Hit{{LocksOut: true, Says: "the account is signed by itself, so a server with an operator refuses it",
 			Was: "the account is signed by itself: no broker of an operator takes it"}}
 	case a.Operator != nil:
 		return misfiled(a.Origin, "stands in the store of operator %s and is signed for operator %s", a.Operator.JWT.Subject)
 	case operators[issuer] != nil:
-		return []Hit{{Says: "is signed by the operator's own key, and the operator says that only its signing keys may"}}
+		return []Hit{{LocksOut: true, Says: "is signed by the operator's own key, and the operator says that only its signing keys may"}}
 	default:
 		return when(len(operators) > 0, Hit{Says: "its issuer " + issuer + " is none of the operators that were given, and no signing key of one"})
 	}
