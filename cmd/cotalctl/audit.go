@@ -5,14 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"regexp"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
-	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type auditCmd struct {
@@ -58,78 +54,18 @@ func (c *auditCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	cfg := audit.Config{Now: a.now(), Stream: a.files.Read, ControlLine: c.ControlLine, Rules: ruler}
-	if err := c.contract(a, &cfg); err != nil {
+	cfg, err := siteFlags{c.Space, c.dirFlag, c.contractFlags}.config(a, c.Paths)
+	if err != nil {
 		return err
 	}
-	if err := c.provisioned(a, &cfg); err != nil {
-		return err
+	if cfg.Contract == nil && len(c.Paths) == 0 && !c.List {
+		return errNothingNamed
 	}
+	cfg.ControlLine, cfg.Rules = c.ControlLine, ruler
 	if c.List {
 		return c.list(a, audit.AllRules(cfg.Contract, ruler))
 	}
 	return c.judge(a, cfg)
-}
-
-var policyKey = regexp.MustCompile(`(?m)^\x{FEFF}?policy:`)
-
-// isPolicyFile tells a policy from other YAML, such as a ConfigMap. It does not parse, so a broken policy gets the errors of a policy.
-func isPolicyFile(path string) bool {
-	if !matrix.IsPolicyName(path) {
-		return false
-	}
-	data, err := source.ReadFile(path)
-	return err == nil && policyKey.Match(data)
-}
-
-// noContract is what --contract says for generic hygiene alone; a directory of that name is ./none.
-const noContract = "none"
-
-// contract finds what is judged by. Where nothing names one, it is taken only if what is judged speaks of it.
-func (c *auditCmd) contract(a *app, cfg *audit.Config) error {
-	if c.Contract == noContract {
-		switch {
-		case c.Topology != "" || c.Space != "" || a.given["dir"]:
-			return exit.Usage(errors.New("--contract none beside --topology, --space or --dir, which are of a contract"), "leave them out")
-		case len(c.Paths) == 0 && !c.List:
-			return exit.Usage(errors.New("--contract none, got nothing to judge"), "name credentials, or a directory of them")
-		}
-		return nil
-	}
-	ct, topology, name, err := c.loadFor(a, c.Dir, c.Space, space.MustExist)
-	if err != nil {
-		return err
-	}
-	spaces, err := space.SpacesIn(c.Dir)
-	if err != nil {
-		return err
-	}
-	cfg.Contract, cfg.Topology, cfg.Space = ct, topology.Name, name
-	cfg.Unnamed = c.Contract == "" && c.Topology == "" && name == "" && len(spaces) == 0 && !a.given["dir"]
-	return nil
-}
-
-// provisioned finds the operators and the accounts of the directory, unless another's contract judges, and of those that are judged whole.
-func (c *auditCmd) provisioned(a *app, cfg *audit.Config) error {
-	dirs := c.Paths
-	if c.Contract == "" || a.given["dir"] {
-		dirs = append([]string{c.Dir}, dirs...)
-	}
-	for i, path := range dirs {
-		d, err := space.OpenIfMade(path)
-		if i < len(dirs)-len(c.Paths) && err != nil {
-			return err
-		}
-		if err != nil || d == nil {
-			continue // a path is judged as what it is
-		}
-		tokens, err := d.JWTs()
-		if err != nil {
-			return err
-		}
-		cfg.Provisioned = append(cfg.Provisioned, tokens...)
-	}
-	return nil
 }
 
 func (c *auditCmd) judge(a *app, cfg audit.Config) error {

@@ -179,6 +179,16 @@ var table = map[string]rule{
 			"internal/inventory", "internal/junit", "internal/source", "internal/subject", "matrix"},
 		never: noEngine, mayNotName: offline,
 	},
+	"internal/answer/site": {
+		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
+			"internal/inventory", "internal/source", "internal/subject"},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/answer/who": {
+		may: []string{"audit", "compile", "internal/answer", "internal/answer/site", "internal/checks", "internal/contract", "internal/deputy",
+			"internal/inventory", "internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
 	"internal/audittest": {may: []string{all}, test: true},
 	"internal/page": {
 		may: []string{"audit", "compile", "internal/contract", "internal/describe", "internal/subject", "matrix"},
@@ -313,6 +323,7 @@ var everywhere = []struct {
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
 		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
+		"internal/answer/site", "internal/answer/who",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
 		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// siteFlags say which contract and space directory describe the files that a command reads.
+type siteFlags struct {
+	Space string `help:"Space whose record names the contract. Default: the directory's only one." placeholder:"NAME"`
+	dirFlag
+	contractFlags
+}
+
+var errNothingNamed = exit.Usage(errors.New("--contract none, got nothing to judge"), "name credentials, or a directory of them")
+
+// open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
+func (c siteFlags) open(a *app, paths ...string) (*site.Site, error) {
+	cfg, paths, err := c.resolve(a, paths)
+	if err != nil {
+		return nil, err
+	}
+	return site.Open(cfg, paths...)
+}
+
+// resolve returns the configuration, and the paths without the policy file.
+func (c siteFlags) resolve(a *app, paths []string) (audit.Config, []string, error) {
+	if i := slices.IndexFunc(paths, isPolicyFile); i >= 0 && c.Contract == "" {
+		c.Contract, paths = paths[i], slices.Concat(paths[:i], paths[i+1:])
+	}
+	cfg, err := c.config(a, paths)
+	if err == nil && cfg.Contract == nil && len(paths) == 0 {
+		err = errNothingNamed
+	}
+	return cfg, paths, err
+}
+
+func (c siteFlags) config(a *app, paths []string) (audit.Config, error) {
+	cfg := audit.Config{Now: a.now(), Stream: a.files.Read}
+	if err := c.contract(a, &cfg); err != nil {
+		return cfg, err
+	}
+	err := c.provisioned(a, &cfg, paths)
+	return cfg, err
+}
+
+var policyKey = regexp.MustCompile(`(?m)^\x{FEFF}?policy:`)
+
+// isPolicyFile tells a policy from other YAML, such as a ConfigMap. It does not parse, so a broken policy gets the errors of a policy.
+func isPolicyFile(path string) bool {
+	if !matrix.IsPolicyName(path) {
+		return false
+	}
+	data, err := source.ReadFile(path)
+	return err == nil && policyKey.Match(data)
+}
+
+// noContract is what --contract says for generic hygiene alone; a directory of that name is ./none.
+const noContract = "none"
+
+// contract finds what is judged by. Where nothing names one, it is taken only if what is judged speaks of it.
+func (c siteFlags) contract(a *app, cfg *audit.Config) error {
+	if c.Contract == noContract {
+		if c.Topology != "" || c.Space != "" || a.given["dir"] {
+			return exit.Usage(errors.New("--contract none beside --topology, --space or --dir, which are of a contract"), "leave them out")
+		}
+		return nil
+	}
+	ct, topology, name, err := c.loadFor(a, c.Dir, c.Space, space.MustExist)
+	if err != nil {
+		return err
+	}
+	spaces, err := space.SpacesIn(c.Dir)
+	if err != nil {
+		return err
+	}
+	cfg.Contract, cfg.Topology, cfg.Space = ct, topology.Name, name
+	cfg.Unnamed = c.Contract == "" && c.Topology == "" && name == "" && len(spaces) == 0 && !a.given["dir"]
+	return nil
+}
+
+// provisioned finds the operators and the accounts of the directory, unless another's contract judges, and of those that are judged whole.
+func (c siteFlags) provisioned(a *app, cfg *audit.Config, paths []string) error {
+	dirs := paths
+	if c.Contract == "" || a.given["dir"] {
+		dirs = append([]string{c.Dir}, dirs...)
+	}
+	for i, path := range dirs {
+		d, err := space.OpenIfMade(path)
+		if i < len(dirs)-len(paths) && err != nil {
+			return err
+		}
+		if err != nil || d == nil {
+			continue // a path is judged as what it is
+		}
+		tokens, err := d.JWTs()
+		if err != nil {
+			return err
+		}
+		cfg.Provisioned = append(cfg.Provisioned, tokens...)
+	}
+	return nil
+}

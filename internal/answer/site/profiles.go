@@ -1,0 +1,64 @@
+package site
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+// listUsers compiles the users that a policy lists.
+func (s *Site) listUsers() error {
+	if s.Contract == nil {
+		return &contract.Problem{What: "nothing to read", Want: "a policy, a contract, credentials or a server configuration"}
+	}
+	for _, listed := range s.Contract.Users {
+		users, err := s.Bind(s.Contract.Profiles[listed.Profile], listed.Values)
+		if err != nil {
+			return apply.Invalid(listed.Pos, "user "+listed.Name, err)
+		}
+		for _, u := range users {
+			u.Called, u.At = listed.Name, listed.Pos
+		}
+		s.Users = append(s.Users, users...)
+	}
+	return nil
+}
+
+// Profiles lists the profiles of a site that is a contract alone, without those that are built into every policy.
+func (s *Site) Profiles() []*contract.Profile {
+	if s.Estate != nil {
+		return nil
+	}
+	return slices.DeleteFunc(contract.Sorted(s.Contract.Profiles), func(p *contract.Profile) bool { return p.Builtin && s.Contract.Policy })
+}
+
+// Bind is Compile for parameters as --set writes them.
+func (s *Site) Bind(p *contract.Profile, values map[string]string) ([]*User, error) {
+	in, err := apply.Input(s.Contract.Contract, p, values)
+	if err != nil {
+		return nil, err
+	}
+	in.Values[compile.SpaceParam] = s.Contract.SampleSpace
+	return s.Compile(p, in)
+}
+
+// Compile returns a holder of a profile, once for each account in which the profile has rows.
+func (s *Site) Compile(p *contract.Profile, in compile.Input) (users []*User, err error) {
+	scope, err := compile.NewScope(s.Contract.Contract, s.Contract.Placed, p, in)
+	if err != nil {
+		return nil, err
+	}
+	for _, account := range s.Contract.AccountsOf(p) {
+		set, err := compile.Compile(scope, account)
+		if err != nil {
+			return nil, err
+		}
+		u := s.newUser(inventory.Compiled(set))
+		u.Called, u.At, u.scope = "", p.Pos, scope
+		users = append(users, u)
+	}
+	return users, nil
+}

@@ -1,0 +1,105 @@
+// Package site is what the answers are about: the users of some files, or the users and profiles of a contract, with their accounts and
+// the streams and buckets that are known. It joins the inventory and the contract and adds no rules of its own.
+package site
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+// Site is not safe for concurrent use.
+type Site struct {
+	Estate   *inventory.Estate // nil for a contract alone
+	Contract *holder.Contract  // nil where none describes the files
+	Now      time.Time
+	// Users has one entry for each different JWT and each user of a configuration. For a contract alone it has the users that a policy
+	// lists; see [Site.Profiles] for the rest.
+	Users   []*User
+	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
+	Partial []string       // what could not be read
+}
+
+// Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.
+func Open(cfg audit.Config, paths ...string) (s *Site, err error) {
+	s = &Site{Now: cfg.Now, Stores: &deputy.Stores{}}
+	if c := cfg.Contract; c != nil {
+		if c.Policy {
+			cfg.Space = cmp.Or(cfg.Space, c.Name)
+		}
+		if s.Contract, err = holder.NewContract(c, cfg.Topology, cfg.Space); err != nil {
+			return nil, err
+		}
+	}
+	if len(paths) > 0 {
+		err = s.read(cfg, paths)
+	} else {
+		err = s.listUsers()
+	}
+	if err != nil {
+		return nil, err
+	}
+	if c := s.Contract; c != nil {
+		s.Stores = cmp.Or(c.Space(c.SampleSpace).Stores, s.Stores)
+		return s, c.Problems.Err()
+	}
+	return s, nil
+}
+
+func (s *Site) read(cfg audit.Config, paths []string) (err error) {
+	s.Estate, err = inventory.Read(inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned}, paths...)
+	if err != nil {
+		return err
+	}
+	if s.Estate.Documents == 0 && len(s.Estate.Unread) > 0 {
+		return s.Estate.Unread.Err()
+	}
+	if s.Contract != nil && cfg.Unnamed && s.Contract.Evidence(s.Estate) == "" {
+		s.Contract = nil
+	}
+	for _, p := range s.Estate.Unread {
+		s.Partial = append(s.Partial, contract.Redact(p.Error()))
+	}
+	lines := fileLines{}
+	for _, u := range s.Estate.Users {
+		if u.JWT != nil || u.Server == nil {
+			s.Users = append(s.Users, s.newUser(u))
+		}
+	}
+	for _, server := range s.Estate.Servers {
+		for _, u := range server.Users { // also those whose permissions are an unset variable
+			s.Users = append(s.Users, s.configured(u, lines))
+		}
+	}
+	if s.Contract != nil && cfg.Space == "" {
+		s.adoptSpace()
+	}
+	return nil
+}
+
+// adoptSpace takes the first space that a credential names in place of a made-up one.
+func (s *Site) adoptSpace() {
+	for _, u := range s.Users {
+		if space := u.Space(); u.Profile != "" && s.Contract.IsSpace(space) {
+			s.Contract.SampleSpace = space
+			return
+		}
+	}
+}
+
+// Store finds a stream by its name, else a bucket or object store. It returns nil where no file declares one.
+func (s *Site) Store(name string) *deputy.Store {
+	for _, prefix := range []string{"", "KV_", "OBJ_"} {
+		for _, store := range s.Stores.All {
+			if store.Stream == prefix+name {
+				return store
+			}
+		}
+	}
+	return nil
+}

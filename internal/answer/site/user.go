@@ -1,0 +1,138 @@
+package site
+
+import (
+	"cmp"
+	"regexp"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// User is a user of the files or of a policy, or a profile that was compiled for some parameters. Its permissions are in May.
+type User struct {
+	*inventory.User
+	Called      string // its name without the account; "" for a profile
+	Profile     string // that it states, or ""
+	AccountName string // the account's public key where no file names it
+	AccountID   string // differs for accounts that only share a name
+
+	site   *Site
+	scope  *compile.Scope
+	holder *holder.Holder
+}
+
+func (s *Site) newUser(of *inventory.User) *User {
+	u := &User{User: of, Called: s.Contract.NameOf(of), Profile: holder.ClaimedProfile(of), site: s}
+	switch {
+	case of.Account != nil:
+		u.AccountName, u.AccountID = of.Account.Label, AccountID(of.Account)
+	case of.JWT != nil:
+		u.AccountName, u.AccountID = of.AccountKey(), of.AccountKey()
+	case of.Set != nil:
+		u.AccountName, u.AccountID = of.Set.Account, of.Set.Account
+	default:
+		u.AccountName, u.AccountID = of.Login.Account, of.Login.Account
+	}
+	if s.Contract.IsPolicy() && u.Called != of.Name {
+		u.Called = strings.Replace(u.Called, " ", ".", 1) // as a policy writes it
+	}
+	return u
+}
+
+// AccountID is the public key of an account JWT, else the name: the servers of a cluster join their accounts by name.
+func AccountID(a *inventory.Account) string {
+	if a.JWT != nil {
+		return a.JWT.Subject
+	}
+	return a.Label
+}
+
+// appliedName finds the user's name in the comment that "apply --conf" writes after an entry.
+var appliedName = regexp.MustCompile(`\},? # (\S+) [a-z-]+(?: until \S+)?\s*$`)
+
+// configured is a user of a configuration.
+func (s *Site) configured(of *inventory.User, lines fileLines) *User {
+	u := s.newUser(of)
+	u.Called = of.Label
+	if m := appliedName.FindStringSubmatch(lines.applied(of.At)); m != nil {
+		u.Called = m[1]
+		u.Profile, _, _ = strings.Cut(m[1], ".")
+	}
+	u.Called = contract.Redact(of.Server.Hide(u.Called))
+	return u
+}
+
+// fileLines holds the lines of the sections that "apply --conf" wrote, by file and line number.
+type fileLines map[string]map[int]string
+
+// applied returns a line if it is in such a section.
+func (f fileLines) applied(at contract.Pos) string {
+	if f[at.File] == nil {
+		f[at.File] = map[int]string{}
+		data, _ := source.ReadFile(at.File) // a pipe cannot be read again: its users keep their keys as names
+		inside := false
+		for i, line := range strings.Split(string(data), "\n") {
+			inside = strings.Contains(line, "# cotalctl begin ") || inside && !strings.Contains(line, "# cotalctl end ")
+			if inside {
+				f[at.File][i+1] = line
+			}
+		}
+	}
+	return f[at.File][at.Line]
+}
+
+// Known reports whether the files tell the user's permissions.
+func (u *User) Known() bool { return u.May != nil && !u.May.Unknown }
+
+// Space is the space that the user states, or "".
+func (u *User) Space() string {
+	if u.Set != nil {
+		return u.Set.Space
+	}
+	return u.Tags[compile.SpaceParam]
+}
+
+// Holder sees the user by the contract. The first call for a credential compiles its profile.
+func (u *User) Holder() *holder.Holder {
+	switch c := u.site.Contract; {
+	case u.holder != nil:
+	case u.scope != nil:
+		u.holder = c.OfScope(holder.Compiled, u.User, u.scope, holder.IdentityOf(u.scope, c.Profiles[u.Profile]))
+	default:
+		u.holder = holder.New(c, u.User)
+		u.holder.Join()
+	}
+	return u.holder
+}
+
+// Rows returns the ids of the contract's rows that give an entry, as far as they are known.
+func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
+
+// Refused says why no server takes the user's login now, or returns "".
+func (u *User) Refused() string {
+	switch {
+	case u.JWT == nil:
+		return ""
+	case u.May == nil:
+		return "the template of its signing key does not expand"
+	case u.Account != nil && !u.SignedByAccount():
+		return "its signing key is not one of the account's"
+	case u.Account != nil && u.Account.JWT.Limits.DisallowBearer && u.Limits.BearerToken:
+		return "its account disallows bearer tokens"
+	}
+	// The servers are left out: one that refuses a long CONNECT line says nothing about the others.
+	alone, ctx, why := *u.User, checks.Context{Estate: u.site.Estate, Now: u.site.Now}, ""
+	alone.Servers = nil
+	for _, hit := range ctx.Run(&alone) {
+		if reason, ok := strings.CutPrefix(hit.Says, "cannot log in: "); ok {
+			why = cmp.Or(why, reason)
+		}
+	}
+	return why
+}
