@@ -159,7 +159,8 @@ var table = map[string]rule{
 			jwt, nkeys, natsServer, yaml},
 		never: noEngine, mayNotName: offline,
 	},
-	"internal/deputy": {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
+	"internal/deputy":       {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
 	"internal/holder": {
 		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
