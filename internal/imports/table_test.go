@@ -170,6 +170,11 @@ var table = map[string]rule{
 			"internal/natsconf", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
+	"internal/answer/border": {
+		may: []string{"internal/answer", "internal/answer/calls", "internal/contract", "internal/inventory", "internal/natsconf",
+			"internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
 	"internal/invariants": {
 		may: []string{"compile", "internal/checks", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/inventory",
 			"internal/mint", "internal/subject"},
@@ -326,7 +331,7 @@ var everywhere = []struct {
 		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
 		"internal/answer/site", "internal/answer/who",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
-		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
+		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants", "internal/answer/border"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", nil},

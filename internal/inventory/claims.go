@@ -50,7 +50,8 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 	a := &Account{Origin: o, Label: label(&c.ClaimsData), JWT: c, NoJetStream: !c.Limits.IsJSEnabled()}
 	for _, x := range c.Exports {
 		if x != nil {
-			a.Exports = append(a.Exports, Export{Subject: Pattern(x.Subject), Kind: x.Type, Public: !x.TokenReq, PerAccount: x.AccountTokenPosition > 0, JWT: x})
+			a.Exports = append(a.Exports, Export{Subject: Pattern(x.Subject), Kind: x.Type, Public: !x.TokenReq,
+				PerAccount: x.AccountTokenPosition > 0, JWT: x, ManyReplies: x.IsStreamResponse() || x.IsChunkedResponse()})
 		}
 	}
 	for _, in := range c.Imports {

@@ -91,6 +91,9 @@ type Export struct {
 	Public     bool // any account may import it
 	PerAccount bool // account_token_position confines each importer to its own key
 	JWT        *jwt.Export
+
+	Accounts    []string // that may import it, in a configuration
+	ManyReplies bool     // its response type is stream or chunked
 }
 
 // Import is a subject that an account takes from another.

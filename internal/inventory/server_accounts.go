@@ -70,8 +70,13 @@ func (a *Account) readShares(n *natsconf.Node) {
 		if what := cmp.Or(e.Get("stream"), e.Get("service")); what.Text() != "" {
 			position := e.Get("account_token_position")
 			perAccount := position.Int() > 0 || position.Unknown()
+			var accounts []string
+			for _, name := range e.Get("accounts").Items() {
+				accounts = append(accounts, name.Text())
+			}
+			many := slices.Contains([]string{"stream", "chunk", "chunked"}, strings.ToLower(e.Get("response").Text()))
 			a.Exports = append(a.Exports, Export{At: what.At, Subject: Pattern(what.Text()), Kind: kinds[what.Name],
-				Public: len(e.Get("accounts").Items()) == 0 && !perAccount, PerAccount: perAccount})
+				Public: len(accounts) == 0 && !perAccount, PerAccount: perAccount, Accounts: accounts, ManyReplies: many})
 		}
 	}
 	for _, e := range n.Get("imports").Items() {

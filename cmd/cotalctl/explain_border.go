@@ -1,0 +1,168 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/answer/border"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+)
+
+// borderFlags ask what a call needs to reach another account or server.
+type borderFlags struct {
+	From      string `help:"Where the call is made: an account, leaf or hub." placeholder:"SIDE"`
+	To        string `help:"Where the call must arrive: another account, hub or leaf." placeholder:"SIDE"`
+	Domain    string `help:"JetStream domain of the hub or leaf that --to names." placeholder:"NAME"`
+	APIPrefix string `name:"api-prefix" help:"Prefix under which --from imports the JetStream API." placeholder:"PREFIX"`
+	Deliver   string `help:"With --from: deliver subject of a push consumer, or delivery prefix of a mirror." placeholder:"SUBJECT"`
+	LongAcks  bool   `help:"With --from: the other JetStream runs with js_ack_fc_v2."`
+	Nsc       bool   `help:"With --from: print nsc commands, not configuration lines."`
+}
+
+const borderHint = "cotalctl explain borders has examples"
+
+func (c *explainCmd) explainBorder(a *app) error {
+	q, err := c.borderQuestion(a)
+	if err != nil {
+		return err
+	}
+	plan, err := border.Explain(q)
+	if err != nil {
+		return exit.Usage(err, borderHint)
+	}
+	if c.Live && plan.Cannot == "" {
+		if plan.Live, err = c.probeBorder(a, plan); err != nil {
+			return err
+		}
+	}
+	if !c.json() {
+		plan.Write(a.screen())
+	} else if err := writeJSON(a.stdout, plan); err != nil {
+		return err
+	}
+	switch {
+	case len(plan.Partial) > 0:
+		return exit.Failed(errors.New("the answer is partial"), "name readable files of both sides with --in")
+	case plan.Fails():
+		return exit.ErrFindings
+	}
+	return nil
+}
+
+func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
+	if err := refuseFlags(a, "--from and --to", "tried"); err != nil {
+		return q, err
+	}
+	if c.Live && c.Server == "" || !c.Live && a.given["server"] {
+		return q, exit.Usage(errors.New("--live and --server go together"), "name the server that the caller connects to")
+	}
+	if c.User != "" && (len(c.In) == 0 || c.Creds != "") {
+		return q, exit.Usage(errors.New("--user needs --in, and does not go with --creds"), borderHint)
+	}
+	words := c.What
+	if len(words) == 1 {
+		words = strings.Fields(words[0])
+	}
+	q = border.Question{From: c.From, To: c.To, Domain: c.Domain, Deliver: c.Deliver, LongAcks: c.LongAcks, Nsc: c.Nsc, Now: a.now()}
+	if q.Call, err = border.ParseCall(words); err != nil {
+		return q, exit.Usage(err, borderHint)
+	}
+	q.Call.API, q.Call.Inbox, q.Call.Queue = c.APIPrefix, c.InboxPrefix, cmp.Or(c.Queue, q.Call.Queue)
+	err = c.readBorderFiles(a, &q)
+	return q, err
+}
+
+// readBorderFiles reads --in and --creds, and finds the calling user.
+func (c *explainCmd) readBorderFiles(a *app, q *border.Question) error {
+	paths := c.In
+	if c.Creds != "" {
+		paths = append([]string{c.Creds}, paths...)
+	}
+	if len(paths) == 0 {
+		return nil
+	}
+	estate, err := inventory.Read(inventory.Options{Stream: a.files.Read}, paths...)
+	if err != nil {
+		return err
+	}
+	if estate.Documents == 0 && len(estate.Unread) > 0 {
+		return estate.Unread.Err()
+	}
+	if len(c.In) > 0 {
+		q.Estate = estate
+	}
+	if c.User == "" && c.Creds == "" {
+		return nil
+	}
+	found := slices.DeleteFunc(slices.Clone(estate.Users), func(u *inventory.User) bool {
+		if c.Creds != "" {
+			return u.At.File != c.Creds && !slices.Contains(u.Copies, c.Creds)
+		}
+		return u.Label != c.User || !q.OnCallingSide(u)
+	})
+	if len(found) != 1 {
+		return exit.Failed(fmt.Errorf("%q matches %d users of %q, want one", cmp.Or(c.User, c.Creds), len(found), c.From),
+			"cotalctl users PATH lists them")
+	}
+	q.User = found[0]
+	return nil
+}
+
+// probeBorder logs in as the caller and sends one request that changes nothing.
+func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error) {
+	if plan.Probe == "" {
+		return nil, exit.Usage(errors.New("--live asks the other JetStream, and this call does not use its API"), "leave --live out")
+	}
+	opts, err := c.tlsFlags.options()
+	if err != nil {
+		return nil, err
+	}
+	if c.Creds != "" {
+		user, _, err := connect.File(c.Creds)
+		if err != nil {
+			return nil, err
+		}
+		opts = append(opts, user...)
+	}
+	if plan.InboxPrefix != "" {
+		opts = append(opts, nats.CustomInboxPrefix(plan.InboxPrefix))
+	}
+	wait := c.Timeout.duration()
+	opts = append(opts, connect.Quiet(), nats.NoReconnect(), nats.Timeout(wait), connect.Reach(wait))
+	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) })
+	if err != nil {
+		return nil, connect.Explained(connect.Redacted(c.Server), err)
+	}
+	defer nc.Close()
+	ctx, cancel := context.WithTimeout(a.ctx, wait)
+	defer cancel()
+	reply, err := nc.RequestWithContext(ctx, plan.Probe, nil)
+	if err != nil {
+		return &border.Live{Text: fmt.Sprintf("No answer on %s: %v.", plan.Probe, cmp.Or(nc.LastError(), err))}, a.ctx.Err()
+	}
+	return judgeProbe(plan.Probe, reply.Data), nil
+}
+
+func judgeProbe(probe string, data []byte) *border.Live {
+	const invalidJSON = 10025 // the expected answer to an empty request for a consumer
+	var reply struct {
+		Type  string
+		Error *nats.APIError
+	}
+	switch err := json.Unmarshal(data, &reply); {
+	case err == nil && reply.Error != nil && reply.Error.ErrorCode != invalidJSON:
+		return &border.Live{Text: fmt.Sprintf("JetStream answers on %s with an error: %s.", probe, reply.Error.Description)}
+	case err != nil || !strings.HasPrefix(reply.Type, "io.nats.jetstream."):
+		return &border.Live{Text: "What answers on " + probe + " is not JetStream."}
+	}
+	return &border.Live{OK: true, Text: "JetStream answers on " + probe + ". No other subject was tried."}
+}
