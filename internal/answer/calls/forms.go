@@ -3,7 +3,7 @@ package calls
 // form is a call in words.
 type form struct {
 	op, args string
-	measured string // its names in client-calls.yaml, separated by "|"
+	measured string // its names in client-calls.yaml, separated by "|"; after "+" comes a call that follows it
 	policy   string // the line of a profile that grants it; a line break separates two
 }
 
@@ -33,7 +33,7 @@ var forms = []form{
 	{"js publish", "SUBJECT", "jetstream publish", "publish: SUBJECT"},
 	{"js subscribe", "STREAM FILTER CONSUMER", "push subscribe, new durable, auto ack", consumeLine + "\ninspect: names"},
 	{"js subscribe", "STREAM FILTER", "push subscribe, ephemeral", readLine + "\ninspect: names"},
-	{"js pull", "STREAM FILTER CONSUMER", "pull subscribe, new durable", consumeLine + "\ninspect: names"},
+	{"js pull", "STREAM FILTER CONSUMER", "pull subscribe, new durable+ack", consumeLine + "\ninspect: names"},
 	{"consume", "STREAM CONSUMER", "ack|pull, next, ack|consumer next", boundLine},
 
 	{"stream add", "STREAM", "create stream|stream add", "manage: {stream: STREAM, do: update}"},

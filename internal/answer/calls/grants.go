@@ -21,8 +21,19 @@ const defaultAPI = "$JS.API"
 // Needs returns all grants of the call, including those for opening its stream or bucket.
 // The pattern of a queue subscription is "SUBJECT QUEUE". A "*" that the caller did not give is a name that the client makes up.
 func (c Call) Needs() (needs []answer.Need) {
-	m, object := measurement(cmp.Or(c.Client, Go), strings.Split(c.form().measured, "|")), "*"
-	if c.Key != "" {
+	for step := range strings.SplitSeq(c.form().measured, "+") {
+		for _, n := range c.needsOf(measurement(cmp.Or(c.Client, Go), strings.Split(step, "|"))) {
+			if !slices.ContainsFunc(needs, func(o answer.Need) bool { return o.Dir == n.Dir && o.Pattern == n.Pattern }) {
+				needs = append(needs, n)
+			}
+		}
+	}
+	return needs
+}
+
+func (c Call) needsOf(m Measurement) (needs []answer.Need) {
+	object := "*"
+	if c.Key != "" && c.Key != "*" {
 		object = base64.URLEncoding.EncodeToString([]byte(c.Key))
 	}
 	names := strings.NewReplacer("{subject}", c.arg("SUBJECT"), "{queue}", c.Queue, "{stream}", c.arg("STREAM"),
@@ -58,7 +69,7 @@ func (c Call) Differences() (lines []string) {
 // Policy returns the lines of a profile that grant the call, or nothing if no operation of a policy does.
 func (c Call) Policy() []string {
 	text := c.form().policy
-	if text == "" || cmp.Or(c.API, defaultAPI) != defaultAPI || c.Consumer == "*" && strings.Contains(text, "CONSUMER") {
+	if text == "" || cmp.Or(c.API, defaultAPI) != defaultAPI || c.Service == "*" || c.Consumer == "*" && strings.Contains(text, "CONSUMER") {
 		return nil
 	}
 	if regexp.MustCompile(`^([*>]|\$(JS|KV|O|SYS)\b|_INBOX)`).MatchString(c.Subject) {

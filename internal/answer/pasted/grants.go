@@ -1,0 +1,231 @@
+package pasted
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// explainRefusals gives one answer for the refusals that belong to one call.
+func (l *log) explainRefusals(lang language) (answers []Answer) {
+	for rest := slices.Clone(l.refusals); len(rest) > 0; {
+		r, tried, lang := rest[0], l.call, lang
+		if r.user != "" && r.language < len(languages) && l.tried == "" { // a server's log has many clients
+			lang = languages[r.language]
+			tried.Client = lang.client
+		}
+		a := r.explain(tried, lang, l.context)
+		a.addRefused(r)
+		rest = slices.DeleteFunc(rest[1:], func(o refusal) bool {
+			same := a.Verdict == answer.Deny && o.inbox == "" && r.sameUser(o) && slices.ContainsFunc(a.WouldNeed, o.metBy)
+			if same {
+				a.addRefused(o)
+			}
+			return same
+		})
+		answers = append(answers, a)
+	}
+	return answers
+}
+
+func (a *Answer) addRefused(r refusal) {
+	if !r.cut && !r.lower {
+		a.Refused = append(a.Refused, answer.Need{Dir: r.dir, Pattern: r.subject + named(" ", r.queue, "")})
+	}
+}
+
+func (r refusal) explain(tried calls.Call, lang language, context string) Answer {
+	a := Answer{Decision: answer.Decision{Op: r.dir, Subject: r.subject, Queue: r.queue, Verdict: answer.Deny}, Call: tried}
+	switch _, err := subject.Parse(r.subject); {
+	case r.inbox != "" && r.dir == subscribe:
+		r.explainInbox(&a, lang)
+	case r.inbox != "":
+		r.explainResponse(&a, context)
+	case err != nil && !r.cut:
+		a.Cause = fmt.Sprintf("The subject %s is invalid: it has an empty token or a misplaced wildcard, so it cannot be granted.", r.subject)
+		a.Mend = "Correct the subject in the program. Often a variable in it is empty."
+	default:
+		r.explainGrant(&a)
+	}
+	return a
+}
+
+func (r refusal) who() string {
+	if r.leaf {
+		return "The user of the leaf node connection"
+	}
+	return "The user" + named(" ", r.user, "")
+}
+
+func (r refusal) need() answer.Need {
+	return answer.Need{Dir: r.dir, Pattern: r.pattern + named(" ", r.queue, "")}
+}
+
+func (r refusal) explainInbox(a *Answer, lang language) {
+	a.Verdict, a.Call.Inbox = answer.UnreachableReply, r.inbox
+	a.Cause = fmt.Sprintf("%s may not subscribe to the client's inbox below %s, so no answer arrives. "+
+		"Most likely the credential admits another prefix.", r.who(), r.inbox)
+	if slices.Contains([]string{"js publish", "kv put"}, a.Call.Op) {
+		a.Cause += " An allowed message is stored all the same, and a second try stores it twice."
+	}
+	a.WouldNeed, a.Mend = append(withoutInbox(a.Call.Needs(), a.Call), r.need()), lang.prefixMend()
+	a.Also = []answer.Other{
+		{Cause: `The user has no inbox, or may subscribe to nothing (deny ">").`,
+			Mend: "Remove such a deny and grant the inbox. Users who share a prefix can read each other's answers.\n  " +
+				calls.Config([]answer.Need{r.need()})[0]},
+		{Cause: fmt.Sprintf("The grant is %s.*, one token too short.", r.inbox), Mend: "End it in > instead."},
+	}
+}
+
+func (r refusal) explainResponse(a *Answer, context string) {
+	first := answer.Other{Cause: r.who() + " answers a request, but has no allow_responses and may not publish to the asker's inbox.",
+		Mend: "Add to the user's permissions (in a policy, use serve):\n  allow_responses: true"}
+	second := answer.Other{Cause: "The answer is a second one, or late. By default allow_responses admits one, for two minutes.",
+		Mend: "Raise the number or the time:\n  allow_responses: {max: 10, expires: \"5m\"}"}
+	if containsAny(context, "twice", "second", " late", "several", "many", " after ", " times", "sleep") {
+		first, second = second, first
+	}
+	a.Cause, a.Mend, a.Also, a.WouldNeed = first.Cause, first.Mend, []answer.Other{second}, []answer.Need{r.need()}
+}
+
+func (r refusal) explainGrant(a *Answer) {
+	tried := a.Call
+	c, fits := r.call(tried)
+	needs := c.Needs()
+	i := slices.IndexFunc(needs, r.metBy)
+	if r.cut && (!fits || i < 0 || strings.Contains(needs[i].Pattern, "<")) {
+		a.Cause = fmt.Sprintf("%s may not %s to a subject that begins with %s", r.who(), r.dir, r.subject)
+		a.Mend, a.Partial = "Paste the whole line, or name the call with --tried.", []string{"The line is cut inside the subject."}
+		return
+	}
+	if i < 0 {
+		needs = append([]answer.Need{r.need()}, needs...)
+	} else if needs[i].Optional = needs[i].Optional && c.Op == "service"; r.cut {
+		r.pattern = needs[i].Pattern
+	}
+	a.Call, a.WouldNeed, a.Mend = c, needs, c.Mend(withoutInbox(needs, c))
+	if i < 0 { // the policy line is tested only for the measured grants
+		a.Mend = calls.Call{}.Mend(withoutInbox(needs, c))
+	}
+	a.Cause = fmt.Sprintf("%s may not %s to %s%s.", r.who(), r.dir, r.pattern, named(" in the queue group ", r.queue, "")) + r.notes(c, fits)
+	if strings.HasPrefix(r.pattern, "$") {
+		a.Also = append(a.Also, answer.Other{Cause: "The grant is there but without its dollar sign, or a shell has expanded it.",
+			Mend: "Write it as above, in a shell in single quotes."})
+	}
+	if r.dir == subscribe && c.Op == subscribe {
+		a.Also = append(a.Also, answer.Other{Cause: "The grant is for another queue group, or for only a part of these subjects.",
+			Mend: "Subscribe with the subject and the queue group of the grant."})
+	}
+	a.Also = append(a.Also, answer.Other{Cause: "A deny covers the subject, and deny wins over allow.", Mend: "Narrow or remove the deny."})
+}
+
+// notes adds what the subject alone does not tell the reader.
+func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
+	switch {
+	case strings.HasPrefix(r.pattern, "$JS.ACK."):
+		text = " That is an acknowledgement, so the message is delivered again."
+	case strings.HasPrefix(r.pattern, "$JS.FC."):
+		text = " That answers flow control, so the delivery stalls."
+	case strings.HasPrefix(r.pattern, "$SRV.") && r.dir == subscribe:
+		text = " The service can answer without it, but discovery does not find it."
+	case strings.HasPrefix(r.pattern, "$SYS.") && r.pattern != "$SYS.REQ.USER.INFO":
+		text = " Most $SYS subjects also need a user of the system account."
+	case c.Op == r.dir || c.Op == "":
+	case wasTried:
+		text = fmt.Sprintf(" The call (%s) needs all grants below.", c)
+	default:
+		text = fmt.Sprintf(" The grants below are for its usual call (%s); name another with --tried.", c)
+	}
+	if r.lower {
+		text += "\nnats.py prints subjects in lower case. A grant needs the real letters: compare them with the program or the server log."
+	}
+	return text
+}
+
+// call returns the call that was refused, and whether that is the tried one.
+func (r refusal) call(tried calls.Call) (calls.Call, bool) {
+	seen := r.usualCall()
+	seen.Client, seen.Inbox = tried.Client, tried.Inbox
+	if tried.Op == "" {
+		return r.withClient(seen), false
+	}
+	c := complete(tried, seen, r.cut)
+	if fit := r.withClient(c); slices.ContainsFunc(fit.Needs(), r.metBy) {
+		return fit, true
+	}
+	// A client or option that was not measured may send more than the table says.
+	switch {
+	case c.Op == "stream get" && seen.Op == "stream direct", c.Op == seen.Op:
+	case tried.Bucket != "" && tried.Bucket == seen.Bucket, tried.Stream != "" && tried.Stream == seen.Stream,
+		seen.API != "" && seen.Stream+seen.Bucket == "" && tried.Stream+tried.Bucket != "":
+		return c, true
+	}
+	return r.withClient(seen), false
+}
+
+func (r refusal) usualCall() calls.Call {
+	known := r.pattern
+	if r.cut {
+		known = known[:max(0, strings.LastIndex(known, "."))]
+	}
+	if tokens := append(strings.Split(known, "."), "", ""); r.dir == subscribe && tokens[0] == "$SRV" {
+		return calls.Call{Op: "service", Service: cmp.Or(tokens[2], "*")}
+	} else if r.dir == subscribe {
+		return calls.New(subscribe, known, r.queue)
+	}
+	c := calls.Publishing(known)
+	if c.Consumer == "*" && (c.Op == "consumer add" || c.Op == "consume") {
+		c.Op = "stream read"
+	}
+	return c
+}
+
+// complete adds the names in the refused subject to the tried call.
+func complete(c, seen calls.Call, cut bool) calls.Call {
+	c.Stream, c.Bucket, c.API = cmp.Or(seen.Stream, c.Stream), cmp.Or(seen.Bucket, c.Bucket), cmp.Or(seen.API, c.API)
+	c.Service = cmp.Or(c.Service, seen.Service)
+	if seen.Consumer != "*" {
+		c.Consumer = cmp.Or(seen.Consumer, c.Consumer)
+	}
+	if !cut {
+		c.Key, c.Queue = cmp.Or(seen.Key, c.Key), cmp.Or(seen.Queue, c.Queue)
+		if c.Subject == "" && !strings.HasPrefix(seen.Subject, "$") || seen.Stream != "" {
+			c.Subject = cmp.Or(seen.Subject, c.Subject)
+		}
+	}
+	if strings.HasPrefix(c.Op, "object") && c.Key != "" { // grant all objects, as a policy does
+		c.Key = "*"
+	}
+	return c
+}
+
+// withClient returns the call as made by the first client that uses the refused subject.
+func (r refusal) withClient(c calls.Call) calls.Call {
+	other := c
+	for _, other.Client = range []calls.Client{c.Client, calls.Go, calls.GoLegacy, calls.JS, calls.CLI} {
+		if slices.ContainsFunc(other.Needs(), r.metBy) {
+			return other
+		}
+	}
+	return c
+}
+
+// metBy reports whether the grant admits the refused subject or, of a cut one, what is left.
+func (r refusal) metBy(n answer.Need) bool {
+	pattern, queue, _ := strings.Cut(n.Pattern, " ")
+	if r.cut {
+		return n.Dir == r.dir && strings.HasPrefix(pattern, r.pattern)
+	}
+	p, err := subject.Parse(r.pattern)
+	return err == nil && n.Dir == r.dir && (queue == "" || queue == r.queue) && subject.Covers(subject.Pattern(pattern), p)
+}
+
+// withoutInbox leaves out the inbox. Adding _INBOX.> to a user who has a private one would show that user everybody's answers.
+func withoutInbox(needs []answer.Need, c calls.Call) []answer.Need {
+	return slices.DeleteFunc(slices.Clone(needs), func(n answer.Need) bool { return n.Pattern == cmp.Or(c.Inbox, subject.Inbox)+".>" })
+}

@@ -1,0 +1,42 @@
+package pasted
+
+import (
+	"cmp"
+
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+)
+
+// language is a kind of client.
+type language struct {
+	signs  []string // in its output or its calls
+	client calls.Client
+	prefix string // how it sets its inbox prefix
+}
+
+// languages is ordered: the first whose sign is found counts. The calls of nats.c, nats.py and nats.java were not measured;
+// their API is closest to the older one of nats.go.
+var languages = []language{
+	{[]string{"NATS CLI", "nats: error:", ">>> Unexpected NATS"}, calls.CLI, "--inbox-prefix PREFIX"},
+	{[]string{"nats.errors", "nats.js.errors", ".py\"", ":python", "key_value(", "pull_subscribe("}, calls.GoLegacy, `inbox_prefix="PREFIX"`},
+	{[]string{"io.nats.", ":java"}, calls.GoLegacy, `Options.builder().inboxPrefix("PREFIX")`},
+	{[]string{"natsConnection_", "natsSubscription_", "js_", "kvStore_", ".c:", `:C"`}, calls.GoLegacy,
+		`natsOptions_SetCustomInboxPrefix(opts, "PREFIX")`},
+	{[]string{"@nats-io", ":nats.js", "RequestError", "NatsError", "ViolationError", "jsm.", "Kvm", "Objm", "jetstreamManager", ".consumers."},
+		calls.JS, `connect({inboxPrefix: "PREFIX"})`},
+	{[]string{"(ctx", "nc.Request(", `:go"`, "on connection [", "context deadline"}, calls.Go, `nats.CustomInboxPrefix("PREFIX")`},
+}
+
+// languageOf returns an index of languages, or its length.
+func languageOf(text string) int {
+	for i, l := range languages {
+		if containsAny(text, l.signs...) {
+			return i
+		}
+	}
+	return len(languages)
+}
+
+func (l language) prefixMend() string {
+	return "Set the inbox prefix that the user may subscribe to, such as _INBOX_app for _INBOX_app.>:\n  " +
+		cmp.Or(l.prefix, "--inbox-prefix, nats.CustomInboxPrefix, inboxPrefix or inbox_prefix")
+}

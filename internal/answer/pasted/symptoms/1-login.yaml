@@ -1,0 +1,176 @@
+# Refused logins. symptom.go explains the fields.
+decision: login refused
+topic: login
+rows:
+- text: [auth callout service returned an error]
+  cause: "The auth callout service refused the user: {rest}"
+  mend: Look in the callout service for the reason. It must answer with a JWT for this user.
+- text: [auth callout violation, auth callout response, authorization callout, authorization response had, authorized user on account]
+  cause: The auth callout service gave no answer in time, or one that the server does not accept.
+  mend: Check that the service runs, signs with the issuer of auth_callout, and names an account that exists.
+- text: [account authentication expired, account jwt has expired, account expired, account_expired]
+  cause: The JWT of the account has expired, so all its users are refused.
+  mend: "Renew the account and push it:\n  nsc edit account NAME --expiry 1y && nsc push -a NAME"
+- text: [claim is expired, authentication expired, authentication_expired, authenticationexpired]
+  cause: The user's credential has expired. The server also closes open connections at that time.
+  mend: Issue a new credential. Replace the file before it expires; nats.go reads it again at each connect.
+  also:
+  - [The credential limits the time of day (times) and the window has ended., Connect within the window or widen it.]
+- text: [claim is not yet valid]
+  cause: The credential is not yet valid. Its start (nbf) is later than the clock of the server.
+  mend: Compare the clocks of server and issuer, or issue a credential without a start.
+- text: [authentication revoked, credentials revoked]
+  cause: The account has revoked this user.
+  mend: If the user should have access, issue a new credential. One made after the revocation is accepted.
+- text: [account validation failed, not signed by trusted operator]
+  cause: The account is signed by another operator than the one that the server trusts.
+  mend: Sign the account with this server's operator and push it, or connect to the other operator's server.
+  also:
+  - [The account itself has expired., Renew the account JWT and push it.]
+- text: [operator pinned account]
+  cause: The server accepts only pinned accounts, and this account is not among them.
+  mend: Add its public key to resolver_pinned_accounts.
+- text: [account jwt lookup error, account fetch failed, account missing, failed account registration]
+  rank: 1
+  cause: The server does not have the account of this credential.
+  mend: "Add the account to resolver_preload, or push it to the resolver:\n  nsc push -a NAME"
+- text: [user jwt issuer]
+  cause: The credential's issuer is not a signing key of the account. The key was removed, or the account was not pushed.
+  mend: Push the account, or issue a new credential with a current signing key.
+- text: [does not allow bearer]
+  cause: The credential is a bearer token, and the account forbids those (disallow_bearer).
+  mend: Issue a credential without bearer, and connect with its JWT and seed.
+- text: [generated invalid permissions]
+  cause: The template of the scoped signing key gives an invalid subject for this user, mostly because a tag is missing.
+  mend: Issue the credential with every tag that the template uses.
+- text: [user jwt is not valid]
+  cause: The credential is signed by a scoped signing key, but has permissions or limits of its own.
+  mend: Issue it without them. The scope supplies both.
+- text: [user jwt not valid, user jwt no longer valid]
+  cause: "The server does not accept the user JWT: {rest}"
+  mend: Copy the credential file again, whole, or issue a new one.
+- text: [requires a user jwt]
+  cause: The server has an operator and wants a user JWT. The client sent none.
+  mend: Connect with a credential file (--creds, nats.UserCredentials), not with a password or token.
+- text: [signature not verified, signature not valid, user nkey not valid]
+  cause: The client signed with a seed that does not belong to its JWT or public nkey.
+  mend: Use the JWT and the seed of the same user.
+- text: [signature missing]
+  cause: The client sent a JWT or nkey without a signature. Only a bearer token needs none.
+  mend: Give the client the seed too, or the whole credential file.
+- text: [bad src ip]
+  cause: "The credential is limited to source networks (src) that do not include the client's address: {rest}"
+  mend: Connect from an allowed address, or issue a credential that includes this one. Behind a proxy, the proxy's address counts.
+- text: [outside connect times]
+  cause: The credential admits connections only at certain hours (times).
+  mend: Connect in those hours, or issue a credential without times. Check its time zone too.
+- text: [connection type not allowed]
+  cause: The user may not use this connection type.
+  mend: Add the type (STANDARD, WEBSOCKET, MQTT or LEAFNODE) to the user's allowed_connection_types.
+- text: [proxy is not trusted, proxy connection required]
+  cause: The user must connect through a trusted proxy.
+  mend: Connect through a proxy that the server lists, or remove proxy_required from the user.
+- text: [maximum account active connections]
+  cause: The account has reached its limit of connections.
+  mend: Share one connection in the program, or raise the account's limit (max_connections; in a JWT limits.conn or limits.leaf).
+- text: [maximum connections exceeded]
+  cause: The server has reached its limit of connections.
+  mend: Close unused connections, or raise max_connections.
+- text: [maximum control line, control line is too long]
+  cause: A protocol line is too long, by default over 4096 bytes. Mostly it is the login, with a JWT that has many grants.
+  mend: "Use fewer grants or a scoped signing key, or set on the server:\n  max_control_line: 65536"
+  also:
+  - [A subject is that long., Shorten the subject.]
+- text: [authentication timeout, authentication_timeout]
+  cause: The client did not finish its login in time.
+  mend: "Look for a slow network, client or auth callout, or raise the limit:\n  authorization { timeout: 5 }"
+- text: [no nkey seed found, nkey user seed, "nkeys: ", no user jwt, unable to parse credentials, invalid user credentials, bad_creds,
+    ".creds: no such file", ".creds: permission denied", error signing nonce, unable to extract key pair]
+  cause: The client cannot read its credential file, or the JWT or seed in it is missing or damaged.
+  mend: Check the path and the file's permissions, and copy the file again, whole.
+- text: [nkeys not supported]
+  cause: The client logs in with an nkey, and the server has no nkey users.
+  mend: Add the public nkey to the server's users, or log in as the server expects.
+
+- text: [user in cert, user required in cert, user required from cert]
+  cause: The server takes the user from the client certificate (verify_and_map), and no user has that name.
+  mend: Add a user named as the certificate's email, DNS name or subject.
+- text: [failed pinned cert]
+  cause: The client certificate is not among the server's pinned_certs.
+  mend: Add the hash of its key there.
+- text: [certificate required, certificate_required, didn't provide a certificate, requires a client certificate]
+  common: true
+  cause: The server wants a TLS client certificate, and the client sent none from an authority (CA) that it accepts.
+  mend: Give the client a certificate and its key (--tlscert and --tlskey, nats.ClientCert).
+- text: [certificate has expired, expired certificate, cert_has_expired, certificate expired]
+  common: true
+  cause: A TLS certificate has expired or is not yet valid.
+  mend: Renew the certificate, and check the clocks.
+- text: [certificate is valid for, certificate is not valid for, any ip sans, altname, hostname mismatch, ip address mismatch,
+    no subject alternative, legacy common name]
+  common: true
+  cause: The server's TLS certificate is not for the host name in the client's URL.
+  mend: Connect by a name in the certificate, or add this name to its subject alternative names (SAN).
+- text: [unknown authority, self-signed certificate, self signed certificate, unable to verify the first cert, local issuer certificate,
+    certificate verify failed, pkix path, unable_to_verify_leaf]
+  common: true
+  rank: 1
+  cause: The client does not know the certificate authority (CA) that signed the server's TLS certificate.
+  mend: Give the client the CA's certificate (--tlsca, nats.RootCAs).
+  also:
+  - [If the server logged this it does not know the CA of the client certificate., Set ca_file in its tls block.]
+- text: [secure connection not available, "server does not support 'tls'", ssl connection wanted]
+  cause: The client insists on TLS, and the server does not offer it.
+  mend: Add a tls block to the server, or connect with nats:// and without TLS options.
+- text: [secure connection required, tls required, ssl required, does not look like a tls handshake]
+  common: true
+  rank: 1
+  cause: One side expects TLS where the other sends plain text.
+  mend: Connect with tls:// and the server's CA. If one side has handshake_first (--tlsfirst), the other needs it too.
+- text: [bad certificate, unknown certificate, unknown ca, tls handshake, tls error, ssl error, sslhandshake]
+  common: true
+  rank: 2
+  cause: The TLS handshake failed. Mostly one side does not accept the other's certificate.
+  mend: Check the client's CA (--tlsca) and client certificate (--tlscert) against the server's tls block. Both sides log a reason.
+
+- text: &refused [authorization violation, authorization_violation, authentication error, authentication violation, authorizationerror,
+    nats_connection_auth_failed, "nats: authorization failed"]
+  when: 'leaf ?node|\blid:'
+  rank: 3
+  cause: The hub refuses the login of the leaf node.
+  mend: Correct the password or the credentials of the remote in the leaf node's configuration. The user must be allowed LEAFNODE connections.
+- text: *refused
+  when: error - token|token\b|tokenauth
+  rank: 4
+  cause: The server does not accept the token.
+  mend: Send the token of the server's authorization block.
+  also:
+  - [The server wants a user and password or a credential file., Log in that way.]
+  - &callout [The auth callout refuses or does not answer., Read the logs of the server and of the callout service.]
+- text: [authentication error - user]
+  rank: 4
+  cause: "The password is wrong for the user {rest}"
+  mend: Use the password that the server has for this user.
+  also:
+  - [The server does not know the user., Check the name. Reload the server after adding a user.]
+  - ["The user may connect only in another way, such as by WebSocket.", Check allowed_connection_types.]
+  - *callout
+- text: *refused
+  when: nkey|creds|credential|jwt
+  rank: 5
+  cause: &jwt "The server does not accept the credential: it is expired, not yet valid, revoked, of an unknown account or another operator,
+    or its signing key is gone."
+  mend: &look "With debug: true the server logs the reason. Or check the file:\n  cotalctl explain FILE.creds"
+  also:
+  - ["The server does not list this nkey, or wants a password.", Compare the client's public key with the server's users.]
+  - &where ["The user may not connect from this address, at this hour or by this connection type.", Check these limits of the user.]
+  - *callout
+- text: *refused
+  rank: 6
+  cause: The server tells clients no reason. Most often the client sent no password, token or credential at all.
+  mend: "Check that the client sends its login. With debug: true the server logs the reason beside \"authentication error\"."
+  also:
+  - ["The password or token is wrong, or the server does not know the user or nkey.", Compare them with the server's configuration.]
+  - [*jwt, *look]
+  - *where
+  - *callout

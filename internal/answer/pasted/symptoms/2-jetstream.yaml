@@ -1,0 +1,154 @@
+# Answers of JetStream. The request arrived and was answered, so no grant is missing.
+decision: not NATS permissions
+rows:
+- text: &off [not enabled for account]
+  codes: [10039]
+  when: '(in|of|other) account|import'
+  topic: absent
+  cause: The client asks the JetStream of its own account, which has none. Streams of another account are not visible.
+  mend: &import Export the service $JS.API.> from the stream's account, import it under a prefix, and set that API prefix in the client.
+  also:
+  - ["The stream should be in this account, but JetStream is off there.",
+    &enable "Set jetstream: enabled in the account, or give its JWT storage limits."]
+- text: *off
+  codes: [10039]
+  topic: absent
+  rank: 1
+  cause: JetStream is off in the user's account.
+  mend: *enable
+  also:
+  - [The stream is in another account., *import]
+- text: &none [jetstream not enabled, jetstream is not enabled, jetstreamnotenabled, serviceunavailableerror]
+  codes: [10076]
+  when: leaf|hub|domain
+  topic: absent
+  rank: 2
+  cause: No JetStream answers in the domain that the client asks. Requests without a domain do not leave a leaf node.
+  mend: &domain Set the domain of the server that has the stream (--js-domain, jetstream.NewWithDomain, the option domain).
+  also:
+  - [JetStream is off in the whole server., &start Start the server with -js or a jetstream block.]
+- text: *none
+  codes: [10076]
+  topic: absent
+  rank: 3
+  cause: JetStream is off in the whole server, or in this account.
+  mend: *start
+  also:
+  - [JetStream is in another domain., *domain]
+  - [The API prefix is not imported from the stream's account., *import]
+- text: &missing [stream not found, streamnotfound, could not pick a stream, bucket not found, bucketnotfound, object store not found]
+  codes: [10059]
+  when: leaf|hub|domain
+  topic: absent
+  cause: The JetStream that answered does not have {store}. A leaf node with its own JetStream answers for its own domain only.
+  mend: *domain
+  also:
+  - [The name is wrong., &names "Compare the name with nats stream ls --all; case matters. Create it if it is missing."]
+- text: *missing
+  codes: [10059]
+  topic: absent
+  rank: 1
+  cause: In this account {store} does not exist.
+  mend: *names
+  also:
+  - [It is in another account or another JetStream domain., "Set the domain in the client, or import $JS.API.> from that account."]
+- text: [no response from stream, nostreamresponse, no stream matches]
+  topic: absent
+  cause: No stream takes {subject}.
+  mend: Compare the subject with the subjects of the stream (nats stream info), and correct one of them or create the stream.
+  also:
+  - [JetStream is off in the account., *enable]
+  - [The stream is in another account or domain., "Export and import the subject as a service, or set the domain in the client."]
+- text: [consumer not found, consumernotfound, consumer does not exist, consumer deleted, could not select consumer, pick a consumer]
+  codes: [10014, 10149]
+  cause: On this stream {consumer} does not exist.
+  mend: Compare the name with nats consumer ls, or create the consumer.
+  also:
+  - [It was deleted or idle for longer than its inactive_threshold., Use a durable consumer or a longer threshold.]
+- text: [key not found, keynotfound, key was deleted, no keys found, object not found, no objects found, no message found, message not found]
+  codes: [10037, 10043]
+  common: true
+  cause: The store answered that {entry} does not exist. It was never written, was deleted or has expired.
+  mend: Check the name or sequence and the store's TTL, or put the value first.
+- text: [insufficient storage]
+  codes: [10047]
+  cause: The stream reserves more file storage than the account or the server has left.
+  mend: Lower the stream's max_bytes, or raise max_file of the account or max_file_store of the server.
+- text: [insufficient memory resources]
+  codes: [10028]
+  cause: The stream reserves more memory than the account or the server has left.
+  mend: Use file storage or a lower max_bytes, or raise max_mem of the account or max_memory_store of the server.
+- text: [resource limits exceeded, insufficient resources]
+  codes: [10002, 10023]
+  cause: The account or the server has used up its JetStream storage.
+  mend: Remove data, or raise the limit (max_file, max_mem). nats account info shows the use.
+- text: [maximum number of streams]
+  codes: [10027]
+  cause: The account has reached its limit of streams. Buckets count as streams.
+  mend: Delete a stream, or raise max_streams of the account.
+- text: [maximum consumers limit]
+  codes: [10026]
+  cause: The stream or the account has reached its limit of consumers. Watchers count too.
+  mend: Delete unused consumers, or raise max_consumers.
+- text: [to have max bytes set, max bytes exceeds account limit]
+  codes: [10113, 10122]
+  cause: The account requires every stream to have a size within its limit (max_bytes_required).
+  mend: Set max_bytes (--max-bytes) on the stream, within what nats account info shows.
+- text: [applicable tiered limit]
+  codes: [10120]
+  cause: The account has no JetStream limits for this number of replicas.
+  mend: Use the replicas of one of its tiers, or add the tier.
+- text: [maximum messages exceeded, maximum bytes exceeded, maximum messages per subject exceeded]
+  cause: The stream is full, and its discard policy refuses new messages.
+  mend: Raise its limit (max_msgs, max_bytes or max_msgs_per_subject), remove messages, or set discard to old.
+- text: [message size exceeds maximum]
+  codes: [10054]
+  cause: The message is larger than the stream or bucket admits.
+  mend: Send less, or raise max_msg_size of the stream (max_value_size of a bucket).
+- text: [subjects overlap]
+  codes: [10065]
+  cause: The subjects overlap those of another stream. A subject can belong to one stream only.
+  mend: Choose other subjects, or use the existing stream. nats stream ls --subject finds it.
+- text: [stream name already in use, bucket name already in use, consumer name already in use, consumer already exists]
+  codes: [10058, 10013, 10148, 10130]
+  cause: A stream, bucket or consumer of this name already exists with a different configuration.
+  mend: Update it (edit) instead of creating it, or choose another name.
+- text: [wrong last sequence, wrong last msg id, "nats: key exists", key revision mismatch, keywronglastsequence]
+  codes: [10070, 10071, 10164]
+  cause: The write expected another revision or last sequence. The key already exists, or somebody wrote in between.
+  mend: Read the current revision and update with it, or put without an expectation.
+- text: [expected stream does not match]
+  codes: [10060]
+  cause: Another stream than the expected one takes the subject.
+  mend: Correct the subject or the expected stream name.
+- text: [workqueue stream]
+  codes: [10098, 10099, 10100, 10101]
+  cause: On a workqueue stream, consumers must ack explicitly, deliver all, and have filters that do not overlap.
+  mend: Share the existing consumer, give each its own filter, or use another retention.
+- text: [sealed stream, purge not permitted, delete not permitted, rollup not permitted]
+  codes: [10109]
+  cause: A setting of the stream forbids this for every user (sealed, deny_purge, deny_delete, or allow_rollup_hdrs off).
+  mend: Look at nats stream info. Only rollups can be allowed later; the others need a new stream.
+- text: [not supported in non-clustered, no suitable peers]
+  codes: [10074, 10005]
+  cause: There are not enough suitable servers for the stream's replicas.
+  mend: Set replicas to 1, or run a cluster with enough servers, storage and matching tags.
+- text: [system temporarily unavailable, stream is offline, consumer is offline, leadership change]
+  codes: [10008, 10118, 10119]
+  cause: The JetStream cluster has no leader for this at the moment.
+  mend: Try again. If it lasts, bring back a majority of the servers.
+- text: [exceeded maxwaiting, exceeded maxrequest, exceeded maxackpending, max ack pending exceeds, message size exceeds max]
+  cause: The request exceeds a limit of the consumer (max_waiting, max_batch, max_expires, max_bytes or max_ack_pending).
+  mend: Ask for less, or raise that limit.
+- text: [not a pull consumer, not a push consumer, consumer is push based, pull subscribe to push, must use pull subscribe, already bound to a]
+  cause: The call does not fit the consumer. A push consumer takes one subscriber or queue group, and a pull consumer must be fetched from.
+  mend: Use the call for its kind, or create another consumer.
+- text: [invalid stream name, invalid consumer name, invalid bucket name, invalid key, invalid durable name, name can not contain]
+  common: true
+  cause: The name or key contains a character that is not valid.
+  mend: Use letters, digits, - and _. Keys may also contain dots between those.
+- text: [err_code=10, "nats: api error", jetstreamapierror, jetstreamapiexception, configuration update can not, can not be updated]
+  pattern: '(?:nats|jetstream).*[(\[ =]10[012]\d\d(?:[)\]]|$)'
+  rank: 10
+  cause: "JetStream received the request and rejected it: {line}"
+  mend: Correct the setting that the error names. One that cannot be changed needs a new stream or consumer.

@@ -1,0 +1,129 @@
+# Limits, missing responders and the network.
+decision: not NATS permissions
+rows:
+- text: [maximum payload, payload size exceed, max_payload, maxpayloaderror]
+  when: exceed|violation|error|nats_max
+  cause: The message, with its headers, is larger than the server, the account or the user admits.
+  mend: Send less or use an object store, or raise max_payload (in a JWT, the payload limit).
+- text: [maximum subscriptions exceeded]
+  cause: The connection has reached its limit of subscriptions.
+  mend: Unsubscribe what is unused, or raise max_subscriptions of the server or account (in a JWT, subs).
+- text: [too many tokens, number of tokens limit]
+  common: true
+  cause: The subject has more tokens than the server admits in a subscription.
+  mend: Shorten the subject, or raise max_sub_tokens.
+- text: [publish with reply of, publish violation - reply]
+  cause: The reply subject has a prefix that the server reserves, such as $JS.ACK. No grant allows that.
+  mend: When you forward a received message, clear its reply subject.
+- text: [invalid subject, invalid publish subject, bad_subject, badsubject, invalidsubject, invalid queue name, nats_invalid_subject]
+  cause: The subject or queue name is invalid. It has an empty token, a space or a misplaced wildcard.
+  mend: Print the subject that the program builds. Often a variable in it is empty.
+- text: [slow consumer detected]
+  cause: The client reads slower than the server sends, so the server may close its connection.
+  mend: Read faster or share the load in a queue group, or raise write_deadline and max_pending.
+- text: [slow consumer, slowconsumer, slow_consumer]
+  cause: The handler is slower than the messages arrive, so the client drops some.
+  mend: Make it faster, share the load in a queue group, or raise the subscription's pending limits.
+- text: [stale connection, stale client connection, staleconnection, stale_connection]
+  cause: One side did not answer the other's pings, because the computer slept, the process was blocked or the network was down.
+  mend: Clients reconnect by themselves. If it happens often, raise ping_interval or ping_max.
+- text: [import not authorized]
+  cause: The other account does not export this subject to the importing account.
+  mend: Add the export, or add the account to it. A private export in a JWT needs an activation token.
+- text: [system privileges, system account has, no results received]
+  topic: absent
+  cause: Only users of the system account get answers on $SYS subjects.
+  mend: Log in as a user of the system account (system_account).
+
+- text: &nobody [no responders, noresponders, no_responders, "natserror: 503"]
+  when: '(\b|double|_)ack(sync|ack)?\b'
+  topic: absent
+  rank: 4
+  cause: Nobody receives the acknowledgement. Importing the JetStream API from another account does not import acknowledgements.
+  mend: Export the service $JS.ACK.> from the stream's account, and import it without a prefix.
+  also:
+  - [The consumer was deleted., Check with nats consumer info.]
+- text: *nobody
+  when: '\$sys\.|nats server '
+  topic: absent
+  rank: 4
+  cause: Only users of the system account get answers on most $SYS subjects.
+  mend: Log in as a user of the system account (system_account).
+- text: *nobody
+  when: '^(js publish|kv put|kv del) '
+  topic: absent
+  rank: 4
+  cause: No stream of this account takes {subject}.
+  mend: Compare it with the subjects of the stream (nats stream info), or create the stream.
+  also:
+  - &off [JetStream is off in the whole server or in the account., Enable jetstream in both.]
+  - [The stream is in another account or domain., "Export and import the subject as a service, or set the domain in the client."]
+- text: *nobody
+  when: 'domain'
+  topic: absent
+  rank: 4
+  cause: No server that the client can reach has this JetStream domain.
+  mend: Use the domain from the jetstream block of the server that has the stream, and check that the leaf node is connected.
+  also: [*off]
+- text: *nobody
+  when: '^(js|kv|object|stream|consumer?|account) |js\.(\w+\.)?api|jetstream|streams'
+  topic: absent
+  rank: 4
+  cause: No JetStream answers. It is off in the server, or it is in another domain.
+  mend: Enable jetstream in the server, or set the domain in the client (--js-domain).
+  also:
+  - [The stream is in another account., "Export $JS.API.> there, import it here, and set the import's prefix in the client."]
+  - ["The consumer or stream does not exist, or a direct get lacks allow_direct.", Check with nats stream info and nats consumer ls.]
+- text: *nobody
+  when: 'account|import'
+  topic: absent
+  rank: 4
+  cause: Accounts do not see each other, and {subject} is not imported.
+  mend: &share Export {subject} as a service from the service's account, and import it in the client's. Ask under the imported name.
+  also:
+  - [No service runs at all., &run "Start the service, and check that it may subscribe to exactly this subject."]
+  - &leaf ["At a leaf node: the user of the leaf node connection may not publish {subject} at the hub.",
+    Grant it to that user and check deny_exports of the remote.]
+- text: *nobody
+  codes: [503]
+  topic: absent
+  rank: 5
+  cause: The request was allowed, but nobody subscribes to {subject}.
+  mend: *run
+  also:
+  - [The service is in another account that does not export it., *share]
+  - *leaf
+
+- text: [no such host, enotfound, eai_again, getaddrinfo, unknownhost, name or service not known, in name resolution, server misbehaving]
+  common: true
+  cause: The host name of the server cannot be resolved from here.
+  mend: Check the name in the URL and DNS. A name inside Kubernetes or Docker works only there.
+- text: [info not received, attempted to connect to, "expected 'info'", unknown protocol operation]
+  cause: What listens on this port is not the client port of a NATS server.
+  mend: Use the client port, by default 4222, not the one for monitoring, routes or leaf nodes. WebSocket needs a ws:// URL.
+- text: [no servers available, no server available, noserverserror, nats_no_server, connection refused, connection_refused, econnrefused,
+    unable to connect to nats, connect call failed, no route to host, network is unreachable]
+  common: true
+  rank: 11
+  cause: No NATS server can be reached at this address and port.
+  mend: Check that the server runs, and compare the URL with the port that it prints at its start.
+- text: [timeout, timed out, etimedout]
+  when: 'i/o timeout|dial |etimedout|^\s+[^;(]*connect\w*\([^;]*$'
+  common: true
+  rank: 11
+  cause: No NATS server greeted the client at this address in time.
+  mend: Check the URL, the port and firewalls. The monitoring and WebSocket ports send no greeting.
+  also:
+  - [The server waits for TLS first (handshake_first)., "Set that in the client too (--tlsfirst, nats.TLSHandshakeFirst)."]
+- text: [connection closed, closed connection, connectionclosed, connection_closed, connection draining, outbound buffer limit,
+    connection reset, broken pipe, ": eof", unexpected eof, lame duck]
+  pattern: ^eof$
+  common: true
+  rank: 15
+  cause: The connection was closed, by the program itself (close, drain), by the server or by the network.
+  mend: Look for an earlier error in the client and in the server log, and check the reconnect options.
+- text: [not found, nats_not_found, notfounderror]
+  when: '^(js|kv|object|stream|consumer?) |nats_not_found|nats\.js\.errors'
+  rank: 12
+  cause: JetStream answered that {store}, or the consumer, key or message in it, does not exist.
+  mend: Check the names, and the client's account and domain. Create what is missing.

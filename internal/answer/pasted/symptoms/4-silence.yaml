@@ -1,0 +1,71 @@
+# Texts that do not say which subject is concerned.
+decision: unreachable reply
+rows:
+- text: [permissions violation, permissions_violation, permissionviolation, publish violation, subscription violation, nats_not_permitted]
+  pattern: '(?:^|[-:(] ?|\d )not permitted'
+  decision: deny
+  rank: 10
+  grants: true
+  cause: The server refused a publish or a subscription. The text does not say which.
+  mend: &grant "{grant}"
+- text: [redeliver, again and again, delivered again]
+  decision: deny
+  common: true
+  rank: 13
+  cause: Messages come again if the user may not publish their acknowledgements. The ack call reports no error then.
+  mend: Grant publishing to $JS.ACK.<stream>.<consumer>.> and look for "Publish Violation" in the server log.
+  also:
+  - [The handler takes longer than ack_wait., Raise ack_wait or report progress.]
+- text: &silence [timeout, timed out, deadline exceeded, no update, no message, no answer, no reply, no response, no heartbeat, nothing,
+    heartbeats missed, missed server heartbeat, consumer not active, " 0 messages", hangs]
+  when: '^subscribe .*(account|import|leaf|hub)'
+  decision: not NATS permissions
+  common: true
+  rank: 13
+  cause: Messages on {subject} do not cross from the publisher's account or server.
+  mend: Export the subject as a stream and import it. At a leaf node, check deny_imports and the permissions of its user.
+- text: *silence
+  when: '^(subscribe|publish) '
+  decision: deny
+  common: true
+  rank: 13
+  grants: true
+  cause: The user may lack the grant for {subject}. Clients report that only to their error handler.
+  mend: *grant
+  also:
+  - [A deny withholds some messages of a wildcard subscription without any error., Narrow the deny.]
+  - [Nobody is at the other end in this account., "Check the subject, and the export and import between accounts."]
+- text: *silence
+  when: '^(kv (watch|ls|history)|object (get|ls|watch)|js subscribe) .*(account|import)'
+  common: true
+  rank: 13
+  cause: The consumer delivers to an inbox in the stream's account, which a client in another account cannot hear.
+  mend: Export a delivery prefix such as deliver.app.> as a stream, import it, and set it as the client's inbox prefix.
+- text: *silence
+  when: '^(consume|js pull|stream read) .*(account|import)'
+  common: true
+  rank: 13
+  cause: A pull has many answers, and a service import passes only one to the client's inbox by default.
+  mend: "Give the export of $JS.API.> response_type: stream, and import $JS.ACK.> too."
+  also:
+  - [&inbox "The client may not hear the answer: it uses another inbox prefix than its credential admits.", &prefix "{prefix}"]
+- text: *silence
+  when: '^(js|kv|object|stream|consumer?|account) '
+  common: true
+  rank: 13
+  grants: true
+  cause: *inbox
+  mend: *prefix
+  also:
+  - &refused [The request was refused and the program hides that error., *grant]
+  - ["JetStream gave no answer in time, or had no message to deliver.", Check the stream and its domain or wait longer.]
+- text: *silence
+  common: true
+  rank: 14
+  grants: true
+  cause: *inbox
+  mend: *prefix
+  also:
+  - *refused
+  - [The service gets the request but may not answer., "Give the service's user allow_responses: true."]
+  - [The service is there but gives no answer in time., Read its log or raise the timeout.]
