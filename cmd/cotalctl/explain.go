@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"regexp"
@@ -19,24 +20,27 @@ const maxPastedBytes = 16 << 20
 type explainCmd struct {
 	What []string `arg:"" optional:"" help:"An error (- is standard input), a call, a .creds file, a code or a page. Default: piped text, else a list of pages." placeholder:"ERROR|CALL|FILE|CODE|PAGE"`
 
-	Tried       string   `help:"The call that ended in the error, such as 'kv get BUCKET KEY'." placeholder:"CALL"`
-	Creds       string   `help:"Credential of the user who makes the call." placeholder:"FILE"`
-	User        string   `help:"Name of that user among the files of --in." placeholder:"NAME"`
-	In          []string `help:"Server configuration, nsc store, policy or directory with the user or its account; repeatable." placeholder:"PATH" sep:"none"`
-	Queue       string   `help:"Queue group of the subscription." placeholder:"NAME"`
-	InboxPrefix string   `help:"Inbox prefix that the client sets. Default: the one that the user may hear." placeholder:"PREFIX"`
+	Tried       string            `help:"The call that ended in the error, such as 'kv get BUCKET KEY'." placeholder:"CALL"`
+	Creds       string            `help:"Credential of the user who makes the call." placeholder:"FILE"`
+	User        string            `help:"Name of that user among the files of --in." placeholder:"NAME"`
+	In          []string          `help:"Server configuration, nsc store, policy or directory with the user or its account; repeatable." placeholder:"PATH" sep:"none"`
+	Set         map[string]string `help:"Parameter, where --user names a profile; repeatable." placeholder:"k=v" mapsep:"none"`
+	Client      string            `help:"Client that makes the call: go, go-legacy, cli or js. Default: go." placeholder:"NAME"`
+	Queue       string            `help:"Queue group of the subscription." placeholder:"NAME"`
+	InboxPrefix string            `help:"Inbox prefix that the client sets. Default: the one that the user may hear." placeholder:"PREFIX"`
 	borderFlags
 	Live   bool   `help:"Log in with --creds and compare the server's view with the files. The call is not made."`
 	Server string `help:"Server URLs for --live." placeholder:"URL[,URL…]"`
 	timeoutFlag
 	tlsFlags
-	dirFlag
+	siteFlags
 	outputFlag
 }
 
 // Help is the example under the flags.
 func (explainCmd) Help() string {
-	return examples("cotalctl explain A001", "cotalctl explain contract-format")
+	return examples("cotalctl explain timeout --tried 'kv get sessions alice.cart'", "cotalctl explain kv get sessions alice.cart",
+		"cotalctl explain alice.creds", "cotalctl explain A001", "cotalctl explain contract-format")
 }
 
 // Run finds out what kind of thing the words are.
@@ -45,9 +49,31 @@ func (c *explainCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	switch text := strings.Join(c.What, " "); {
+	text := strings.Join(c.What, " ")
+	switch words := c.callWords(); {
 	case a.given["from"] || a.given["to"]:
 		return c.explainBorder(a)
+	case words != nil:
+		return c.explainCall(a, words)
+	case len(c.What) == 1 && c.Creds == "" && pages.Cited(text) == nil && isCredential(text):
+		c.Creds = text
+		return c.explainUser(a)
+	case c.namesUser() && c.Tried != "": // the user's permissions tell more than the error
+		return c.explainCall(a, strings.Fields(c.Tried))
+	case c.namesUser() && text == "":
+		return c.explainUser(a)
+	case c.namesUser():
+		return exit.Usage(errors.New("--creds and --user need a call, and these words are not one"),
+			"for an error add --tried CALL, for a refused login leave the words out; cotalctl explain explain lists the calls")
+	}
+	return c.explainText(a, pages, text)
+}
+
+// explainText prints pages or explains an error.
+func (c *explainCmd) explainText(a *app, pages manual.Manual, text string) error {
+	switch err := refuseFlags(a, "a page or an error", userFlags...); {
+	case err != nil:
+		return err
 	case text == source.StdinPath || len(c.What) == 0 && piped(a.stdin):
 		return c.explainInput(a, pages)
 	case c.Tried == "" && c.namesPages(pages):

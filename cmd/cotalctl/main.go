@@ -100,7 +100,7 @@ type cli struct {
 	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
 	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`
 	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
-	Explain     explainCmd     `cmd:"" help:"Print the page of a rule or check by its code, or another page of the documentation."`
+	Explain     explainCmd     `cmd:"" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
 	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal v0.5 §12 on an embedded broker."`
 	VersionFlag versionFlag    `name:"version" help:"Print the version."`

@@ -22,6 +22,7 @@ const (
 	UnreachableReply Verdict = "unreachable reply"
 	LoginRefused     Verdict = "login refused"
 	NotPermissions   Verdict = "not NATS permissions"
+	NotKnown         Verdict = "not known" // no user was named, or no file tells its permissions
 )
 
 // Decision says why a call works or fails, and what to do.

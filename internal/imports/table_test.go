@@ -226,6 +226,11 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
 	},
+	"internal/answer/ask": {
+		may: []string{"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
+			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/subject", jwt, natsGo},
+		never: map[string]string{opa: whyNoOPA},
+	},
 	"internal/apply/conf": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
 			"internal/exit", "internal/greeting", "internal/natsconf", "internal/provision", "internal/show", "internal/source",
@@ -323,6 +328,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
+		"internal/answer/ask",
 		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
 		"internal/answer/site", "internal/answer/who",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",

@@ -1,0 +1,187 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/ask"
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// userFlags are the flags of explain that only a question about a user has.
+var userFlags = []string{"creds", "user", "in", "set", "live", "server"}
+
+func (c *explainCmd) namesUser() bool { return c.Creds != "" || c.User != "" }
+
+var failureWords = regexp.MustCompile(`(?i) (time ?out|timed out|failed|error|unavailable|violation|denied|not found)( |$)|: `)
+
+// callWords returns the words of a call, which may be given as one argument. Errors such as "request timed out" begin like one.
+func (c *explainCmd) callWords() []string {
+	words := c.What
+	if len(words) == 1 {
+		words = strings.Fields(words[0])
+	}
+	if op, _ := calls.Split(words); op == "" || c.Tried != "" || !c.namesUser() && failureWords.MatchString(strings.Join(words, " ")) {
+		return nil
+	}
+	return words
+}
+
+// isCredential reports whether a word names the file of a user, even one that is missing.
+func isCredential(word string) bool {
+	data, err := source.ReadFile(word)
+	return bytes.Contains(data, []byte("-----BEGIN NATS USER JWT")) ||
+		(err == nil || !strings.Contains(word, " ")) && (strings.HasSuffix(word, ".creds") || strings.HasSuffix(word, ".jwt"))
+}
+
+var clientNames = map[string]calls.Client{"": "", "go": calls.Go, "go-legacy": calls.GoLegacy, "cli": calls.CLI, "js": calls.JS}
+
+func (c *explainCmd) parseCall(words []string) (call calls.Call, err error) {
+	if call, err = calls.Parse(words); err != nil {
+		return call, err
+	}
+	client, known := clientNames[c.Client]
+	_, badQueue := subject.Parse(c.Queue)
+	prefix, badPrefix := subject.Parse(cmp.Or(c.InboxPrefix, subject.Inbox))
+	switch {
+	case !known:
+		err = fmt.Errorf("--client: got %q, want go, go-legacy, cli or js", c.Client)
+	case c.Queue != "" && (call.Op != "subscribe" || call.Queue != ""):
+		err = errors.New("--queue goes only with subscribe SUBJECT")
+	case c.Queue != "" && badQueue != nil:
+		err = fmt.Errorf("--queue: %w", badQueue)
+	case badPrefix != nil || !prefix.IsLiteral():
+		err = fmt.Errorf("--inbox-prefix: got %q, want a subject without wildcards", c.InboxPrefix)
+	}
+	call.Client, call.Queue, call.Inbox = client, cmp.Or(c.Queue, call.Queue), c.InboxPrefix
+	return call, err
+}
+
+// explainCall says what a call needs, and whether the user has it if one is named.
+func (c *explainCmd) explainCall(a *app, words []string) error {
+	call, err := c.parseCall(words)
+	if err != nil {
+		return exit.Usage(err, "cotalctl explain explain lists the calls")
+	}
+	if !c.namesUser() {
+		if err := refuseFlags(a, "a call without --creds or --user", userFlags...); err != nil {
+			return err
+		}
+		return c.printNeeds(a, call)
+	}
+	u, err := c.asked(a)
+	if err != nil {
+		return err
+	}
+	d := u.Decide(call)
+	return cmp.Or(a.decide(d, c.json()), questionExit(u, d))
+}
+
+func (c *explainCmd) printNeeds(a *app, call calls.Call) error {
+	d, s := ask.Needs(call), a.screen()
+	if c.json() {
+		return a.decide(d, true)
+	}
+	var needs []string
+	for _, n := range d.WouldNeed {
+		needs = append(needs, n.String())
+	}
+	s.Line(answer.Bold, call.String())
+	s.Field("needs", needs...)
+	s.Field("note", strings.Split(d.Cause, "\n")...)
+	s.Field("do", strings.Split(d.Mend, "\n")...)
+	return nil
+}
+
+// explainUser says who a user is and whether it can log in.
+func (c *explainCmd) explainUser(a *app) error {
+	if err := refuseFlags(a, "a user without a call", "queue", "client", "tried"); err != nil {
+		return err
+	}
+	u, err := c.asked(a)
+	if err != nil {
+		return err
+	}
+	d := u.Describe()
+	if c.json() {
+		err = writeJSON(a.stdout, d)
+	} else {
+		d.Write(a.screen())
+	}
+	return cmp.Or(err, questionExit(u, d.Decision))
+}
+
+func questionExit(u *ask.User, d answer.Decision) error {
+	switch {
+	case u.Incomplete() || d.Verdict == answer.NotKnown:
+		return exit.Failed(errors.New("the answer is partial"), "")
+	case d.Verdict != answer.Allow:
+		return exit.ErrFindings
+	}
+	return nil
+}
+
+// asked finds the user that the flags name. For a file with another user's seed it prints the answer and returns exit.ErrFindings.
+func (c *explainCmd) asked(a *app) (*ask.User, error) {
+	if c.Creds == "" {
+		if err := refuseFlags(a, "--user: a login needs --creds", "live", "server"); err != nil {
+			return nil, err
+		}
+		s, err := c.open(a, c.In...)
+		if err != nil {
+			return nil, err
+		}
+		return ask.Named(s, c.User, c.Set)
+	}
+	if err := refuseFlags(a, "a credential file", "user", "set"); err != nil {
+		return nil, err
+	}
+	if c.Live != (c.Server != "") {
+		return nil, exit.Usage(errors.New("--live and --server go together"), "write --live --server URL")
+	}
+	data, err := source.ReadFile(c.Creds)
+	if err != nil {
+		return nil, err
+	}
+	if d, ok := ask.Unusable(c.Creds, data); ok {
+		return nil, cmp.Or[error](a.decide(d, c.json()), exit.ErrFindings)
+	}
+	s, err := c.open(a, append([]string{c.Creds}, c.In...)...)
+	if err != nil {
+		return nil, err
+	}
+	u, err := ask.OfFile(s, c.Creds)
+	if err == nil && c.Live {
+		err = c.consult(a, u)
+	}
+	return u, err
+}
+
+func (c *explainCmd) consult(a *app, u *ask.User) error {
+	user, line, err := connect.File(c.Creds)
+	if err != nil {
+		return err
+	}
+	tls, err := c.options()
+	if err != nil {
+		return err
+	}
+	wait := c.Timeout.duration()
+	opts := slices.Concat(user, tls, []nats.Option{nats.NoReconnect(), nats.Timeout(wait), connect.Quiet(), connect.Reach(wait)})
+	if err := u.Consult(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) }, c.InboxPrefix, wait); err != nil {
+		return connect.NotConnected("connect to "+connect.Redacted(c.Server), err, line, 0)
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package ask
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Description is the decision about a login, with who the user is.
+type Description struct {
+	answer.Decision
+	User Identity `json:"user"`
+}
+
+// Identity says who a user is and what it may do. Its texts hold no secrets and no control characters.
+type Identity struct {
+	Name    string   `json:"name"`
+	Account string   `json:"account"`
+	Key     string   `json:"key"`
+	Expires string   `json:"expires"` // RFC 3339, "never", or "" for a user without a JWT
+	Inbox   string   `json:"inbox_prefix"`
+	May     []string `json:"may"`
+}
+
+// Describe says who the user is, what it may do and whether a server takes it now.
+func (u *User) Describe() Description {
+	d, inbox := u.login(), u.inbox()
+	d.Op, d.Subject = "connect", u.Called
+	id := Identity{Name: answer.Clean(u.Called), Account: answer.Clean(u.AccountName), Inbox: answer.Clean(inbox), May: []string{}}
+	if u.JWT != nil {
+		id.Key, id.Expires = u.JWT.Subject, "never"
+		if u.JWT.Expires != 0 {
+			id.Expires = time.Unix(u.JWT.Expires, 0).UTC().Format(time.RFC3339)
+		}
+	}
+	if may := u.powers(); may != nil {
+		for _, line := range inWords(may, inbox) {
+			id.May = append(id.May, answer.Clean(line))
+		}
+	}
+	if d.Verdict == answer.Allow {
+		d.Cause = cmp.Or(d.Cause, "nothing in the files keeps a server from taking it now")
+		switch inbox {
+		case "":
+			d.Mend = "If it makes requests, let it subscribe to an inbox: none of its entries looks like one."
+		case subject.Inbox:
+			d.Mend = "Nothing."
+		default:
+			d.Mend = setInbox(inbox)
+		}
+	}
+	return Description{d.Document(), id}
+}
+
+// Write prints the description.
+func (d Description) Write(s answer.Screen) {
+	style := answer.Bad
+	if d.Verdict == answer.Allow {
+		style = answer.Good
+	}
+	s.Line(style, string(d.Verdict)+": connect as "+d.User.Name)
+	s.Field("why", strings.Split(d.Cause, "\n")...)
+	s.Field("account", d.User.Account)
+	s.Field("key", d.User.Key)
+	s.Field("expires", d.User.Expires)
+	s.Field("access", d.User.May...)
+	s.Field("inbox", d.User.Inbox)
+	s.Field("partial", d.Partial...)
+	s.Field("do", strings.Split(d.Mend, "\n")...)
+}

@@ -1,0 +1,148 @@
+package ask
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// view is what a server said about a user.
+type view struct {
+	refusal string            // of the login
+	silence string            // why it did not tell the permissions
+	may     *inventory.Powers // nil if it did not tell
+	remark  string            // how they compare with the files
+}
+
+var loginError = regexp.MustCompile(`(?i)authorization violation|authentication (expired|revoked)|maximum [a-z ]+ exceeded`)
+
+// Consult logs in and asks the server for the user's permissions, which then decide in place of the files. It publishes nothing else.
+func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inbox string, wait time.Duration) error {
+	nc, err := connect.Interruptible(ctx, dial)
+	if err != nil && loginError.MatchString(err.Error()) {
+		u.live = &view{refusal: loginError.FindString(err.Error())}
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer nc.Close()
+	limited, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	may, err := userInfo(limited, nc, appendNew(nil, u.inbox(), inbox, subject.Inbox))
+	if err != nil {
+		u.live = &view{silence: "the server did not tell the permissions: " + err.Error()}
+		return ctx.Err()
+	}
+	u.live = &view{may: may, remark: "the permissions are those that the server told"}
+	if u.Known() {
+		may.LongAcks, may.NoJetStream, u.live.remark = u.May.LongAcks, u.May.NoJetStream, compare(u.May, may)
+	}
+	return nil
+}
+
+// listen subscribes below the first of the prefixes that the server admits.
+func listen(ctx context.Context, nc *nats.Conn, prefixes []string) (*nats.Subscription, error) {
+	for _, prefix := range slices.DeleteFunc(prefixes, func(p string) bool { return p == "" }) {
+		inbox := prefix + strings.TrimPrefix(nats.NewInbox(), subject.Inbox) + ".info"
+		sub, err := nc.SubscribeSync(inbox)
+		if err = cmp.Or(err, nc.FlushWithContext(ctx)); err != nil || !refused(nc, inbox) {
+			return sub, err
+		}
+	}
+	return nil, errors.New("the user may not hear the answer; name its prefix with --inbox-prefix")
+}
+
+func refused(nc *nats.Conn, subj string) bool {
+	return nc.LastError() != nil && strings.Contains(nc.LastError().Error(), subj)
+}
+
+func userInfo(ctx context.Context, nc *nats.Conn, prefixes []string) (*inventory.Powers, error) {
+	sub, err := listen(ctx, nc, prefixes)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(nc.PublishRequest(doctor.SubjectUserInfo, sub.Subject, nil), nc.FlushWithContext(ctx)); err != nil {
+		return nil, err
+	}
+	if refused(nc, doctor.SubjectUserInfo) {
+		return nil, errors.New("the user may not publish to " + doctor.SubjectUserInfo)
+	}
+	msg, err := sub.NextMsgWithContext(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("no answer to %s: %w", doctor.SubjectUserInfo, err)
+	}
+	var info struct {
+		Data struct {
+			Account     string
+			Permissions struct {
+				Publish, Subscribe jwt.Permission
+				Responses          *jwt.ResponsePermission
+			}
+		}
+	}
+	if json.Unmarshal(msg.Data, &info) != nil || info.Data.Account == "" {
+		return nil, errors.New("the answer to " + doctor.SubjectUserInfo + " describes no user")
+	}
+	p := info.Data.Permissions
+	for _, list := range []jwt.StringList{p.Publish.Allow, p.Publish.Deny, p.Subscribe.Allow, p.Subscribe.Deny} {
+		slices.Sort(list) // the server lists them in any order
+	}
+	return inventory.NewPowers(jwt.Permissions{Pub: p.Publish, Sub: p.Subscribe, Resp: p.Responses}), nil
+}
+
+// entries lists all permissions as sorted text.
+func entries(may *inventory.Powers) (list []string) {
+	for g := range may.Written() {
+		list = append(list, map[bool]string{true: "deny "}[g.Deny]+g.Dir.Verb()+" "+g.String())
+	}
+	if may.Responses {
+		list = append(list, "allow_responses")
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
+}
+
+func compare(files, server *inventory.Powers) string {
+	only := func(where string, these, others []string) string {
+		if these = slices.DeleteFunc(these, func(e string) bool { return slices.Contains(others, e) }); len(these) == 0 {
+			return ""
+		}
+		return "only " + where + ": " + describe.Some(these, 8)
+	}
+	differences := lines(only("on the server", entries(server), entries(files)), only("in the files", entries(files), entries(server)))
+	if differences == "" {
+		return "the server has the same permissions as the files"
+	}
+	return lines("the server has other permissions than the files, and this answer follows the server", differences)
+}
+
+// correct puts what the server did with the login above what the files predict.
+func (v *view) correct(refusals []answer.Other, remarks string) ([]answer.Other, string) {
+	said := "the server refused the login: " + v.refusal
+	switch {
+	case v.refusal == "" && refusals == nil:
+		return nil, lines("the server took the login", v.remark, remarks)
+	case v.refusal == "":
+		return nil, lines("the server took the login, although the files say: "+refusals[0].Cause, v.remark, remarks)
+	case refusals == nil:
+		return []answer.Other{{Cause: said,
+			Mend: "Add --in with the server's configuration and the account's newest JWT, or read the log of nats-server -D."}}, remarks
+	}
+	return refusals, lines(said, remarks)
+}

@@ -1,0 +1,121 @@
+package ask
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+// defaultConnectLine is the longest CONNECT that a server takes unless it is configured otherwise.
+const defaultConnectLine = 4096
+
+const issueAgain = "Issue the credential again."
+
+// loginMends replaces the advice of the checks, which is for an auditor, by advice for somebody who wants to log in.
+var loginMends = map[string]string{
+	"A031": "Issue the credential again with a later expiry.",
+	"A035": "Wait until it is valid, or change that limit and sign the user or account again.",
+	"A047": "If the user is to come back, issue a credential with a new key.",
+	"A052": "Sign it again with a key that its account or operator lists.",
+	"A058": "Issue the credential again without bearer_token.",
+}
+
+// Unusable explains a .creds file whose seed cannot sign for its JWT. It reports false for any other content.
+func Unusable(name string, data []byte) (answer.Decision, bool) {
+	var bad *mint.CredsError
+	if _, err := mint.ReadCreds(data); !errors.As(err, &bad) || bad.Fault != mint.FaultMismatch {
+		return answer.Decision{}, false
+	}
+	token, _ := jwt.ParseDecoratedJWT(data)
+	claims, err := jwt.DecodeUserClaims(token)
+	return answer.Decision{Op: "connect", Subject: name, Verdict: answer.LoginRefused,
+		Cause: "the seed in the file belongs to another user than its JWT", Mend: issueAgain}, err == nil && !claims.BearerToken
+}
+
+// obstacles returns why a server refuses the login now, and the limits that refuse only some clients.
+func (u *User) obstacles() (refusals []answer.Other, limits []string) {
+	if !u.Admits(jwt.ConnectionTypeStandard) {
+		limits = []string{"can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}
+	}
+	if u.JWT == nil {
+		return nil, limits
+	}
+	ctx := checks.Context{Estate: u.Site.Estate, Now: u.Site.Now}
+	hits := ctx.Run(u.User.User)
+	if u.Account != nil {
+		hits = append(hits, slices.DeleteFunc(ctx.Run(u.Account), func(h checks.Hit) bool { return !h.LocksOut })...)
+	}
+	for _, h := range hits {
+		says := strings.TrimPrefix(h.Says, "cannot log in: ")
+		if strings.HasPrefix(says, "is signed") {
+			says = "its account " + says
+		}
+		if h.Ended || h.LocksOut {
+			refusals = append(refusals, answer.Other{Cause: says + " [" + h.Code + "]", Mend: cmp.Or(loginMends[h.Code], h.Fix)})
+		} else if h.Code == "A035" || h.Code == "A058" {
+			limits = appendNew(limits, says)
+		}
+	}
+	if len(u.Servers) == 0 && len(u.Site.Estate.Servers) > 0 {
+		refusals = append(refusals, answer.Other{Cause: "none of the given server configurations trusts the operator of its account",
+			Mend: "Use a credential that was issued for this server."})
+	}
+	if u.Limits.ProxyRequired || u.JWT.ProxyRequired {
+		limits = append(limits, "can log in only through a trusted proxy")
+	}
+	return refusals, limits
+}
+
+// login decides whether a server takes the user now. The cause of an Allow holds only remarks.
+func (u *User) login() answer.Decision {
+	refusals, limits := u.obstacles()
+	d := answer.Decision{Verdict: answer.Allow, Cause: lines(limits...), Partial: slices.Concat(u.Site.Partial, u.notLookedAt())}
+	if u.live != nil {
+		refusals, d.Cause = u.live.correct(refusals, d.Cause)
+	}
+	switch {
+	case len(refusals) > 0:
+		var causes, mends []string
+		for _, r := range refusals {
+			causes, mends = append(causes, r.Cause), appendNew(mends, r.Mend)
+		}
+		d.Verdict, d.Cause, d.Mend = answer.LoginRefused, lines(append(causes, d.Cause)...), lines(mends...)
+	case u.powers() == nil && u.JWT == nil:
+		d.Verdict, d.Cause = answer.NotKnown, "the permissions of "+u.Called+" depend on a variable that is not set"
+		d.Mend = "Set the variables that the server is started with."
+	case u.powers() == nil:
+		d.Verdict, d.Cause = answer.NotKnown, lines("the permissions are not in this credential: its account's JWT holds them", d.Cause)
+		d.Mend = "Add --in with the account's JWT or its nsc store, --dir with its space directory, or --live --server URL."
+	}
+	return d
+}
+
+func (u *User) notLookedAt() (notes []string) {
+	if u.live != nil && u.live.silence != "" {
+		return []string{u.live.silence}
+	}
+	if u.JWT == nil || u.live != nil && u.live.refusal == "" {
+		return nil
+	}
+	if u.Account == nil {
+		notes = []string{"not looked at: the account's JWT (revocations, signing keys, default permissions, limits); give it with --in"}
+	}
+	if n := mint.ConnectBytes(u.Size, ""); n > defaultConnectLine && len(u.Servers) == 0 {
+		notes = append(notes, fmt.Sprintf("not looked at: the server's max_control_line; the default of %d refuses this CONNECT of %d bytes",
+			defaultConnectLine, n))
+	}
+	return notes
+}
+
+// Incomplete reports whether a file or a server that was named could not be read.
+func (u *User) Incomplete() bool {
+	return len(u.Site.Partial) > 0 || u.live != nil && u.live.silence != ""
+}

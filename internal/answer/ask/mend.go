@@ -1,0 +1,154 @@
+package ask
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// change is what makes a call work.
+type change struct {
+	add    []answer.Need
+	remove []subject.Grant
+}
+
+// changeFor adds nothing to a direction without an allow list, because the first entry would refuse everything else.
+// The exception is a direction that only "deny >" closes: without that deny it would admit everything.
+func changeFor(may *inventory.Powers, found []finding) (c change) {
+	for _, f := range found {
+		if !f.Optional {
+			c.remove = appendNew(c.remove, f.denies...)
+		}
+		if f.unlisted || slices.ContainsFunc(f.denies, func(g subject.Grant) bool { return g.String() == ">" && may.List(g.Dir).Open() }) {
+			c.add = append(c.add, f.Need)
+		}
+	}
+	return c
+}
+
+// mend says what to change, in the terms of the place that the user's permissions come from.
+func (u *User) mend(call calls.Call, found []finding) (text string) {
+	if slices.ContainsFunc(found, func(f finding) bool { return f.never != "" }) {
+		return "Use another subject or queue: no permission admits this one."
+	}
+	deaf := func(f finding) bool { return f.inbox && !f.met() }
+	if own := u.inbox(); own != "" && own != call.Inbox && slices.ContainsFunc(found, deaf) {
+		text, call.Inbox = setInbox(own), own
+		found = u.judge(call)
+	}
+	if !slices.ContainsFunc(found, func(f finding) bool { return !f.met() && !f.Optional }) {
+		return text
+	}
+	switch c := changeFor(u.powers(), found); {
+	case u.Profile != "":
+		return lines(u.removals(c), u.policyMend(call, c), text)
+	case u.JWT != nil:
+		return lines(u.removals(c), u.nscMend(c), text)
+	default:
+		return lines(u.removals(c), u.configMend(c), text)
+	}
+}
+
+func (u *User) removals(c change) (text string) {
+	for _, g := range c.remove {
+		what := u.entry(g).String()
+		if at, ok := u.Places[g]; ok {
+			what += " at " + at.String()
+		}
+		text = lines(text, "Narrow or remove "+what+"; without it, all that it refuses is left to the allow list.")
+	}
+	return text
+}
+
+func pasteable(head string, body []string) string {
+	if len(body) == 0 {
+		return ""
+	}
+	return head + "\n  " + strings.Join(body, "\n  ")
+}
+
+func (u *User) policyMend(call calls.Call, c change) string {
+	if policy := call.Policy(); c.add != nil && policy != nil && (u.Site.Contract == nil || u.Site.Contract.IsPolicy()) {
+		return pasteable("Add to profile "+u.Profile+" (as a list, if it has that key), then run cotalctl apply:", policy)
+	}
+	return pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add))
+}
+
+func (u *User) configMend(c change) string {
+	at := u.At
+	for g := range u.powers().Written() { // the lists may be in a variable or in default_permissions
+		if place, ok := u.Places[g]; ok {
+			at = place
+			break
+		}
+	}
+	return cmp.Or(pasteable("Add to the allow lists at "+at.String()+", then reload the server:", calls.Config(c.add)), "Then reload the server.")
+}
+
+func (u *User) nscMend(c change) string {
+	account := ""
+	if u.Account != nil {
+		account = " -a " + quote(u.Account.Label)
+	}
+	user := account + " -n " + quote(u.Label)
+	head, edit, last := "With nsc, then give the client the new credential:", "nsc edit user"+user, "nsc generate creds"+user
+	switch {
+	case u.Scope != nil || !u.Known():
+		head, last = "With nsc, for all users of its signing key:", "nsc push"+account
+		edit = "nsc edit signing-key" + account + " --sk " + u.JWT.Issuer
+	case u.Account != nil && u.Account.Defaults != nil && slices.Equal(entries(u.May), entries(u.Account.Defaults)):
+		head, last = "With nsc, for all users with the account's default permissions:", "nsc push"+account
+		edit = "nsc edit account -n " + quote(u.Account.Label)
+	}
+	var commands []string
+	for _, flags := range nscFlags(u.powers(), c) {
+		if flags != "" {
+			commands = append(commands, edit+flags)
+		}
+	}
+	return pasteable(head, append(commands, last))
+}
+
+// nscFlags returns the flags of two commands. --rm takes a subject out of all four lists, so the second puts back what is to stay.
+func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
+	removed := texts(c.remove)
+	for _, text := range appendNew(nil, removed...) {
+		flags[0] += nscFlag("rm", text)
+	}
+	for g := range may.Written() {
+		if slices.Contains(removed, g.String()) && !slices.Contains(c.remove, g) {
+			flags[1] += nscFlag(map[bool]string{false: "allow-", true: "deny-"}[g.Deny]+g.Dir.String(), g.String())
+		}
+	}
+	for _, n := range c.add {
+		if n.Pattern == calls.Reply {
+			flags[1] += " --allow-pub-response"
+		} else {
+			flags[1] += nscFlag("allow-"+n.Dir[:len("pub")], n.Pattern)
+		}
+	}
+	return flags
+}
+
+// nscFlag writes a flag whose value nsc reads as a line of CSV.
+func nscFlag(name, value string) string {
+	if strings.ContainsAny(value, `,"`) {
+		value = `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+	}
+	return " --" + name + " " + quote(value)
+}
+
+var shellWord = regexp.MustCompile(`^[\w.-]+$`)
+
+func quote(word string) string {
+	if shellWord.MatchString(word) {
+		return word
+	}
+	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}

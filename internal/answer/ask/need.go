@@ -1,0 +1,168 @@
+package ask
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// finding is what the user's permissions say about one grant of a call.
+type finding struct {
+	answer.Need
+	inbox    bool            // the grant is for hearing answers
+	unlisted bool            // no allow entry admits it
+	allows   []subject.Grant // that admit it
+	denies   []subject.Grant // that refuse it
+	withheld []subject.Grant // denies that filter an accepted subscription
+	never    string          // why no permission can admit it
+	remark   string
+}
+
+func (f finding) met() bool { return !f.unlisted && f.denies == nil && f.never == "" }
+
+// judge holds each grant of the call against the user's permissions.
+func (u *User) judge(call calls.Call) (found []finding) {
+	may, needs := u.powers(), call.Needs()
+	for _, need := range needs {
+		f := finding{Need: need}
+		switch pattern, queue, _ := strings.Cut(need.Pattern, " "); {
+		case pattern == calls.Reply:
+			f.tryReply(may)
+		case need.Dir == subject.Pub.Verb():
+			u.tryPublish(&f, pattern != call.Subject)
+		case pattern == call.Inbox+".>" && call.Op != "subscribe":
+			f.inbox = true
+			f.try(may.Permissions, subject.Sub, call.Inbox+".nuid.*", "") // the one subscription for all requests
+			if receivesMessages(call, needs) {
+				f.try(may.Permissions, subject.Sub, call.Inbox+".nuid", "")
+			}
+		default:
+			f.trySubscribe(may.Permissions, pattern, queue)
+		}
+		found = append(found, f)
+	}
+	return found
+}
+
+// receivesMessages reports whether the client subscribes to a second inbox, to which a consumer delivers.
+func receivesMessages(call calls.Call, needs []answer.Need) bool {
+	return call.Op != "consumer add" && call.Op != "request" && slices.ContainsFunc(needs, func(n answer.Need) bool {
+		return strings.Contains(n.Pattern, ".CONSUMER.CREATE.") || strings.Contains(n.Pattern, ".CONSUMER.MSG.NEXT.")
+	})
+}
+
+// try decides one operation. It asks the allow and the deny list apart, because a mend has to satisfy both.
+// A "*" in the text is matched only by wildcards, just like a name that the client makes up.
+func (f *finding) try(may subject.Permissions, dir subject.Dir, text, queue string) {
+	decide := func(l subject.List) subject.Decision {
+		if dir == subject.Pub {
+			return subject.Permissions{Pub: l}.CanPublish(text)
+		}
+		return subject.Permissions{Sub: l}.CanSubscribe(text, queue)
+	}
+	if d := decide(subject.List{}); !d.Allowed {
+		f.never = d.Why
+		return
+	}
+	list := may.List(dir)
+	if d := decide(subject.List{Allow: list.Allow, AllowNone: list.AllowNone}); d.Allowed {
+		f.allows = appendNew(f.allows, grants(d.By, dir, false)...)
+	} else {
+		f.unlisted = true
+	}
+	for _, e := range list.Deny {
+		if !decide(*list).Allowed && !decide(subject.List{Deny: []subject.Entry{e}}).Allowed {
+			f.denies = appendNew(f.denies, subject.Grant{Entry: e, Dir: dir, Deny: true})
+		}
+	}
+}
+
+func grants(entries []subject.Entry, dir subject.Dir, deny bool) (out []subject.Grant) {
+	for _, e := range entries {
+		out = append(out, subject.Grant{Entry: e, Dir: dir, Deny: deny})
+	}
+	return out
+}
+
+func (f *finding) trySubscribe(may subject.Permissions, pattern, queue string) {
+	if f.try(may, subject.Sub, pattern, queue); !f.met() {
+		return
+	}
+	var held []string
+	for _, g := range grants(may.Sub.Deny, subject.Sub, true) {
+		if both, ok := subject.Intersect(subject.Pattern(pattern), g.Pattern); ok && slices.Contains(may.Withheld(both.Witness(), queue), g.Entry) {
+			f.withheld, held = append(f.withheld, g), appendNew(held, string(both))
+		}
+	}
+	if held != nil {
+		f.remark = "a deny withholds the messages on " + strings.Join(held, ", ")
+	}
+}
+
+// tryPublish follows the server, which maps a subject before it checks it. byClient is false for a subject that the caller wrote.
+func (u *User) tryPublish(f *finding, byClient bool) {
+	may := u.powers()
+	if rest, ok := strings.CutPrefix(f.Pattern, "$JS."+may.Domain+".API."); ok {
+		f.Pattern, f.remark = subject.API+rest, "the server removes its own domain from the subject before it checks it"
+	}
+	text := f.Pattern
+	for _, reply := range [][2]string{{subject.Ack, "*.*.*.*.*"}, {"$JS.FC.", "*"}} {
+		if rest, ok := strings.CutPrefix(f.Pattern, reply[0]); ok && byClient {
+			if may.Responses {
+				f.remark = "allow_responses lets it answer a consumer, within its limits of number and time"
+				return
+			}
+			if may.LongAcks {
+				f.Pattern = reply[0] + cmp.Or(may.Domain, subject.NoDomain) + ".*." + rest
+			}
+			text = strings.TrimSuffix(f.Pattern, ">") + reply[1]
+		}
+	}
+	if m, ok := u.mapping(text); ok {
+		f.remark = "the account maps " + text + " to " + m.To + ", and the server checks the result"
+		if g, witness := m.Admitting(&may.Permissions, subject.Pattern(text)); witness != "" {
+			f.allows = []subject.Grant{g}
+			return
+		}
+		text = string(m.Lands())
+		f.Pattern = text
+	}
+	f.try(may.Permissions, subject.Pub, text, "")
+}
+
+func (u *User) mapping(text string) (inventory.Mapping, bool) {
+	if u.Account != nil {
+		for _, m := range u.Account.Mappings {
+			if m.From.Matches(text) {
+				return m, true
+			}
+		}
+	}
+	return inventory.Mapping{}, false
+}
+
+// tryReply decides whether a service may answer. The reply subject is the asker's choice, so any inbox counts.
+func (f *finding) tryReply(may *inventory.Powers) {
+	if may.Responses {
+		f.remark = "allow_responses lets it answer"
+		return
+	}
+	if f.try(may.Permissions, subject.Pub, subject.Inbox+".*.*", ""); f.met() {
+		return
+	}
+	var inboxes []subject.Grant
+	for g := range may.Allows(subject.Pub) {
+		_, live := may.Reaches(g, ">")
+		if text := string(g.Pattern); live && (strings.Contains(text, subject.Inbox) || strings.HasPrefix(text, "_R_.")) {
+			inboxes = append(inboxes, g)
+		}
+	}
+	if inboxes != nil {
+		*f = finding{Need: f.Need, allows: inboxes, remark: "it can answer only askers whose inbox is in " + strings.Join(texts(inboxes), ", ")}
+	}
+}

@@ -1,0 +1,146 @@
+// Package ask answers questions about one user: whether a server takes its login, what it may do, and whether a call works.
+package ask
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// User is the user that a question is about.
+type User struct {
+	*site.User
+	Site *site.Site
+	live *view // nil unless a server was asked
+}
+
+// OfFile returns the user whose JWT is in a file that the site has read.
+func OfFile(s *site.Site, path string) (*User, error) {
+	same := func(file string) bool { return filepath.Clean(file) == filepath.Clean(path) }
+	for _, u := range s.Users {
+		if u.JWT != nil && (same(u.At.File) || slices.ContainsFunc(u.Copies, same)) {
+			return &User{User: u, Site: s}, nil
+		}
+	}
+	if s.Estate != nil && len(s.Estate.Unread) > 0 {
+		return nil, s.Estate.Unread.Err()
+	}
+	return nil, exit.Failed(fmt.Errorf("%s is not a user's credential", path), "for a user of a configuration or store, give --user NAME --in PATH")
+}
+
+// Named returns the user NAME or ACCOUNT/NAME. In a contract the name may be that of a profile, whose parameters are in values.
+func Named(s *site.Site, name string, values map[string]string) (*User, error) {
+	users, err := candidates(s, name, values)
+	if err != nil {
+		return nil, err
+	}
+	var found *site.User
+	var names, places []string
+	for _, u := range users {
+		full := u.AccountName + "/" + u.Called
+		if names = append(names, u.Called); name == u.Called || name == full || u.JWT != nil && name == u.JWT.Subject {
+			found, places = u, append(places, full+" in "+u.At.String())
+		}
+	}
+	for _, p := range s.Profiles() {
+		names = append(names, p.Name)
+	}
+	switch {
+	case len(places) > 1:
+		return nil, exit.Usage(fmt.Errorf("%d users are called %q: %s", len(places), name, describe.Some(places, 5)),
+			"write ACCOUNT/NAME, or name one file")
+	case found == nil && len(s.Partial) > 0:
+		return nil, exit.Failed(fmt.Errorf("no user %q in the files that could be read", name), s.Partial[0])
+	case found == nil:
+		return nil, exit.Usage(fmt.Errorf("there is no user %q", name), cmp.Or(source.Suggest(name, names), "cotalctl users PATH lists them"))
+	}
+	return &User{User: found, Site: s}, nil
+}
+
+func candidates(s *site.Site, name string, values map[string]string) ([]*site.User, error) {
+	for _, p := range s.Profiles() {
+		if p.Name == name[strings.LastIndex(name, "/")+1:] {
+			users, err := s.Bind(p, values)
+			for _, u := range users {
+				u.Called = p.Name
+			}
+			return users, err
+		}
+	}
+	if len(values) > 0 {
+		return nil, exit.Usage(fmt.Errorf("--set is for a profile, and %q is not one", name), "")
+	}
+	return s.Users, nil
+}
+
+// powers returns the server's view if there is one, else that of the files, or nil if neither tells.
+func (u *User) powers() *inventory.Powers {
+	switch {
+	case u.live != nil && u.live.may != nil:
+		return u.live.may
+	case u.Known():
+		return u.May
+	}
+	return nil
+}
+
+func (u *User) entry(g subject.Grant) answer.Entry {
+	e := answer.Entry{Pattern: g.Entry.String(), List: g.Dir.String() + ".allow"}
+	if g.Deny {
+		e.List = g.Dir.String() + ".deny"
+	}
+	if u.Known() {
+		e.Rows = u.Rows(g)
+	}
+	return e
+}
+
+// inbox returns a prefix below which the user hears answers, or "".
+func (u *User) inbox() string {
+	may := u.powers()
+	if may == nil || may.Sub.AllowNone {
+		return ""
+	}
+	prefixes, id := []string{subject.Inbox}, subject.Inbox
+	if u.Known() && u.Holder().Inbox() != "" {
+		prefixes = append(prefixes, strings.TrimSuffix(string(u.Holder().Inbox()), ".>"))
+	}
+	if u.JWT != nil {
+		id = u.JWT.Subject
+	}
+	return connect.Inbox(jwt.Permission{Allow: texts(may.Sub.Allow), Deny: texts(may.Sub.Deny)}, id, prefixes...)
+}
+
+func texts[T fmt.Stringer](list []T) (out []string) {
+	for _, v := range list {
+		out = append(out, v.String())
+	}
+	return out
+}
+
+func appendNew[T comparable](list []T, values ...T) []T {
+	for _, v := range values {
+		if !slices.Contains(list, v) {
+			list = append(list, v)
+		}
+	}
+	return list
+}
+
+// lines joins the texts that are not empty.
+func lines(all ...string) string {
+	return strings.Join(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "" }), "\n")
+}
