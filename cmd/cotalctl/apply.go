@@ -136,13 +136,13 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 // confirm asks on the terminal.
 func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
 	if c.json() || !isTerminal(a.stdout) {
-		return ask(a, "apply?", plan.Lines())
+		return askYes(a, "apply?", plan.Lines())
 	}
-	return ask(a, "apply?", nil)
+	return askYes(a, "apply?", nil)
 }
 
-// ask fails unless the user answers yes. It first prints the lines that the user has not seen yet.
-func ask(a *app, question string, unseen []string) error {
+// askYes fails unless the user answers yes. It first prints the lines that the user has not seen yet.
+func askYes(a *app, question string, unseen []string) error {
 	no := exit.Refused(errors.New("not confirmed; nothing was changed"), "answer y on a terminal, or add --yes")
 	if !canAnswer(a.stdin) {
 		return no

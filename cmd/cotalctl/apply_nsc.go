@@ -58,7 +58,7 @@ func (c *signCmd) Run(a *app) error {
 		if isTerminal(a.stdout) {
 			review = nil
 		}
-		if err := ask(a, "sign?", review); err != nil {
+		if err := askYes(a, "sign?", review); err != nil {
 			return err
 		}
 	}
