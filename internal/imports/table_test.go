@@ -180,6 +180,16 @@ var table = map[string]rule{
 			"internal/inventory", "internal/junit", "internal/source", "internal/subject", "matrix"},
 		never: noEngine, mayNotName: offline,
 	},
+	"internal/answer/site": {
+		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
+			"internal/inventory", "internal/source", "internal/subject"},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/answer/who": {
+		may: []string{"audit", "compile", "internal/answer", "internal/answer/site", "internal/checks", "internal/contract", "internal/deputy",
+			"internal/inventory", "internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
 	"internal/audittest": {may: []string{all}, test: true},
 	"internal/page": {
 		may: []string{"audit", "compile", "internal/contract", "internal/describe", "internal/subject", "matrix"},
@@ -215,6 +225,11 @@ var table = map[string]rule{
 		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
+	},
+	"internal/answer/ask": {
+		may: []string{"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
+			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/subject", jwt, natsGo},
+		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/conf": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
@@ -313,7 +328,9 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
+		"internal/answer/ask",
 		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
+		"internal/answer/site", "internal/answer/who",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
 		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
