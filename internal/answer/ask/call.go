@@ -113,6 +113,9 @@ func (u *User) otherClients(call calls.Call, works bool) (text string) {
 		}
 		if works && missing != nil {
 			text = lines(text, fmt.Sprintf("with %s it fails: that client needs %s", call.Client, strings.Join(missing, " and ")))
+			if call.Client == calls.JS && call.Op == "kv get" {
+				text += ", unless it opens the bucket with allow_direct"
+			}
 		} else if !works && missing == nil {
 			text = lines(text, fmt.Sprintf("with %s it works: that client needs other grants", call.Client))
 		}

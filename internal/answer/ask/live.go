@@ -44,6 +44,9 @@ func (u *User) Consult(ctx context.Context, dial func() (*nats.Conn, error), inb
 	defer nc.Close()
 	limited, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	if own := subject.Inbox + "_" + u.Label; inbox == "" && u.Profile != "" && !strings.ContainsAny(own, " \t\r\n*>") {
+		inbox = own // the private inbox that a policy gives by default
+	}
 	may, err := userInfo(limited, nc, appendNew(nil, u.inbox(), inbox, subject.Inbox))
 	if err != nil {
 		u.live = &view{silence: "the server did not tell the permissions: " + err.Error()}

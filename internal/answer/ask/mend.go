@@ -92,6 +92,12 @@ func (u *User) configMend(c change) string {
 }
 
 func (u *User) nscMend(c change) string {
+	if u.Scope != nil && slices.ContainsFunc(c.remove, func(g subject.Grant) bool {
+		return !slices.Contains(slices.Concat(u.Scope.Template.Pub.Deny, u.Scope.Template.Sub.Deny), g.String())
+	}) {
+		return lines("That deny comes from the template of signing key "+u.JWT.Issuer+": change it there, or change the user's tags.",
+			pasteable("Also allow there:", texts(c.add)))
+	}
 	account := ""
 	if u.Account != nil {
 		account = " -a " + quote(u.Account.Label)

@@ -3,6 +3,7 @@ package ask
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -74,10 +75,13 @@ func candidates(s *site.Site, name string, values map[string]string) ([]*site.Us
 	for _, p := range s.Profiles() {
 		if p.Name == name[strings.LastIndex(name, "/")+1:] {
 			users, err := s.Bind(p, values)
+			if err != nil {
+				return nil, exit.Usage(errors.New(err.Error()), "give each parameter of the profile with --set NAME=VALUE")
+			}
 			for _, u := range users {
 				u.Called = p.Name
 			}
-			return users, err
+			return users, nil
 		}
 	}
 	if len(values) > 0 {
