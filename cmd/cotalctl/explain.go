@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"errors"
 	"fmt"
 	"io"
@@ -13,9 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/manual"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
-
-// maxPastedBytes bounds the text on standard input.
-const maxPastedBytes = 16 << 20
 
 type explainCmd struct {
 	What []string `arg:"" optional:"" help:"An error (- is standard input), a call, a .creds file, a code or a page. Default: piped text, else a list of pages." placeholder:"ERROR|CALL|FILE|CODE|PAGE"`
@@ -58,28 +56,23 @@ func (c *explainCmd) Run(a *app) error {
 	case len(c.What) == 1 && c.Creds == "" && pages.Cited(text) == nil && isCredential(text):
 		c.Creds = text
 		return c.explainUser(a)
-	case c.namesUser() && c.Tried != "": // the user's permissions tell more than the error
-		return c.explainCall(a, strings.Fields(c.Tried))
-	case c.namesUser() && text == "":
+	case c.namesUser() && text == "" && c.Tried == "":
 		return c.explainUser(a)
-	case c.namesUser():
-		return exit.Usage(errors.New("--creds and --user need a call, and these words are not one"),
-			"for an error add --tried CALL, for a refused login leave the words out; cotalctl explain explain lists the calls")
 	}
 	return c.explainText(a, pages, text)
 }
 
 // explainText prints pages or explains an error.
 func (c *explainCmd) explainText(a *app, pages manual.Manual, text string) error {
-	switch err := refuseFlags(a, "a page or an error", userFlags...); {
-	case err != nil:
+	switch err := refuseFlags(a, "a page, or an error without --creds or --user", userFlags...); {
+	case err != nil && (!c.namesUser() || pages.Cited(text) != nil):
 		return err
 	case text == source.StdinPath || len(c.What) == 0 && piped(a.stdin):
 		return c.explainInput(a, pages)
 	case c.Tried == "" && c.namesPages(pages):
 		return c.explainPages(a, pages)
 	default:
-		return c.explainError(a, text)
+		return c.explainError(a, strings.NewReader(text))
 	}
 }
 
@@ -90,14 +83,11 @@ func piped(stdin io.Reader) bool {
 
 // explainInput explains the text on standard input. An empty input that nobody named is that of a script which asks for the list.
 func (c *explainCmd) explainInput(a *app, pages manual.Manual) error {
-	text, err := a.files.Read(source.StdinPath, maxPastedBytes)
-	if err != nil {
-		return err
-	}
-	if len(text) == 0 && len(c.What) == 0 && c.Tried == "" {
+	text := bufio.NewReader(a.stdin)
+	if _, err := text.Peek(1); errors.Is(err, io.EOF) && len(c.What) == 0 && c.Tried == "" {
 		return c.explainPages(a, pages)
 	}
-	return c.explainError(a, string(text))
+	return c.explainError(a, text)
 }
 
 var (

@@ -161,6 +161,10 @@ var table = map[string]rule{
 	},
 	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
 	"internal/deputy":       {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/answer/pasted": {
+		may:   []string{"internal/answer", "internal/answer/calls", "internal/subject", yaml},
+		never: noEngine, mayNotName: offline,
+	},
 	"internal/holder": {
 		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,

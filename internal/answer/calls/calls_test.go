@@ -48,6 +48,9 @@ func TestPolicyGrantsTheCall(t *testing.T) {
 		}
 		for _, c.Client = range []Client{Go, GoLegacy, CLI, JS} {
 			lines := strings.Join(c.Policy(), "\n    ")
+			if lines == "" && usage == "consumer add STREAM" && c.Client != Go {
+				continue
+			}
 			if _, ok := sets[lines]; !ok {
 				sets[lines] = compiled(t, lines)
 			}

@@ -79,7 +79,7 @@ var forms = []form{
 	{"object info", "BUCKET NAME", "object info", "object: BUCKET"},
 	{"object info", "BUCKET", "object status", "object: BUCKET"},
 	{"object get", "BUCKET NAME", "object get", "object: BUCKET"},
-	{"object put", "BUCKET NAME", "object put, over another|object put", objectWrite},
+	{"object put", "BUCKET NAME", "object put, over another", objectWrite},
 	{"object del", "BUCKET NAME", "object delete|object del", objectWrite},
 	{"object watch", "BUCKET", "object watch", "object: BUCKET"},
 	{"object ls", "BUCKET", "object list|object ls BUCKET", "object: BUCKET"},

@@ -69,7 +69,9 @@ func (c Call) Differences() (lines []string) {
 // Policy returns the lines of a profile that grant the call, or nothing if no operation of a policy does.
 func (c Call) Policy() []string {
 	text := c.form().policy
-	if text == "" || cmp.Or(c.API, defaultAPI) != defaultAPI || c.Service == "*" || c.Consumer == "*" && strings.Contains(text, "CONSUMER") {
+	anyName := c.Service == "*" || c.Consumer == "*" && strings.Contains(text, "CONSUMER")
+	unnamed := c.Op == "consumer add" && c.Consumer == "" && (c.Client == GoLegacy || c.Client == JS) // on a subject that no line grants
+	if text == "" || anyName || unnamed || cmp.Or(c.API, defaultAPI) != defaultAPI {
 		return nil
 	}
 	if regexp.MustCompile(`^([*>]|\$(JS|KV|O|SYS)\b|_INBOX)`).MatchString(c.Subject) {

@@ -6,6 +6,7 @@ import (
 )
 
 // senders gives the usual call behind a published subject. "~" is the API prefix; the first row that matches counts.
+// \x3e is a literal ">", for subjects whose changing tokens are already replaced.
 var senders = [][2]string{
 	{"~INFO", "account info"},
 	{"~STREAM.LIST", "stream ls"},
@@ -43,7 +44,7 @@ var senders = [][2]string{
 	{"~CONSUMER.LIST.{STREAM}", "consumer ls"},
 	{"~CONSUMER.NAMES.{STREAM}", "consumer names"},
 	{"~CONSUMER.MSG.NEXT.{STREAM}.{CONSUMER}", "consume"},
-	{"$JS.ACK.*.*.{STREAM}.{CONSUMER}.*.*.*.*.>", "consume"},
+	{"$JS.ACK.*.*.{STREAM}.{CONSUMER}.(*.*.*.*.>|\\x3e)", "consume"},
 	{"$JS.ACK.{STREAM}.{CONSUMER}.>", "consume"},
 	{"$SRV.INFO", "service ls"},
 	{"$SRV.INFO.{SERVICE}(.*)?", "service info"},

@@ -20,27 +20,19 @@ func (l *log) explainRefusals(lang language) (answers []Answer) {
 			tried.Client = lang.client
 		}
 		a := r.explain(tried, lang, l.context)
-		a.addRefused(r)
 		rest = slices.DeleteFunc(rest[1:], func(o refusal) bool {
-			same := a.Verdict == answer.Deny && o.inbox == "" && r.sameUser(o) && slices.ContainsFunc(a.WouldNeed, o.metBy)
-			if same {
-				a.addRefused(o)
-			}
-			return same
+			return a.Verdict == answer.Deny && o.inbox == "" && r.sameUser(o) && slices.ContainsFunc(a.WouldNeed, o.metBy)
 		})
 		answers = append(answers, a)
 	}
 	return answers
 }
 
-func (a *Answer) addRefused(r refusal) {
-	if !r.cut && !r.lower {
-		a.Refused = append(a.Refused, answer.Need{Dir: r.dir, Pattern: r.subject + named(" ", r.queue, "")})
-	}
-}
-
 func (r refusal) explain(tried calls.Call, lang language, context string) Answer {
 	a := Answer{Decision: answer.Decision{Op: r.dir, Subject: r.subject, Queue: r.queue, Verdict: answer.Deny}, Call: tried}
+	if !r.cut && !r.lower {
+		a.refused = calls.New(r.dir, r.subject, r.queue)
+	}
 	switch _, err := subject.Parse(r.subject); {
 	case r.inbox != "" && r.dir == subscribe:
 		r.explainInbox(&a, lang)
@@ -48,7 +40,12 @@ func (r refusal) explain(tried calls.Call, lang language, context string) Answer
 		r.explainResponse(&a, context)
 	case err != nil && !r.cut:
 		a.Cause = fmt.Sprintf("The subject %s is invalid: it has an empty token or a misplaced wildcard, so it cannot be granted.", r.subject)
+		a.Call, a.refused = calls.Call{}, calls.Call{}
 		a.Mend = "Correct the subject in the program. Often a variable in it is empty."
+	case r.dir == subscribe && strings.HasPrefix(r.subject, "$SRV."):
+		a.Cause = fmt.Sprintf("%s may not subscribe to %s. The service can answer without it, but discovery does not find it.", r.who(), r.pattern)
+		a.WouldNeed = []answer.Need{{Dir: subscribe, Pattern: "$SRV.>"}}
+		a.Mend = calls.Call{}.Mend(a.WouldNeed) + "\nThat covers $SRV.PING, $SRV.INFO and $SRV.STATS. In a policy, add service: NAME to serve."
 	default:
 		r.explainGrant(&a)
 	}
@@ -83,20 +80,21 @@ func (r refusal) explainInbox(a *Answer, lang language) {
 }
 
 func (r refusal) explainResponse(a *Answer, context string) {
-	first := answer.Other{Cause: r.who() + " answers a request, but has no allow_responses and may not publish to the asker's inbox.",
+	first := answer.Other{Cause: r.who() + " answers, but has no allow_responses and may not publish to " + r.pattern + ", the asker's inbox.",
 		Mend: "Add to the user's permissions (in a policy, use serve):\n  allow_responses: true"}
 	second := answer.Other{Cause: "The answer is a second one, or late. By default allow_responses admits one, for two minutes.",
 		Mend: "Raise the number or the time:\n  allow_responses: {max: 10, expires: \"5m\"}"}
+	a.Call, a.refused = calls.Call{}, calls.Call{} // a response is not decided by the lists of subjects
 	if containsAny(context, "twice", "second", " late", "several", "many", " after ", " times", "sleep") {
 		first, second = second, first
 	}
-	a.Cause, a.Mend, a.Also, a.WouldNeed = first.Cause, first.Mend, []answer.Other{second}, []answer.Need{r.need()}
+	a.Cause, a.Mend, a.Also, a.WouldNeed = first.Cause, first.Mend, []answer.Other{second}, []answer.Need{{Dir: publish, Pattern: calls.Reply}}
 }
 
 func (r refusal) explainGrant(a *Answer) {
 	tried := a.Call
 	c, fits := r.call(tried)
-	needs := c.Needs()
+	needs := append(c.Needs(), r.transfer()...)
 	i := slices.IndexFunc(needs, r.metBy)
 	if r.cut && (!fits || i < 0 || strings.Contains(needs[i].Pattern, "<")) {
 		a.Cause = fmt.Sprintf("%s may not %s to a subject that begins with %s", r.who(), r.dir, r.subject)
@@ -105,7 +103,7 @@ func (r refusal) explainGrant(a *Answer) {
 	}
 	if i < 0 {
 		needs = append([]answer.Need{r.need()}, needs...)
-	} else if needs[i].Optional = needs[i].Optional && c.Op == "service"; r.cut {
+	} else if needs[i].Optional = false; r.cut {
 		r.pattern = needs[i].Pattern
 	}
 	a.Call, a.WouldNeed, a.Mend = c, needs, c.Mend(withoutInbox(needs, c))
@@ -124,6 +122,16 @@ func (r refusal) explainGrant(a *Answer) {
 	a.Also = append(a.Also, answer.Other{Cause: "A deny covers the subject, and deny wins over allow.", Mend: "Narrow or remove the deny."})
 }
 
+// transfer returns the grant for the data of a backup or a restore, which are not among the measured calls.
+func (r refusal) transfer() []answer.Need {
+	for _, step := range [][2]string{{"SNAPSHOT", "ACK"}, {"RESTORE", "RESTORE"}} {
+		if _, stream, ok := strings.Cut(r.pattern, ".API.STREAM."+step[0]+"."); ok {
+			return []answer.Need{{Dir: publish, Pattern: "$JS.SNAPSHOT." + step[1] + "." + stream + ".>"}}
+		}
+	}
+	return nil
+}
+
 // notes adds what the subject alone does not tell the reader.
 func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 	switch {
@@ -131,8 +139,6 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 		text = " That is an acknowledgement, so the message is delivered again."
 	case strings.HasPrefix(r.pattern, "$JS.FC."):
 		text = " That answers flow control, so the delivery stalls."
-	case strings.HasPrefix(r.pattern, "$SRV.") && r.dir == subscribe:
-		text = " The service can answer without it, but discovery does not find it."
 	case strings.HasPrefix(r.pattern, "$SYS.") && r.pattern != "$SYS.REQ.USER.INFO":
 		text = " Most $SYS subjects also need a user of the system account."
 	case c.Op == r.dir || c.Op == "":
@@ -140,6 +146,9 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 		text = fmt.Sprintf(" The call (%s) needs all grants below.", c)
 	default:
 		text = fmt.Sprintf(" The grants below are for its usual call (%s); name another with --tried.", c)
+	}
+	if strings.Contains(c.Args(), "<") {
+		text += " Put your names in place of <…>."
 	}
 	if r.lower {
 		text += "\nnats.py prints subjects in lower case. A grant needs the real letters: compare them with the program or the server log."
@@ -173,9 +182,7 @@ func (r refusal) usualCall() calls.Call {
 	if r.cut {
 		known = known[:max(0, strings.LastIndex(known, "."))]
 	}
-	if tokens := append(strings.Split(known, "."), "", ""); r.dir == subscribe && tokens[0] == "$SRV" {
-		return calls.Call{Op: "service", Service: cmp.Or(tokens[2], "*")}
-	} else if r.dir == subscribe {
+	if r.dir == subscribe {
 		return calls.New(subscribe, known, r.queue)
 	}
 	c := calls.Publishing(known)

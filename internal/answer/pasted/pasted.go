@@ -30,8 +30,10 @@ var (
 // Answer explains one error.
 type Answer struct {
 	answer.Decision
-	Call    calls.Call    // what the client did, as far as it is known
-	Refused []answer.Need // the subjects that the text shows as refused, where they are exact
+	Call calls.Call // what the client did, as far as it is known
+
+	refused calls.Call     // the publish or subscription that the text shows as refused
+	beyond  []answer.Other // the causes that remain if the user has all grants
 }
 
 // log is what is kept of a text.
@@ -71,7 +73,7 @@ func Explain(text io.Reader, tried string) ([]Answer, error) {
 		first.Partial = append(first.Partial, fmt.Sprintf("Lines over %d KiB were read only up to there: %d.", maxLine>>10, l.long))
 	}
 	if l.dropped > 0 {
-		first.Partial = append(first.Partial, fmt.Sprintf("Only %d refused subjects are explained. Lines with others: %d.", maxRefusals, l.dropped))
+		first.Partial = append(first.Partial, fmt.Sprintf("Only %d subjects are explained. Lines with others: %d.", maxRefusals, l.dropped))
 	}
 	return answers, nil
 }
@@ -169,6 +171,14 @@ func (l *log) answers() []Answer {
 			continue
 		}
 		a := Answer{Decision: f.decision(l.call, lang), Call: l.call}
+		for i, other := range f.Also {
+			if other[1] != "{grant}" && other[1] != "{prefix}" {
+				a.beyond = append(a.beyond, a.Also[i])
+			}
+		}
+		if !f.Grants {
+			a.beyond = append([]answer.Other{{Cause: a.Cause, Mend: a.Mend}}, a.beyond...)
+		}
 		if f.Grants && l.call.Op == "" && f.Decision == answer.Deny {
 			a.Partial = []string{"The subject is missing. The line may be cut."}
 		}

@@ -43,7 +43,7 @@ func findRefusals(line, lower, tried string) (found []refusal) {
 			continue
 		}
 		r := refusal{dir: publish, subject: m[4], queue: m[6], cut: m[3] != "" && m[5] == "", language: languageOf(line),
-			leaf: containsAny(lower, " lid:", "leafnode error")}
+			leaf: containsAny(" "+lower, " lid:", "leafnode error")}
 		if strings.EqualFold(verb, "subscription") || m[6]+m[7] != "" {
 			r.dir = subscribe
 		}

@@ -1,0 +1,63 @@
+package pasted
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Settle chooses between the causes for a known user. login says whether that user can connect, and decide whether it may make a call.
+func (a Answer) Settle(login answer.Decision, decide func(calls.Call) answer.Decision) answer.Decision {
+	d := a.Decision
+	switch {
+	case a.Verdict == answer.NotPermissions:
+	case login.Verdict == answer.LoginRefused && a.Verdict == answer.LoginRefused:
+		d = login
+		d.Partial = slices.Concat(a.Partial, login.Partial)
+	case login.Verdict != answer.Allow:
+		d.Cause += "\nThe user's permissions were not compared: " + login.Cause
+	case a.Verdict == answer.LoginRefused:
+		d.Cause += "\nThe given files show no reason to refuse this user."
+		d.Partial = slices.Concat(a.Partial, login.Partial)
+	default:
+		d = a.settleCall(login, decide)
+	}
+	return d
+}
+
+func (a Answer) settleCall(login answer.Decision, decide func(calls.Call) answer.Decision) answer.Decision {
+	d, c := a.Decision, a.Call
+	if a.Verdict == answer.UnreachableReply {
+		c.Inbox = cmp.Or(c.Inbox, subject.Inbox)
+	}
+	known := slices.DeleteFunc([]calls.Call{c, a.refused}, func(c calls.Call) bool {
+		_, err := calls.Parse(strings.Fields(c.String()))
+		return err != nil || strings.Contains(c.Args(), "<")
+	})
+	if a.Verdict == answer.UnreachableReply && (len(known) == 0 || known[0] != c) &&
+		decide(calls.New(subscribe, c.Inbox+".id.*")).Verdict == answer.Deny {
+		d.Cause, d.Mend, d.Also = "The user may not hear answers on the inbox prefix "+c.Inbox+".", login.Mend, nil
+		return d
+	}
+	for _, c := range known {
+		if settled := decide(c); settled.Verdict != answer.Allow {
+			settled.Partial = slices.Concat(a.Partial, settled.Partial)
+			return settled
+		}
+	}
+	switch {
+	case len(known) == 0:
+		d.Cause += "\nThe user's permissions do not settle this: the whole call is not known."
+	case len(a.beyond) > 0:
+		d.Cause, d.Mend = "The user has all grants of the call. "+a.beyond[0].Cause, a.beyond[0].Mend
+		d.Also, d.WouldNeed = a.beyond[1:], nil
+	default:
+		d.Cause = "The server refused this, but the given files allow it. The client used another credential, or the server has other permissions."
+		d.Mend, d.Also, d.WouldNeed = "Check which credential the client loads, and reconnect. --live compares the files with the server.", nil, nil
+	}
+	return d
+}
