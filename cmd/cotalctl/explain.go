@@ -51,7 +51,7 @@ func (c *explainCmd) Run(a *app) error {
 	}
 	text := strings.Join(c.What, " ")
 	switch words := c.callWords(); {
-	case a.given["from"] || a.given["to"]:
+	case asksAboutBorder(a):
 		return c.explainBorder(a)
 	case words != nil:
 		return c.explainCall(a, words)

@@ -30,6 +30,12 @@ type borderFlags struct {
 
 const borderHint = "cotalctl explain borders has examples"
 
+// asksAboutBorder reports whether one of borderFlags was given.
+func asksAboutBorder(a *app) bool {
+	return slices.ContainsFunc([]string{"from", "to", "domain", "api-prefix", "deliver", "long-acks", "nsc"},
+		func(flag string) bool { return a.given[flag] })
+}
+
 func (c *explainCmd) explainBorder(a *app) error {
 	q, err := c.borderQuestion(a)
 	if err != nil {
@@ -59,7 +65,7 @@ func (c *explainCmd) explainBorder(a *app) error {
 }
 
 func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
-	if err := refuseFlags(a, "--from and --to", "tried"); err != nil {
+	if err := refuseFlags(a, "--from and --to", "tried", "client", "set", "contract", "topology", "space", "dir"); err != nil {
 		return q, err
 	}
 	if c.Live && c.Server == "" || !c.Live && a.given["server"] {
@@ -122,7 +128,7 @@ func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error
 	if plan.Probe == "" {
 		return nil, exit.Usage(errors.New("--live asks the other JetStream, and this call does not use its API"), "leave --live out")
 	}
-	opts, err := c.tlsFlags.options()
+	opts, err := c.options()
 	if err != nil {
 		return nil, err
 	}

@@ -11,11 +11,11 @@ import (
 func (p *Plan) Write(s answer.Screen) {
 	style, verdict := p.verdict()
 	s.Line(style, fmt.Sprintf("%s from %s to %s: %s", p.Call, p.From, p.To, verdict))
-	s.Field("Why", p.Cannot)
+	s.Field("why", p.Cannot)
 	if p.Live != nil {
-		s.Field("Live", p.Live.Text)
+		s.Field("live", p.Live.Text)
 	}
-	s.Field("Partial", p.Partial...)
+	s.Field("partial", p.Partial...)
 	var there, places []string
 	open := map[string][]Part{}
 	for _, part := range p.Parts {
@@ -25,8 +25,8 @@ func (p *Plan) Write(s answer.Screen) {
 			places = append(places, part.Where)
 		}
 	}
-	s.Field("There", there...)
-	s.Field("Note", p.Notes...)
+	s.Field("there", there...)
+	s.Field("note", p.Notes...)
 	if i := slices.Index(places, "account "+p.To); i > 0 { // nsc needs the exports first
 		places[0], places[i] = places[i], places[0]
 	}
