@@ -43,7 +43,7 @@ func (r refusal) explain(tried calls.Call, lang language, context string) Answer
 		a.Call, a.refused = calls.Call{}, calls.Call{}
 		a.Mend = "Correct the subject in the program. Often a variable in it is empty."
 	case r.dir == subscribe && strings.HasPrefix(r.subject, "$SRV."):
-		a.Cause = fmt.Sprintf("%s may not subscribe to %s. The service can answer without it, but discovery does not find it.", r.who(), r.pattern)
+		a.Cause = fmt.Sprintf("%s may not subscribe to %s. The service answers, but discovery does not find it.", r.who(), r.pattern)
 		a.WouldNeed = []answer.Need{{Dir: subscribe, Pattern: "$SRV.>"}}
 		a.Mend = calls.Call{}.Mend(a.WouldNeed) + "\nThat covers $SRV.PING, $SRV.INFO and $SRV.STATS. In a policy, add service: NAME to serve."
 	default:
@@ -80,7 +80,7 @@ func (r refusal) explainInbox(a *Answer, lang language) {
 }
 
 func (r refusal) explainResponse(a *Answer, context string) {
-	first := answer.Other{Cause: r.who() + " answers, but has no allow_responses and may not publish to " + r.pattern + ", the asker's inbox.",
+	first := answer.Other{Cause: r.who() + " answers, but has no allow_responses and may not publish to " + r.pattern + " (an inbox).",
 		Mend: "Add to the user's permissions (in a policy, use serve):\n  allow_responses: true"}
 	second := answer.Other{Cause: "The answer is a second one, or late. By default allow_responses admits one, for two minutes.",
 		Mend: "Raise the number or the time:\n  allow_responses: {max: 10, expires: \"5m\"}"}
@@ -88,7 +88,8 @@ func (r refusal) explainResponse(a *Answer, context string) {
 	if containsAny(context, "twice", "second", " late", "several", "many", " after ", " times", "sleep") {
 		first, second = second, first
 	}
-	a.Cause, a.Mend, a.Also, a.WouldNeed = first.Cause, first.Mend, []answer.Other{second}, []answer.Need{{Dir: publish, Pattern: calls.Reply}}
+	a.Cause, a.Mend, a.Also = first.Cause, first.Mend, []answer.Other{second}
+	a.WouldNeed = []answer.Need{{Dir: publish, Pattern: calls.Reply}}
 }
 
 func (r refusal) explainGrant(a *Answer) {

@@ -21,8 +21,8 @@ var languages = []language{
 	{[]string{"io.nats.", ":java"}, calls.GoLegacy, `Options.builder().inboxPrefix("PREFIX")`},
 	{[]string{"natsConnection_", "natsSubscription_", "js_", "kvStore_", ".c:", `:C"`}, calls.GoLegacy,
 		`natsOptions_SetCustomInboxPrefix(opts, "PREFIX")`},
-	{[]string{"@nats-io", ":nats.js", "RequestError", "NatsError", "ViolationError", "jsm.", "Kvm", "Objm", "jetstreamManager", ".consumers."},
-		calls.JS, `connect({inboxPrefix: "PREFIX"})`},
+	{[]string{"@nats-io", ":nats.js", "RequestError", "NatsError", "ViolationError", "jsm.", "Kvm", "Objm", "jetstreamManager",
+		".consumers."}, calls.JS, `connect({inboxPrefix: "PREFIX"})`},
 	{[]string{"(ctx", "nc.Request(", `:go"`, "on connection [", "context deadline"}, calls.Go, `nats.CustomInboxPrefix("PREFIX")`},
 }
 

@@ -112,7 +112,7 @@ var (
 	unescape = strings.NewReplacer(`\\\"`, `"`, `\"`, `"`, `\u003e`, ">", `\u0022`, `"`, "&gt;", ">", "&quot;", `"`, "“", `"`, "”", `"`)
 	// source matches stack frames and quoted source code, whose identifiers look like errors.
 	source  = lazy(`^(?:at |File "|(?:throw|return|\?) new |raise |async with |return await |\w+ = await )`)
-	foreign = lazy(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|npm |:(?:5432|3306|6379)\b`)
+	foreign = lazy(`sql|postgres|\bpq:|redis|mongo|kafka|amqp|nginx|upstream|https?://|http/|sshd|kernel:|rpc error|:(?:5432|3306|6379)\b`)
 )
 
 func (l *log) add(line string) {

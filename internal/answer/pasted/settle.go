@@ -56,8 +56,8 @@ func (a Answer) settleCall(login answer.Decision, decide func(calls.Call) answer
 		d.Cause, d.Mend = "The user has all grants of the call. "+a.beyond[0].Cause, a.beyond[0].Mend
 		d.Also, d.WouldNeed = a.beyond[1:], nil
 	default:
-		d.Cause = "The server refused this, but the given files allow it. The client used another credential, or the server has other permissions."
-		d.Mend, d.Also, d.WouldNeed = "Check which credential the client loads, and reconnect. --live compares the files with the server.", nil, nil
+		d.Cause = "It was refused, but the given files allow it. The client used another credential, or the server has other permissions."
+		d.Mend, d.Also, d.WouldNeed = "Check which credential the client loads, and reconnect. --live asks the server.", nil, nil
 	}
 	return d
 }
