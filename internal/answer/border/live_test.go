@@ -96,7 +96,9 @@ func try(t *testing.T, q border.Question, sc scene, printed string, works bool) 
 		}
 	}
 	plan := must(border.Explain(q))
-	complete := !slices.ContainsFunc(plan.Parts, func(p border.Part) bool { return p.State != border.There && !strings.HasPrefix(p.Only, "to") })
+	complete := !slices.ContainsFunc(plan.Parts, func(p border.Part) bool {
+		return p.State != border.There && !strings.HasPrefix(p.Only, "to")
+	})
 	for _, option := range plan.Client {
 		complete = complete && strings.Contains(printed, option)
 	}
@@ -163,7 +165,8 @@ func call(t *testing.T, near, far *server.Server, sc scene, printed string, work
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
-	s := &stage{ctx: ctx, printed: printed, caller: login(t, near, "caller", opts...), near: login(t, near, "near"), far: login(t, far, "far")}
+	s := &stage{ctx: ctx, printed: printed, caller: login(t, near, "caller", opts...),
+		near: login(t, near, "near"), far: login(t, far, "far")}
 	sc.prepare(s)
 	must(s.far.SubscribeSync("ready"))
 	must(0, s.far.Flush())
