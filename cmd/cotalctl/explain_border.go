@@ -159,13 +159,14 @@ func (c *explainCmd) probeBorder(a *app, plan *border.Plan) (*border.Live, error
 }
 
 func judgeProbe(probe string, data []byte) *border.Live {
-	const invalidJSON = 10025 // the expected answer to an empty request for a consumer
+	// An empty request for a consumer is refused as invalid JSON, or for naming no stream.
+	expected := []nats.ErrorCode{10025, 10056}
 	var reply struct {
 		Type  string
 		Error *nats.APIError
 	}
 	switch err := json.Unmarshal(data, &reply); {
-	case err == nil && reply.Error != nil && reply.Error.ErrorCode != invalidJSON:
+	case err == nil && reply.Error != nil && !slices.Contains(expected, reply.Error.ErrorCode):
 		return &border.Live{Text: fmt.Sprintf("JetStream answers on %s with an error: %s.", probe, reply.Error.Description)}
 	case err != nil || !strings.HasPrefix(reply.Type, "io.nats.jetstream."):
 		return &border.Live{Text: "What answers on " + probe + " is not JetStream."}
