@@ -18,21 +18,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// answer is what one round of a test gives: a status of D004 on n1, or of another check, or an error.
-type answer struct {
+// watchRound is what one round of a test gives: a status of D004 on n1, or of another check, or an error.
+type watchRound struct {
 	status doctor.Status
 	err    error
 	id     string
 }
 
-func answerReport(a answer) *doctor.Report {
+func answerReport(a watchRound) *doctor.Report {
 	server := "n1"
 	return &doctor.Report{Schema: doctor.ReportSchema, ExpectedServers: 1, Servers: []doctor.ReportServer{{ID: "N", Name: server, Version: "2.15.3"}},
 		Checks: []doctor.Result{{ID: cmp.Or(a.id, "D004"), Title: "max_control_line", Status: a.status, Server: &server, Got: "g", Want: "w"}}}
 }
 
 // watchAll runs a watcher over answers, an interval of 5 s apart on a clock of its own, and ends it in the round after them.
-func watchAll(t *testing.T, answers []answer, show func(*viewed) error) error {
+func watchAll(t *testing.T, answers []watchRound, show func(*viewed) error) error {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
@@ -63,27 +63,27 @@ func TestWatchLines(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name    string
-		answers []answer
+		answers []watchRound
 		want    []string
 		code    int
 	}{
-		{"nothing changes", []answer{{status: doctor.Pass}, {status: doctor.Pass}, {status: doctor.Pass}}, []string{"00:00:00Z FIT: 1 check passed on 1 server"}, 0},
-		{"fails and recovers", []answer{{status: doctor.Pass}, {status: doctor.Fail}, {status: doctor.Fail}, {status: doctor.Pass}}, []string{
+		{"nothing changes", []watchRound{{status: doctor.Pass}, {status: doctor.Pass}, {status: doctor.Pass}}, []string{"00:00:00Z FIT: 1 check passed on 1 server"}, 0},
+		{"fails and recovers", []watchRound{{status: doctor.Pass}, {status: doctor.Fail}, {status: doctor.Fail}, {status: doctor.Pass}}, []string{
 			"00:00:00Z FIT: 1 check passed on 1 server",
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:15Z FIT: 1 check passed on 1 server; recovered: D004 max_control_line on n1 (failed since 2000-01-01T00:00:05Z)",
 		}, 0},
-		{"fails", []answer{{status: doctor.Pass}, {status: doctor.Fail}}, []string{"00:00:00Z FIT: 1 check passed on 1 server",
+		{"fails", []watchRound{{status: doctor.Pass}, {status: doctor.Fail}}, []string{"00:00:00Z FIT: 1 check passed on 1 server",
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1"}, 3},
-		{"one for another", []answer{{status: doctor.Fail}, {status: doctor.Fail, id: "D009"}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
+		{"one for another", []watchRound{{status: doctor.Fail}, {status: doctor.Fail, id: "D009"}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z NOT FIT: 1 check failed on n1; failed: D009 max_control_line on n1; no longer listed: D004 max_control_line on n1 (failed since 2000-01-01T00:00:00Z)"}, 3},
-		{"cannot look", []answer{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not look on n1; cannot look: D004 max_control_line on n1"}, 1},
-		{"lost and back", []answer{{status: doctor.Fail}, {err: gone}, {err: gone}, {status: doctor.Fail}}, []string{
+		{"cannot look", []watchRound{{status: doctor.Skip}}, []string{"00:00:00Z UNKNOWN: 1 check could not look on n1; cannot look: D004 max_control_line on n1"}, 1},
+		{"lost and back", []watchRound{{status: doctor.Fail}, {err: gone}, {err: gone}, {status: doctor.Fail}}, []string{
 			"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z LOST: server nats://x: no server is reachable; hint: check --server",
 			"00:00:15Z NOT FIT: 1 check failed on n1",
 		}, 3},
-		{"lost", []answer{{status: doctor.Fail}, {err: gone}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
+		{"lost", []watchRound{{status: doctor.Fail}, {err: gone}}, []string{"00:00:00Z NOT FIT: 1 check failed on n1; failed: D004 max_control_line on n1",
 			"00:00:05Z LOST: server nats://x: no server is reachable; hint: check --server"}, 1},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -99,13 +99,13 @@ func TestWatchLines(t *testing.T) {
 		})
 	}
 	synctest.Test(t, func(t *testing.T) {
-		if err := watchAll(t, []answer{{err: gone}}, nil); !errors.Is(err, gone) {
+		if err := watchAll(t, []watchRound{{err: gone}}, nil); !errors.Is(err, gone) {
 			t.Errorf("a first round without a report: got %v, want its error", err)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
 		full := errors.New("full")
-		if err := watchAll(t, []answer{{status: doctor.Pass}}, func(*viewed) error { return full }); !errors.Is(err, full) {
+		if err := watchAll(t, []watchRound{{status: doctor.Pass}}, func(*viewed) error { return full }); !errors.Is(err, full) {
 			t.Errorf("nobody reads: got %v", err)
 		}
 	})
@@ -115,7 +115,7 @@ func TestWatchJSON(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var out, errs bytes.Buffer
-		err := watchAll(t, []answer{{status: doctor.Pass}, {err: gone}, {err: gone}, {status: doctor.Pass}, {err: gone}}, (&watchJSON{out: &out, err: &errs}).show)
+		err := watchAll(t, []watchRound{{status: doctor.Pass}, {err: gone}, {err: gone}, {status: doctor.Pass}, {err: gone}}, (&watchJSON{out: &out, err: &errs}).show)
 		if codeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
@@ -138,7 +138,7 @@ func TestWatchScreen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out bytes.Buffer
 		v := &watchScreen{out: &out, every: 5 * time.Second, size: func() (int, int) { return 100, 40 }}
-		err := watchAll(t, []answer{{status: doctor.Fail}, {status: doctor.Pass}, {status: doctor.Fail}, {err: gone}, {err: gone}}, v.show)
+		err := watchAll(t, []watchRound{{status: doctor.Fail}, {status: doctor.Pass}, {status: doctor.Fail}, {err: gone}, {err: gone}}, v.show)
 		if codeOf(err) != exit.CodeFailed {
 			t.Errorf("got %v", err)
 		}
