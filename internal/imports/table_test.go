@@ -210,6 +210,11 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
 	"internal/answer": {may: []string{"internal/contract", textM}, mayNotName: offline},
+	"internal/answer/diff": {
+		may: []string{"compile", "matrix", "internal/answer", "internal/apply", "internal/checks", "internal/contract", "internal/deputy",
+			"internal/describe", "internal/holder", "internal/inventory", "internal/natsconf", "internal/source", "internal/subject", jwt},
+		mayNotName: offline,
+	},
 	"internal/apply": {
 		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},

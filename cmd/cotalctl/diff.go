@@ -1,0 +1,77 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/answer/diff"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+type diffCmd struct {
+	Before      string `arg:"" help:"A credential, compiled set, policy, contract, server configuration, directory or nsc store."`
+	After       string `arg:"" help:"The version to compare it with."`
+	Path        string `arg:"" optional:"" help:"With --git: the file or directory to compare."`
+	Git         bool   `help:"Take the first two arguments as git revisions."`
+	NoNewAccess bool   `help:"Exit 3 if any access is gained."`
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (diffCmd) Help() string {
+	return examples("cotalctl init before.yaml", "sed s/orders.create/orders.new/ before.yaml > after.yaml",
+		"cotalctl diff before.yaml after.yaml") +
+		"\n\nFrom history: diff --git main HEAD policy.yaml. Exit 1 if something could not be read or is not known."
+}
+
+func (c *diffCmd) Run(a *app) error {
+	if c.Git != (c.Path != "") {
+		return exit.Usage(errors.New("want two paths, or --git with two revisions and a path"), "cotalctl diff --git main HEAD policy.yaml")
+	}
+	if c.Before == source.StdinPath && c.After == source.StdinPath {
+		return exit.Usage(errors.New("standard input, got it twice, want it for one version at most"), "")
+	}
+	old, err := c.read(a, c.Before)
+	if err != nil {
+		return err
+	}
+	next, err := c.read(a, c.After)
+	if err != nil {
+		return err
+	}
+	if old.Empty() && next.Empty() {
+		return exit.Failed(errors.New("nothing to compare in either version"), "name credentials, a policy, a contract or a configuration")
+	}
+	report := diff.Compare(old, next)
+	if c.json() {
+		out := json.NewEncoder(a.stdout)
+		out.SetEscapeHTML(false)
+		out.SetIndent("", "  ")
+		err = out.Encode(report)
+	} else {
+		report.Write(a.screen())
+	}
+	switch {
+	case err != nil:
+		return err
+	case report.Partial:
+		return exit.Failed(fmt.Errorf("the comparison is partial: %d unknown", len(report.Unknown)), "fix what is listed as unknown")
+	case c.NoNewAccess && len(report.Gained) > 0:
+		return exit.ErrFindings
+	}
+	return nil
+}
+
+func (c *diffCmd) read(a *app, version string) (*diff.Side, error) {
+	if c.Git {
+		return readRevision(version, c.Path, a.now())
+	}
+	side := diff.Read(inventory.Options{Stream: a.files.Read}, version, a.now())
+	if side.Empty() && version == c.After { // more likely a wrong path than the removal of everything
+		side.Unknown = append(side.Unknown, version+" holds nothing to compare")
+	}
+	return side, nil
+}

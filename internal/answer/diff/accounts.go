@@ -1,0 +1,131 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+func (s *Side) operator(op *inventory.Operator) {
+	p := s.party(identity{kind: "operator", name: op.JWT.Subject}, op.Name)
+	for _, key := range op.JWT.SigningKeys {
+		p.grant("key", "signs accounts with "+key)
+	}
+	if !op.JWT.StrictSigningKeyUsage {
+		p.note(fact{kind: "key", text: "accepts signatures of identity keys", usual: true})
+	}
+	p.setting("the system account", op.JWT.SystemAccount)
+}
+
+// signedAccount adds one JWT of an account. Of JWTs from the same second a server may hold any, so a revocation must be in all of them.
+func (s *Side) signedAccount(a, newest *inventory.Account) {
+	c := a.JWT
+	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
+	p.account(a, func(inventory.Export) []string { return []string{"holders of a token"} })
+	revoked := jwt.RevocationList{}
+	for key, at := range newest.JWT.Revocations {
+		for _, other := range newest.SameSecond {
+			at = min(at, other.JWT.Revocations[key])
+		}
+		revoked[key] = at
+	}
+	p.revocations("credentials", revoked)
+	for _, x := range a.Exports {
+		p.revocations("tokens for "+string(x.Subject), x.JWT.Revocations)
+	}
+	p.setting("the auth callout", c.Authorization)
+	p.setting("message tracing", c.Trace)
+	if !c.Limits.DisallowBearer {
+		p.note(fact{kind: "connection", text: "accepts bearer JWTs", usual: true})
+	}
+	defaults := s.party(identity{kind: "defaults", account: c.Subject}, "defaults of "+a.Name)
+	defaults.may(cmp.Or(a.Defaults, &inventory.Powers{}))
+	for _, key := range slices.Sorted(slices.Values(c.SigningKeys.Keys())) {
+		if scope, ok := c.SigningKeys[key].(*jwt.UserScope); ok {
+			s.party(identity{kind: "key", name: key, account: c.Subject}, "role "+cmp.Or(scope.Role, key)+" ("+a.Name+")").template(&scope.Template)
+		} else {
+			p.grant("key", "signs users with any permissions with "+key)
+		}
+	}
+}
+
+// template adds what a scoped key gives. An operation such as {{name()}} can become any text, so then every deny counts.
+func (p *party) template(t *jwt.UserPermissionLimits) {
+	may := inventory.NewPowers(t.Permissions)
+	p.may(may)
+	p.limits(t)
+	p.setting("an entry of the template", may.Ignored)
+	for i, list := range []jwt.Permission{t.Pub, t.Sub} {
+		verb := subject.Dirs[i].Verb()
+		open := slices.ContainsFunc(slices.Concat(list.Allow, list.Deny), inventory.Mustache.MatchString)
+		for _, deny := range list.Deny {
+			if open {
+				p.note(fact{kind: "deny", text: "denies " + verb + " " + deny, key: verb + deny, effect: closes})
+			}
+		}
+	}
+}
+
+func (p *party) revocations(what string, list jwt.RevocationList) {
+	for _, key := range contract.SortedKeys(list) {
+		p.note(fact{kind: "revocation", effect: closes, key: what, extent: inventory.Pattern(key), level: list[key],
+			text: fmt.Sprintf("revokes %s of %s issued until %s", what, key, time.Unix(list[key], 0).UTC().Format(time.RFC3339))})
+	}
+}
+
+// account adds what accounts of JWTs and of configurations share. importers names who may import an export that is not public.
+func (p *party) account(a *inventory.Account, importers func(inventory.Export) []string) {
+	if a.System {
+		p.grant("account", "is the system account")
+	}
+	if !a.NoJetStream {
+		p.note(fact{kind: "jetstream", text: "may have JetStream", usual: true})
+	}
+	for _, x := range a.Exports {
+		p.export(x, importers(x))
+		if !x.Public && slices.ContainsFunc(a.Exports, func(o inventory.Export) bool {
+			return o.Kind == x.Kind && o.Subject != x.Subject && subject.Covers(o.Subject, x.Subject)
+		}) {
+			text := fmt.Sprintf("restricts the %s %s within a wider export", x.Kind, x.Subject)
+			p.note(fact{kind: "export", text: text, key: text, effect: closes})
+		}
+	}
+	for _, in := range a.Imports {
+		from := " from " + in.From
+		if in.Local != in.Subject {
+			from += " as " + string(in.Local)
+		}
+		p.note(fact{kind: "import", text: fmt.Sprintf("imports the %s %s%s", in.Kind, in.Subject, from), key: in.Kind.String() + from,
+			extent: in.Subject, subjects: true})
+	}
+	for _, m := range a.Mappings { // without the mapping, messages reach the subscribers of From again
+		text := fmt.Sprintf("maps %s to %s", m.From, m.To)
+		p.note(fact{kind: "mapping", text: text, key: text, extent: m.From, subjects: true, effect: decides})
+	}
+}
+
+func (p *party) export(x inventory.Export, importers []string) {
+	add := func(to string, extent subject.Pattern) {
+		p.note(fact{kind: "export", text: fmt.Sprintf("exports the %s %s to %s", x.Kind, x.Subject, to), key: x.Kind.String(),
+			extent: extent + "." + x.Subject})
+	}
+	switch {
+	case x.JWT != nil && x.PerAccount:
+		importers = []string{accountAt(int64(x.JWT.AccountTokenPosition))}
+	case x.Public:
+		add("every account", "*")
+		return
+	}
+	for _, to := range importers {
+		add(to, token(to))
+	}
+}
+
+func accountAt(position int64) string { return fmt.Sprint("the account named by token ", position) }

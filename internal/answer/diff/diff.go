@@ -1,0 +1,150 @@
+// Package diff compares two versions of credentials, configurations, policies or contracts, and lists the access that was gained and lost.
+// Subjects are compared exactly. A change of anything else counts as a gain unless it is known to narrow.
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Schema names the JSON form of a [Report].
+const Schema = "cotalctl/diff/v1"
+
+const kindSubject = "subject"
+
+// Change is one thing that was gained or lost. docs/diff.md describes the fields.
+type Change struct {
+	User         string            `json:"user"`
+	Kind         string            `json:"kind"`
+	Dir          string            `json:"dir"`
+	Pattern      subject.Pattern   `json:"pattern"`
+	Except       []subject.Pattern `json:"except,omitempty"`
+	Queue        subject.Pattern   `json:"queue,omitempty"`
+	Witness      string            `json:"witness"`
+	WitnessQueue string            `json:"witness_queue,omitempty"`
+	What         string            `json:"what,omitempty"`
+}
+
+// Report is the result of a comparison.
+type Report struct {
+	Schema  string   `json:"schema"`
+	Gained  []Change `json:"gained"`
+	Lost    []Change `json:"lost"`
+	Partial bool     `json:"partial"`
+	Unknown []string `json:"unknown"`
+}
+
+// identity is what makes a party the same in both versions.
+type identity struct{ file, kind, name, account string }
+
+// party is a user, or an account, server or store.
+type party struct {
+	identity
+	label   string
+	sets    []*subject.Permissions // one for each credential
+	facts   []fact
+	unknown bool // its permissions are not known
+}
+
+// Compare lists what changes from old to next.
+func Compare(old, next *Side) *Report {
+	r := &Report{Schema: Schema, Gained: []Change{}, Lost: []Change{}, Unknown: []string{}}
+	for i, s := range []*Side{old, next} {
+		for _, why := range s.Unknown {
+			r.Unknown = append(r.Unknown, []string{"before: ", "after: "}[i]+why)
+		}
+	}
+	if a, b := old.onlyUser(), next.onlyUser(); a != nil && b != nil {
+		r.parties(a, b)
+	} else {
+		r.match(old, next)
+	}
+	for _, key := range keysOf(old.profiles, next.profiles) {
+		r.profiles(old.profiles[key], next.profiles[key])
+	}
+	r.Gained, r.Lost = tidy(r.Gained, old, next), tidy(r.Lost, old, next)
+	for i, why := range r.Unknown {
+		r.Unknown[i] = old.hide(next.hide(why))
+	}
+	r.Unknown, r.Partial = slices.Compact(r.Unknown), len(r.Unknown) > 0
+	return r
+}
+
+func (r *Report) match(old, next *Side) {
+	for _, b := range next.parties {
+		r.parties(cmp.Or(old.byID[b.identity], &party{}), b)
+	}
+	for _, a := range old.parties {
+		if next.byID[a.identity] == nil {
+			r.parties(a, &party{})
+		}
+	}
+}
+
+// parties compares two versions of a party. The zero party is one that does not exist.
+func (r *Report) parties(a, b *party) {
+	label := cmp.Or(b.label, a.label)
+	gained, lost := compareFacts(a.facts, b.facts)
+	if a.name != b.name && a.label != "" && b.label != "" { // the first fact of a party is its name
+		gained[0].What, lost = "is another user than "+a.label, lost[1:]
+	}
+	r.add(label, gained, lost)
+	if !a.unknown && !b.unknown {
+		gained, lost = r.subjects(label, a.sets, b.sets)
+		r.add(label, gained, lost)
+	}
+}
+
+func (r *Report) subjects(label string, a, b []*subject.Permissions) (gained, lost []Change) {
+	if reflect.DeepEqual(a, b) {
+		return nil, nil
+	}
+	gained, errGained := Subjects(a, b)
+	lost, errLost := Subjects(b, a)
+	if err := cmp.Or(errGained, errLost); err != nil {
+		r.Unknown = append(r.Unknown, label+": "+err.Error())
+	}
+	return gained, lost
+}
+
+func (r *Report) add(label string, gained, lost []Change) {
+	for _, c := range gained {
+		c.User = label
+		r.Gained = append(r.Gained, c)
+	}
+	for _, c := range lost {
+		c.User = label
+		r.Lost = append(r.Lost, c)
+	}
+}
+
+// tidy sorts changes by user, drops repetitions and removes secrets.
+func tidy(changes []Change, old, next *Side) []Change {
+	hide := func(text string) string { return old.hide(next.hide(text)) }
+	pattern := func(p subject.Pattern) subject.Pattern { return subject.Pattern(hide(string(p))) }
+	out, seen := []Change{}, map[string]bool{}
+	for _, c := range changes {
+		if key := fmt.Sprintf("%q", c); !seen[key] {
+			seen[key] = true
+			c.User, c.What, c.Witness, c.WitnessQueue = hide(c.User), hide(c.What), hide(c.Witness), hide(c.WitnessQueue)
+			c.Pattern, c.Queue = pattern(c.Pattern), pattern(c.Queue)
+			for i, p := range c.Except {
+				c.Except[i] = pattern(p)
+			}
+			out = append(out, c)
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Change) int { return cmp.Compare(a.User, b.User) })
+	return out
+}
+
+func keysOf[V any](a, b map[string]V) []string {
+	keys := append(contract.SortedKeys(a), contract.SortedKeys(b)...)
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}

@@ -1,0 +1,129 @@
+package diff
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Side is one version. The zero value holds nothing.
+type Side struct {
+	Unknown []string // what could not be read or worked out
+	Files   []string // the credentials, configurations and includes that were read
+
+	dir      string // that was read; "" for a file
+	parties  []*party
+	byID     map[identity]*party
+	profiles map[string]*profile
+	servers  []*inventory.Server
+}
+
+// Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
+func Read(o inventory.Options, path string, now time.Time) *Side {
+	s := &Side{byID: map[identity]*party{}, profiles: map[string]*profile{}}
+	info, err := os.Stat(path)
+	switch {
+	case err != nil && slices.Contains(matrix.EmbeddedNames(), path):
+		s.load(matrix.Embedded, path)
+		return s
+	case err == nil && info.IsDir():
+		s.dir = path
+	case isPolicy(path):
+		s.load(matrix.LoadFile, path)
+		return s
+	}
+	e, err := inventory.Read(o, path)
+	if s.fail(err) {
+		return s
+	}
+	for _, p := range e.Unread {
+		if p.What != "nothing to audit in "+path { // the caller asks Empty
+			s.fail(p)
+		}
+	}
+	s.Files, s.servers = contract.SortedKeys(e.Files), e.Servers
+	s.estate(e, now)
+	s.otherFiles(e.Skipped)
+	return s
+}
+
+// otherFiles finds policies and contracts among the files that the inventory passed over.
+func (s *Side) otherFiles(skipped []inventory.Skipped) {
+	for _, f := range skipped {
+		switch {
+		case isPolicy(f.File):
+			s.load(matrix.LoadFile, f.File)
+		case filepath.Base(f.File) == "contract.yaml":
+			s.load(matrix.LoadDir, filepath.Dir(f.File))
+		case inventory.Suggestive(f.File) && f.JWTType == "":
+			s.Unknown = append(s.Unknown, f.File+": cannot be read as a JWT or a server configuration")
+		}
+	}
+}
+
+var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\A\s*\{?\s*)["']?policy["']?\s*:`)
+
+// isPolicy reports whether a file is a policy, or a broken one.
+func isPolicy(path string) bool {
+	if !matrix.IsPolicyName(path) {
+		return false
+	}
+	data, err := source.ReadFile(path)
+	if err == nil && !policyKey.Match(data) {
+		_, err = matrix.ParsePolicy(path, data)
+	}
+	return err == nil
+}
+
+// Empty reports whether nothing was found, readable or not.
+func (s *Side) Empty() bool { return len(s.parties)+len(s.Unknown)+len(s.Files) == 0 }
+
+func (s *Side) fail(err error) bool {
+	for _, p := range holder.Problems(err) {
+		s.Unknown = append(s.Unknown, p.Error())
+	}
+	return err != nil
+}
+
+// relative names a file the same way in both versions. It is "" for the path that was given.
+func (s *Side) relative(file string) string {
+	rel, err := filepath.Rel(s.dir, file)
+	if s.dir == "" || err != nil || rel == "." {
+		return ""
+	}
+	return filepath.ToSlash(rel)
+}
+
+// party finds or adds a party.
+func (s *Side) party(id identity, label string) *party {
+	if s.byID[id] == nil {
+		p := &party{identity: id, label: strings.TrimPrefix(id.file+": ", ": ") + label}
+		p.note(fact{kind: id.kind, text: "exists", key: "name " + id.name})
+		s.byID[id], s.parties = p, append(s.parties, p)
+	}
+	return s.byID[id]
+}
+
+// onlyUser returns the user of a file that holds nothing else. Two such files are compared whatever their users are called.
+func (s *Side) onlyUser() *party {
+	if s.dir == "" && len(s.parties) == 1 && s.parties[0].kind == "user" {
+		return s.parties[0]
+	}
+	return nil
+}
+
+func (s *Side) hide(text string) string {
+	for _, server := range s.servers {
+		text = server.Hide(text)
+	}
+	return contract.Redact(text)
+}

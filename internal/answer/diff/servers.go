@@ -1,0 +1,151 @@
+package diff
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// serverSettings decide who gets in or where messages go, in ways that are not compared in detail.
+var serverSettings = strings.Fields(`authorization.auth_callout authorization.proxy_required default_sentinel resolver
+	resolver_pinned_accounts proxies leafnodes.remotes leafnodes.authorization cluster.routes cluster.permissions cluster.authorization
+	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
+
+func (s *Side) server(server *inventory.Server) {
+	file, top := s.relative(server.At.File), server.Conf.Root
+	p := s.party(identity{file: file, kind: "server"}, "server")
+	s.serverUnknowns(server)
+	p.doors(server)
+	for _, l := range server.Listeners {
+		p.listener(l)
+	}
+	for _, key := range server.TrustedKeys {
+		p.grant("key", "trusts accounts signed by "+key)
+	}
+	for _, path := range serverSettings {
+		p.setting(path, plain(top.Get(strings.Split(path, ".")...)))
+	}
+	p.setting("system_account", server.SystemKey)
+	for _, key := range []string{"http", "https", "http_port", "https_port", "prof_port"} {
+		if n := top.Get(key); n != nil {
+			p.grant("server", fmt.Sprint("opens ", key, " ", n.Value))
+		}
+	}
+	if top.Get("jetstream").Enabled() {
+		p.grant("jetstream", "runs JetStream")
+	}
+	blocks := map[string]*natsconf.Node{}
+	for _, n := range server.Conf.Accounts() {
+		blocks[natsconf.AccountName(n)] = n
+	}
+	for _, a := range server.Accounts {
+		account := s.party(identity{file: file, kind: "account", name: a.Label}, a.Name)
+		account.account(a, func(x inventory.Export) []string { return importersOf(blocks[a.Label], x) })
+		if blocks[a.Label].Get("jetstream").Enabled() {
+			account.grant("jetstream", "turns JetStream on")
+		}
+	}
+	for _, u := range server.Users {
+		s.user(u)
+	}
+}
+
+func (s *Side) serverUnknowns(server *inventory.Server) {
+	for _, u := range server.Unknowns {
+		if u.Matters {
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: %s is not set, and decides about access", u.At, u.What))
+		}
+	}
+	for _, r := range server.Refusals {
+		s.Unknown = append(s.Unknown, fmt.Sprintf("%s: the server refuses this: %s", r.At, r.Reason))
+	}
+	if server.OperatorMode && server.TrustedKeys == nil {
+		s.Unknown = append(s.Unknown, server.At.File+": its operator cannot be read")
+	}
+}
+
+// doors notes the audit's findings about ways in without credentials: an open server, an open peer port, a user without a password.
+func (p *party) doors(server *inventory.Server) {
+	for _, check := range checks.All {
+		if slices.Contains([]string{"A060", "A064", "A090"}, check.Code) {
+			for _, hit := range check.Server(&checks.Context{}, server) {
+				p.grant("server", strings.TrimPrefix(hit.Subject+": ", ": ")+hit.Says+" ("+check.Code+")")
+			}
+		}
+	}
+}
+
+func (p *party) listener(l *inventory.Listener) {
+	port := "the " + l.Kind + " port"
+	host := l.Block.Get("host").Text()
+	if listen := l.Block.Get("listen"); listen != nil {
+		host = listen.Text()
+		if i := strings.LastIndex(host, ":"); i >= 0 {
+			host = host[:i]
+		}
+	}
+	if slices.Contains([]string{"", "0.0.0.0", "::", "[::]"}, host) {
+		p.note(fact{kind: "server", text: "opens " + port + " on every address", key: port})
+	} else {
+		p.note(fact{kind: "server", text: "opens " + port + " on " + host, key: port, extent: token(host)})
+	}
+	if user := l.Block.Get("no_auth_user").Text(); user != "" {
+		p.grant("server", port+" lets anybody in as "+user)
+	}
+	if l.Certificates {
+		tls := l.Block.Get("tls")
+		p.note(fact{kind: "server", text: port + " accepts a set of certificates", key: port + " tls", usual: true,
+			extent: token(fingerprint(plain(tls.Get("ca_file")), plain(tls.Get("pinned_certs")), plain(tls.Get("insecure"))))})
+	} else {
+		p.note(fact{kind: "server", text: port + " needs no client certificate", key: port + " tls", usual: true})
+	}
+	if l.MapsUsers {
+		p.grant("server", port+" takes a certificate in place of a password")
+	}
+	if len(l.Logins) == 0 && l.Kind != "client" && !l.Peers() {
+		p.grant("server", port+" takes the logins of the client port")
+	}
+	for _, login := range l.Logins {
+		name := "a token"
+		if login.ID.Name != "token" {
+			name = login.ID.Text()
+		}
+		p.grant("server", port+" lets "+name+" into account "+login.Account)
+	}
+}
+
+func importersOf(account *natsconf.Node, x inventory.Export) (names []string) {
+	for _, e := range account.Get("exports").Items() {
+		if inventory.Pattern(e.Get(x.Kind.String()).Text()) != x.Subject {
+			continue
+		}
+		if x.PerAccount {
+			names = append(names, accountAt(e.Get("account_token_position").Int()))
+		}
+		for _, n := range e.Get("accounts").Items() {
+			names = append(names, "account "+n.Text())
+		}
+	}
+	return names
+}
+
+// plain writes a value without its positions, its order and its passwords.
+func plain(n *natsconf.Node) string {
+	if n == nil {
+		return ""
+	}
+	if n.Name == "password" {
+		return fmt.Sprint(n.Value != "")
+	}
+	var parts []string
+	for _, c := range n.Children {
+		parts = append(parts, fmt.Sprintf("%q:%s", cmp.Or(c.Name, c.Key), plain(c)))
+	}
+	slices.Sort(parts)
+	return fmt.Sprintf("%#v%v", n.Value, parts)
+}

@@ -1,0 +1,176 @@
+package diff
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// region is the subjects that match a pattern and none of the exceptions.
+type region struct {
+	pattern subject.Pattern
+	except  []subject.Pattern
+}
+
+// without returns the region with more exceptions, or nothing if that leaves no subject.
+func (r region) without(more ...subject.Pattern) []region {
+	out := region{pattern: r.pattern}
+	for _, p := range slices.Concat(r.except, more) {
+		if both, ok := subject.Intersect(p, r.pattern); ok && !subject.CoveredBy(both, out.except) {
+			out.except = append(out.except, both)
+		}
+	}
+	if subject.CoveredBy(out.pattern, out.except) {
+		return nil
+	}
+	return []region{out}
+}
+
+// within returns the part of the region that matches p, if there is one.
+func (r region) within(p subject.Pattern) []region {
+	if both, ok := subject.Intersect(p, r.pattern); ok {
+		return region{both, r.except}.without()
+	}
+	return nil
+}
+
+// subtract removes what is allowed and not denied.
+func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
+	for _, r := range from {
+		if !slices.ContainsFunc(allow, func(p subject.Pattern) bool { return subject.Overlaps(p, r.pattern) }) {
+			rest = append(rest, r)
+			continue
+		}
+		rest = append(rest, r.without(allow...)...)
+		for _, p := range deny {
+			rest = append(rest, r.within(p)...)
+		}
+	}
+	return rest
+}
+
+// reach returns the subjects that a user can publish, or receive in a queue group ("" for none).
+func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny []subject.Pattern) {
+	list := p.List(dir)
+	applies := func(e subject.Entry) bool {
+		return dir == subject.Pub || e.Queue == "" || queue != "" && subject.Pattern(e.Queue).Matches(queue)
+	}
+	for _, e := range list.Deny {
+		if applies(e) {
+			deny = append(deny, e.Pattern)
+		}
+	}
+	if list.Open() {
+		return []subject.Pattern{">"}, deny
+	}
+	refusePlain := slices.Clone(deny) // where a queue entry matches, plain entries admit no queue group
+	for _, e := range list.Allow {
+		if e.Queue != "" && queue != "" {
+			refusePlain = append(refusePlain, e.Pattern)
+		}
+	}
+	for _, e := range list.Allow {
+		switch {
+		case dir == subject.Pub:
+			allow = append(allow, e.Pattern)
+		case e.Queue == "":
+			allow = append(allow, widestSubscription(e.Pattern, refusePlain)...)
+		case applies(e):
+			allow = append(allow, widestSubscription(e.Pattern, deny)...)
+		}
+	}
+	return allow, deny
+}
+
+// widestSubscription returns the subscription that receives most among those that an entry admits, if it admits any. The server matches a
+// subscription as text, so a wildcard in it passes wherever a token passes that no list names. The shortest such text is the widest.
+func widestSubscription(entry subject.Pattern, refused []subject.Pattern) []subject.Pattern {
+	text, ok := subject.WitnessOutside(entry, refused)
+	if !ok {
+		return nil
+	}
+	tokens := entry.Tokens()
+	if last := len(tokens) - 1; tokens[last] == ">" {
+		tokens = append(tokens[:last], slices.Repeat([]string{"*"}, subject.Pattern(text).NumTokens()-last)...)
+	}
+	return []subject.Pattern{subject.Widen(subject.Pattern(strings.Join(tokens, ".")))}
+}
+
+// maxRegions bounds the work for lists whose wildcards overlap in very many ways.
+const maxRegions = 4096
+
+var errTooComplex = errors.New("its wildcards overlap in too many ways to compare")
+
+// queueClasses splits all queue names into regions whose names every entry treats alike. The most general comes first.
+func queueClasses(sets []*subject.Permissions) ([]region, error) {
+	classes, seen := []region{{">", []subject.Pattern{"_sys_"}}}, map[string]bool{"": true} // the server keeps _sys_ for itself
+	for _, p := range sets {
+		for _, e := range slices.Concat(p.Sub.Allow, p.Sub.Deny) {
+			if seen[e.Queue] {
+				continue
+			}
+			var split []region
+			for _, c := range classes {
+				split = append(append(split, c.without(subject.Pattern(e.Queue))...), c.within(subject.Pattern(e.Queue))...)
+			}
+			if classes, seen[e.Queue] = split, true; len(classes) > maxRegions {
+				return nil, errTooComplex
+			}
+		}
+	}
+	return classes, nil
+}
+
+// Subjects lists what some set of next can publish or receive and no set of old can. The changes name no user.
+func Subjects(old, next []*subject.Permissions) ([]Change, error) {
+	classes, err := queueClasses(slices.Concat(old, next))
+	ways := []Change{{Dir: subject.Pub.String()}, {Dir: subject.Sub.String()}}
+	for _, c := range classes {
+		name, _ := subject.WitnessOutside(c.pattern, c.except)
+		ways = append(ways, Change{Dir: subject.Sub.String(), Queue: c.pattern, WitnessQueue: name})
+	}
+	var out []Change
+	for _, c := range ways {
+		dir, reserved := subject.Sub, []subject.Pattern(nil)
+		if c.Dir == subject.Pub.String() {
+			dir, reserved = subject.Pub, []subject.Pattern{"_GR_.>", "$GR.>"}
+		}
+		regions, ok := onlyIn(next, old, dir, c.WitnessQueue)
+		if !ok {
+			return out, errTooComplex
+		}
+		for _, r := range regions {
+			c.Kind, c.Pattern, c.Except = kindSubject, r.pattern, r.except
+			c.Witness, ok = subject.WitnessOutside(r.pattern, slices.Concat(r.except, reserved))
+			if ok && !slices.ContainsFunc(out, c.partOf) {
+				out = append(slices.DeleteFunc(out, func(o Change) bool { return o.partOf(c) }), c)
+			}
+		}
+	}
+	return out, err
+}
+
+func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string) (regions []region, ok bool) {
+	for _, p := range these {
+		allow, deny := reach(p, dir, queue)
+		for _, pattern := range allow {
+			regions = append(regions, region{pattern, deny}.without()...)
+		}
+	}
+	most := len(regions) + maxRegions
+	for _, p := range others {
+		allow, deny := reach(p, dir, queue)
+		if regions = subtract(regions, allow, deny); len(regions) > most {
+			return nil, false
+		}
+	}
+	return regions, true
+}
+
+// partOf reports whether o already names all subjects of c, without a queue group or for the same groups.
+func (c Change) partOf(o Change) bool {
+	return c.Dir == o.Dir && (o.Queue == "" || c.Queue != "" && subject.Covers(o.Queue, c.Queue)) && subject.Overlaps(c.Pattern, o.Pattern) &&
+		len(subtract([]region{{c.Pattern, c.Except}}, []subject.Pattern{o.Pattern}, o.Except)) == 0
+}
