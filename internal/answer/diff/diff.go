@@ -4,7 +4,6 @@ package diff
 
 import (
 	"cmp"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -59,13 +58,12 @@ func Compare(old, next *Side) *Report {
 			r.Unknown = append(r.Unknown, []string{"before: ", "after: "}[i]+why)
 		}
 	}
-	if a, b := old.onlyUser(), next.onlyUser(); a != nil && b != nil {
+	switch a, b := old.onlyUser(), next.onlyUser(); {
+	case old.unreadable() || next.unreadable(): // all of the other version would look new, or gone
+	case a != nil && b != nil:
 		r.parties(a, b)
-	} else {
+	default:
 		r.match(old, next)
-	}
-	for _, key := range keysOf(old.profiles, next.profiles) {
-		r.profiles(old.profiles[key], next.profiles[key])
 	}
 	r.Gained, r.Lost = tidy(r.Gained, old, next), tidy(r.Lost, old, next)
 	for i, why := range r.Unknown {
@@ -83,6 +81,9 @@ func (r *Report) match(old, next *Side) {
 		if next.byID[a.identity] == nil {
 			r.parties(a, &party{})
 		}
+	}
+	for _, key := range keysOf(old.profiles, next.profiles) {
+		r.profiles(old.profiles[key], next.profiles[key])
 	}
 }
 
@@ -129,7 +130,7 @@ func tidy(changes []Change, old, next *Side) []Change {
 	pattern := func(p subject.Pattern) subject.Pattern { return subject.Pattern(hide(string(p))) }
 	out, seen := []Change{}, map[string]bool{}
 	for _, c := range changes {
-		if key := fmt.Sprintf("%q", c); !seen[key] {
+		if key := fingerprint(c); !seen[key] {
 			seen[key] = true
 			c.User, c.What, c.Witness, c.WitnessQueue = hide(c.User), hide(c.What), hide(c.Witness), hide(c.WitnessQueue)
 			c.Pattern, c.Queue = pattern(c.Pattern), pattern(c.Queue)

@@ -70,6 +70,7 @@ accounts {
 		{"deny: [x]", "deny: [$NOT_SET_HERE]", "partial", "partial"},
 		{`"a.>"`, `"a..b"`, "partial", "partial"},
 		{"publish:", "allow_responses: true, publish:", "responses", ""},
+		{"[STANDARD]", "$NOT_SET_HERE", "partial", "partial"},
 		{"[STANDARD]", "[STANDARD, MQTT]", "connection", ""},
 		{"{user: cy", "{user: di, password: x}, {user: cy", "subject user", ""},
 		{"}\n  C {", "\n", "subject user", "account subject user"},
@@ -96,7 +97,7 @@ profiles:
   web:
     params: {user: "[a-z]+", team: token}
     publish: ["w.{user}.{team}"]
-    deny: {publish: w.admin.>}
+    deny: w.admin.>
   worker:
     consume: {stream: S, filter: s.a, create: false}
     source_networks: 10.1.0.0/16
@@ -108,7 +109,7 @@ users:
 		{"{user}.{team}", "{team}.{user}", "subject", "subject"},
 		{"{user}.{team}", "{user}.*", "subject", ""},
 		{`{team}"]`, `{team}", "w.{user}.team1"]`, "subject", ""},
-		{"    deny: {publish: w.admin.>}\n", "", "deny", ""},
+		{"    deny: w.admin.>\n", "", "deny", ""},
 		{"[s.>]", "[s.>, u]", "stream", ""},
 		{"[s.>]", "[s.>], sources: T", "stream", ""},
 		{"filter: s.a", "filter: s.*", "consumer", ""},

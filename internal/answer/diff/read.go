@@ -87,6 +87,8 @@ func isPolicy(path string) bool {
 // Empty reports whether nothing was found, readable or not.
 func (s *Side) Empty() bool { return len(s.parties)+len(s.Unknown)+len(s.Files) == 0 }
 
+func (s *Side) unreadable() bool { return len(s.parties) == 0 && len(s.Unknown) > 0 }
+
 func (s *Side) fail(err error) bool {
 	for _, p := range holder.Problems(err) {
 		s.Unknown = append(s.Unknown, p.Error())

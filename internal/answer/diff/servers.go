@@ -16,6 +16,9 @@ var serverSettings = strings.Fields(`authorization.auth_callout authorization.pr
 	resolver_pinned_accounts proxies leafnodes.remotes leafnodes.authorization cluster.routes cluster.permissions cluster.authorization
 	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
 
+// comparedKeys are further keys that cannot be compared while their variable is not set.
+var comparedKeys = strings.Fields("allowed_connection_types stream service subject tls verify verify_and_map account_token_position")
+
 func (s *Side) server(server *inventory.Server) {
 	file, top := s.relative(server.At.File), server.Conf.Root
 	p := s.party(identity{file: file, kind: "server"}, "server")
@@ -59,6 +62,11 @@ func (s *Side) serverUnknowns(server *inventory.Server) {
 	for _, u := range server.Unknowns {
 		if u.Matters {
 			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: %s is not set, and decides about access", u.At, u.What))
+		}
+	}
+	for n := range server.Conf.Root.All() {
+		if n.Unset && slices.Contains(comparedKeys, n.Name) {
+			s.Unknown = append(s.Unknown, fmt.Sprintf("%s: the variable of %s is not set", n.At, n.Name))
 		}
 	}
 	for _, r := range server.Refusals {
