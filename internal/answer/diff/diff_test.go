@@ -112,7 +112,7 @@ users:
 		{"    deny: w.admin.>\n", "", "deny", ""},
 		{"[s.>]", "[s.>, u]", "stream", ""},
 		{"[s.>]", "[s.>], sources: T", "stream", ""},
-		{"filter: s.a", "filter: s.*", "consumer", ""},
+		{"filter: s.a", "filter: s.>", "consumer", ""},
 		{"10.1.0.0/16", "10.0.0.0/8", "connection", ""},
 		{"  web:", "  web:\n    expires: 90d", "lifetime", ""},
 		{"  web:", "  web:\n    connection_types: standard", "", "connection"},
