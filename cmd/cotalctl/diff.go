@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 type diffCmd struct {
@@ -17,6 +18,7 @@ type diffCmd struct {
 	Path        string `arg:"" optional:"" help:"With --git: the file or directory to compare."`
 	Git         bool   `help:"Take the first two arguments as git revisions."`
 	NoNewAccess bool   `help:"Exit 3 if any access is gained."`
+	dirFlag
 	outputFlag
 }
 
@@ -45,7 +47,10 @@ func (c *diffCmd) Run(a *app) error {
 	if old.Empty() && next.Empty() {
 		return exit.Failed(errors.New("nothing to compare in either version"), "name credentials, a policy, a contract or a configuration")
 	}
-	report := diff.Compare(old, next)
+	return c.print(a, diff.Compare(old, next))
+}
+
+func (c *diffCmd) print(a *app, report *diff.Report) (err error) {
 	if c.json() {
 		out := json.NewEncoder(a.stdout)
 		out.SetEscapeHTML(false)
@@ -69,7 +74,15 @@ func (c *diffCmd) read(a *app, version string) (*diff.Side, error) {
 	if c.Git {
 		return readRevision(version, c.Path, a.now())
 	}
-	side := diff.Read(inventory.Options{Stream: a.files.Read}, version, a.now())
+	options := inventory.Options{Stream: a.files.Read}
+	dir, err := space.OpenIfMade(c.Dir)
+	if err == nil && dir != nil {
+		options.Provisioned, err = dir.JWTs()
+	}
+	if err != nil {
+		return nil, err
+	}
+	side := diff.Read(options, version, a.now())
 	if side.Empty() && version == c.After { // more likely a wrong path than the removal of everything
 		side.Unknown = append(side.Unknown, version+" holds nothing to compare")
 	}

@@ -213,6 +213,7 @@ var table = map[string]rule{
 	"internal/answer/diff": {
 		may: []string{"compile", "matrix", "internal/answer", "internal/apply", "internal/checks", "internal/contract", "internal/deputy",
 			"internal/describe", "internal/holder", "internal/inventory", "internal/natsconf", "internal/source", "internal/subject", jwt},
+		never:      noEngine,
 		mayNotName: offline,
 	},
 	"internal/apply": {

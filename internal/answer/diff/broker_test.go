@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/natstest"
@@ -100,7 +101,7 @@ func TestSubjectsAgainstBroker(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	s := natstest.Start(t)
+	s := natstest.Start(t, func(o *server.Options) { o.NoSublistCache = true }) // faster, as subscriptions change all the time
 	peer := s.Raw(t, s.User(t, jwt.Permissions{}))
 	peer.Do(natstest.SubOp(">", "", "1"))
 	var was map[access]bool

@@ -147,8 +147,8 @@ func program(expression string) *syntax.Prog {
 func alphabet(programs ...*syntax.Prog) []rune {
 	letters := []rune("!+/0:?A[_`a{")
 	for _, p := range programs {
-		for _, inst := range p.Inst {
-			for _, r := range inst.Rune {
+		for _, step := range p.Inst {
+			for _, r := range step.Rune {
 				other := unicode.SimpleFold(r)
 				letters = append(letters, r, r+1, other, other+1, unicode.SimpleFold(other))
 			}
@@ -166,14 +166,14 @@ func advance(p *syntax.Prog, from []uint32, last, next rune) (to []uint32) {
 			continue
 		}
 		seen[todo[0]] = true
-		switch inst := &p.Inst[todo[0]]; {
-		case inst.Op == syntax.InstAlt || inst.Op == syntax.InstAltMatch:
-			todo = append(todo, inst.Out, inst.Arg)
-		case inst.Op == syntax.InstNop || inst.Op == syntax.InstCapture,
-			inst.Op == syntax.InstEmptyWidth && inst.MatchEmptyWidth(last, next):
-			todo = append(todo, inst.Out)
-		case inst.Op == syntax.InstMatch && next < 0, next >= 0 && inst.MatchRune(next):
-			to = append(to, inst.Out)
+		switch step := &p.Inst[todo[0]]; {
+		case step.Op == syntax.InstAlt || step.Op == syntax.InstAltMatch:
+			todo = append(todo, step.Out, step.Arg)
+		case step.Op == syntax.InstNop || step.Op == syntax.InstCapture,
+			step.Op == syntax.InstEmptyWidth && step.MatchEmptyWidth(last, next):
+			todo = append(todo, step.Out)
+		case step.Op == syntax.InstMatch && next < 0, next >= 0 && step.MatchRune(next):
+			to = append(to, step.Out)
 		}
 	}
 	slices.Sort(to)

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -41,7 +42,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		s.load(matrix.LoadFile, path)
 		return s
 	}
-	e, err := inventory.Read(o, path)
+	e, err := readEstate(o, path)
 	if s.fail(err) {
 		return s
 	}
@@ -54,6 +55,24 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 	s.estate(e, now)
 	s.otherFiles(e.Skipped)
 	return s
+}
+
+// readEstate uses the provisioned accounts only for scoped users that come without any account. Otherwise today's JWT of an account would
+// replace the older ones that are to be compared.
+func readEstate(o inventory.Options, path string) (*inventory.Estate, error) {
+	if stream := o.Stream; stream != nil {
+		once := sync.OnceValues(func() ([]byte, error) { return stream(path, inventory.MaxFile) })
+		o.Stream = func(string, int64) ([]byte, error) { return once() }
+	}
+	e, err := inventory.Read(inventory.Options{Stream: o.Stream}, path)
+	if err != nil || len(o.Provisioned) == 0 || len(e.Accounts)+len(e.Operators)+len(e.Servers) > 0 ||
+		!slices.ContainsFunc(e.Users, func(u *inventory.User) bool { return u.May != nil && u.May.Unknown }) {
+		return e, err
+	}
+	if e, err = inventory.Read(o, path); err == nil {
+		e.AccountByKey, e.OperatorByKey = nil, nil // they belong to neither version
+	}
+	return e, err
 }
 
 // otherFiles finds policies and contracts among the files that the inventory passed over.
