@@ -230,6 +230,12 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, "os/exec": "a connection starts nothing"},
 	},
 	"internal/answer": {may: []string{"internal/contract", textM}, mayNotName: offline},
+	"internal/answer/diff": {
+		may: []string{"compile", "matrix", "internal/answer", "internal/apply", "internal/checks", "internal/contract", "internal/deputy",
+			"internal/describe", "internal/holder", "internal/inventory", "internal/natsconf", "internal/source", "internal/subject", jwt},
+		never:      noEngine,
+		mayNotName: offline,
+	},
 	"internal/apply": {
 		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
@@ -336,12 +342,14 @@ var everywhere = []struct {
 	except []string
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
-	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
-		"internal/answer/ask",
-		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
-		"internal/answer/site", "internal/answer/who",
-		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
-		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants", "internal/answer/border"}},
+	{natsServer, whyNoServer, []string{
+		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo",
+		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
+		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target",
+		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
+		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
+		"internal/page", "internal/space", "internal/spacetest",
+	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", nil},
