@@ -96,6 +96,8 @@ type cli struct {
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
 	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
 	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
+	WhoCan      whoCanCmd      `cmd:"" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
+	Users       usersCmd       `cmd:"" help:"List users with their expiry, what they write and read, and their gravest finding."`
 	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
 	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
 	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -75,18 +76,17 @@ type way struct {
 // ways lists what the user's requests to the JetStream API can get out of a store.
 func (u *user) ways(s *store) []way {
 	var out []way
+	reader := deputy.NewReader(string(s.api("")), s.stream)
 	for _, g := range u.allows(subject.Pub) {
-		grant := subject.Allow(subject.Pub, g.Entry.Pattern)
-		if _, ok := u.perms.ReachesAny(grant, s.api("CONSUMER.CREATE.@"), s.api("CONSUMER.CREATE.@.*"), s.api("CONSUMER.DURABLE.CREATE.@.*"),
-			s.api("STREAM.MSG.GET.@"), s.api("DIRECT.GET.@"), s.api("STREAM.SNAPSHOT.@")); ok {
-			out = append(out, way{">", g.Row, true})
-		}
-		out = append(out, u.filtered(g, s.api("CONSUMER.CREATE.@.*.>"))...)
-		out = append(out, u.filtered(g, s.api("DIRECT.GET.@.>"))...)
-		// A consumer that exists delivers what its filter selects. The other short keys pull only from consumers of the user's own.
-		if _, ok := u.perms.Reaches(grant, s.api("CONSUMER.MSG.NEXT.@.*")); ok && (g.Row.Short == "consume" || g.Row.Short == "") {
-			for _, stored := range u.pulled(g) {
-				out = append(out, way{stored, g.Row, true})
+		for _, r := range reader.Reads(&u.perms, subject.Allow(subject.Pub, g.Entry.Pattern)) {
+			switch {
+			case r.Consumer == "":
+				out = append(out, way{r.Filter, g.Row, r.Usual})
+			case g.Row.Short == "consume" || g.Row.Short == "":
+				// A consumer that exists delivers what its filter selects. The other short keys pull only from consumers of the user's own.
+				for _, stored := range u.pulled(g) {
+					out = append(out, way{stored, g.Row, true})
+				}
 			}
 		}
 	}
@@ -110,17 +110,6 @@ func (u *user) pulled(g compile.Grant) []subject.Pattern {
 	return out
 }
 
-// filtered is what a grant reads through requests that end in a filter, for which the final ">" of requests stands.
-func (u *user) filtered(g compile.Grant, requests subject.Pattern) []way {
-	if _, ok := u.perms.Reaches(subject.Allow(subject.Pub, g.Entry.Pattern), requests); !ok {
-		return nil
-	}
-	granted, _ := subject.Intersect(g.Entry.Pattern, requests)
-	filter := subject.Pattern(strings.Join(granted.Tokens()[requests.NumTokens()-1:], "."))
-	// The server matches the request as text, so a grant that ends in "*" also admits the filter that ends in ">".
-	return []way{{filter, g.Row, true}, {subject.Widen(filter), g.Row, false}}
-}
-
 // readsStored finds a subject of p that the user can read out of a store, or returns nil.
 func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
 	for _, s := range contract.Sorted(stores) {
@@ -138,7 +127,7 @@ func (u *user) readsStored(p subject.Pattern, stores map[string]*store) *proof {
 				}
 			}
 		}
-		if found := u.some(subject.Pub, s.api("STREAM.CREATE.*"), s.api("STREAM.UPDATE.*"), s.api("STREAM.RESTORE.*")); found != nil {
+		if found := u.some(subject.Pub, deputy.Configuring(string(s.api("")))...); found != nil {
 			return &proof{"configure a stream to capture " + p.Witness() + " and pass it on", found.row}
 		}
 	}

@@ -34,6 +34,7 @@ type auditFigures struct {
 	few, all, rows                                     int
 	decode, fewAudit, audit, fewRules, contract, rules []result
 	allowAll                                           []result
+	whoStore, whoFleet                                 []result
 	bytes                                              int // of one JWT
 }
 
@@ -43,6 +44,7 @@ const (
 	workAudit         = "audit"          // audit of a directory against every invariant
 	workAuditRules    = "audit-rules"    // the same with one user rule
 	workAllowAll      = "allow-all"      // audit of users who may do everything, and its text form
+	workWhoCan        = "who-can"        // who can read a stream, and its text form
 	workContract      = "contract"       // audit of the contract in every topology
 	workContractRules = "contract-rules" // the same with one user rule
 )
@@ -85,7 +87,8 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 		return f, err
 	}
 	allowAll, rules := filepath.Join(dir, "allow-all"), filepath.Join(dir, "rules")
-	if err := errors.Join(writeAllowAll(allowAll, f.all), writeUserRule(rules)); err != nil {
+	store := filepath.Join(dir, "store")
+	if err := errors.Join(writeAllowAll(allowAll, f.all), writeStore(store), writeUserRule(rules)); err != nil {
 		return f, err
 	}
 	for range max(1, s.audit.Rounds) {
@@ -95,6 +98,7 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 		}{
 			{workDecode, all, &f.decode}, {workAudit, few, &f.fewAudit}, {workAudit, all, &f.audit}, {workAuditRules, few, &f.fewRules},
 			{workContract, "", &f.contract}, {workContractRules, "", &f.rules}, {workAllowAll, allowAll, &f.allowAll},
+			{workWhoCan, store, &f.whoStore}, {workWhoCan, all, &f.whoFleet},
 		} {
 			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Now: time.Now()})
 			if err != nil {
@@ -112,7 +116,8 @@ func (f auditFigures) check() error {
 		for _, r := range []struct {
 			result
 			files int
-		}{{f.decode[i], f.all}, {f.fewAudit[i], f.few}, {f.audit[i], f.all}, {f.fewRules[i], f.few}} {
+		}{{f.decode[i], f.all}, {f.fewAudit[i], f.few}, {f.audit[i], f.all}, {f.fewRules[i], f.few},
+			{f.whoStore[i], storeUsers}, {f.whoFleet[i], f.all}} {
 			if r.Files != r.files || r.Errors > 0 {
 				return fmt.Errorf("got %d files with %d errors, want %d and none", r.Files, r.Errors, r.files)
 			}

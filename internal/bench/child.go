@@ -48,6 +48,8 @@ func (j auditJob) do(ctx context.Context, c *contract.Contract) (result, error) 
 	switch j.Work {
 	case workDecode:
 		return decodeAll(j.Dir)
+	case workWhoCan:
+		return whoCan(cfg, j.Dir)
 	case workAuditRules, workContractRules:
 		rules, err := rego.New(ctx, rego.Config{Dirs: []string{j.Rules}})
 		if err != nil {

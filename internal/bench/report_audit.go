@@ -74,6 +74,7 @@ func (f figures) auditTable(b *bytes.Buffer) {
 		per(float64(a.all), float64(a.few)), growthTarget, verdict(growth <= growthTarget), growth,
 		contractTarget, verdict(middle(a.contract).time() < contractTarget), middle(a.contract).time(), per(middle(a.fewRules).time(), few.time()))
 	a.allowAllTable(b)
+	a.whoCanTable(b)
 }
 
 func (f auditFigures) allowAllTable(b *bytes.Buffer) {

@@ -221,7 +221,7 @@ var table = map[string]rule{
 	},
 	"internal/answer": {may: []string{"internal/contract", textM}, mayNotName: offline},
 	"internal/apply": {
-		may:        []string{"audit", "compile", "internal/contract", "internal/describe", "internal/exit", "internal/subject"},
+		may:        []string{"audit", "compile", "internal/contract", "internal/deputy", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
 	},
@@ -283,7 +283,8 @@ var table = map[string]rule{
 	},
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
 	"internal/bench": {
-		may:   []string{"audit", "audit/rego", "internal/contract", "internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
+		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
+			"internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
 		never: map[string]string{"testing": "a program of its own; the testing package would bring its flags"},
 	},
 	"internal/apicheck": {

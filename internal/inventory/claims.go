@@ -55,7 +55,8 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 	}
 	for _, in := range c.Imports {
 		if in != nil {
-			a.Imports = append(a.Imports, Import{From: in.Account, Subject: Pattern(in.Subject), Local: localSubject(in), Kind: in.Type, JWT: in})
+			a.Imports = append(a.Imports, Import{From: in.Account, Subject: Pattern(in.Subject), Local: localSubject(in),
+				To: string(in.LocalSubject), Kind: in.Type, JWT: in})
 		}
 	}
 	for _, from := range slices.Sorted(maps.Keys(c.Mappings)) {

@@ -98,6 +98,7 @@ type Import struct {
 	At             contract.Pos    // in a configuration
 	From           string          // the exporter's key, or its name in a configuration
 	Subject, Local subject.Pattern // there, and here
+	To             string          // Local as it is written, with $1; may be ""
 	Kind           jwt.ExportType
 	JWT            *jwt.Import
 }

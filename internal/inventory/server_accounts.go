@@ -84,7 +84,7 @@ func (a *Account) readShares(n *natsconf.Node) {
 		if prefix := e.Get("prefix").Text(); prefix != "" && in.Kind == jwt.Stream {
 			in.Local = Mapping{To: strings.TrimSuffix(prefix, ".") + "." + there}.Lands()
 		} else if to := e.Get("to").Text(); to != "" {
-			in.Local = Mapping{To: to}.Lands()
+			in.Local, in.To = Mapping{To: to}.Lands(), to
 		}
 		a.Imports = append(a.Imports, in)
 	}

@@ -23,6 +23,8 @@ type Site struct {
 	Users   []*User
 	Stores  *deputy.Stores // the streams and buckets of the contract; never nil
 	Partial []string       // what could not be read
+	// AnySpace is set for a contract alone whose space nobody named. Its name is made up until [Site.UseSpace].
+	AnySpace bool
 }
 
 // Open reads the paths, or takes the contract of cfg if there are none. It fails if nothing could be read.
@@ -39,16 +41,21 @@ func Open(cfg audit.Config, paths ...string) (s *Site, err error) {
 	if len(paths) > 0 {
 		err = s.read(cfg, paths)
 	} else {
-		err = s.listUsers()
+		s.AnySpace, err = cfg.Space == "", s.listUsers()
 	}
 	if err != nil {
 		return nil, err
 	}
 	if c := s.Contract; c != nil {
-		s.Stores = cmp.Or(c.Space(c.SampleSpace).Stores, s.Stores)
+		s.UseSpace(c.SampleSpace)
 		return s, c.Problems.Err()
 	}
 	return s, nil
+}
+
+// UseSpace chooses the space in which profiles are compiled and stores are named.
+func (s *Site) UseSpace(name string) {
+	s.Contract.SampleSpace, s.Stores = name, cmp.Or(s.Contract.Space(name).Stores, s.Stores)
 }
 
 func (s *Site) read(cfg audit.Config, paths []string) (err error) {

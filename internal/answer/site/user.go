@@ -1,7 +1,6 @@
 package site
 
 import (
-	"cmp"
 	"regexp"
 	"strings"
 
@@ -131,7 +130,9 @@ func (u *User) Refused() string {
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
 		if reason, ok := strings.CutPrefix(hit.Says, "cannot log in: "); ok {
-			why = cmp.Or(why, reason)
+			if why == "" || hit.Ended { // a revocation is checked last, and says the most
+				why = reason
+			}
 		}
 	}
 	return why

@@ -1,0 +1,139 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+type whoCanCmd struct {
+	Op       string   `arg:"" enum:"publish,subscribe,read,write" help:"publish, subscribe, read or write."`
+	Thing    string   `arg:"" help:"A subject. For read and write also STREAM, BUCKET or BUCKET/KEY; stream:, kv: or object: in front says which."`
+	Paths    []string `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
+	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
+	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
+	Verbose  bool     `short:"v" help:"Text: every grant, and every name in the folded lists."`
+	siteFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (whoCanCmd) Help() string {
+	return examples("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
+}
+
+func (c *whoCanCmd) Run(a *app) error {
+	q, err := who.Parse(c.Op, c.Thing, c.Subjects...)
+	if err != nil {
+		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
+	}
+	q.Account = c.Account
+	s, err := c.open(a, c.Paths...)
+	if err != nil {
+		return err
+	}
+	holders, err := who.Can(s, q)
+	if err != nil {
+		return exit.Usage(err, "check the name, and the files that follow it")
+	}
+	if !c.json() {
+		holders.Write(a.screen(), c.Verbose)
+	} else if err := writeJSON(a.stdout, holders); err != nil {
+		return err
+	}
+	return partialAnswer(holders.Partial)
+}
+
+// partialAnswer is the error after an answer that lacks some of its input, or nil.
+func partialAnswer(missing []string) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return exit.Failed(fmt.Errorf("the answer is partial: %s", answer.Clean(missing[0])), "")
+}
+
+type usersCmd struct {
+	Paths         []string     `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the users of the space's policy." placeholder:"PATH"`
+	ExpiresWithin lifetimeFlag `help:"List only users that expire within this time, such as 14d, or have expired. Exit 3 if there are any." placeholder:"DURATION"`
+	Output        string       `short:"o" enum:"text,json,csv" default:"text" help:"Output format: text, json or csv."`
+	siteFlags
+}
+
+// Help is the example under the flags.
+func (usersCmd) Help() string {
+	return examples("cotalctl users alice.creds") + "\n\nExit 1 if the list is partial. Findings do not change the exit code."
+}
+
+func (c *usersCmd) Run(a *app) error {
+	list, err := c.list(a)
+	if err != nil {
+		return err
+	}
+	if c.ExpiresWithin > 0 {
+		list.Expiring(time.Duration(c.ExpiresWithin))
+	}
+	switch c.Output {
+	case "json":
+		err = writeJSON(a.stdout, list)
+	case "csv":
+		err = list.WriteCSV(a.stdout)
+	default:
+		list.Write(a.screen())
+	}
+	switch {
+	case err != nil:
+		return err
+	case len(list.Partial) == 0 && c.ExpiresWithin > 0 && len(list.Users) > 0:
+		return exit.ErrFindings
+	}
+	return partialAnswer(list.Partial)
+}
+
+func (c *usersCmd) list(a *app) (*who.Users, error) {
+	cfg, paths, err := c.resolve(a, c.Paths)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Stream = readOnce(cfg.Stream)
+	s, err := site.Open(cfg, paths...)
+	if err != nil {
+		return nil, err
+	}
+	const hint = "name credentials, an nsc store or a server configuration: cotalctl users PATH"
+	var report *audit.Report
+	switch {
+	case len(paths) > 0:
+		report, err = audit.Paths(cfg, paths)
+	case len(s.Users) == 0:
+		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name), hint)
+	case c.ExpiresWithin > 0:
+		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
+	default:
+		report, err = audit.Contract(cfg)
+	}
+	if report == nil {
+		return nil, err
+	}
+	if err != nil && len(s.Partial) == 0 {
+		s.Partial = []string{err.Error()}
+	}
+	return who.List(s, report.Findings), nil
+}
+
+// readOnce keeps what a pipe gave, for a second reader.
+func readOnce(read func(string, int64) ([]byte, error)) func(string, int64) ([]byte, error) {
+	kept := map[string][]byte{}
+	return func(path string, most int64) (data []byte, err error) {
+		if _, ok := kept[path]; !ok {
+			kept[path], err = read(path, most)
+		}
+		return bytes.Clone(kept[path]), err
+	}
+}

@@ -1,0 +1,155 @@
+package who
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// folded is how many names or lines of a secondary list are shown.
+const folded = 6
+
+func (h *Holder) name() string {
+	if h.User != "" {
+		return h.User
+	}
+	name, word := "profile "+h.Profile, " with "
+	for _, key := range contract.SortedKeys(h.Params) {
+		name, word = name+word+key+"="+h.Params[key], " "
+	}
+	return name
+}
+
+// Write prints the answer. With all, nothing is folded.
+func (a *Holders) Write(s answer.Screen, all bool) {
+	direct := slices.DeleteFunc(slices.Clone(a.Holders), func(h *Holder) bool { return h.Indirect })
+	s.Line(answer.Bold, a.headline(len(direct)))
+	most := folded
+	if all {
+		most = math.MaxInt
+	}
+	writeGrants(s, direct, all)
+	a.writeIndirect(s, most)
+	var refused []string
+	for _, h := range a.Refused {
+		if all || !h.Indirect {
+			refused = append(refused, fmt.Sprintf("%s (%s) cannot log in: %s", h.name(), shortKey(h.Account), h.Refused))
+		}
+	}
+	if len(refused)+len(a.Notes)+len(a.Partial) > 0 {
+		fmt.Fprintln(s)
+	}
+	s.Field("left out", fold(refused, most)...)
+	s.Field("note", fold(a.Notes, most)...)
+	s.Field("partial", fold(a.Partial, most)...)
+}
+
+func (a *Holders) headline(direct int) string {
+	what := strings.Replace(a.Op, "subscribe", "subscribe to", 1) + " " + a.words
+	line := fmt.Sprintf("%d of %s can %s", direct, a.among, what)
+	switch {
+	case a.unsure && direct == 0:
+		line = fmt.Sprintf("Not known who can %s: no grant found among %s", what, a.among)
+	case a.unsure:
+		line = "At least " + line
+	}
+	if n := len(a.Holders) - direct; n > 0 {
+		line += fmt.Sprintf("; %d indirectly", n)
+	}
+	if len(a.Partial) > 0 {
+		line += " (partial)"
+	}
+	return line
+}
+
+func writeGrants(s answer.Screen, direct []*Holder, all bool) {
+	width := 0
+	for _, h := range direct {
+		width = max(width, min(32, answer.Columns(answer.Clean(h.name()))))
+	}
+	for i, h := range direct {
+		if i == 0 || direct[i-1].Account != h.Account {
+			fmt.Fprintln(s, "\n"+s.Paint(answer.Bold, "account "+h.Account))
+		}
+		name := h.name()
+		var shown []string
+		for _, w := range h.Ways {
+			if w.Kind != viaGrant || !all && (slices.Contains(shown, "") || slices.Contains(shown, w.Only)) {
+				continue
+			}
+			how := w.How
+			if w.Only != "" && w.Only != w.Grant {
+				how += ", only " + w.Only
+			}
+			hang(s, name, width, how+": "+w.Grant)
+			name, shown = "", append(shown, w.Only)
+		}
+	}
+}
+
+// writeIndirect names each holder once, under its strongest indirect way.
+func (a *Holders) writeIndirect(s answer.Screen, most int) {
+	groups, width := map[Way][]string{}, 0
+	var order []Way
+	several := slices.ContainsFunc(a.Holders, func(h *Holder) bool { return h.Account != a.Holders[0].Account })
+	for _, h := range a.Holders {
+		i := slices.IndexFunc(h.Ways, func(w Way) bool { return w.Kind != viaGrant && (h.Indirect || w.Kind == viaImport) })
+		if i < 0 {
+			continue
+		}
+		w, name := h.Ways[i], h.name()
+		key := Way{Kind: w.Kind, How: w.How}
+		if w.Account != h.Account {
+			key.How += " in account " + shortKey(w.Account)
+		}
+		if several || w.Account != h.Account {
+			name += " (" + shortKey(h.Account) + ")"
+		}
+		if w.Only != "" {
+			name += " in part"
+		}
+		if groups[key] == nil {
+			order, width = append(order, key), max(width, len(key.Kind))
+		}
+		groups[key] = append(groups[key], name)
+	}
+	if len(order) > 0 {
+		fmt.Fprintln(s, "\n"+s.Paint(answer.Bold, "indirectly"))
+	}
+	slices.SortStableFunc(order, compareWays)
+	for _, key := range order {
+		hang(s, key.Kind, width, brief(groups[key], most)+": can "+key.How)
+	}
+}
+
+// hang writes a label and a text whose further lines are indented.
+func hang(s answer.Screen, label string, width int, text string) {
+	if label = answer.Clean(label); answer.Columns(label) > width {
+		fmt.Fprintln(s, "  "+label)
+		label = ""
+	}
+	for _, line := range answer.Wrap(answer.Clean(text), s.Width-width-4) {
+		fmt.Fprintln(s, "  "+label+strings.Repeat(" ", width-answer.Columns(label)+2)+line)
+		label = ""
+	}
+}
+
+func fold(lines []string, most int) []string {
+	if len(lines) <= most {
+		return lines
+	}
+	return append(lines[:most:most], fmt.Sprintf("and %d more; -o json has all", len(lines)-most))
+}
+
+// shortKey abbreviates a public key that stands for a name.
+func shortKey(name string) string {
+	if len(name) == 56 && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == "" {
+		return name[:8] + "…"
+	}
+	return cmp.Or(name, "-")
+}

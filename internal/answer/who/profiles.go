@@ -1,0 +1,232 @@
+package who
+
+import (
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// ofProfile finds parameters with which a profile can do what was asked, in each of its accounts. It compiles samples, reads off the
+// values that would make an entry fit the question, and compiles again with those: only a compiled set is reported.
+func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
+	best := map[string]*Holder{}
+	keep := func(users []*site.User, m markers, values map[string]string) {
+		for _, u := range users {
+			h, old := x.holder(u), best[u.AccountID]
+			if h != nil && (old == nil || compareWays(h.Ways[0], old.Ways[0]) < 0) {
+				best[u.AccountID] = m.explain(h, values)
+			}
+		}
+	}
+	for _, in := range x.samples(p) {
+		users, err := x.site.Compile(p, in)
+		if err != nil {
+			return nil, err
+		}
+		m := markersOf(p, in)
+		keep(users, m, nil)
+		for _, values := range x.guesses(users, m) {
+			changed := rewrite(in.Values, "", func(_, text string) string {
+				if value, ok := values[text]; ok {
+					return value
+				}
+				return text
+			})
+			if users, err := x.site.Compile(p, compile.Input{Values: changed.(map[string]any)}); err == nil { // else a value does not fit
+				keep(users, m, values)
+			}
+		}
+	}
+	return contract.Sorted(best), nil
+}
+
+// findSpace takes the space that the question names in a store's name or a subject prefix, if it names one.
+func (q Question) findSpace(s *site.Site) {
+	words := strings.FieldsFunc(q.thing, func(r rune) bool { return strings.ContainsRune("./:", r) })
+	for _, rest, ok := strings.Cut(q.name, "_"); ok; _, rest, ok = strings.Cut(rest, "_") {
+		words = append(words, rest)
+	}
+	madeUp := s.Contract.SampleSpace
+	for _, word := range words {
+		if s.Contract.IsSpace(word) {
+			if s.UseSpace(word); q.inSpace(s) {
+				return
+			}
+		}
+	}
+	s.UseSpace(madeUp)
+}
+
+func (q Question) inSpace(s *site.Site) bool {
+	if q.name != "" {
+		return s.Store(q.name) != nil
+	}
+	space := s.Contract.Space(s.Contract.SampleSpace)
+	for _, symbol := range contract.Sorted(s.Contract.Symbols) {
+		prefix, err := space.Patterns([]contract.Template{symbol})
+		if err == nil && len(prefix) == 1 && len(symbol.Paths()) > 0 && subject.Covers(prefix[0]+".>", q.part) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(s.Stores.All, func(store *deputy.Store) bool { return subject.CoveredBy(q.part, store.Captures) })
+}
+
+// firstMarker is large, so that a made-up value is unlike any word of a contract.
+const firstMarker = 777_777
+
+// samples gives each parameter a value that no other one has.
+func (x *search) samples(p *contract.Profile) (inputs []compile.Input) {
+	stated := map[string]string{}
+	for i, param := range p.Params {
+		if param.Type.Kind == contract.TypeScalar && param.Name != compile.SpaceParam {
+			stated[param.Name] = compile.SampleText(param.Type.Grammar, firstMarker+1000*(i+1))
+		}
+	}
+	for _, sample := range compile.SamplesOf(x.site.Contract.Contract, p, x.site.Contract.SampleSpace, firstMarker, stated) {
+		for name, text := range stated {
+			if _, given := sample.Input.Values[name]; given || sample.Name == "full" {
+				sample.Input.Values[name] = text
+			}
+		}
+		inputs = append(inputs, sample.Input)
+	}
+	return inputs
+}
+
+// rewrite copies a value and replaces each text in it.
+func rewrite(value any, path string, replace func(path, text string) string) any {
+	switch v := value.(type) {
+	case string:
+		return replace(strings.TrimPrefix(path, "."), v)
+	case []any:
+		out := make([]any, len(v))
+		for i := range v {
+			out[i] = rewrite(v[i], path+"."+strconv.Itoa(i), replace)
+		}
+		return out
+	case map[string]any:
+		out := map[string]any{}
+		for _, key := range contract.SortedKeys(v) {
+			out[key] = rewrite(v[key], path+"."+key, replace)
+		}
+		return out
+	}
+	return value
+}
+
+// marker is a made-up value of a sample.
+type marker struct {
+	name, value string
+	text        string // as it stands in subjects
+	grammar     *contract.Grammar
+}
+
+// markers has the longest text first.
+type markers []marker
+
+var listIndex = regexp.MustCompile(`\.\d+`)
+
+func markersOf(p *contract.Profile, in compile.Input) (m markers) {
+	rewrite(in.Values, "", func(path, value string) string {
+		if t := p.TypeOf(path); t != nil && t.Kind == contract.TypeScalar && path != compile.SpaceParam && subject.Pattern(value).IsLiteral() {
+			for _, text := range []string{value, t.Grammar.OneToken(value)} {
+				if !slices.ContainsFunc(m, func(old marker) bool { return old.text == text }) {
+					m = append(m, marker{listIndex.ReplaceAllString(path, ""), value, text, t.Grammar})
+				}
+			}
+		}
+		return value
+	})
+	slices.SortStableFunc(m, func(a, b marker) int { return len(b.text) - len(a.text) })
+	return m
+}
+
+// explain names the values that matter, and writes the other parameters as {name}.
+func (m markers) explain(h *Holder, values map[string]string) *Holder {
+	var pairs []string
+	for _, k := range m {
+		if value, ok := values[k.value]; ok {
+			h.Params[k.name] = value
+		} else {
+			pairs = append(pairs, k.text, "{"+k.name+"}")
+		}
+	}
+	names := strings.NewReplacer(pairs...)
+	for i, w := range h.Ways {
+		h.Ways[i].Grant, h.Ways[i].Only = names.Replace(w.Grant), names.Replace(w.Only)
+	}
+	return h
+}
+
+// guesses returns, for each entry that has the shape of the question, what its made-up values would have to be.
+func (x *search) guesses(users []*site.User, m markers) (all []map[string]string) {
+	for _, u := range users {
+		for g := range u.May.Allows(subject.Dirs[:]...) {
+			for _, asked := range x.shapes(apiOf(g)) {
+				values := map[string]string{}
+				if m.fit(string(g.Pattern), string(asked), values) && len(values) > 0 &&
+					!slices.ContainsFunc(all, func(old map[string]string) bool { return maps.Equal(old, values) }) {
+					all = append(all, values)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// shapes are the subjects of the question, and the API requests that end in them.
+func (x *search) shapes(api string) []subject.Pattern {
+	shapes := slices.Clone(x.target.parts)
+	for _, t := range append([]*target{x.target}, x.copies...) {
+		for _, request := range append([]subject.Pattern{subject.Pattern(api + ">")}, t.reader(api).Requests...) {
+			if prefix, ok := strings.CutSuffix(string(request), ">"); ok && t.stream != "" {
+				for _, part := range t.parts {
+					shapes = append(shapes, subject.Pattern(prefix)+part)
+				}
+			}
+		}
+	}
+	return shapes
+}
+
+// fit matches the text of an entry against a subject, and records what stands in the place of each marker.
+func (m markers) fit(entry, asked string, values map[string]string) bool {
+	switch {
+	case entry == "" || asked == "":
+		return entry == asked
+	case entry == ">" || asked == ">":
+		return true
+	case entry[0] == '*' || asked[0] == '*':
+		_, entry, _ = strings.Cut(entry, ".")
+		_, asked, _ = strings.Cut(asked, ".")
+		return m.fit(entry, asked, values)
+	}
+	for _, k := range m {
+		rest, ok := strings.CutPrefix(entry, k.text)
+		for n := 1; ok && n <= len(asked) && (k.grammar.Dotted || asked[n-1] != '.'); n++ {
+			if m.fit(rest, asked[n:], values) {
+				values[k.value] = k.valueOf(asked[:n])
+				return true
+			}
+		}
+	}
+	return entry[0] == asked[0] && m.fit(entry[1:], asked[1:], values)
+}
+
+// valueOf undoes the replacements that make one token of a dotted name.
+func (k marker) valueOf(text string) string {
+	if compile.CheckGrammar(k.grammar, text) != nil {
+		for _, from := range contract.SortedKeys(k.grammar.AsToken) {
+			text = strings.ReplaceAll(text, k.grammar.AsToken[from], from)
+		}
+	}
+	return text
+}

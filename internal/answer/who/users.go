@@ -1,0 +1,203 @@
+package who
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Users is the inventory of a site, the riskiest user first.
+type Users struct {
+	Schema  string   `json:"schema"`
+	Users   []*Row   `json:"users"`
+	Notes   []string `json:"notes"`
+	Partial []string `json:"partial"`
+
+	now, until time.Time
+	total      int
+}
+
+// Row is one user. One that has different JWTs has a row for each.
+type Row struct {
+	User    string     `json:"user"`
+	Account string     `json:"account"`
+	Profile string     `json:"profile"`
+	Expires *time.Time `json:"expires"` // nil: never, or not issued
+	Refused string     `json:"refused"` // why it cannot log in, or ""
+	Login   string     `json:"login"`
+	Known   bool       `json:"known"`  // the files tell its permissions
+	Writes  []string   `json:"writes"` // publish grants, without requests that change no stream
+	Denies  []string   `json:"denies"` // publish denies
+	Reads   []string   `json:"reads"`  // of its own account: STREAM, kv:BUCKET, object:STORE, or "*" for any
+	Finding *Finding   `json:"finding"`
+	Files   []string   `json:"files"`
+
+	identity string
+}
+
+// Finding is a user's gravest finding.
+type Finding struct {
+	Code     string `json:"code"`
+	Severity string `json:"severity"`
+	Title    string `json:"title"`
+}
+
+// List makes the inventory. The findings are those of an audit of the same input.
+func List(s *site.Site, findings []audit.Finding) *Users {
+	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
+	l.Notes = append([]string{}, slices.Concat(otherLogins(s), doubles(s))...)
+	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
+	for _, u := range s.Users {
+		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: contract.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
+			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
+		if u.JWT != nil && u.JWT.Expires != 0 {
+			const lastSecond = 253402300799 // of the year 9999, the last that JSON can hold
+			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
+		}
+		if r.Known {
+			r.readPowers(u, anyStream)
+		}
+		if f := gravest.of(s, u); f != nil {
+			r.Finding = &Finding{f.Code, f.Severity, cmp.Or(checks.Lookup(f.Code).Title, "breaks a rule of the contract")}
+		}
+		l.Users = append(l.Users, r)
+	}
+	slices.SortStableFunc(l.Users, byRisk)
+	return l
+}
+
+func severityRank(severity string) int {
+	return slices.Index([]string{audit.Error, audit.Warning, audit.Note, ""}, severity)
+}
+
+func byRisk(a, b *Row) int {
+	fa, fb := cmp.Or(a.Finding, &Finding{}), cmp.Or(b.Finding, &Finding{})
+	return cmp.Or(before(a.Refused == "", b.Refused == ""), severityRank(fa.Severity)-severityRank(fb.Severity),
+		before(slices.Contains(a.Writes, ">"), slices.Contains(b.Writes, ">")),
+		before(slices.Contains(a.Reads, "*"), slices.Contains(b.Reads, "*")),
+		before(a.Expires == nil, b.Expires == nil), cmp.Compare(a.Account, b.Account), cmp.Compare(a.User, b.User))
+}
+
+// findingIndex has the gravest finding for each subject and file.
+type findingIndex map[[2]string]*audit.Finding
+
+func gravestFindings(s *site.Site, findings []audit.Finding) findingIndex {
+	index := findingIndex{}
+	for i := range findings {
+		f := &findings[i]
+		key := [2]string{f.Subject, f.File}
+		if s.Estate == nil {
+			key[1] = ""
+		}
+		if f.Waived == nil && f.Severity != audit.Note {
+			index[key] = graver(index[key], f)
+		}
+	}
+	return index
+}
+
+// graver prefers the higher severity, then a cause to its consequence, then what a user may do to how it logs in.
+func graver(a, b *audit.Finding) *audit.Finding {
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
+	}
+	if cmp.Or(severityRank(a.Severity)-severityRank(b.Severity), before(a.Cause == a.Code, b.Cause == b.Code),
+		before(checks.Lookup(a.Code).User == nil, checks.Lookup(b.Code).User == nil), cmp.Compare(a.Code, b.Code)) <= 0 {
+		return a
+	}
+	return b
+}
+
+func (index findingIndex) of(s *site.Site, u *site.User) *audit.Finding {
+	if s.Estate == nil {
+		return index[[2]string{u.Profile, ""}]
+	}
+	name := hide(u, s.Contract.NameOf(u.User))
+	f := cmp.Or(index[[2]string{name, u.At.File}], index[[2]string{s.Contract.NameOf(u.User), u.At.File}])
+	for _, at := range u.Places { // entries may stand in an included file
+		f = graver(f, index[[2]string{name, at.File}])
+	}
+	return f
+}
+
+func login(u *site.User) string {
+	switch {
+	case u.Set != nil:
+		return ""
+	case u.JWT != nil && u.Limits.BearerToken:
+		return "bearer"
+	case u.Scope != nil:
+		return "scoped"
+	case u.JWT != nil:
+		return "jwt"
+	case u.Server.Conf.Root.Get("no_auth_user").Text() == u.Label:
+		return "open"
+	case u.Login.ID.Name == "nkey" || u.Login.ID.Name == "token":
+		return u.Login.ID.Name
+	case u.Login.Secret != nil:
+		return "password"
+	}
+	for _, l := range u.Server.Listeners {
+		if l.MapsUsers {
+			return "tls"
+		}
+	}
+	return "name"
+}
+
+func (r *Row) readPowers(u *site.User, anyStream *target) {
+	may, streams := &u.May.Permissions, !u.May.NoJetStream && !u.May.System
+	_, hears := may.MaySome(subject.Sub, ">")
+	for g := range may.Allows(subject.Pub) {
+		if writes(may, g) {
+			r.Writes = deputy.Union(r.Writes, hide(u, string(g.Pattern)))
+		}
+		if !streams || !hears {
+			continue
+		}
+		for _, stream := range anyStream.reader(apiOf(g)).Streams(may, g) {
+			kind, name := kindOf(stream)
+			r.Reads = deputy.Union(r.Reads, hide(u, strings.TrimPrefix(kind+":"+name, "stream:")))
+		}
+	}
+	slices.SortStableFunc(r.Writes, func(a, b string) int { return before(a[0] != '$', b[0] != '$') })
+	for _, e := range may.Pub.Deny {
+		r.Denies = append(r.Denies, hide(u, e.String()))
+	}
+}
+
+// writes reports whether a publish grant does more than read, acknowledge or ask the server about its user.
+func writes(may *subject.Permissions, g subject.Grant) bool {
+	families := []subject.Pattern{">"}
+	if strings.HasPrefix(string(g.Pattern), "$JS.") {
+		api := apiOf(g)
+		families = []subject.Pattern{subject.Pattern(api + "$KV.>")}
+		for _, verb := range contract.Verbs(contract.VerbStreamManage) {
+			families = append(families, subject.Pattern(api+verb.API+".>"))
+		}
+	}
+	_, ok := may.ReachesAny(g, families...)
+	return ok && g.Pattern != "$SYS.REQ.USER.INFO"
+}
+
+// Expiring keeps the users that expire within d or have expired. A JWT is left out if the same user has one that works for longer.
+func (l *Users) Expiring(d time.Duration) {
+	l.until = l.now.Add(d)
+	lasts := func(r *Row) bool { return r.Expires == nil || r.Expires.After(l.until) }
+	renewed := map[string]bool{}
+	for _, r := range l.Users {
+		renewed[r.identity] = renewed[r.identity] || lasts(r) && r.Refused == ""
+	}
+	l.Users = slices.DeleteFunc(l.Users, func(r *Row) bool { return lasts(r) || renewed[r.identity] || r.revoked() })
+	slices.SortStableFunc(l.Users, func(a, b *Row) int { return a.Expires.Compare(*b.Expires) })
+}
+
+func (r *Row) revoked() bool { return strings.HasPrefix(r.Refused, "the account revoked") }

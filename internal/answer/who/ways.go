@@ -1,0 +1,215 @@
+package who
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// The kinds of ways. All but the first are indirect.
+const (
+	viaGrant        = "grant"
+	viaImport       = "import"
+	viaMapping      = "mapping"
+	viaStream       = "stream"
+	viaSubscription = "subscription"
+	viaConfig       = "stream configuration"
+	viaSchedule     = "schedule"
+	viaConsumer     = "consumer"
+	viaResponse     = "response"
+	viaDeliver      = "deliver subject"
+	viaReply        = "redirected reply"
+	viaInbox        = "shared inbox"
+)
+
+// strongest orders the kinds.
+var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
+	viaDeliver, viaReply, viaInbox}
+
+// Way is one way in which a user can do what was asked.
+type Way struct {
+	Kind    string `json:"kind"`
+	How     string `json:"how"`
+	Grant   string `json:"grant"`   // the user's entry; ">" where it has no allow list
+	Only    string `json:"only"`    // the part that it reaches, or "" for all
+	Account string `json:"account"` // in which it acts
+
+	grant subject.Grant
+}
+
+// probe collects the ways of one view of a user.
+type probe struct {
+	view
+	user *site.User
+	ways []Way
+}
+
+func (p *probe) add(kind, how string, g subject.Grant, only string) {
+	if kind == viaGrant {
+		kind = cmp.Or(p.via, kind)
+	}
+	g = p.own(g)
+	if !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind && w.grant == g && (w.Only == "" || w.Only == only) }) {
+		p.ways = append(p.ways, Way{Kind: kind, How: how, Grant: g.String(), Only: only, grant: g})
+	}
+}
+
+// subjects adds the grants that reach some of the parts, and says how much of them each one reaches.
+func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Pattern) {
+	for g := range p.may.Allows(dir) {
+		if _, ok := p.may.ReachesAny(g, parts...); !ok {
+			continue
+		}
+		reached := within(parts, p.may.Admits(g))
+		denied := slices.DeleteFunc(slices.Clone(p.may.Denied(g)), func(d subject.Pattern) bool { return within(reached, d) == nil })
+		only := limit(parts, reached)
+		if len(denied) > 0 {
+			only = join(reached) + " without " + join(denied)
+		}
+		p.add(kind, how, g, only)
+	}
+}
+
+// requests adds the grants that reach one of the families, each of which is enough.
+func (p *probe) requests(kind, how string, families func(api string) []subject.Pattern) {
+	local := families(subject.API)
+	for g := range p.may.Allows(subject.Pub) {
+		list := local
+		if api := apiOf(g); api != subject.API {
+			list = families(api)
+		}
+		if _, ok := p.may.ReachesAny(g, list...); ok {
+			p.add(kind, how, g, "")
+		}
+	}
+}
+
+// apiOf is the prefix of the JetStream API that a grant is for: that of the domain that it names, else the local one.
+func apiOf(g subject.Grant) string {
+	rest, ok := strings.CutPrefix(string(g.Pattern), "$JS.")
+	if domain, _, _ := strings.Cut(rest, "."); ok && domain != "API" && subject.OfDomain(g.Pattern) &&
+		(subject.IsToken(domain) || strings.HasPrefix(rest, "*.API.")) {
+		return "$JS." + domain + ".API."
+	}
+	return subject.API
+}
+
+func join(patterns []subject.Pattern) string {
+	return strings.Join(deputy.Union(nil, patterns...), ", ")
+}
+
+func limit(asked, reached []subject.Pattern) string {
+	if slices.Equal(asked, reached) {
+		return ""
+	}
+	return join(reached)
+}
+
+// reads adds the ways to get a target's messages from the JetStream API.
+func (p *probe) reads(kind string, t *target) {
+	for g := range p.may.Allows(subject.Pub) {
+		for _, r := range t.reader(apiOf(g)).Reads(p.may, g) {
+			reached := within(t.parts, r.Filter)
+			switch {
+			case reached == nil:
+			case r.Consumer != "" && p.pinned(t, g, r.Consumer):
+			case !p.hears():
+				p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")
+			case r.Consumer != "" && !t.whole:
+				p.add(viaConsumer, "pull from a consumer of "+t.stream+", if one selects it", g, "")
+			case r.Consumer != "":
+				p.add(kind, r.How, g, "what the consumer selects")
+			case kind == viaStream:
+				p.add(kind, "read it from stream "+t.stream, g, limit(t.parts, reached))
+			default:
+				p.add(kind, r.How, g, limit(t.parts, reached))
+			}
+		}
+	}
+}
+
+// pinned reports whether the user's profile creates the consumer itself. The grant for that tells its filter.
+func (p *probe) pinned(t *target, g subject.Grant, consumer string) bool {
+	if p.user.Profile == "" || !subject.IsToken(consumer) {
+		return false
+	}
+	_, ok := p.may.MaySome(subject.Pub, subject.Pattern(apiOf(g)+"CONSUMER.CREATE."+t.stream+"."+consumer+".>"))
+	return ok
+}
+
+func (p *probe) hears() bool {
+	_, ok := p.user.May.MaySome(subject.Sub, ">")
+	return ok
+}
+
+// overhears adds the ways to see what other clients read from a stream.
+func (p *probe) overhears(t *target) {
+	ack, long := subject.Pattern(subject.Ack+t.stream+".*.*.*.*.*.*"), subject.Pattern(subject.LongAck+t.stream+".>")
+	for g := range p.may.Allows(subject.Pub) {
+		_, ok := p.may.Reaches(g, ack)
+		if t.whole && (ok || subject.Covers(long, g.Pattern)) {
+			p.add(viaConsumer, "ask a consumer for its next message with an acknowledgement", g, "")
+		}
+	}
+	for g := range p.may.Allows(subject.Sub) {
+		if _, ok := p.may.Reaches(g, subject.Inbox+".*.*"); ok && subject.Covers(p.may.Admits(g), subject.Inbox+".*.*") {
+			p.add(viaInbox, "overhear what readers receive on _INBOX.>", g, "")
+		}
+	}
+}
+
+// changes adds the ways to write a store other than publishing on its subjects.
+func (p *probe) changes(t *target) {
+	p.requests(viaGrant, "change or delete what is stored", func(api string) (list []subject.Pattern) {
+		for _, verb := range []string{"PURGE", "MSG.DELETE", "UPDATE", "DELETE"} {
+			list = append(list, subject.Pattern(api+"STREAM."+verb+"."+t.stream))
+		}
+		return list
+	})
+	if kind, _ := kindOf(t.stream); kind == "kv" {
+		p.requests(viaGrant, "publish through a domain", func(api string) []subject.Pattern {
+			if api == subject.API {
+				return nil
+			}
+			return []subject.Pattern{subject.Pattern(api) + t.parts[0]}
+		})
+	}
+}
+
+// deputies adds one way for each kind of message that the user can make the server publish on the target.
+func (p *probe) deputies(t *target, stores *deputy.Stores, role string, counts func(role string) bool) {
+	for g := range p.may.Allows(subject.Pub) {
+		for _, power := range stores.Powers(p.may, g, role) {
+			kind, how := deputyWay(power)
+			if p.user.May.NoJetStream && power.Class != contract.DeputySystem || !counts(power.Account) ||
+				slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind }) {
+				continue
+			}
+			if slices.ContainsFunc(power.Targets, func(to subject.Pattern) bool {
+				return deputy.Route{Via: within(t.parts, to)}.Outside(power.Except) != ""
+			}) {
+				p.add(kind, how, g, "")
+			}
+		}
+	}
+	if p.user.May.Responses && counts(role) && p.hears() {
+		p.add(viaResponse, "answer a request that names it as the reply subject", subject.Grant{}, "")
+	}
+}
+
+func deputyWay(power deputy.Power) (kind, how string) {
+	switch class := power.Class; {
+	case class == contract.DeputySchedule:
+		return viaSchedule, "schedule a message for it"
+	case class == contract.DeputyConfig:
+		return viaConfig, "configure a stream that republishes there"
+	case class == contract.DeputySnapshot, class == contract.DeputyStored && strings.Contains(power.Request, ".CREATE"):
+		return viaDeliver, "have stored messages delivered there"
+	}
+	return viaReply, "have the server send an answer there"
+}

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+)
+
+const (
+	storeUsers, storeAccounts = 12, 3
+
+	whoStoreTarget, whoFleetTarget = 0.1, 5.0 // seconds, less
+)
+
+// whoCan asks who can read a stream and writes the text. Files is the number of users.
+func whoCan(cfg audit.Config, dir string) (r result, err error) {
+	cfg.Unnamed = true
+	s, err := site.Open(cfg, dir)
+	if err != nil {
+		return r, err
+	}
+	q, err := who.Parse("read", "INVOICES")
+	if err != nil {
+		return r, err
+	}
+	holders, err := who.Can(s, q)
+	if err != nil {
+		return r, err
+	}
+	r.Files, r.Errors = len(s.Users), len(holders.Partial)
+	holders.Write(answer.Screen{Writer: (*byteCount)(&r.Text)}, false)
+	return r, nil
+}
+
+// writeStore writes a store as nsc lays it out. Half of its users read INVOICES.
+func writeStore(dir string) (failed error) {
+	write := func(kind nkeys.PrefixByte, signer nkeys.KeyPair, c jwt.Claims, folder, name string) nkeys.KeyPair {
+		key, err := nkeys.CreatePair(kind)
+		if failed = errors.Join(failed, err); failed != nil {
+			return nil
+		}
+		if signer == nil {
+			signer = key
+		}
+		c.Claims().Name = name
+		c.Claims().Subject, failed = key.PublicKey()
+		token, err := c.Encode(signer)
+		failed = errors.Join(failed, err, os.MkdirAll(folder, 0o700), os.WriteFile(filepath.Join(folder, name+".jwt"), []byte(token), 0o600))
+		return key
+	}
+	operator := write(nkeys.PrefixByteOperator, nil, jwt.NewOperatorClaims("-"), dir, filepath.Base(dir))
+	for i := range storeAccounts {
+		name, claims := fmt.Sprint("A", i), jwt.NewAccountClaims("-")
+		claims.Limits.DiskStorage = jwt.NoLimit
+		folder := filepath.Join(dir, "accounts", name)
+		account := write(nkeys.PrefixByteAccount, operator, claims, folder, name)
+		for n := range storeUsers / storeAccounts {
+			user := jwt.NewUserClaims("-")
+			user.Pub.Allow.Add("$JS.API.CONSUMER.CREATE." + []string{"INVOICES", "ORDERS"}[n%2] + ".>")
+			write(nkeys.PrefixByteUser, account, user, filepath.Join(folder, "users"), fmt.Sprint("user", n))
+		}
+	}
+	return failed
+}
+
+func (f auditFigures) whoCanTable(b *bytes.Buffer) {
+	b.WriteString("\n`who-can read INVOICES`, written as text:\n\n| input | CPU, s | target: less than | |\n|---|---:|---:|---|\n")
+	row := func(name string, r result, target float64) {
+		fmt.Fprintf(b, "| %s | %.3f | %g | **%s** |\n", name, r.time(), target, verdict(r.time() > 0 && r.time() < target))
+	}
+	row(fmt.Sprintf("an nsc store of %d users in %d accounts", storeUsers, storeAccounts), middle(f.whoStore), whoStoreTarget)
+	row(fmt.Sprintf("the fleet of %d", f.all), middle(f.whoFleet), whoFleetTarget)
+}

@@ -1,0 +1,82 @@
+package deputy
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Read is a way to get messages out of a stream through the JetStream API.
+type Read struct {
+	How      string          // in words
+	Filter   subject.Pattern // the stored subjects that it gives
+	Usual    bool            // by the ordinary calls of a client
+	Consumer string          // for a pull: the consumer's name or a wildcard. That consumer's own filter applies too.
+}
+
+// readRequests are the API requests that read. The stream's name stands between verb and tail. A final ">" is a filter.
+var readRequests = []struct{ verb, tail, how string }{
+	{"CONSUMER.CREATE.", "", "create a consumer"},
+	{"CONSUMER.CREATE.", ".*", "create a consumer"},
+	{"CONSUMER.DURABLE.CREATE.", ".*", "create a consumer"},
+	{"STREAM.MSG.GET.", "", "get messages"},
+	{"DIRECT.GET.", "", "get messages"},
+	{"STREAM.SNAPSHOT.", "", "take a snapshot"},
+	{"CONSUMER.CREATE.", ".*.>", "create a consumer"},
+	{"DIRECT.GET.", ".>", "get messages"},
+	{pullVerb, ".*", "pull from a consumer"},
+}
+
+const pullVerb = "CONSUMER.MSG.NEXT."
+
+// Reader finds the ways to read one stream.
+type Reader struct {
+	Requests []subject.Pattern // one for each of readRequests
+}
+
+// NewReader takes the prefix of the API, such as "$JS.API.", and the name of a stream or "*".
+func NewReader(api, stream string) (r Reader) {
+	for _, request := range readRequests {
+		r.Requests = append(r.Requests, subject.Pattern(api+request.verb+stream+request.tail))
+	}
+	return r
+}
+
+// Reads lists what one publish grant can get out of the stream.
+func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) {
+	for i, requests := range r.Requests {
+		if _, ok := may.Reaches(g, requests); !ok {
+			continue
+		}
+		granted, _ := subject.Intersect(g.Pattern, requests)
+		last := strings.Join(granted.Tokens()[requests.NumTokens()-1:], ".")
+		switch kind := readRequests[i]; {
+		case kind.verb == pullVerb:
+			reads = append(reads, Read{kind.how, ">", true, last})
+		case strings.HasSuffix(kind.tail, ">"):
+			// The server matches the request as text, so a grant that ends in "*" also admits the filter that ends in ">".
+			filter := subject.Pattern(last)
+			reads = append(reads, Read{kind.how, filter, true, ""}, Read{kind.how, subject.Widen(filter), false, ""})
+		default:
+			reads = append(reads, Read{kind.how, ">", true, ""})
+		}
+	}
+	return reads
+}
+
+// Streams returns the streams that a publish grant can read, for a Reader of "*". A "*" among them is any stream that no deny names.
+func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []string) {
+	for i, requests := range r.Requests {
+		if _, ok := may.Reaches(g, requests); ok {
+			granted, _ := subject.Intersect(g.Pattern, requests)
+			names = Union(names, granted.Tokens()[requests.NumTokens()-1-strings.Count(readRequests[i].tail, ".")])
+		}
+	}
+	return names
+}
+
+// Configuring returns the requests whose body can make a stream capture any subject or copy any other stream.
+func Configuring(api string) []subject.Pattern {
+	prefix := subject.Pattern(api)
+	return []subject.Pattern{prefix + "STREAM.CREATE.*", prefix + "STREAM.UPDATE.*", prefix + "STREAM.RESTORE.*"}
+}
