@@ -159,7 +159,12 @@ var table = map[string]rule{
 			jwt, nkeys, natsServer, yaml},
 		never: noEngine, mayNotName: offline,
 	},
-	"internal/deputy": {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
+	"internal/deputy":       {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/answer/pasted": {
+		may:   []string{"internal/answer", "internal/answer/calls", "internal/subject", yaml},
+		never: noEngine, mayNotName: offline,
+	},
 	"internal/holder": {
 		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
@@ -167,6 +172,11 @@ var table = map[string]rule{
 	"internal/checks": {
 		may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/inventory", "internal/mint",
 			"internal/natsconf", "internal/subject", jwt},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/answer/border": {
+		may: []string{"internal/answer", "internal/answer/calls", "internal/contract", "internal/inventory", "internal/natsconf",
+			"internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/invariants": {
@@ -224,6 +234,11 @@ var table = map[string]rule{
 		may:        []string{"audit", "compile", "internal/contract", "internal/deputy", "internal/describe", "internal/exit", "internal/subject"},
 		never:      map[string]string{opa: whyNoOPA, natsGo: whyPureIO, module + "/internal/trust": "a plan is the same for every target"},
 		mayNotName: offline,
+	},
+	"internal/answer/ask": {
+		may: []string{"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
+			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/subject", jwt, natsGo},
+		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/apply/conf": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
@@ -323,10 +338,11 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{"internal/bench", "internal/embedded", "internal/natstest", "internal/spacetest", "internal/space",
+		"internal/answer/ask",
 		"internal/apply/conf", "internal/checkup", "cmd/cotalctl/demo", "cmd/cotalctl", "internal/issue", "internal/apply/jwtplan", "internal/apply/nsc",
 		"internal/answer/site", "internal/answer/who",
 		"internal/natsconf", "internal/inventory", "internal/holder", "internal/checks", "internal/invariants", "audit", "audit/rego",
-		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants"}},
+		"internal/apply", "internal/apply/target", "internal/audittest", "internal/page", "internal/mutants", "internal/answer/border"}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", nil},
