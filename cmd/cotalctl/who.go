@@ -34,7 +34,7 @@ func (c *whoCanCmd) Run(a *app) error {
 	if err != nil {
 		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
 	}
-	q.Account = c.Account
+	q.Account, q.NoRows = c.Account, !c.json()
 	s, err := c.open(a, c.Paths...)
 	if err != nil {
 		return err

@@ -33,6 +33,7 @@ func whoCan(cfg audit.Config, dir string) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
+	q.NoRows = true
 	holders, err := who.Can(s, q)
 	if err != nil {
 		return r, err

@@ -115,24 +115,16 @@ func (u *User) Rows(g subject.Grant) []string { return u.Holder().Rows[g] }
 
 // Refused says why no server takes the user's login now, or returns "".
 func (u *User) Refused() string {
-	switch {
-	case u.JWT == nil:
+	if u.JWT == nil {
 		return ""
-	case u.May == nil:
-		return "the template of its signing key does not expand"
-	case u.Account != nil && !u.SignedByAccount():
-		return "its signing key is not one of the account's"
-	case u.Account != nil && u.Account.JWT.Limits.DisallowBearer && u.Limits.BearerToken:
-		return "its account disallows bearer tokens"
 	}
 	// The servers are left out: one that refuses a long CONNECT line says nothing about the others.
 	alone, ctx, why := *u.User, checks.Context{Estate: u.site.Estate, Now: u.site.Now}, ""
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
-		if reason, ok := strings.CutPrefix(hit.Says, "cannot log in: "); ok {
-			if why == "" || hit.Ended { // a revocation is checked last, and says the most
-				why = reason
-			}
+		// A revocation is checked last, and says the most. A user with login hours keeps its access.
+		if hit.Ended || hit.LocksOut && why == "" && !strings.HasPrefix(hit.Says, "can log in only") {
+			why = strings.TrimPrefix(hit.Says, "cannot log in: ")
 		}
 	}
 	return why

@@ -127,7 +127,7 @@ func (x *search) holder(u *site.User) *Holder {
 		Indirect: ways[0].Kind != viaGrant, Params: map[string]string{}, Ways: ways, Files: filesOf(u), Refused: u.Refused()}
 	for i, w := range ways {
 		ways[i].Grant, ways[i].Only = hide(u, w.Grant), hide(u, w.Only)
-		if h.Indirect || w.Kind == viaGrant {
+		if !x.NoRows && (h.Indirect || w.Kind == viaGrant) {
 			h.Rows = deputy.Union(h.Rows, u.Rows(w.grant)...)
 		}
 	}
@@ -141,6 +141,9 @@ func (x *search) notes(a *Holders) (notes []string) {
 	t := x.target
 	if x.site.AnySpace {
 		notes = append(notes, "No space was given; this is the answer for one named "+x.site.Contract.SampleSpace+".")
+	}
+	if x.site.Estate == nil && !x.site.Contract.Policy {
+		notes = append(notes, "Parameters that are subtrees or records were tried with samples only. Name credentials for an exact answer.")
 	}
 	var in []string
 	for _, h := range a.Holders {

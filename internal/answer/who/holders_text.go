@@ -28,7 +28,7 @@ func (h *Holder) name() string {
 // Write prints the answer. With all, nothing is folded.
 func (a *Holders) Write(s answer.Screen, all bool) {
 	direct := slices.DeleteFunc(slices.Clone(a.Holders), func(h *Holder) bool { return h.Indirect })
-	s.Line(answer.Bold, a.headline(len(direct)))
+	s.Line(answer.Bold, a.headline(distinct(direct)))
 	most := folded
 	if all {
 		most = math.MaxInt
@@ -49,6 +49,19 @@ func (a *Holders) Write(s answer.Screen, all bool) {
 	s.Field("partial", fold(a.Partial, most)...)
 }
 
+// distinct counts a profile once, in however many accounts it has rows.
+func distinct(holders []*Holder) (users int) {
+	profiles := map[string]bool{}
+	for _, h := range holders {
+		if h.User == "" {
+			profiles[h.Profile] = true
+		} else {
+			users++
+		}
+	}
+	return users + len(profiles)
+}
+
 func (a *Holders) headline(direct int) string {
 	what := strings.Replace(a.Op, "subscribe", "subscribe to", 1) + " " + a.words
 	line := fmt.Sprintf("%d of %s can %s", direct, a.among, what)
@@ -58,7 +71,7 @@ func (a *Holders) headline(direct int) string {
 	case a.unsure:
 		line = "At least " + line
 	}
-	if n := len(a.Holders) - direct; n > 0 {
+	if n := distinct(a.Holders) - direct; n > 0 {
 		line += fmt.Sprintf("; %d indirectly", n)
 	}
 	if len(a.Partial) > 0 {

@@ -1,6 +1,7 @@
 package who
 
 import (
+	"cmp"
 	"maps"
 	"regexp"
 	"slices"
@@ -18,34 +19,77 @@ import (
 // values that would make an entry fit the question, and compiles again with those: only a compiled set is reported.
 func (x *search) ofProfile(p *contract.Profile) ([]*Holder, error) {
 	best := map[string]*Holder{}
-	keep := func(users []*site.User, m markers, values map[string]string) {
-		for _, u := range users {
-			h, old := x.holder(u), best[u.AccountID]
-			if h != nil && (old == nil || compareWays(h.Ways[0], old.Ways[0]) < 0) {
-				best[u.AccountID] = m.explain(h, values)
-			}
-		}
-	}
 	for _, in := range x.samples(p) {
 		users, err := x.site.Compile(p, in)
 		if err != nil {
 			return nil, err
 		}
 		m := markersOf(p, in)
-		keep(users, m, nil)
-		for _, values := range x.guesses(users, m) {
-			changed := rewrite(in.Values, "", func(_, text string) string {
-				if value, ok := values[text]; ok {
-					return value
+		for _, values := range append([]map[string]string{nil}, x.guesses(users, m)...) {
+			g := guess{p, in, values}
+			holders, params := x.try(g, nil)
+			for _, h := range holders {
+				if old := best[h.Account]; old == nil || compareWays(h.Ways[0], old.Ways[0]) < 0 {
+					h.Params, best[h.Account] = x.needed(g, h, params), m.explain(h)
 				}
-				return text
-			})
-			if users, err := x.site.Compile(p, compile.Input{Values: changed.(map[string]any)}); err == nil { // else a value does not fit
-				keep(users, m, values)
 			}
 		}
 	}
 	return contract.Sorted(best), nil
+}
+
+// guess is a sample in which some made-up values are replaced.
+type guess struct {
+	profile *contract.Profile
+	sample  compile.Input
+	values  map[string]string
+}
+
+// try compiles a guess, with the kept parameters unchanged. It returns its holders and the parameters that it changed.
+func (x *search) try(g guess, kept map[string]bool) (holders []*Holder, params map[string]string) {
+	params = map[string]string{}
+	changed := rewrite(g.sample.Values, "", func(path, text string) string {
+		name := listIndex.ReplaceAllString(path, "")
+		if kept[name] {
+			return text
+		}
+		if value, ok := g.values[text]; ok {
+			params[name] = value
+			return value
+		}
+		tokens := strings.Split(text, ".") // a subtree may name its holder
+		for i, token := range tokens {
+			tokens[i] = cmp.Or(g.values[token], token)
+		}
+		return strings.Join(tokens, ".")
+	})
+	users, _ := x.site.Compile(g.profile, compile.Input{Values: changed.(map[string]any)}) // a value that does not fit has no holder
+	for _, u := range users {
+		if h := x.holder(u); h != nil {
+			holders = append(holders, h)
+		}
+	}
+	return holders, params
+}
+
+// needed drops the parameters that changed only because a sample gives several of them the same value.
+func (x *search) needed(g guess, h *Holder, params map[string]string) map[string]string {
+	kept, left := map[string]bool{}, maps.Clone(params)
+	names := contract.SortedKeys(params)
+	for i, a := range names {
+		for _, b := range names[i:] { // a list and one that must cover it can only be dropped together
+			if params[a] != params[b] || kept[a] && kept[b] {
+				continue
+			}
+			more := maps.Clone(kept)
+			more[a], more[b] = true, true
+			if holders, _ := x.try(g, more); slices.ContainsFunc(holders, func(other *Holder) bool { return other.Ways[0] == h.Ways[0] }) {
+				kept = more
+			}
+		}
+	}
+	maps.DeleteFunc(left, func(name, _ string) bool { return kept[name] })
+	return left
 }
 
 // findSpace takes the space that the question names in a store's name or a subject prefix, if it names one.
@@ -149,15 +193,11 @@ func markersOf(p *contract.Profile, in compile.Input) (m markers) {
 	return m
 }
 
-// explain names the values that matter, and writes the other parameters as {name}.
-func (m markers) explain(h *Holder, values map[string]string) *Holder {
+// explain writes the made-up values that are left as {name}.
+func (m markers) explain(h *Holder) *Holder {
 	var pairs []string
 	for _, k := range m {
-		if value, ok := values[k.value]; ok {
-			h.Params[k.name] = value
-		} else {
-			pairs = append(pairs, k.text, "{"+k.name+"}")
-		}
+		pairs = append(pairs, k.text, "{"+k.name+"}")
 	}
 	names := strings.NewReplacer(pairs...)
 	for i, w := range h.Ways {

@@ -15,6 +15,7 @@ import (
 // Question is a parsed question. Use [Parse].
 type Question struct {
 	Account string // name or public key; "" asks about every account
+	NoRows  bool   // leave out the rows, which the text does not show and which take time
 
 	op, thing  string
 	kind, name string          // of a store; name is "" for a subject, and kind is "" where it was not written

@@ -160,7 +160,7 @@ func (r *Row) readPowers(u *site.User, anyStream *target) {
 		if writes(may, g) {
 			r.Writes = deputy.Union(r.Writes, hide(u, string(g.Pattern)))
 		}
-		if !streams || !hears {
+		if !streams || !hears || u.Account != nil && u.Account.NoJetStream && apiOf(g) == subject.API {
 			continue
 		}
 		for _, stream := range anyStream.reader(apiOf(g)).Streams(may, g) {

@@ -152,7 +152,7 @@ func (r *Row) powers(list []string, everything string) cell {
 	case !slices.Contains(list, everything):
 		return newCell(answer.Plain, list...)
 	case len(r.Denies) > 0:
-		return newCell(answer.Bold, "all but denied")
+		return newCell(answer.Bold, "almost all")
 	}
 	return newCell(answer.Bold, "all")
 }

@@ -184,10 +184,12 @@ func (p *probe) changes(t *target) {
 // deputies adds one way for each kind of message that the user can make the server publish on the target.
 func (p *probe) deputies(t *target, stores *deputy.Stores, role string, counts func(role string) bool) {
 	for g := range p.may.Allows(subject.Pub) {
+		if p.repeats(g) {
+			continue
+		}
 		for _, power := range stores.Powers(p.may, g, role) {
 			kind, how := deputyWay(power)
-			if p.user.May.NoJetStream && power.Class != contract.DeputySystem || !counts(power.Account) ||
-				slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind }) {
+			if p.user.May.NoJetStream && power.Class != contract.DeputySystem || !counts(power.Account) || p.has(kind) {
 				continue
 			}
 			if slices.ContainsFunc(power.Targets, func(to subject.Pattern) bool {
@@ -200,6 +202,16 @@ func (p *probe) deputies(t *target, stores *deputy.Stores, role string, counts f
 	if p.user.May.Responses && counts(role) && p.hears() {
 		p.add(viaResponse, "answer a request that names it as the reply subject", subject.Grant{}, "")
 	}
+}
+
+func (p *probe) has(kind string) bool {
+	return slices.ContainsFunc(p.ways, func(w Way) bool { return w.Kind == kind })
+}
+
+// repeats is a quick test for the most common grants: they can only give kinds that were found already.
+func (p *probe) repeats(g subject.Grant) bool {
+	return p.has(viaReply) && (strings.HasPrefix(string(g.Pattern), subject.Ack) && !subject.OfDomain(g.Pattern) ||
+		p.has(viaDeliver) && strings.HasPrefix(string(g.Pattern), subject.API+"CONSUMER."))
 }
 
 func deputyWay(power deputy.Power) (kind, how string) {
