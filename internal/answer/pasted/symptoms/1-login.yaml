@@ -156,6 +156,13 @@ rows:
   - ["The user may connect only in another way, such as by WebSocket.", Check allowed_connection_types.]
   - *callout
 - text: *refused
+  when: '--nkey|nkeyoptionfromseed|nkeyauthenticator|setnkey|nkeys_seed'
+  rank: 4
+  cause: The server does not list the public nkey of this seed.
+  mend: Add the public key to the server's users, and reload it.
+  also:
+  - *callout
+- text: *refused
   when: nkey|creds|credential|jwt
   rank: 5
   cause: &jwt "The server does not accept the credential: it is expired, not yet valid, revoked, of an unknown account or another operator,
