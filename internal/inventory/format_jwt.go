@@ -120,7 +120,9 @@ func (r *reader) addClaims(o Origin, token string, claims jwt.Claims) error {
 		}
 		return nil
 	}
-	o.UnknownFields = unknownFields(token, claims)
+	if !r.noUnknownFields {
+		o.UnknownFields = unknownFields(token, claims)
+	}
 	switch c := claims.(type) {
 	case *jwt.UserClaims:
 		u := newUser(o, c, len(token))

@@ -24,6 +24,8 @@ type Options struct {
 	Stream func(path string, most int64) ([]byte, error)
 	// Provisioned are operator and account JWTs of space directories. Users are joined to them, but they are listed only if they are read.
 	Provisioned []string
+	// NoUnknownFields leaves [Origin.UnknownFields] empty, which saves a second pass over each JWT.
+	NoUnknownFields bool
 }
 
 // reader is the state of one Read.
@@ -34,12 +36,15 @@ type reader struct {
 	owners  map[string]string             // folder of an nsc store → the key of its operator or account
 	made    map[string]bool               // Options.Provisioned
 	confs   confState
+
+	noUnknownFields bool
 }
 
 // Read reads files and directories. Directories are read in name order and each real file once, so symlink loops end. A named file must
 // be of a known format, and a named directory must hold one. What cannot be read stands in [Estate.Unread]; the error is for pipes alone.
 func Read(o Options, paths ...string) (*Estate, error) {
 	r := newReader(o.Provisioned)
+	r.noUnknownFields = o.NoUnknownFields
 	stream := o.Stream
 	if stream == nil {
 		stream = (&source.Files{Stdin: o.Stdin}).Read

@@ -59,7 +59,8 @@ func (s *Site) UseSpace(name string) {
 }
 
 func (s *Site) read(cfg audit.Config, paths []string) (err error) {
-	s.Estate, err = inventory.Read(inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned}, paths...)
+	options := inventory.Options{Stdin: cfg.Stdin, Stream: cfg.Stream, Provisioned: cfg.Provisioned, NoUnknownFields: true}
+	s.Estate, err = inventory.Read(options, paths...)
 	if err != nil {
 		return err
 	}

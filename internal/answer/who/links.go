@@ -40,7 +40,8 @@ func accounts(s *site.Site) []*inventory.Account {
 func linksOf(s *site.Site) map[string][]link {
 	links := map[string][]link{}
 	share := func(exporter, importer string, there, here subject.Pattern, written string, service bool) {
-		in, out := link{viaImport, subject.Sub, exporter, here, there, references(written, there)}, link{viaImport, subject.Pub, importer, there, here, nil}
+		in := link{viaImport, subject.Sub, exporter, here, there, references(written, there)}
+		out := link{viaImport, subject.Pub, importer, there, here, nil}
 		for _, pair := range in.tokens {
 			out.tokens = append(out.tokens, [2]int{pair[1], pair[0]})
 		}

@@ -49,7 +49,8 @@ func newCompany(t *testing.T) *company {
 	shop := c.NewAccount(t, "SHOP", streams)
 	partner := c.NewAccount(t, "PARTNER", func(a *jwt.AccountClaims) {
 		a.Limits.JetStreamLimits = jwt.JetStreamLimits{}
-		a.Imports.Add(&jwt.Import{Account: c.billing.PublicKey(), Subject: "$JS.API.STREAM.MSG.GET.*", LocalSubject: "get.$1", Type: jwt.Service})
+		a.Imports.Add(&jwt.Import{Account: c.billing.PublicKey(), Subject: "$JS.API.STREAM.MSG.GET.*",
+			LocalSubject: "get.$1", Type: jwt.Service})
 	})
 	c.addUsers(t, shop, partner, signer)
 	c.fill(t, c.billing)
@@ -89,7 +90,8 @@ func (c *company) addUsers(t *testing.T, shop, partner *natstest.Account, signer
 func (c *company) fill(t *testing.T, a *natstest.Account) {
 	js, err := c.Connect(t, c.users[a.Claims.Name+"/admin"]).JetStream()
 	audittest.Must(t, err)
-	_, err = js.AddStream(&nats.StreamConfig{Name: "INVOICES", Subjects: []string{"invoice.>"}, AllowDirect: true, Storage: nats.MemoryStorage})
+	_, err = js.AddStream(&nats.StreamConfig{Name: "INVOICES", Subjects: []string{"invoice.>"},
+		AllowDirect: true, Storage: nats.MemoryStorage})
 	audittest.Must(t, err)
 	_, err = js.AddConsumer("INVOICES", &nats.ConsumerConfig{Durable: "work", AckPolicy: nats.AckExplicitPolicy})
 	audittest.Must(t, err)
@@ -102,7 +104,8 @@ func (c *company) fill(t *testing.T, a *natstest.Account) {
 // obtains tries each way of reading, and reports whether one gave the message of BILLING.
 func (c *company) obtains(t *testing.T, user string) bool {
 	refused := make(chan error, 16)
-	nc, err := nats.Connect(c.URL(), c.users[user].Option(), nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
+	nc, err := nats.Connect(c.URL(), c.users[user].Option(),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { refused <- err }))
 	if err != nil {
 		return false
 	}

@@ -140,8 +140,11 @@ func kindOf(stream string) (kind, name string) {
 func mentioned(s *site.Site, prefix, token string) bool {
 	return slices.ContainsFunc(s.Users, func(u *site.User) bool {
 		return u.Known() && slices.ContainsFunc(u.May.Pub.Allow, func(e subject.Entry) bool {
+			if !strings.HasPrefix(string(e.Pattern), prefix) || !strings.Contains(string(e.Pattern), token) {
+				return false
+			}
 			text, _, _ := strings.Cut(string(e.Pattern), ".$")
-			return strings.HasPrefix(text, prefix) && strings.Contains(text+".", "."+token+".")
+			return strings.Contains(text+".", "."+token+".")
 		})
 	})
 }

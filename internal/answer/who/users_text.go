@@ -184,7 +184,8 @@ func (r *Row) expiry(now time.Time) cell {
 
 // WriteCSV prints every row in full. Lists are separated by blanks.
 func (l *Users) WriteCSV(w io.Writer) error {
-	records := [][]string{{"user", "account", "profile", "expires", "refused", "login", "writes", "denies", "reads", "finding", "severity", "files"}}
+	records := [][]string{{"user", "account", "profile", "expires", "refused", "login", "writes", "denies", "reads",
+		"finding", "severity", "files"}}
 	for _, r := range l.Users {
 		f, expires, writes, reads := cmp.Or(r.Finding, &Finding{}), "", strings.Join(r.Writes, " "), strings.Join(r.Reads, " ")
 		if r.Expires != nil {
