@@ -47,7 +47,11 @@ func (c *diffCmd) Run(a *app) error {
 	if old.Empty() && next.Empty() {
 		return exit.Failed(errors.New("nothing to compare in either version"), "name credentials, a policy, a contract or a configuration")
 	}
-	return c.print(a, diff.Compare(old, next))
+	report := diff.Compare(old, next)
+	if err := a.ctx.Err(); err != nil {
+		return err
+	}
+	return c.print(a, report)
 }
 
 func (c *diffCmd) print(a *app, report *diff.Report) (err error) {
@@ -72,7 +76,7 @@ func (c *diffCmd) print(a *app, report *diff.Report) (err error) {
 
 func (c *diffCmd) read(a *app, version string) (*diff.Side, error) {
 	if c.Git {
-		return readRevision(version, c.Path, a.now())
+		return readRevision(a.ctx, version, c.Path, a.now())
 	}
 	options := inventory.Options{Stream: a.files.Read}
 	dir, err := space.OpenIfMade(c.Dir)

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -28,7 +29,7 @@ func gitOutput(args ...string) (string, error) {
 }
 
 // readRevision reads a path as it is in a revision. The whole tree is unpacked, because an include may name any file of it.
-func readRevision(revision, path string, now time.Time) (side *diff.Side, err error) {
+func readRevision(ctx context.Context, revision, path string, now time.Time) (side *diff.Side, err error) {
 	if revision == "" || strings.HasPrefix(revision, "-") {
 		return nil, exit.Usage(fmt.Errorf("revision, got %q, want a branch, tag or commit", revision), "")
 	}
@@ -50,15 +51,29 @@ func readRevision(revision, path string, now time.Time) (side *diff.Side, err er
 	if !inRepository(prefix, path) {
 		return nil, exit.Usage(fmt.Errorf("path, got %q, want one inside the repository", path), "")
 	}
-	dir, err := os.MkdirTemp("", "cotalctl-diff-")
+	dir, err := revisionDir(now)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = cmp.Or(err, os.Chdir(wd), os.RemoveAll(dir)) }()
-	if err := unpackTree(tree, dir); err != nil {
+	defer func() { err = cmp.Or(ctx.Err(), err, os.Chdir(wd), os.RemoveAll(dir)) }()
+	defer context.AfterFunc(ctx, func() { _ = os.RemoveAll(dir) })() // the process may be ended before a slow read returns
+	if err := unpackTree(ctx, tree, dir); err != nil {
 		return nil, fmt.Errorf("revision %q: %w", revision, err)
 	}
 	return readUnpacked(dir, prefix, path, now)
+}
+
+// revisionDir makes a private folder, and removes those that killed runs left more than an hour ago.
+func revisionDir(now time.Time) (string, error) {
+	const pattern = "cotalctl-diff-*.unpacked"
+	left, _ := fs.Glob(os.DirFS(os.TempDir()), pattern)
+	for _, name := range left {
+		dir := filepath.Join(os.TempDir(), name)
+		if info, err := os.Lstat(dir); err == nil && info.IsDir() && now.Sub(info.ModTime()) > time.Hour {
+			_ = os.RemoveAll(dir) // it may be another user's
+		}
+	}
+	return os.MkdirTemp("", pattern)
 }
 
 func inRepository(prefix, path string) bool {
@@ -84,7 +99,7 @@ func readUnpacked(dir, prefix, path string, now time.Time) (*diff.Side, error) {
 }
 
 // unpackTree writes the files of a tree as they are stored. Unlike a checkout or an archive it obeys no attributes and runs no filters.
-func unpackTree(tree, dir string) error {
+func unpackTree(ctx context.Context, tree, dir string) error {
 	list, err := gitOutput("ls-tree", "-r", "-z", "--full-tree", tree)
 	if err != nil {
 		return err
@@ -109,14 +124,14 @@ func unpackTree(tree, dir string) error {
 			links = append(links, name)
 		}
 	}
-	if err := unpackBlobs(root, ids.String(), files); err != nil {
+	if err := unpackBlobs(ctx, root, ids.String(), files); err != nil {
 		return err
 	}
 	return unpackLinks(root, links)
 }
 
-func unpackBlobs(root *os.Root, ids string, files []string) (err error) {
-	cmd := exec.Command("git", "cat-file", "--batch=%(objectsize)")
+func unpackBlobs(ctx context.Context, root *os.Root, ids string, files []string) (err error) {
+	cmd := exec.CommandContext(ctx, "git", "cat-file", "--batch=%(objectsize)")
 	cmd.Stdin = strings.NewReader(ids)
 	pipe, err := cmd.StdoutPipe()
 	if err != nil {

@@ -115,6 +115,8 @@ func hintOf(err error) string {
 		return trust.HintOf(err)
 	case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 		return "the file system is full: free some space and run it again"
+	case errors.Is(err, syscall.EFBIG):
+		return "a file is larger than this process may write: raise the limit (ulimit -f) and run it again"
 	case errors.As(err, &hinted):
 		return hinted.Hint()
 	case errors.As(err, &path):

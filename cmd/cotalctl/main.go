@@ -124,9 +124,17 @@ func description() string {
 		indented(exampleStart)
 }
 
+// stopSignals end a command in good order. Under nohup a hangup stays ignored.
+func stopSignals() []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) {
+		return []os.Signal{os.Interrupt, syscall.SIGTERM}
+	}
+	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
+}
+
 // run parses args, runs the command and maps its error to an exit code.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	defer stop()
 	// A second signal ends the process at once, and a command that does not come back after the first one is ended too: what it
 	// was writing is written whole or not at all.

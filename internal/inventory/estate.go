@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -85,7 +86,8 @@ type Account struct {
 
 // Export is a subject that an account offers to others.
 type Export struct {
-	At         contract.Pos // in a configuration
+	Node       *natsconf.Node // its entry in a configuration
+	At         contract.Pos   // in a configuration
 	Subject    subject.Pattern
 	Kind       jwt.ExportType
 	Public     bool // any account may import it
@@ -98,6 +100,7 @@ type Export struct {
 
 // Import is a subject that an account takes from another.
 type Import struct {
+	Node           *natsconf.Node  // its entry in a configuration
 	At             contract.Pos    // in a configuration
 	From           string          // the exporter's key, or its name in a configuration
 	Subject, Local subject.Pattern // there, and here

@@ -9,12 +9,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Mapping is one destination of a subject mapping.
 type Mapping struct {
-	At   contract.Pos // in a configuration
+	Node *natsconf.Node // its entry in a configuration
+	At   contract.Pos   // in a configuration
 	From subject.Pattern
 	To   string // with $1 and {{functions}} as written
 }

@@ -23,9 +23,9 @@ func (s *Server) readAccounts() {
 			NoJetStream: alone && noJetStream}
 		a.readShares(n)
 		for _, m := range n.Get("mappings").Fields() {
-			for _, to := range m.Items() {
-				if to = cmp.Or(to.Get("destination"), to); to.Text() != "" {
-					a.Mappings = append(a.Mappings, Mapping{At: to.At, From: Pattern(m.Key), To: to.Text()})
+			for _, e := range m.Items() {
+				if to := cmp.Or(e.Get("destination"), e); to.Text() != "" {
+					a.Mappings = append(a.Mappings, Mapping{Node: e, At: to.At, From: Pattern(m.Key), To: to.Text()})
 				}
 			}
 		}
@@ -75,7 +75,7 @@ func (a *Account) readShares(n *natsconf.Node) {
 				accounts = append(accounts, name.Text())
 			}
 			many := slices.Contains([]string{"stream", "chunk", "chunked"}, strings.ToLower(e.Get("response").Text()))
-			a.Exports = append(a.Exports, Export{At: what.At, Subject: Pattern(what.Text()), Kind: kinds[what.Name],
+			a.Exports = append(a.Exports, Export{Node: e, At: what.At, Subject: Pattern(what.Text()), Kind: kinds[what.Name],
 				Public: len(accounts) == 0 && !perAccount, PerAccount: perAccount, Accounts: accounts, ManyReplies: many})
 		}
 	}
@@ -85,7 +85,7 @@ func (a *Account) readShares(n *natsconf.Node) {
 		if from == nil || there == "" {
 			continue
 		}
-		in := Import{At: from.At, From: from.Text(), Subject: Pattern(there), Local: Pattern(there), Kind: kinds[what.Name]}
+		in := Import{Node: e, At: from.At, From: from.Text(), Subject: Pattern(there), Local: Pattern(there), Kind: kinds[what.Name]}
 		if prefix := e.Get("prefix").Text(); prefix != "" && in.Kind == jwt.Stream {
 			in.Local = Mapping{To: strings.TrimSuffix(prefix, ".") + "." + there}.Lands()
 		} else if to := e.Get("to").Text(); to != "" {

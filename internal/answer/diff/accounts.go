@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -15,6 +14,7 @@ import (
 
 func (s *Side) operator(op *inventory.Operator) {
 	p := s.party(identity{kind: "operator", name: op.JWT.Subject}, op.Name)
+	p.validity(&op.JWT.ClaimsData, s.now)
 	for _, key := range op.JWT.SigningKeys {
 		p.grant("key", "signs accounts with "+key)
 	}
@@ -25,10 +25,11 @@ func (s *Side) operator(op *inventory.Operator) {
 }
 
 // signedAccount adds one JWT of an account. Of JWTs from the same second a server may hold any, so a revocation must be in all of them.
-func (s *Side) signedAccount(a, newest *inventory.Account) {
+func (s *Side) signedAccount(a, newest *inventory.Account, known map[string]*inventory.Account) {
 	c := a.JWT
 	p := s.party(identity{kind: "account", name: c.Subject}, a.Name)
-	p.account(a, func(inventory.Export) []string { return []string{"holders of a token"} })
+	p.account(a, known)
+	p.validity(&c.ClaimsData, s.now)
 	revoked := jwt.RevocationList{}
 	for key, at := range newest.JWT.Revocations {
 		for _, other := range newest.SameSecond {
@@ -76,12 +77,12 @@ func (p *party) template(t *jwt.UserPermissionLimits) {
 func (p *party) revocations(what string, list jwt.RevocationList) {
 	for _, key := range contract.SortedKeys(list) {
 		p.note(fact{kind: "revocation", effect: closes, key: what, extent: inventory.Pattern(key), level: list[key],
-			text: fmt.Sprintf("revokes %s of %s issued until %s", what, key, time.Unix(list[key], 0).UTC().Format(time.RFC3339))})
+			text: fmt.Sprintf("revokes %s of %s issued until %s", what, key, timeText(list[key]))})
 	}
 }
 
-// account adds what accounts of JWTs and of configurations share. importers names who may import an export that is not public.
-func (p *party) account(a *inventory.Account, importers func(inventory.Export) []string) {
+// account adds what accounts of JWTs and of configurations share. known has the signed accounts by key.
+func (p *party) account(a *inventory.Account, known map[string]*inventory.Account) {
 	if a.System {
 		p.grant("account", "is the system account")
 	}
@@ -89,43 +90,11 @@ func (p *party) account(a *inventory.Account, importers func(inventory.Export) [
 		p.note(fact{kind: "jetstream", text: "may have JetStream", usual: true})
 	}
 	for _, x := range a.Exports {
-		p.export(x, importers(x))
-		if !x.Public && slices.ContainsFunc(a.Exports, func(o inventory.Export) bool {
-			return o.Kind == x.Kind && o.Subject != x.Subject && subject.Covers(o.Subject, x.Subject)
-		}) {
-			text := fmt.Sprintf("restricts the %s %s within a wider export", x.Kind, x.Subject)
-			p.note(fact{kind: "export", text: text, key: text, effect: closes})
-		}
+		p.export(x)
+		p.restriction(x, a.Exports)
 	}
 	for _, in := range a.Imports {
-		from := " from " + in.From
-		if in.Local != in.Subject {
-			from += " as " + string(in.Local)
-		}
-		p.note(fact{kind: "import", text: fmt.Sprintf("imports the %s %s%s", in.Kind, in.Subject, from), key: in.Kind.String() + from,
-			extent: in.Subject, subjects: true})
+		p.imports(in, known[in.From])
 	}
-	for _, m := range a.Mappings { // without the mapping, messages reach the subscribers of From again
-		text := fmt.Sprintf("maps %s to %s", m.From, m.To)
-		p.note(fact{kind: "mapping", text: text, key: text, extent: m.From, subjects: true, effect: decides})
-	}
+	p.mappings(a)
 }
-
-func (p *party) export(x inventory.Export, importers []string) {
-	add := func(to string, extent subject.Pattern) {
-		p.note(fact{kind: "export", text: fmt.Sprintf("exports the %s %s to %s", x.Kind, x.Subject, to), key: x.Kind.String(),
-			extent: extent + "." + x.Subject})
-	}
-	switch {
-	case x.JWT != nil && x.PerAccount:
-		importers = []string{accountAt(int64(x.JWT.AccountTokenPosition))}
-	case x.Public:
-		add("every account", "*")
-		return
-	}
-	for _, to := range importers {
-		add(to, token(to))
-	}
-}
-
-func accountAt(position int64) string { return fmt.Sprint("the account named by token ", position) }

@@ -84,7 +84,8 @@ accounts {
 		{"listen", "leafnodes {port: 7422}\nlisten", "jetstream server", ""},
 		{"listen", "system_account: C\nlisten", "account", ""},
 	})
-	tryEdits(t, "nats.conf", "authorization {users: [{user: a, password: b}]}", []edit{{"{user: a, password: b}", "", "server", "subject user"}})
+	tryEdits(t, "nats.conf", "authorization {users: [{user: a, password: b}]}",
+		[]edit{{"{user: a, password: b}", "", "server", "subject user"}})
 }
 
 func TestPolicies(t *testing.T) {
@@ -160,7 +161,11 @@ func TestJWTs(t *testing.T) {
 		change            func(*signed)
 	}{
 		{"renewed with another key", "", "", func(s *signed) { s.user.Expires = 3000 }},
-		{"expired", "", "", func(s *signed) { s.user.Expires = 1 }},
+		{"account expired", "", "lifetime", func(s *signed) { s.account.Expires = 1 }},
+		{"account starts later", "", "lifetime", func(s *signed) { s.account.NotBefore = 1500 }},
+		{"starts later", "", "lifetime", func(s *signed) { s.user.NotBefore = 1500 }},
+		{"lasts longer", "lifetime", "", func(s *signed) { s.user.Expires = 1 << 35 }},
+		{"expired", "", "lifetime", func(s *signed) { s.user.Expires = 1 }},
 		{"a second, wider credential", "subject", "", func(s *signed) { s.earlier = newUser("b") }},
 		{"an expired, wider credential", "", "", func(s *signed) { s.earlier = newUser("b"); s.earlier.Expires = 1 }},
 		{"no expiry", "lifetime", "", func(s *signed) { s.user.Expires = 0 }},
@@ -184,5 +189,33 @@ func TestWiderExpression(t *testing.T) {
 		if got, wider := widerExpression("^(?:"+tt[0]+")$", "^(?:"+tt[1]+")$"); got != tt[2] || wider != (got != "") {
 			t.Errorf("%q: got %q, %v", tt, got, wider)
 		}
+	}
+}
+
+func TestSettingsOfShares(t *testing.T) {
+	tryEdits(t, "nats.conf", `accounts {
+  A { exports: [{service: "s.*.*"}], mappings: {m: [{destination: y, weight: 50, cluster: z}]} }
+  B { imports: [{service: {account: A, subject: "s.*.*"}, to: "t.$1.$2"}] }
+}`, []edit{
+		{", cluster: z", "", "mapping", "mapping"},
+		{"50", "60", "mapping", "mapping"},
+		{"weight: 50, cluster: z", "cluster: z, weight: 50", "", ""},
+		{"to:", "share: true, to:", "import", "import"},
+		{"$1.$2", "$2.$1", "import", "import"},
+		{"{service", "{latency: {sampling: 100, subject: l}, service", "export", "export"},
+		{"{service", "{response_type: stream, service", "export", ""},
+	})
+}
+
+func TestSignedImportNamesExporterAndSettings(t *testing.T) {
+	operator, key := must(nkeys.CreateOperator()), func() string { return must(must(nkeys.CreateAccount()).PublicKey()) }
+	a, b := jwt.NewAccountClaims(key()), jwt.NewAccountClaims(key())
+	a.Name = "A"
+	side := func(share bool) *Side {
+		b.Imports = jwt.Imports{{Account: a.Subject, Subject: "s", Type: jwt.Service, Share: share}}
+		return sideOf(t, map[string]string{"a.jwt": must(a.Encode(operator)), "b.jwt": must(b.Encode(operator))})
+	}
+	if got := Compare(side(false), side(true)).Gained; len(got) != 1 || got[0].What != "imports the service s from A, share: true" {
+		t.Errorf("got %v", got)
 	}
 }

@@ -29,9 +29,13 @@ type fact struct {
 	key        string          // never printed
 	extent     subject.Pattern // "" is everything
 	level      int64
-	subjects   bool // the extent is made of real subjects, so it has a witness
-	usual      bool // not worth a line when the whole party is new or gone
+	span       int64 // of an expiry: seconds since the JWT was issued
+	subjects   bool  // the extent is made of real subjects, so it has a witness
+	usual      bool  // not worth a line when the whole party is new or gone
 }
+
+// renews reports whether f is an expiry with about the lifetime of o. The margin allows for months of different lengths.
+func (f fact) renews(o fact) bool { return f.span > 0 && f.span-o.span <= o.span/8 }
 
 func (p *party) note(f fact) { p.facts = append(p.facts, f) }
 
@@ -90,7 +94,7 @@ func uncovered(these, others []fact) (out []changedFact) {
 		}
 		var cover []subject.Pattern
 		for _, o := range byKey[[2]string{f.kind, f.key}] {
-			if o.level >= f.level {
+			if o.level >= f.level || f.renews(o) {
 				cover = append(cover, cmp.Or(o.extent, ">"))
 			}
 		}

@@ -22,6 +22,7 @@ type Side struct {
 	Files   []string // the credentials, configurations and includes that were read
 
 	dir      string // that was read; "" for a file
+	now      time.Time
 	parties  []*party
 	byID     map[identity]*party
 	profiles map[string]*profile
@@ -30,7 +31,7 @@ type Side struct {
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
 func Read(o inventory.Options, path string, now time.Time) *Side {
-	s := &Side{byID: map[identity]*party{}, profiles: map[string]*profile{}}
+	s := &Side{now: now, byID: map[identity]*party{}, profiles: map[string]*profile{}}
 	info, err := os.Stat(path)
 	switch {
 	case err != nil && slices.Contains(matrix.EmbeddedNames(), path):
@@ -52,7 +53,7 @@ func Read(o inventory.Options, path string, now time.Time) *Side {
 		}
 	}
 	s.Files, s.servers = contract.SortedKeys(e.Files), e.Servers
-	s.estate(e, now)
+	s.estate(e)
 	s.otherFiles(e.Skipped)
 	return s
 }

@@ -17,7 +17,7 @@ var serverSettings = strings.Fields(`authorization.auth_callout authorization.pr
 	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
 
 // comparedKeys are further keys that cannot be compared while their variable is not set.
-var comparedKeys = strings.Fields("allowed_connection_types stream service subject tls verify verify_and_map account_token_position")
+var comparedKeys = strings.Fields("allowed_connection_types stream service subject response tls verify verify_and_map account_token_position")
 
 func (s *Side) server(server *inventory.Server) {
 	file, top := s.relative(server.At.File), server.Conf.Root
@@ -48,7 +48,7 @@ func (s *Side) server(server *inventory.Server) {
 	}
 	for _, a := range server.Accounts {
 		account := s.party(identity{file: file, kind: "account", name: a.Label}, a.Name)
-		account.account(a, func(x inventory.Export) []string { return importersOf(blocks[a.Label], x) })
+		account.account(a, nil)
 		if blocks[a.Label].Get("jetstream").Enabled() {
 			account.grant("jetstream", "turns JetStream on")
 		}
@@ -125,21 +125,6 @@ func (p *party) listener(l *inventory.Listener) {
 		}
 		p.grant("server", port+" lets "+name+" into account "+login.Account)
 	}
-}
-
-func importersOf(account *natsconf.Node, x inventory.Export) (names []string) {
-	for _, e := range account.Get("exports").Items() {
-		if inventory.Pattern(e.Get(x.Kind.String()).Text()) != x.Subject {
-			continue
-		}
-		if x.PerAccount {
-			names = append(names, accountAt(e.Get("account_token_position").Int()))
-		}
-		for _, n := range e.Get("accounts").Items() {
-			names = append(names, "account "+n.Text())
-		}
-	}
-	return names
 }
 
 // plain writes a value without its positions, its order and its passwords.

@@ -36,15 +36,31 @@ func (r region) within(p subject.Pattern) []region {
 	return nil
 }
 
+// overlapping indexes a list, and returns a search for its patterns that overlap another.
+func overlapping(list []subject.Pattern) func(subject.Pattern) []subject.Pattern {
+	var index subject.Index
+	for i, p := range list {
+		index.Add(p, i)
+	}
+	return func(p subject.Pattern) (found []subject.Pattern) {
+		for _, i := range index.Overlapping(p) {
+			found = append(found, list[i])
+		}
+		return found
+	}
+}
+
 // subtract removes what is allowed and not denied.
 func subtract(from []region, allow, deny []subject.Pattern) (rest []region) {
+	allows, denies := overlapping(allow), overlapping(deny)
 	for _, r := range from {
-		if !slices.ContainsFunc(allow, func(p subject.Pattern) bool { return subject.Overlaps(p, r.pattern) }) {
+		near := allows(r.pattern)
+		if len(near) == 0 {
 			rest = append(rest, r)
 			continue
 		}
-		rest = append(rest, r.without(allow...)...)
-		for _, p := range deny {
+		rest = append(rest, r.without(near...)...)
+		for _, p := range denies(r.pattern) {
 			rest = append(rest, r.within(p)...)
 		}
 	}
@@ -71,14 +87,15 @@ func reach(p *subject.Permissions, dir subject.Dir, queue string) (allow, deny [
 			refusePlain = append(refusePlain, e.Pattern)
 		}
 	}
+	refused, denies := overlapping(refusePlain), overlapping(deny)
 	for _, e := range list.Allow {
 		switch {
 		case dir == subject.Pub:
 			allow = append(allow, e.Pattern)
 		case e.Queue == "":
-			allow = append(allow, widestSubscription(e.Pattern, refusePlain)...)
+			allow = append(allow, widestSubscription(e.Pattern, refused(e.Pattern))...)
 		case applies(e):
-			allow = append(allow, widestSubscription(e.Pattern, deny)...)
+			allow = append(allow, widestSubscription(e.Pattern, denies(e.Pattern))...)
 		}
 	}
 	return allow, deny
@@ -139,24 +156,48 @@ func Subjects(old, next []*subject.Permissions) ([]Change, error) {
 		}
 		regions, ok := onlyIn(next, old, dir, c.WitnessQueue)
 		if !ok {
-			return out, errTooComplex
+			return widest(out), errTooComplex
 		}
 		for _, r := range regions {
 			c.Kind, c.Pattern, c.Except = kindSubject, r.pattern, r.except
 			c.Witness, ok = subject.WitnessOutside(r.pattern, slices.Concat(r.except, reserved))
-			if ok && !slices.ContainsFunc(out, c.partOf) {
-				out = append(slices.DeleteFunc(out, func(o Change) bool { return o.partOf(c) }), c)
+			if ok {
+				out = append(out, c)
 			}
 		}
 	}
-	return out, err
+	return widest(out), err
+}
+
+// widest drops the changes that are part of another. Of equal ones the first stays.
+func widest(changes []Change) (out []Change) {
+	var index subject.Index
+	kept := make([]bool, len(changes))
+	for i, c := range changes {
+		near := index.Overlapping(c.Pattern)
+		if slices.ContainsFunc(near, func(j int) bool { return kept[j] && c.partOf(changes[j]) }) {
+			continue
+		}
+		for _, j := range near {
+			kept[j] = kept[j] && !changes[j].partOf(c)
+		}
+		kept[i] = true
+		index.Add(c.Pattern, i)
+	}
+	for i, c := range changes {
+		if kept[i] {
+			out = append(out, c)
+		}
+	}
+	return out
 }
 
 func onlyIn(these, others []*subject.Permissions, dir subject.Dir, queue string) (regions []region, ok bool) {
 	for _, p := range these {
 		allow, deny := reach(p, dir, queue)
+		denies := overlapping(deny)
 		for _, pattern := range allow {
-			regions = append(regions, region{pattern, deny}.without()...)
+			regions = append(regions, region{pattern, denies(pattern)}.without()...)
 		}
 	}
 	most := len(regions) + maxRegions

@@ -1,6 +1,7 @@
 package diff
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -14,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-func (s *Side) estate(e *inventory.Estate, now time.Time) {
+func (s *Side) estate(e *inventory.Estate) {
 	for _, server := range e.Servers {
 		s.server(server)
 	}
@@ -23,7 +24,7 @@ func (s *Side) estate(e *inventory.Estate, now time.Time) {
 	}
 	for _, newest := range contract.Sorted(e.AccountByKey) {
 		for _, a := range append([]*inventory.Account{newest}, newest.SameSecond...) {
-			s.signedAccount(a, newest)
+			s.signedAccount(a, newest, e.AccountByKey)
 		}
 	}
 	var expired []*inventory.User
@@ -31,7 +32,7 @@ func (s *Side) estate(e *inventory.Estate, now time.Time) {
 		switch {
 		case u.JWT == nil && u.Server != nil: // added with its server
 		case u.JWT != nil && u.Account != nil && u.Account.JWT.IsClaimRevoked(u.JWT):
-		case u.JWT != nil && u.JWT.Expires != 0 && u.JWT.Expires < now.Unix():
+		case u.JWT != nil && u.JWT.Expires != 0 && u.JWT.Expires < s.now.Unix():
 			expired = append(expired, u)
 		default:
 			s.user(u)
@@ -85,9 +86,7 @@ func (s *Side) user(u *inventory.User) {
 	switch {
 	case u.JWT != nil:
 		p.limits(u.Limits)
-		if u.JWT.Expires == 0 {
-			p.note(fact{kind: "lifetime", text: "never expires", usual: true})
-		}
+		p.validity(&u.JWT.ClaimsData, s.now)
 	case u.Set == nil:
 		p.connects(u.Types, nil)
 		if u.Login.ID.Parent.Get("proxy_required").True() {
@@ -123,3 +122,21 @@ func withoutOwnKey(may inventory.Powers, key string) *inventory.Powers {
 	}
 	return &may
 }
+
+// validity notes when a JWT is accepted. An expired one has no such facts, so its renewal is a gain.
+func (p *party) validity(c *jwt.ClaimsData, now time.Time) {
+	start := fact{kind: "lifetime", key: "start", text: "is valid now", usual: true}
+	end := fact{kind: "lifetime", text: "never expires", level: math.MaxInt64, usual: true}
+	if c.NotBefore > now.Unix() {
+		start.text, start.level = "is valid from "+timeText(c.NotBefore), -c.NotBefore
+	}
+	if c.Expires > 0 {
+		end.text, end.level, end.span = "is valid until "+timeText(c.Expires), c.Expires, max(c.Expires-c.IssuedAt, 1)
+	}
+	if end.level >= now.Unix() {
+		p.note(start)
+		p.note(end)
+	}
+}
+
+func timeText(unix int64) string { return time.Unix(unix, 0).UTC().Format(time.RFC3339) }
