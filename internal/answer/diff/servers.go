@@ -17,7 +17,8 @@ var serverSettings = strings.Fields(`authorization.auth_callout authorization.pr
 	gateway.gateways gateway.reject_unknown gateway.reject_unknown_cluster websocket.same_origin websocket.allowed_origins jetstream.domain`)
 
 // comparedKeys are further keys that cannot be compared while their variable is not set.
-var comparedKeys = strings.Fields("allowed_connection_types stream service subject response tls verify verify_and_map account_token_position")
+var comparedKeys = strings.Fields(`allowed_connection_types stream service subject response tls verify verify_and_map
+	account_token_position`)
 
 func (s *Side) server(server *inventory.Server) {
 	file, top := s.relative(server.At.File), server.Conf.Root
