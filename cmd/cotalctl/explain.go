@@ -56,7 +56,7 @@ func (c *explainCmd) Run(a *app) error {
 	case len(c.What) == 1 && c.Creds == "" && pages.Cited(text) == nil && isCredential(text):
 		c.Creds = text
 		return c.explainUser(a)
-	case c.namesUser() && text == "" && c.Tried == "":
+	case c.namesUser() && text == "" && c.Tried == "" && (!piped(a.stdin) || c.Creds == "/dev/stdin" || slices.Contains(c.In, "/dev/stdin")):
 		return c.explainUser(a)
 	}
 	return c.explainText(a, pages, text)
@@ -64,16 +64,27 @@ func (c *explainCmd) Run(a *app) error {
 
 // explainText prints pages or explains an error.
 func (c *explainCmd) explainText(a *app, pages manual.Manual, text string) error {
-	switch err := refuseFlags(a, "a page, or an error without --creds or --user", userFlags...); {
-	case err != nil && (!c.namesUser() || pages.Cited(text) != nil):
+	switch err := refuseFlags(a, "a page, or an error without --creds or --user", "set", "live", "server"); {
+	case err != nil && !c.namesUser():
 		return err
 	case text == source.StdinPath || len(c.What) == 0 && piped(a.stdin):
 		return c.explainInput(a, pages)
 	case c.Tried == "" && c.namesPages(pages):
-		return c.explainPages(a, pages)
+		return c.explainWithoutError(a, pages)
 	default:
 		return c.explainError(a, strings.NewReader(text))
 	}
+}
+
+// explainWithoutError describes the user of the flags, or prints pages.
+func (c *explainCmd) explainWithoutError(a *app, pages manual.Manual) error {
+	if c.namesUser() && len(c.What) == 0 {
+		return c.explainUser(a)
+	}
+	if err := refuseFlags(a, "a page", userFlags...); err != nil {
+		return err
+	}
+	return c.explainPages(a, pages)
 }
 
 func piped(stdin io.Reader) bool {
@@ -85,7 +96,7 @@ func piped(stdin io.Reader) bool {
 func (c *explainCmd) explainInput(a *app, pages manual.Manual) error {
 	text := bufio.NewReader(a.stdin)
 	if _, err := text.Peek(1); errors.Is(err, io.EOF) && len(c.What) == 0 && c.Tried == "" {
-		return c.explainPages(a, pages)
+		return c.explainWithoutError(a, pages)
 	}
 	return c.explainError(a, text)
 }

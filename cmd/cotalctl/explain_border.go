@@ -68,6 +68,10 @@ func (c *explainCmd) borderQuestion(a *app) (q border.Question, err error) {
 	if err := refuseFlags(a, "--from and --to", "tried", "client", "set", "contract", "topology", "space", "dir"); err != nil {
 		return q, err
 	}
+	if c.From == "" || c.To == "" {
+		return q, exit.Usage(errors.New("--from and --to must name two different accounts, or leaf and hub"),
+			"--domain, --api-prefix, --deliver, --long-acks and --nsc need both; "+borderHint)
+	}
 	if c.Live && c.Server == "" || !c.Live && a.given["server"] {
 		return q, exit.Usage(errors.New("--live and --server go together"), "name the server that the caller connects to")
 	}

@@ -5,9 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/ask"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/answer/pasted"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -24,21 +27,16 @@ func (c *explainCmd) explainError(a *app, text io.Reader) error {
 		return exit.Failed(err, "paste the client's whole error or the server's [ERR] lines; cotalctl explain explain-errors has examples")
 	}
 	partial := slices.ContainsFunc(answers, func(p pasted.Answer) bool { return len(p.Partial) > 0 })
-	if c.namesUser() {
-		u, err := c.asked(a)
+	if c.namesUser() || len(c.In) > 0 {
+		incomplete, err := c.settle(a, answers, flags)
 		if errors.Is(err, exit.ErrFindings) { // the credential is unusable, and that answer is printed
 			return nil
 		} else if err != nil {
 			return err
 		}
-		login := u.Describe().Decision
-		for i, p := range answers {
-			p.Call.Client, p.Call.Inbox = cmp.Or(flags.Client, p.Call.Client), cmp.Or(p.Call.Inbox, flags.Inbox)
-			answers[i].Decision = p.Settle(login, u.Decide)
-		}
-		partial = partial || u.Incomplete()
+		partial = partial || incomplete
 	}
-	if err := c.printAnswers(a, answers); err != nil || !partial {
+	if err := c.printAnswers(a, distinctAnswers(answers)); err != nil || !partial {
 		return err
 	}
 	return exit.Failed(errors.New("the answer is partial"), "")
@@ -79,4 +77,42 @@ func (c *explainCmd) printAnswers(a *app, answers []pasted.Answer) error {
 		p.Write(s)
 	}
 	return nil
+}
+
+// settle compares each error with the permissions of its user: the one that the log line names, else the one of the flags.
+func (c *explainCmd) settle(a *app, answers []pasted.Answer, flags calls.Call) (incomplete bool, err error) {
+	named := &ask.User{}
+	if c.namesUser() {
+		named, err = c.asked(a)
+	} else {
+		named.Site, err = c.open(a, c.In...)
+	}
+	if err != nil {
+		return false, err
+	}
+	for i, p := range answers {
+		u := ask.Logged(named.Site, p.User)
+		if c.namesUser() && (p.User == "" || named.LoggedAs(p.User)) {
+			u, p.Call.Client, p.Call.Inbox = named, cmp.Or(flags.Client, p.Call.Client), cmp.Or(p.Call.Inbox, flags.Inbox)
+		}
+		if u == nil {
+			answers[i].Cause += "\nNo permissions were compared: the line does not identify one user of the given files."
+			continue
+		}
+		answers[i].Decision = p.Settle(u.Describe().Decision, u.Decide)
+		if p.User != "" && !strings.HasPrefix(answers[i].Cause, u.Called+" ") {
+			answers[i].Cause += "\nThe line is about " + u.Called + "."
+		}
+	}
+	return named.Incomplete(), nil
+}
+
+// distinctAnswers drops repeats, which arise where several errors have one cause.
+func distinctAnswers(answers []pasted.Answer) (out []pasted.Answer) {
+	for _, p := range answers {
+		if !slices.ContainsFunc(out, func(o pasted.Answer) bool { return reflect.DeepEqual(o.Decision, p.Decision) }) {
+			out = append(out, p)
+		}
+	}
+	return out
 }

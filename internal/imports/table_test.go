@@ -242,7 +242,8 @@ var table = map[string]rule{
 		mayNotName: offline,
 	},
 	"internal/answer/ask": {
-		may: []string{"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
+		may: []string{"audit", "internal/contract", "matrix", yaml,
+			"doctor", "internal/answer", "internal/answer/calls", "internal/answer/site", "internal/checks", "internal/connect",
 			"internal/describe", "internal/exit", "internal/inventory", "internal/mint", "internal/source", "internal/subject", jwt, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},

@@ -39,7 +39,7 @@ func (u *User) Decide(call calls.Call) answer.Decision {
 	d.Cause = lines(u.causes(failed), u.report(&d, found), u.otherClients(call, len(failed) == 0), d.Cause)
 	switch {
 	case slices.ContainsFunc(failed, func(f finding) bool { return !f.inbox && f.Pattern != calls.Reply }):
-		d.Verdict, d.Mend = answer.Deny, u.mend(call, found)
+		d.Verdict, d.Mend = answer.Deny, lines(u.queueMend(call), u.mend(call, found))
 	case len(failed) > 0:
 		d.Verdict, d.Mend = answer.UnreachableReply, u.mend(call, found)
 	case u.lacksJetStream(found):
@@ -49,7 +49,7 @@ func (u *User) Decide(call calls.Call) answer.Decision {
 	if !stated && call.Inbox != subject.Inbox && slices.ContainsFunc(found, func(f finding) bool { return f.inbox }) {
 		d.Mend = lines(d.Mend, setInbox(call.Inbox))
 	}
-	d.Mend = cmp.Or(d.Mend, "Nothing.")
+	d.Mend = cmp.Or(d.Mend, u.nothingToMend(d))
 	return d
 }
 
@@ -89,7 +89,8 @@ func (u *User) causes(failed []finding) string {
 		case f.inbox:
 			cause = u.Called + " may not hear the answer, which comes to " + f.Pattern
 		case f.Pattern == calls.Reply:
-			cause = u.Called + " may not answer: it has neither allow_responses nor a grant for an " + subject.Inbox + " prefix"
+			cause = u.Called + " may not answer: it has neither allow_responses nor a grant for a known inbox; " +
+				"name the askers' prefix with --inbox-prefix"
 		}
 		if f.denies != nil {
 			cause += ": the deny " + strings.Join(texts(f.denies), ", ") + " wins over any allow"

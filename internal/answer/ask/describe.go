@@ -47,7 +47,7 @@ func (u *User) Describe() Description {
 		case "":
 			d.Mend = "If it makes requests, let it subscribe to an inbox: none of its entries looks like one."
 		case subject.Inbox:
-			d.Mend = "Nothing."
+			d.Mend = u.nothingToMend(d)
 		default:
 			d.Mend = setInbox(inbox)
 		}

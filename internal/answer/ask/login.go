@@ -45,8 +45,11 @@ func (u *User) obstacles() (refusals []answer.Other, limits []string) {
 	if !u.Admits(jwt.ConnectionTypeStandard) {
 		limits = []string{"can log in only by " + strings.Join(u.Types, ", ") + ": an ordinary client is refused"}
 	}
+	if u.needsProxy() {
+		limits = append(limits, "can log in only through a trusted proxy")
+	}
 	if u.JWT == nil {
-		return nil, limits
+		return u.closedAccount(), limits
 	}
 	ctx := checks.Context{Estate: u.Site.Estate, Now: u.Site.Now}
 	hits := ctx.Run(u.User.User)
@@ -67,9 +70,6 @@ func (u *User) obstacles() (refusals []answer.Other, limits []string) {
 	if len(u.Servers) == 0 && len(u.Site.Estate.Servers) > 0 {
 		refusals = append(refusals, answer.Other{Cause: "none of the given server configurations trusts the operator of its account",
 			Mend: "Use a credential that was issued for this server."})
-	}
-	if u.Limits.ProxyRequired || u.JWT.ProxyRequired {
-		limits = append(limits, "can log in only through a trusted proxy")
 	}
 	return refusals, limits
 }
@@ -118,4 +118,35 @@ func (u *User) notLookedAt() (notes []string) {
 // Incomplete reports whether a file or a server that was named could not be read.
 func (u *User) Incomplete() bool {
 	return len(u.Site.Partial) > 0 || u.live != nil && u.live.silence != ""
+}
+
+func (u *User) needsProxy() bool {
+	if u.JWT != nil {
+		return u.Limits.ProxyRequired || u.JWT.ProxyRequired
+	}
+	return u.Login.ID != nil && u.Login.ID.Parent.Get("proxy_required").True() ||
+		u.Server != nil && u.Server.Conf.Root.Get("authorization", "proxy_required").True()
+}
+
+// closedAccount is the refusal for a user of a configuration whose account takes no clients.
+func (u *User) closedAccount() []answer.Other {
+	for n := u.Login.ID; n != nil; n = n.Parent {
+		if limit := n.Get("limits", "max_connections"); limit != nil && limit.Value == int64(0) {
+			return []answer.Other{{Cause: "its account allows 0 connections", Mend: "Raise or remove the limit at " + limit.At.String() + "."}}
+		}
+	}
+	return nil
+}
+
+// nothingToMend is the advice for an Allow. It says "Nothing." only if the answer has no reservation.
+func (u *User) nothingToMend(d answer.Decision) string {
+	switch {
+	case u.needsProxy():
+		return "Connect through a trusted proxy: a direct login is refused."
+	case !u.Admits(jwt.ConnectionTypeStandard):
+		return "Connect by " + strings.Join(u.Types, " or ") + "."
+	case len(d.Partial) > 0:
+		return "Check what is listed as partial: it may change the answer."
+	}
+	return "Nothing."
 }

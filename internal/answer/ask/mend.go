@@ -73,13 +73,6 @@ func pasteable(head string, body []string) string {
 	return head + "\n  " + strings.Join(body, "\n  ")
 }
 
-func (u *User) policyMend(call calls.Call, c change) string {
-	if policy := call.Policy(); c.add != nil && policy != nil && (u.Site.Contract == nil || u.Site.Contract.IsPolicy()) {
-		return pasteable("Add to profile "+u.Profile+" (as a list, if it has that key), then run cotalctl apply:", policy)
-	}
-	return pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add))
-}
-
 func (u *User) configMend(c change) string {
 	at := u.At
 	for g := range u.powers().Written() { // the lists may be in a variable or in default_permissions
@@ -88,7 +81,11 @@ func (u *User) configMend(c change) string {
 			break
 		}
 	}
-	return cmp.Or(pasteable("Add to the allow lists at "+at.String()+", then reload the server:", calls.Config(c.add)), "Then reload the server.")
+	where := "allow lists"
+	if slices.ContainsFunc(c.add, func(n answer.Need) bool { return n.Pattern == calls.Reply }) {
+		where = "permissions block"
+	}
+	return cmp.Or(pasteable("Add to the "+where+" at "+at.String()+", then reload the server:", calls.Config(c.add)), "Then reload the server.")
 }
 
 func (u *User) nscMend(c change) string {
@@ -144,10 +141,7 @@ func nscFlags(may *inventory.Powers, c change) (flags [2]string) {
 
 // nscFlag writes a flag whose value nsc reads as a line of CSV.
 func nscFlag(name, value string) string {
-	if strings.ContainsAny(value, `,"`) {
-		value = `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
-	}
-	return " --" + name + " " + quote(value)
+	return " --" + name + " " + quote(calls.NscValue(value))
 }
 
 var shellWord = regexp.MustCompile(`^[\w.-]+$`)
@@ -157,4 +151,18 @@ func quote(word string) string {
 		return word
 	}
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+}
+
+// queueMend names the queue groups in which the user may make a refused subscription.
+func (u *User) queueMend(call calls.Call) string {
+	var queues []string
+	for _, e := range u.powers().Sub.Allow {
+		if queue := string(e.Queue); queue != "" && u.powers().CanSubscribe(call.Subject, queue).Allowed {
+			queues = appendNew(queues, queue)
+		}
+	}
+	if queues == nil || call.Op != "subscribe" && call.Op != "serve" || u.powers().CanSubscribe(call.Subject, call.Queue).Allowed {
+		return ""
+	}
+	return "Subscribe in the queue group " + strings.Join(queues, " or ") + ", which it may already. Otherwise:"
 }

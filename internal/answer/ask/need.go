@@ -32,7 +32,9 @@ func (u *User) judge(call calls.Call) (found []finding) {
 		f := finding{Need: need}
 		switch pattern, queue, _ := strings.Cut(need.Pattern, " "); {
 		case pattern == calls.Reply:
-			f.tryReply(may)
+			if f.tryReply(may); !f.met() {
+				u.tryAskers(&f, call)
+			}
 		case need.Dir == subject.Pub.Verb():
 			u.tryPublish(&f, pattern != call.Subject)
 		case pattern == call.Inbox+".>" && call.Op != "subscribe":
@@ -164,5 +166,29 @@ func (f *finding) tryReply(may *inventory.Powers) {
 	}
 	if inboxes != nil {
 		*f = finding{Need: f.Need, allows: inboxes, remark: "it can answer only askers whose inbox is in " + strings.Join(texts(inboxes), ", ")}
+	}
+}
+
+// tryAskers looks for inboxes with other names: the call's prefix, and those of the users who may send the request.
+func (u *User) tryAskers(f *finding, call calls.Call) {
+	prefixes := []string{call.Inbox}
+	for _, other := range u.Site.Users {
+		if other == u.User || other.AccountID != u.AccountID || !other.Known() || !other.May.CanPublish(call.Subject).Allowed {
+			continue
+		}
+		inbox := (&User{User: other, Site: u.Site}).inbox()
+		for _, entry := range texts(other.May.Sub.Allow) {
+			if prefix, ok := strings.CutSuffix(entry, ".>"); ok && (inbox == "" || strings.HasPrefix(inbox+".", prefix+".")) {
+				prefixes = append(prefixes, prefix)
+			}
+		}
+	}
+	var allows []subject.Grant
+	for _, prefix := range prefixes {
+		var reply finding
+		if reply.try(u.powers().Permissions, subject.Pub, prefix+".*.*", ""); reply.met() {
+			allows = appendNew(allows, reply.allows...)
+			*f = finding{Need: f.Need, allows: allows, remark: "it can answer askers with an inbox prefix such as " + prefix}
+		}
 	}
 }

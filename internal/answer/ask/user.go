@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -147,4 +148,31 @@ func appendNew[T comparable](list []T, values ...T) []T {
 // lines joins the texts that are not empty.
 func lines(all ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Clone(all), func(s string) bool { return s == "" }), "\n")
+}
+
+// LoggedAs reports whether a name in a server's log, such as ACCOUNT/user:NAME or ACCOUNT/jwt:KEY, means this user.
+func (u *User) LoggedAs(logged string) bool {
+	account, id := "", logged
+	if m := loggedName.FindStringSubmatch(logged); m != nil {
+		account, id = m[1], m[2]
+	}
+	if u.JWT != nil {
+		return id == u.JWT.Subject
+	}
+	return id == cmp.Or(u.Login.ID.Text(), u.Called) && (account == "" || account == cmp.Or(u.Login.Account, "$G") || account == u.AccountName)
+}
+
+var loggedName = regexp.MustCompile(`^(?:(.*?)/)?(?:user|nkey|jwt):(.*)`)
+
+// Logged returns the user that a name in a server's log means, or nil unless there is exactly one.
+func Logged(s *site.Site, logged string) (found *User) {
+	for _, of := range s.Users {
+		if u := (&User{User: of, Site: s}); logged != "" && u.LoggedAs(logged) {
+			if found != nil {
+				return nil
+			}
+			found = u
+		}
+	}
+	return found
 }

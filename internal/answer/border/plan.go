@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
 	"github.com/cotalctl/cotalctl/internal/subject"
@@ -153,7 +154,7 @@ func (p *planner) grant(where string, u *inventory.User, f flow) {
 		edit = "signing-key -a " + shell(u.Account.Label) + " --sk " + shell(u.Scope.Key)
 	}
 	if u == nil || u.JWT != nil {
-		part.Nsc = []string{fmt.Sprintf("nsc edit %s --allow-%s %s", edit, part.Kind[:3], shell(entry))}
+		part.Nsc = []string{fmt.Sprintf("nsc edit %s --allow-%s %s", edit, part.Kind[:3], shell(calls.NscValue(entry)))}
 	}
 	if u != nil && (u.May == nil || u.May.Unknown) {
 		p.partial("the files do not say which permissions %s has", u.Name)

@@ -123,3 +123,11 @@ func (c Call) Mend(needs []answer.Need) string {
 	}
 	return text
 }
+
+// NscValue writes one subject for a permission flag of nsc, which reads its value as a line of CSV.
+func NscValue(value string) string {
+	if strings.ContainsAny(value, `,"`) {
+		return `"` + strings.ReplaceAll(value, `"`, `""`) + `"`
+	}
+	return value
+}

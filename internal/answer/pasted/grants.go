@@ -29,7 +29,7 @@ func (l *log) explainRefusals(lang language) (answers []Answer) {
 }
 
 func (r refusal) explain(tried calls.Call, lang language, context string) Answer {
-	a := Answer{Decision: answer.Decision{Op: r.dir, Subject: r.subject, Queue: r.queue, Verdict: answer.Deny}, Call: tried}
+	a := Answer{Decision: answer.Decision{Op: r.dir, Subject: r.subject, Queue: r.queue, Verdict: answer.Deny}, Call: tried, User: r.user}
 	if !r.cut && !r.lower {
 		a.refused = calls.New(r.dir, r.subject, r.queue)
 	}
@@ -56,8 +56,11 @@ func (r refusal) who() string {
 	if r.leaf {
 		return "The user of the leaf node connection"
 	}
-	return "The user" + named(" ", r.user, "")
+	return "The user" + named(" ", accountKey().ReplaceAllString(r.user, "$1"), "")
 }
+
+// accountKey matches the key of an account where its name follows.
+var accountKey = lazy(`^A[A-Z2-7]{55}/([^/]+/)`)
 
 func (r refusal) need() answer.Need {
 	return answer.Need{Dir: r.dir, Pattern: r.pattern + named(" ", r.queue, "")}
@@ -147,6 +150,12 @@ func (r refusal) notes(c calls.Call, wasTried bool) (text string) {
 		text = fmt.Sprintf(" The call (%s) needs all grants below.", c)
 	default:
 		text = fmt.Sprintf(" The grants below are for its usual call (%s); name another with --tried.", c)
+	}
+	if r.user != "" && c.Inbox == "" && len(withoutInbox(c.Needs(), c)) < len(c.Needs()) {
+		text += " _INBOX stands for the client's own inbox prefix."
+	}
+	if strings.Contains(r.user, "jwt:") {
+		text += " --in with its credential names the user."
 	}
 	if strings.Contains(c.Args(), "<") {
 		text += " Put your names in place of <…>."

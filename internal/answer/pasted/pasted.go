@@ -31,6 +31,7 @@ var (
 type Answer struct {
 	answer.Decision
 	Call calls.Call // what the client did, as far as it is known
+	User string     // as a server's log names it, or ""
 
 	refused calls.Call     // the publish or subscription that the text shows as refused
 	beyond  []answer.Other // the causes that remain if the user has all grants
@@ -133,6 +134,9 @@ func (l *log) add(line string) {
 	}
 	if source().MatchString(line) || containsAny(line, "[TRC]", "onnection closed: Client Closed") {
 		return
+	}
+	if containsAny(lower, "deadline exceeded", "timeout") { // no answer came, so nothing says that the stream is missing
+		lower = strings.Replace(lower, "could not pick a ", "", 1)
 	}
 	f, ok := findSymptom(line, lower, l.context)
 	if !ok || slices.ContainsFunc(l.findings, func(old finding) bool { return old.symptom == f.symptom }) {
