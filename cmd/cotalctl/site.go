@@ -24,11 +24,43 @@ var errNothingNamed = exit.Usage(errors.New("--contract none, got nothing to jud
 
 // open reads the paths, or the contract if there are none. A policy file among the paths is the contract.
 func (c siteFlags) open(a *app, paths ...string) (*site.Site, error) {
-	cfg, paths, err := c.resolve(a, paths)
+	s, _, _, err := c.load(a, readOnce(a.files.Read), paths)
+	return s, err
+}
+
+// load is open that also returns what resolve does. The only policy in the directories is the contract, unless something names another.
+func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths []string) (*site.Site, audit.Config, []string, error) {
+	cfg, rest, err := c.resolve(a, paths)
 	if err != nil {
-		return nil, err
+		return nil, cfg, nil, err
 	}
-	return site.Open(cfg, paths...)
+	cfg.Stream = read
+	s, err := site.Open(cfg, rest...)
+	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {
+		return s, cfg, rest, err
+	}
+	unused := unusedPolicies(s)
+	if len(unused) == 1 && s.Contract == nil {
+		c.Contract = unused[0]
+		return c.load(a, read, paths)
+	}
+	for _, path := range unused {
+		s.Partial = append(s.Partial, path+": this policy was not used; choose one with --contract FILE, or --contract none")
+	}
+	return s, cfg, rest, nil
+}
+
+// unusedPolicies lists the policies in a site's directories, except versions of its own.
+func unusedPolicies(s *site.Site) (paths []string) {
+	for _, f := range s.Estate.Skipped {
+		if !isPolicyFile(f.File) {
+			continue
+		}
+		if p, err := matrix.LoadFile(f.File); err != nil || s.Contract == nil || p.Name != s.Contract.Name {
+			paths = append(paths, f.File)
+		}
+	}
+	return paths
 }
 
 // resolve returns the configuration, and the paths without the policy file.
@@ -52,15 +84,18 @@ func (c siteFlags) config(a *app, paths []string) (audit.Config, error) {
 	return cfg, err
 }
 
-var policyKey = regexp.MustCompile(`(?m)^\x{FEFF}?policy:`)
+var policyKey = regexp.MustCompile(`(?m)(^\x{FEFF}?|\r|\A\s*\{?\s*)["']?policy["']?\s*:`)
 
-// isPolicyFile tells a policy from other YAML, such as a ConfigMap. It does not parse, so a broken policy gets the errors of a policy.
+// isPolicyFile tells a policy from other YAML, such as a ConfigMap. A broken policy gets the errors of a policy.
 func isPolicyFile(path string) bool {
 	if !matrix.IsPolicyName(path) {
 		return false
 	}
 	data, err := source.ReadFile(path)
-	return err == nil && policyKey.Match(data)
+	if err == nil && !policyKey.Match(data) {
+		_, err = matrix.ParsePolicy(path, data)
+	}
+	return err == nil
 }
 
 // noContract is what --contract says for generic hygiene alone; a directory of that name is ./none.

@@ -8,7 +8,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/answer"
-	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
@@ -97,12 +96,7 @@ func (c *usersCmd) Run(a *app) error {
 }
 
 func (c *usersCmd) list(a *app) (*who.Users, error) {
-	cfg, paths, err := c.resolve(a, c.Paths)
-	if err != nil {
-		return nil, err
-	}
-	cfg.Stream = readOnce(cfg.Stream)
-	s, err := site.Open(cfg, paths...)
+	s, cfg, paths, err := c.load(a, readOnce(a.files.Read), c.Paths)
 	if err != nil {
 		return nil, err
 	}
@@ -112,7 +106,8 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 	case len(paths) > 0:
 		report, err = audit.Paths(cfg, paths)
 	case len(s.Users) == 0:
-		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name), hint)
+		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
+			"for minted credentials, name their files or directory: cotalctl users .")
 	case c.ExpiresWithin > 0:
 		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
 	default:

@@ -201,7 +201,7 @@ func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
 		if !slices.ContainsFunc(limits.Times, func(t jwt.TimeRange) bool {
 			return t.Start <= now && now < t.End || t.Start > t.End && (t.Start <= now || now < t.End)
 		}) {
-			h.Says, h.LocksOut = h.Says+": it is refused now", true
+			h.Says, h.LocksOut, h.OffHours = h.Says+": it is refused now", true, true
 		}
 	}
 	return []Hit{h}

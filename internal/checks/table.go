@@ -61,6 +61,7 @@ type Hit struct {
 	Witness  string        // a subject that shows it
 	Ended    bool          // the credential has expired or is revoked
 	LocksOut bool          // for another reason a server refuses the login now, from any client
+	OffHours bool          // LocksOut holds only until the next login hours
 	Headline string        // the sentence that opens the report, of an open door or a server that was not judged
 
 	// Where these are empty they are those of the check, and of what it ran on.

@@ -75,6 +75,8 @@ type Account struct {
 	Importers []*Account
 	// NoJetStream is set where the file says for certain that JetStream is off for the account.
 	NoJetStream bool
+	// NoLocalJetStream is set where the configuration gives the account none. A server that it joins still may.
+	NoLocalJetStream bool
 
 	JWT         *jwt.AccountClaims // nil in a configuration, and so is the rest
 	Operator    *Operator          // that signed it, if known

@@ -81,12 +81,24 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign
 	}
 	switch {
+	case !ours && expected && gluedKey(c) != nil:
+		return nil, gluedKey(c)
 	case !ours:
 		return nil, errors.Join(err, errForeign)
 	case len(f.raw) != len(f.text): // Load reports the byte order mark
 		return natsconf.Load(o, f.name, f.raw)
 	}
 	return c, err
+}
+
+// gluedKey reports a text such as "authorization{users", which the server reads as one unknown key.
+func gluedKey(c *natsconf.Config) error {
+	for _, n := range c.Root.Fields() {
+		if key, _, glued := strings.Cut(n.Key, "{"); glued && natsconf.KnownKey(key) {
+			return &contract.Problem{Pos: n.At, What: "the server reads { as part of the key " + key, Want: "a space before {"}
+		}
+	}
+	return nil
 }
 
 // finishConfs lists the servers with their accounts and users.

@@ -20,7 +20,7 @@ func (s *Server) readAccounts() {
 	s.NoJetStream, s.Domain = alone && top.Get("jetstream") == nil, top.Get("jetstream", "domain").Text()
 	add := func(name string, n *natsconf.Node, noJetStream bool) {
 		a := &Account{Origin: Origin{Name: "account " + name, At: n.At, Server: s}, Label: name, System: name != "" && name == system,
-			NoJetStream: alone && noJetStream}
+			NoJetStream: alone && noJetStream, NoLocalJetStream: noJetStream}
 		a.readShares(n)
 		for _, m := range n.Get("mappings").Fields() {
 			for _, to := range m.Items() {

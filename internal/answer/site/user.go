@@ -123,7 +123,7 @@ func (u *User) Refused() string {
 	alone.Servers = nil
 	for _, hit := range ctx.Run(&alone) {
 		// A revocation is checked last, and says the most. A user with login hours keeps its access.
-		if hit.Ended || hit.LocksOut && why == "" && !strings.HasPrefix(hit.Says, "can log in only") {
+		if hit.Ended || hit.LocksOut && why == "" && !hit.OffHours {
 			why = strings.TrimPrefix(hit.Says, "cannot log in: ")
 		}
 	}

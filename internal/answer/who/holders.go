@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/checks"
@@ -24,8 +23,9 @@ type Holders struct {
 	Notes   []string  `json:"notes"`
 	Partial []string  `json:"partial"`
 
-	words, among string
-	unsure       bool // an empty answer means "not known"
+	words, of string
+	among     tally
+	unsure    bool // an empty answer means "not known"
 }
 
 // Holder is a user, or a profile with some parameters.
@@ -49,7 +49,7 @@ func Can(s *site.Site, q Question) (*Holders, error) {
 	}
 	a := &Holders{Schema: "cotalctl/holders/v1", Op: q.op, Subject: contract.Redact(q.thing), Stream: contract.Redact(x.target.stream),
 		Holders: []*Holder{}, Refused: []*Holder{}, Partial: partial(s), words: x.target.words}
-	a.among = count(a.addUsers(x), "user")
+	a.among = tally{a.addUsers(x), len(s.Profiles())}
 	for _, p := range s.Profiles() {
 		found, err := x.ofProfile(p)
 		if err != nil {
@@ -58,7 +58,7 @@ func Can(s *site.Site, q Question) (*Holders, error) {
 		a.Holders = append(a.Holders, found...)
 	}
 	if s.Estate == nil {
-		a.among = strings.TrimPrefix(a.among+" and ", "0 users and ") + count(len(s.Profiles()), "profile") + " of " + s.Contract.Name
+		a.of = " of " + s.Contract.Name
 	}
 	slices.SortStableFunc(a.Holders, func(a, b *Holder) int {
 		return cmp.Or(before(b.Indirect, a.Indirect), cmp.Compare(a.Account, b.Account), cmp.Compare(a.name(), b.name()))
@@ -147,7 +147,9 @@ func (x *search) notes(a *Holders) (notes []string) {
 	}
 	var in []string
 	for _, h := range a.Holders {
-		in = deputy.Union(in, h.Ways[0].Account)
+		if h.Ways[0].Kind != viaServer {
+			in = deputy.Union(in, h.Ways[0].Account)
+		}
 	}
 	switch {
 	case len(in) > 1 && t.stream != "":

@@ -49,9 +49,24 @@ func (a *Holders) Write(s answer.Screen, all bool) {
 	s.Field("partial", fold(a.Partial, most)...)
 }
 
+// tally counts users and profiles apart.
+type tally struct{ users, profiles int }
+
+// phrase puts a text before each count. A count of 0 is left out, unless both are.
+func (t tally) phrase(users, profiles string) string {
+	users, profiles = users+count(t.users, "user"), profiles+count(t.profiles, "profile")
+	switch {
+	case t.profiles == 0:
+		return users
+	case t.users == 0:
+		return profiles
+	}
+	return users + " and " + profiles
+}
+
 // distinct counts a profile once, in however many accounts it has rows.
-func distinct(holders []*Holder) (users int) {
-	profiles := map[string]bool{}
+func distinct(holders []*Holder) tally {
+	users, profiles := 0, map[string]bool{}
 	for _, h := range holders {
 		if h.User == "" {
 			profiles[h.Profile] = true
@@ -59,20 +74,20 @@ func distinct(holders []*Holder) (users int) {
 			users++
 		}
 	}
-	return users + len(profiles)
+	return tally{users, len(profiles)}
 }
 
-func (a *Holders) headline(direct int) string {
+func (a *Holders) headline(direct tally) string {
 	what := strings.Replace(a.Op, "subscribe", "subscribe to", 1) + " " + a.words
-	line := fmt.Sprintf("%d of %s can %s", direct, a.among, what)
+	line := a.among.phrase(fmt.Sprint(direct.users, " of "), fmt.Sprint(direct.profiles, " of ")) + a.of + " can " + what
 	switch {
-	case a.unsure && direct == 0:
-		line = fmt.Sprintf("Not known who can %s: no grant found among %s", what, a.among)
+	case a.unsure && direct == tally{}:
+		line = fmt.Sprintf("Not known who can %s: no grant found among %s", what, a.among.phrase("", "")+a.of)
 	case a.unsure:
 		line = "At least " + line
 	}
-	if n := distinct(a.Holders) - direct; n > 0 {
-		line += fmt.Sprintf("; %d indirectly", n)
+	if all := distinct(a.Holders); all != direct {
+		line += "; " + tally{all.users - direct.users, all.profiles - direct.profiles}.phrase("", "") + " indirectly"
 	}
 	if len(a.Partial) > 0 {
 		line += " (partial)"

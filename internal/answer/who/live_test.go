@@ -200,6 +200,16 @@ func TestTwoJWTsOfOneUser(t *testing.T) {
 	same(t, "notes", 2, strings.Count(strings.Join(a.Notes, ""), "has different JWTs"))
 }
 
+func TestLoginHoursKeepAccess(t *testing.T) {
+	c := newCompany(t)
+	at := func(d time.Duration) string { return time.Now().UTC().Add(d).Format(time.TimeOnly) }
+	night := c.billing.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) {
+		u.Name, u.Locale, u.Times = "night", "UTC", []jwt.TimeRange{{Start: at(time.Hour), End: at(2 * time.Hour)}}
+	})
+	audittest.WriteFile(t, filepath.Join(c.dir, "stores", "night.jwt"), []byte(night.JWT))
+	same(t, "is a holder", true, slices.Contains(names(ask(t, c.open(t), "BILLING").Holders), "BILLING/night"))
+}
+
 func TestUsers(t *testing.T) {
 	c := newCompany(t)
 	report, err := audit.Paths(audit.Config{Now: time.Now()}, []string{filepath.Join(c.dir, "stores")})

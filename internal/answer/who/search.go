@@ -22,6 +22,7 @@ type search struct {
 	roles  map[string]string // the account of the contract's topology that an account is
 	filled map[string]bool   // the values of roles
 	plain  map[string]bool   // accounts that cannot have streams
+	remote map[string]bool   // see [remoteStreams]
 }
 
 func newSearch(s *site.Site, q Question) (*search, error) {
@@ -32,7 +33,8 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &search{q, s, t, t.copies(s), linksOf(s), accountNames(s), map[string]string{}, map[string]bool{}, map[string]bool{}}
+	x := &search{q, s, t, t.copies(s), linksOf(s), accountNames(s), map[string]string{}, map[string]bool{}, map[string]bool{},
+		remoteStreams(s)}
 	for _, a := range accounts(s) {
 		x.plain[site.AccountID(a)] = a.System || a.NoJetStream
 	}
@@ -41,6 +43,18 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, brief(deputy.Union(nil, contract.Sorted(x.names)...), 12))
 	}
 	return x, nil
+}
+
+// remoteStreams marks the accounts that no configuration gives JetStream, although a server that was not read may.
+func remoteStreams(s *site.Site) map[string]bool {
+	remote := map[string]bool{}
+	for _, a := range accounts(s) {
+		id := site.AccountID(a)
+		if soFar, seen := remote[id]; soFar || !seen {
+			remote[id] = a.NoLocalJetStream && !a.NoJetStream
+		}
+	}
+	return remote
 }
 
 // accountNames returns the name of each account id. Accounts that share a name get the start of their key too.
@@ -122,6 +136,9 @@ func (x *search) waysOf(u *site.User) (ways []Way) {
 			x.reading(p, streams)
 		}
 		for _, w := range p.ways {
+			if x.target.stream != "" && x.remote[v.account] && apiOf(w.grant) == subject.API {
+				w.Kind, w.How = viaServer, "reach it only if a server outside these files has JetStream"
+			}
 			w.Account = cmp.Or(x.names[v.account], v.account)
 			ways = append(ways, w)
 		}

@@ -55,6 +55,7 @@ func List(s *site.Site, findings []audit.Finding) *Users {
 	l := &Users{Schema: "cotalctl/users/v1", Users: []*Row{}, Partial: partial(s), now: s.Now, total: len(s.Users)}
 	l.Notes = append([]string{}, slices.Concat(otherLogins(s), doubles(s))...)
 	names, gravest, anyStream := accountNames(s), gravestFindings(s, findings), &target{stream: "*"}
+	remote, unsure := remoteStreams(s), []string{}
 	for _, u := range s.Users {
 		r := &Row{User: u.Called, Account: names[u.AccountID], Profile: contract.Redact(u.Profile), Refused: u.Refused(), Login: login(u),
 			Known: u.Known(), Writes: []string{}, Denies: []string{}, Reads: []string{}, Files: filesOf(u), identity: identity(u)}
@@ -63,12 +64,18 @@ func List(s *site.Site, findings []audit.Finding) *Users {
 			r.Expires = new(time.Unix(min(max(u.JWT.Expires, 0), lastSecond), 0).UTC())
 		}
 		if r.Known {
-			r.readPowers(u, anyStream)
+			r.readWrites(u)
+			if r.readReads(u, anyStream, remote[u.AccountID]) {
+				unsure = deputy.Union(unsure, r.Account)
+			}
 		}
 		if f := gravest.of(s, u); f != nil {
 			r.Finding = &Finding{f.Code, f.Severity, cmp.Or(checks.Lookup(f.Code).Title, "breaks a rule of the contract")}
 		}
 		l.Users = append(l.Users, r)
+	}
+	for _, name := range unsure {
+		l.Notes = append(l.Notes, "Account "+name+" has no JetStream in these files. What its users read on another server is not known.")
 	}
 	slices.SortStableFunc(l.Users, byRisk)
 	return l
@@ -153,25 +160,41 @@ func login(u *site.User) string {
 	return "name"
 }
 
-func (r *Row) readPowers(u *site.User, anyStream *target) {
-	may, streams := &u.May.Permissions, !u.May.NoJetStream && !u.May.System
-	_, hears := may.MaySome(subject.Sub, ">")
-	for g := range may.Allows(subject.Pub) {
-		if writes(may, g) {
-			r.Writes = deputy.Union(r.Writes, hide(u, string(g.Pattern)))
-		}
-		if !streams || !hears || u.Account != nil && u.Account.NoJetStream && apiOf(g) == subject.API {
-			continue
-		}
-		for _, stream := range anyStream.reader(apiOf(g)).Streams(may, g) {
-			kind, name := kindOf(stream)
-			r.Reads = deputy.Union(r.Reads, hide(u, strings.TrimPrefix(kind+":"+name, "stream:")))
+// readWrites lists the application's subjects first, then the server's, then inboxes.
+func (r *Row) readWrites(u *site.User) {
+	for g := range u.May.Allows(subject.Pub) {
+		if writes(&u.May.Permissions, g) {
+			r.Writes = append(r.Writes, hide(u, string(g.Pattern)))
 		}
 	}
-	slices.SortStableFunc(r.Writes, func(a, b string) int { return before(a[0] != '$', b[0] != '$') })
-	for _, e := range may.Pub.Deny {
+	slices.SortFunc(r.Writes, func(a, b string) int {
+		return cmp.Or(before(!strings.HasPrefix(a, subject.Inbox), !strings.HasPrefix(b, subject.Inbox)),
+			before(a[0] != '$', b[0] != '$'), cmp.Compare(a, b))
+	})
+	r.Writes = slices.Compact(r.Writes)
+	for _, e := range u.May.Pub.Deny {
 		r.Denies = append(r.Denies, hide(u, e.String()))
 	}
+}
+
+// readReads reports whether it left out streams that only another server could have.
+func (r *Row) readReads(u *site.User, anyStream *target, remote bool) (unsure bool) {
+	if _, hears := u.May.MaySome(subject.Sub, ">"); !hears || u.May.NoJetStream || u.May.System {
+		return false
+	}
+	for g := range u.May.Allows(subject.Pub) {
+		for _, stream := range anyStream.reader(apiOf(g)).Streams(&u.May.Permissions, g) {
+			if apiOf(g) == subject.API && (remote || u.Account != nil && u.Account.NoJetStream) {
+				unsure = remote
+				continue
+			}
+			kind, name := kindOf(stream)
+			r.Reads = append(r.Reads, hide(u, strings.TrimPrefix(kind+":"+name, "stream:")))
+		}
+	}
+	slices.Sort(r.Reads)
+	r.Reads = slices.Compact(r.Reads)
+	return unsure
 }
 
 // writes reports whether a publish grant does more than read, acknowledge or ask the server about its user.

@@ -16,6 +16,7 @@ const (
 	viaGrant        = "grant"
 	viaImport       = "import"
 	viaMapping      = "mapping"
+	viaServer       = "another server"
 	viaStream       = "stream"
 	viaSubscription = "subscription"
 	viaConfig       = "stream configuration"
@@ -29,7 +30,7 @@ const (
 
 // strongest orders the kinds.
 var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
-	viaDeliver, viaReply, viaInbox}
+	viaDeliver, viaReply, viaInbox, viaServer}
 
 // Way is one way in which a user can do what was asked.
 type Way struct {
@@ -70,6 +71,10 @@ func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Patt
 		only := limit(parts, reached)
 		if len(denied) > 0 {
 			only = join(reached) + " without " + join(denied)
+		}
+		if kind == viaGrant && within(parts, g.Pattern) == nil {
+			p.add(kind, how+" as "+string(p.may.Admits(g))+", which a final * admits (A005)", g, only)
+			continue
 		}
 		p.add(kind, how, g, only)
 	}
