@@ -33,7 +33,7 @@ func (c cell) String() string { return cmp.Or(strings.Join(c.items, ", "), "-") 
 
 func (c cell) fit(width int) string {
 	text, more := c.String(), ""
-	for n := len(c.items) - 1; n > 0 && answer.Columns(text+more) > width; n-- {
+	for n := min(len(c.items)-1, width); n > 0 && answer.Columns(text+more) > width; n-- {
 		text, more = strings.Join(c.items[:n], ", "), fmt.Sprintf(" +%d", len(c.items)-n)
 	}
 	if answer.Columns(text+more) <= width {
