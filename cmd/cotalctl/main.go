@@ -91,6 +91,7 @@ type cli struct {
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
+	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
