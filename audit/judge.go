@@ -63,6 +63,19 @@ func Compiled(cfg Config, scope *compile.Scope, profile *contract.Profile, set *
 	if err != nil {
 		return nil, err
 	}
+	return r.violationsOfSet(scope, profile, set)
+}
+
+// Compiled is like the function [Compiled], but reuses the resolved invariants. It keeps nothing of the set.
+func (j *Judge) Compiled(scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) ([]Finding, error) {
+	found, err := j.run.violationsOfSet(scope, profile, set)
+	for _, rules := range j.run.rules {
+		rules.ForgetHolders()
+	}
+	return found, err
+}
+
+func (r *run) violationsOfSet(scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) (_ []Finding, err error) {
 	h := NewHolder(scope, profile)
 	if h.scope, err = scope.Fork(); err != nil { // what an invariant reads must not count as used by the rows
 		return nil, err

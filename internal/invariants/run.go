@@ -114,3 +114,6 @@ func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subje
 	}
 	return "", ""
 }
+
+// ForgetHolders drops what [Rules.Run] has cached for single holders.
+func (rules *Rules) ForgetHolders() { clear(rules.bounds) }

@@ -17,6 +17,21 @@ import (
 // in any account, and sets that an invariant of the contract calls an error.
 func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.PermissionSet, error) {
+	return granted(scope, profile, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
+		return audit.Compiled(audit.Config{Contract: c, Topology: t.Name, Space: set.Space}, scope, profile, set)
+	})
+}
+
+// GrantedBy is [Granted] for a caller that compiles many sets of one space and keeps a judge for them.
+func GrantedBy(j *audit.Judge, scope *compile.Scope, profile *contract.Profile, accounts []string) ([]*compile.PermissionSet, error) {
+	return granted(scope, profile, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
+		return j.Compiled(scope, profile, set)
+	})
+}
+
+type judgeFunc func(*compile.PermissionSet) ([]audit.Finding, error)
+
+func granted(scope *compile.Scope, profile *contract.Profile, accounts []string, judge judgeFunc) ([]*compile.PermissionSet, error) {
 	out := make([]*compile.PermissionSet, len(accounts))
 	for i, account := range accounts {
 		set, err := compile.Compile(scope, account)
@@ -29,7 +44,7 @@ func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, p
 		return nil, BadInput(err)
 	}
 	for _, set := range out {
-		if err := gate(c, t, profile, scope, set); err != nil {
+		if err := gate(judge, profile, set); err != nil {
 			return nil, err
 		}
 	}
@@ -52,8 +67,8 @@ func Document(set *compile.PermissionSet, profile *contract.Profile, scope *comp
 
 // gate refuses a set that the contract's own invariants call an error: parameters may name what belongs to another profile, such as
 // a command of a core endpoint that one service alone may ask for.
-func gate(c *contract.Contract, t *contract.Topology, profile *contract.Profile, scope *compile.Scope, set *compile.PermissionSet) error {
-	findings, err := audit.Compiled(audit.Config{Contract: c, Topology: t.Name, Space: set.Space}, scope, profile, set)
+func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet) error {
+	findings, err := judge(set)
 	if err != nil || len(findings) == 0 {
 		return err
 	}

@@ -1,0 +1,86 @@
+package login
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Path names a claim. A dot always descends into an object, so that a claim named "a.b" cannot stand in for the field b of a.
+type Path []string
+
+const segmentExpr = `\[[^\[\]{}]+\]|[^\[\]{}.\s]+`
+
+// ParsePath reads "realm_access.roles", or "[kubernetes.io].namespace" where a name has dots.
+func ParsePath(text string) (Path, error) {
+	path := Path(regexp.MustCompile(segmentExpr).FindAllString(text, -1))
+	if text == "" || strings.Join(path, ".") != text {
+		return nil, errors.New("write a claim as realm_access.roles, and a name with dots or blanks in brackets: [kubernetes.io].namespace")
+	}
+	if path[0] == "connect" {
+		return nil, errors.New("the client chooses this value: it may only fill the inbox id, under connection:")
+	}
+	for i, name := range path {
+		path[i] = strings.Trim(name, "[]")
+	}
+	return path, nil
+}
+
+func (p Path) String() string {
+	names := slices.Clone(p)
+	for i, name := range names {
+		if strings.ContainsAny(name, ". ") {
+			names[i] = "[" + name + "]"
+		}
+	}
+	return strings.Join(names, ".")
+}
+
+// Lookup returns the claim, or nil if it is absent. A null is an error: it is neither a value nor absent.
+func (p Path) Lookup(claims map[string]any) (any, error) {
+	var v any = claims
+	for i, name := range p {
+		object, ok := v.(map[string]any)
+		if !ok {
+			return nil, p[:i].wrong(v, "an object")
+		}
+		if v, ok = object[name]; !ok {
+			return nil, nil
+		}
+	}
+	if v == nil {
+		return nil, p.wrong(v, "a value")
+	}
+	return v, nil
+}
+
+func (p Path) wrong(v any, want string) *contract.Problem {
+	return &contract.Problem{What: "claim " + p.String(), Got: describe(v), Want: want}
+}
+
+// describe shows a hostile value in a bounded message.
+func describe(v any) string {
+	switch v := v.(type) {
+	case nil:
+		return "null"
+	case string:
+		const most = 80
+		if v = contract.Redact(v); len(v) > most {
+			return strconv.Quote(v[:most]) + "…"
+		}
+		return strconv.Quote(v)
+	case bool:
+		return strconv.FormatBool(v)
+	case json.Number:
+		return fmt.Sprintf("the number %.20s", v)
+	case []any:
+		return fmt.Sprintf("a list of %d", len(v))
+	}
+	return "an object"
+}

@@ -1,0 +1,86 @@
+package login
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+)
+
+// Decide returns what an identity gets on a connection. Every error is an [*identity.Refusal]. The first rule that matches decides:
+// if its values are bad, no later rule is tried.
+func (r *Rules) Decide(id *identity.Identity, conn Connection, now time.Time) (*Grant, error) {
+	rule, err := r.Match(id)
+	if err != nil {
+		return nil, err
+	}
+	start := now.Truncate(time.Second) // a JWT counts whole seconds
+	ttl := rule.Longest()
+	if !id.Expires.IsZero() {
+		ttl = min(ttl, id.Expires.Sub(start))
+	}
+	if ttl < time.Second {
+		return nil, &identity.Refusal{Reason: Expired, Detail: "the identity expired at " + id.Expires.UTC().Format(time.RFC3339),
+			Hint: "get a new token, and compare the clocks of the issuer and this machine"}
+	}
+	g, err := r.Apply(rule, id.Claims, conn)
+	if err != nil {
+		return nil, err
+	}
+	g.TTL = ttl.Truncate(time.Second)
+	g.Expires = start.Add(g.TTL)
+	return &g, nil
+}
+
+// Apply returns what a rule grants for the claims, whatever its conditions say, and without a lifetime.
+func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Grant, err error) {
+	in := compile.Input{Values: map[string]any{compile.SpaceParam: r.Space}, Pos: map[string]contract.Pos{}, UserKey: conn.UserKey}
+	for _, name := range contract.SortedKeys(rule.Params) {
+		if in.Values[name], err = (filler{rule, name, claims}).fill(rule.Params[name]); err != nil {
+			return g, rule.refuse(BadClaim, err)
+		}
+	}
+	if rule.ClientID {
+		param := InboxParam(rule.Profile)
+		if err := checkClientID(param, conn.User); err != nil {
+			return g, rule.refuse(BadConnection, err)
+		}
+		in.Values[param.Name] = conn.User
+	}
+	return r.cache.get(rule, in, r.grant)
+}
+
+// checkClientID never quotes the value: clients put secrets into the user name by mistake.
+func checkClientID(param *contract.Param, id string) error {
+	problem := &contract.Problem{What: "connect.user", Hint: "connect with a new random id as the user name: it becomes " + param.Name}
+	if err := compile.CheckGrammar(param.Type.Grammar, id); err != nil {
+		problem.Got, problem.Want = fmt.Sprintf("%d bytes", len(id)), err.Want
+		return problem
+	}
+	if nkeys.IsValidPublicUserKey(id) {
+		problem.Got, problem.Want = "a user's public key", "an id that cannot be the inbox of a minted credential"
+		return problem
+	}
+	return nil
+}
+
+// refuse reports the first problem only, which bounds the line in the log.
+func (r *Rule) refuse(reason string, err error) error {
+	var all contract.Problems
+	if errors.As(err, &all) {
+		err = all[0]
+	}
+	hint := ""
+	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a login has no flags
+		hint = p.Hint
+	}
+	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),
+		Hint: cmp.Or(hint, "correct the claim at the issuer, or the rule at "+r.Pos.String())}
+}

@@ -1,0 +1,128 @@
+package login
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+// Grant is an admitted login. Params, Set and Tags are shared between logins and must not be changed.
+type Grant struct {
+	Rule     *Rule
+	Profile  *contract.Profile
+	Account  string
+	Name     string // the principal
+	Params   map[string]any
+	Set      *compile.PermissionSet
+	Tags     []string
+	Inbox    string // the prefix that the client has to use; "" if it hears no answers
+	JWTBytes int    // when signed with an account's signing key
+	Gate     int
+	TTL      time.Duration
+	Expires  time.Time
+}
+
+// Request asks for the JWT of the grant. now is the time that was given to [Rules.Decide].
+func (g *Grant) Request(userKey string, now time.Time) mint.Request {
+	return mint.Request{Set: g.Set, Profile: g.Profile, Name: g.Name, UserPublic: userKey, Tags: g.Tags, Now: now, TTL: g.TTL, Gate: g.Gate}
+}
+
+// NewJudge returns a judge for the sets of these rules.
+func (r *Rules) NewJudge() (*audit.Judge, error) {
+	return audit.NewJudge(audit.Config{Contract: r.Contract, Topology: r.Topology.Name, Space: r.Space})
+}
+
+func (r *Rules) grant(rule *Rule, in compile.Input) (Grant, error) {
+	g := Grant{Rule: rule, Profile: rule.Profile, Account: rule.Account, Params: in.Values, Gate: r.Contract.GateOf(rule.Profile)}
+	scope, err := compile.NewScope(r.Contract, r.Topology, rule.Profile, in)
+	if err != nil {
+		return Grant{}, rule.refuse(BadClaim, err)
+	}
+	if g.Set, err = r.gatedSet(rule, scope); err == nil {
+		err = g.complete(scope)
+	}
+	if err != nil {
+		return Grant{}, rule.refuse(NotGranted, err)
+	}
+	if g.JWTBytes > g.Gate {
+		return Grant{}, rule.refuse(TooLarge, &contract.Problem{What: "user JWT", Got: fmt.Sprintf("%d bytes", g.JWTBytes),
+			Want: fmt.Sprintf("at most %d", g.Gate), Hint: "give the identity fewer or shorter values"})
+	}
+	return g, nil
+}
+
+func (r *Rules) gatedSet(rule *Rule, scope *compile.Scope) (_ *compile.PermissionSet, err error) {
+	judge, ok := r.judges.Get().(*audit.Judge)
+	if !ok {
+		if judge, err = r.NewJudge(); err != nil {
+			return nil, err
+		}
+	}
+	sets, err := issue.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
+	if err != nil {
+		return nil, err // the judge is dropped: it reports a problem of the contract only once
+	}
+	r.judges.Put(judge)
+	return sets[0], nil
+}
+
+// complete adds the tags, name, inbox and size.
+func (g *Grant) complete(scope *compile.Scope) (err error) {
+	if g.Tags, err = scope.Tags(); err != nil {
+		return err
+	}
+	g.Name = principal(g.Profile, g.Tags)
+	id := ""
+	if param := InboxParam(g.Profile); param != nil {
+		id, _ = scope.Param(param.Name)
+	}
+	if g.Profile.Inbox.IsZero() {
+		g.Inbox = connect.Inbox(g.Set.JWT().Sub, cmp.Or(id, compile.PlaceholderKey), connect.SharedInbox)
+	} else if g.Inbox, err = scope.Text(g.Profile.Inbox); err != nil {
+		return err
+	}
+	if g.Rule.ClientID && g.outsideInbox(id) {
+		return &contract.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
+			Hint: "use a random id; if the contract puts it into other subjects or tags, fill it from a claim under params"}
+	}
+	named := *g.Profile
+	named.Name = g.Name // Size counts the profile's name as the user's
+	g.JWTBytes, err = mint.Size(g.Set, &named, g.Tags)
+	return err
+}
+
+func (g *Grant) outsideInbox(id string) bool {
+	has := func(text string) bool { return strings.Contains(text, id) }
+	inEntry := func(e compile.Entry) bool { return has(e.Pattern) || has(e.Queue) }
+	beside := func(e compile.Entry) bool { return inEntry(e) && !strings.HasPrefix(e.Pattern, g.Inbox+".") }
+	return slices.ContainsFunc(g.Tags, has) || slices.ContainsFunc(slices.Concat(g.Set.Pub.Allow, g.Set.Pub.Deny), inEntry) ||
+		slices.ContainsFunc(slices.Concat(g.Set.Sub.Allow, g.Set.Sub.Deny), beside)
+}
+
+// PrincipalTag is the tag by which a contract names the holders of a profile.
+const PrincipalTag = "principal"
+
+// principal is the value of [PrincipalTag], else the profile and the values of its tags, as in web.alice.
+func principal(p *contract.Profile, tags []string) string {
+	name := p.Name
+	for _, key := range p.Tags {
+		for _, tag := range tags {
+			switch value, ok := strings.CutPrefix(tag, key+":"); {
+			case ok && key == PrincipalTag && slices.ContainsFunc(p.Derive, func(d contract.Derive) bool { return d.Name == key }):
+				return value
+			case ok:
+				name += "." + value
+			}
+		}
+	}
+	return name
+}

@@ -1,0 +1,102 @@
+package loader
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"slices"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+
+func (l *loader) issuer(f source.Field) identity.Issuer {
+	is := identity.Issuer{Name: f.Name}
+	checkName(f.Key, "issuer", f.Name)
+	switch n := f.Value; {
+	case n.Has("oidc"):
+		l.tokenIssuer(&is, n, identity.OIDC)
+	case n.Has("kubernetes"):
+		l.tokenIssuer(&is, n, identity.Kubernetes, "token_file")
+	case n.Has("certificate"):
+		is.Kind, is.CA = identity.Certificate, l.file(n.Map("certificate").Get("certificate"))
+	case n.Has("bearers"):
+		is.Kind, is.Bearers = identity.Bearers, bearers(n.Map("bearers").Get("bearers"))
+	default:
+		n.Fail("issuer "+f.Name+" has no kind", "", "one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
+	}
+	return is
+}
+
+func checkName(at source.Node, what, name string) {
+	if name != "" && !contract.IsName(name) {
+		at.Fail(what, strconv.Quote(name), "a letter, then letters, digits, - or _", "")
+	}
+}
+
+func (l *loader) tokenIssuer(is *identity.Issuer, n source.Node, kind identity.Kind, more ...string) {
+	m := n.Map(append([]string{string(kind), "audience", "algorithms", "jwks_url", "jwks_file", "ca_file"}, more...)...)
+	is.Kind, is.URL, is.Audience = kind, m.Get(string(kind)).Text(), m.Need("audience").Text()
+	for _, item := range m.Get("algorithms").Items() {
+		is.Algorithms = append(is.Algorithms, item.OneOf(algorithms...))
+	}
+	if is.Algorithms == nil {
+		is.Algorithms = []string{"RS256"}
+	}
+	is.KeysURL, is.Keys, is.CA = m.Get("jwks_url").Text(), l.file(m.Get("jwks_file")), l.file(m.Get("ca_file"))
+	if is.KeysURL != "" && n.Has("jwks_file") {
+		m.Get("jwks_file").Fail("jwks_url and jwks_file", "both", "one", "")
+	}
+	if kind == identity.Kubernetes {
+		is.TokenFile = l.path(m.Get("token_file").Text())
+	}
+}
+
+func (l *loader) file(n source.Node) []byte {
+	path := l.path(n.Text())
+	if path == "" {
+		return nil
+	}
+	l.rules.Files = append(l.rules.Files, path)
+	data, err := source.ReadFile(path)
+	if err != nil {
+		n.Fail(err.Error(), "", "", "a path is relative to the logins file")
+	} else if len(data) == 0 {
+		n.Fail(n.Name()+" names an empty file", "", "", "")
+	}
+	return data
+}
+
+func bearers(n source.Node) (out []identity.Bearer) {
+	const howToHash = "write the hash of the secret under sha256: printf %s SECRET | sha256sum"
+	for _, item := range n.Items() {
+		m := item.MapRefusing(map[string]string{"token": howToHash, "secret": howToHash}, "name", "sha256", "claims")
+		b := identity.Bearer{Name: m.Need("name").Text()}
+		text := m.Need("sha256").Text()
+		sum, err := hex.DecodeString(text)
+		copy(b.SHA256[:], sum)
+		switch {
+		case text == "":
+		case err != nil || len(sum) != sha256.Size: // not quoted: it may be the secret itself
+			m.Get("sha256").Fail("sha256 is not a hash", "", "64 hexadecimal digits", howToHash)
+		case b.SHA256 == sha256.Sum256(nil):
+			m.Get("sha256").Fail("sha256 is the hash of an empty secret", "", "", howToHash)
+		case slices.ContainsFunc(out, func(o identity.Bearer) bool { return o.SHA256 == b.SHA256 }):
+			m.Get("sha256").Fail("two bearers have the same secret", "", "", "give each its own")
+		}
+		b.Claims, _ = values(m.Get("claims"))
+		out = append(out, b)
+	}
+	return out
+}
+
+// values reads an optional map of plain values, with their positions.
+func values(n source.Node) (map[string]any, map[string]contract.Pos) {
+	if n.Given() && !n.IsMap() {
+		n.Wrong("a map")
+	}
+	return n.Params()
+}

@@ -1,0 +1,148 @@
+// Package loader reads a logins file strictly and checks it against its contract. Every error has a position.
+package loader
+
+import (
+	"cmp"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// Options override what the file says about its contract.
+type Options struct {
+	Contract, Topology, Space string
+	Dir                       string             // the space directory, which may be absent
+	Loaded                    *contract.Contract // used in place of any other, in its default topology
+}
+
+type loader struct {
+	report source.Report
+	dir    string // of the file
+	rules  *login.Rules
+	chosen []string // parameters under connection:
+}
+
+// Load reads a logins file, its contract and the files that it names.
+func Load(path string, o Options) (*login.Rules, error) {
+	data, err := source.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	return Parse(path, data, o)
+}
+
+// Parse is [Load] for a file that was read already.
+func Parse(path string, data []byte, o Options) (*login.Rules, error) {
+	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}}
+	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "rules")
+	l.rules.Name = m.Need("logins").Text()
+	named := m.Get("contract").Text()
+	if named != "" && !slices.Contains(matrix.EmbeddedNames(), named) {
+		named = l.path(named)
+	}
+	o.Contract, o.Space = cmp.Or(o.Contract, named), cmp.Or(o.Space, m.Get("space").Text())
+	if err := l.report.Err(); err != nil {
+		return nil, err
+	}
+	if err := l.contract(m.Get("logins"), o); err != nil {
+		return nil, err
+	}
+	l.checkSpace(m)
+	for _, f := range m.Need("issuers").Fields() {
+		l.rules.Issuers = append(l.rules.Issuers, l.issuer(f))
+	}
+	l.connection(m.Get("connection"))
+	for _, n := range m.Need("rules").Items() {
+		l.rules.List = append(l.rules.List, l.rule(n))
+	}
+	if err := l.report.Err(); err != nil {
+		return nil, err
+	}
+	return l.rules, nil
+}
+
+// path resolves a path relative to the logins file.
+func (l *loader) path(name string) string {
+	if name == "" || filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(l.dir, name)
+}
+
+// contract finds the contract, the topology and the space.
+func (l *loader) contract(name source.Node, o Options) error {
+	r := l.rules
+	if o.Loaded != nil {
+		r.Contract, r.Space = o.Loaded, o.Space
+		r.Topology, _ = o.Loaded.Topology("")
+		return nil
+	}
+	record, err := space.Recorded(o.Dir, cmp.Or(o.Space, r.Name))
+	switch {
+	case err != nil:
+		return err
+	case record.Contract != "":
+		o.Space = record.Space
+	case o.Contract == "" && slices.Contains(matrix.EmbeddedNames(), r.Name):
+		o.Contract = r.Name
+	case o.Contract == "":
+		name.Fail("contract not found", strconv.Quote(r.Name), "a space in "+show.Path(o.Dir)+" or an embedded contract",
+			"name its file with contract: FILE, or apply the policy first")
+		return l.report.Err()
+	}
+	choice := space.Choice{Contract: o.Contract, Topology: o.Topology}
+	r.Contract, r.Topology, r.Space, err = choice.LoadFor(space.Place{Dir: o.Dir, Space: o.Space}, space.MayBeFree)
+	from := cmp.Or(o.Contract, record.Contract)
+	if err != nil || slices.Contains(matrix.EmbeddedNames(), from) {
+		return err
+	}
+	if o.Contract == "" && !filepath.IsAbs(from) {
+		from = filepath.Join(o.Dir, from)
+	}
+	return filepath.WalkDir(from, func(path string, _ fs.DirEntry, _ error) error {
+		if path == from || filepath.Ext(path) == ".yaml" {
+			r.Files = append(r.Files, path)
+		}
+		return nil
+	})
+}
+
+func (l *loader) checkSpace(m source.Map) {
+	r, name := l.rules, m.Get("logins")
+	if r.Space == "" && r.Contract.Policy {
+		r.Space = r.Contract.Name
+	}
+	switch bad := compile.CheckGrammar(r.Contract.Grammars[compile.SpaceParam], r.Space); {
+	case r.Name != r.Contract.Name && r.Name != r.Space:
+		name.Fail("logins are for another contract", strconv.Quote(r.Name), strconv.Quote(r.Contract.Name), "correct the name or the contract")
+	case r.Space == "":
+		name.Fail("the space is not known", "", "", "add space: NAME")
+	case bad != nil:
+		cmp.Or(m.Get("space"), name).Fail("space", strconv.Quote(r.Space), bad.Want, "")
+	}
+}
+
+const connectUser = "{connect.user}"
+
+func (l *loader) connection(n source.Node) {
+	for _, f := range n.Fields() {
+		if !slices.ContainsFunc(contract.Sorted(l.rules.Contract.Profiles), func(p *contract.Profile) bool {
+			param := login.InboxParam(p)
+			return param != nil && param.Name == f.Name
+		}) {
+			f.Key.Fail("a client may only choose its inbox id", strconv.Quote(f.Name), "a parameter that defaults to the user's key",
+				"fill it from a claim, under params of a rule")
+		}
+		f.Value.OneOf(connectUser)
+		l.chosen = append(l.chosen, f.Name)
+	}
+}

@@ -1,0 +1,113 @@
+package loader
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// paramReader reads the parameters of one rule.
+type paramReader struct {
+	*loader
+	rule *login.Rule
+	at   map[string]contract.Pos
+	open []string // paths of the values that claims fill
+}
+
+func (l *loader) params(r *login.Rule, m source.Map) {
+	written, at := values(m.Get("params"))
+	p := &paramReader{loader: l, rule: r, at: at}
+	r.Params = p.fields(written, "")
+	if pos, ok := at[compile.SpaceParam]; ok {
+		l.report.Add(source.Error{Pos: pos, What: "a rule cannot set the space", Hint: "write space: NAME at the top of the file"})
+	}
+	p.checkConstants(written)
+	if id := login.InboxParam(r.Profile); id != nil {
+		r.ClientID = r.Params[id.Name] == nil && slices.Contains(l.chosen, id.Name)
+	}
+	for _, item := range m.Get("wildcards").Items() {
+		name := item.OneOf(contract.SortedKeys(r.Params)...)
+		if name != "" && !login.TakesWildcards(r.Profile.TypeOf(name)) {
+			item.Fail("parameter "+name+" admits no wildcards", "", "", "take it out of wildcards")
+		}
+		r.Wildcards = append(r.Wildcards, name)
+	}
+}
+
+func (p *paramReader) fields(written map[string]any, prefix string) map[string]any {
+	out := make(map[string]any, len(written))
+	for name, v := range written {
+		out[name] = p.value(v, prefix+name)
+	}
+	return out
+}
+
+// value replaces each text that names a claim by its template.
+func (p *paramReader) value(v any, path string) any {
+	switch v := v.(type) {
+	case map[string]any:
+		if keys := contract.SortedKeys(v); len(keys) == 1 && v[keys[0]] == (contract.Null{}) {
+			p.open = append(p.open, path)
+			p.fail(path, "a map", "put the claim in quotes: "+strconv.Quote("{"+keys[0]+"}"))
+		}
+		return p.fields(v, path+".")
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = p.value(item, path+"."+strconv.Itoa(i))
+		}
+		return out
+	case string:
+		if strings.ContainsAny(v, "{}") {
+			return p.template(v, path)
+		}
+	}
+	return v
+}
+
+func (p *paramReader) template(text, path string) login.Template {
+	p.open = append(p.open, path)
+	t, err := login.ParseTemplate(text)
+	if err != nil {
+		p.fail(path, strconv.Quote(text), err.Error())
+	} else if of := p.rule.Profile.TypeOf(path); of != nil && !t.Whole() && (of.Kind == contract.TypeList || of.Kind == contract.TypeBool) {
+		p.fail(path, strconv.Quote(text), "the parameter is a "+string(of.Kind)+": name one claim, with no text around it")
+	}
+	return t
+}
+
+func (p *paramReader) fail(path, got, hint string) {
+	p.report.Add(source.Error{Pos: p.at[path], What: "parameter " + path, Got: got, Hint: hint})
+}
+
+// checkConstants has the compiler report unknown and missing parameters and bad constants. What claims fill is checked at each login.
+func (p *paramReader) checkConstants(written map[string]any) {
+	in := compile.Input{Values: map[string]any{}, Pos: p.at}
+	maps.Copy(in.Values, written)
+	in.Values[compile.SpaceParam] = p.rules.Space
+	_, err := compile.NewScope(p.rules.Contract, p.rules.Topology, p.rule.Profile, in)
+	var problems contract.Problems
+	if err != nil && !errors.As(err, &problems) {
+		p.report.AddErr(err)
+	}
+	for _, problem := range problems {
+		about := func(path string) bool { return strings.HasPrefix(problem.What, "parameter "+path+":") }
+		if about(compile.SpaceParam) || slices.ContainsFunc(p.open, about) {
+			continue
+		}
+		if problem.Pos == (contract.Pos{}) {
+			problem.Pos = p.rule.Pos
+		}
+		if strings.HasSuffix(problem.What, ": missing") {
+			problem.Hint = "add it under params, as a constant or as \"{claim}\""
+		}
+		p.report.Add(*problem)
+	}
+}

@@ -1,0 +1,111 @@
+package loader
+
+import (
+	"cmp"
+	"encoding/json"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+const mostItems = 1024
+
+var ruleKeys = []string{"id", "issuer", "when", "profile", "account", "params", "wildcards", "max_items", "lifetime"}
+
+func (l *loader) rule(n source.Node) *login.Rule {
+	m := n.MapRefusing(map[string]string{"must": "must is not supported: no stored row is read at a login; use a short lifetime"}, ruleKeys...)
+	r := &login.Rule{ID: m.Need("id").Text(), Pos: n.Pos(), Lifetime: m.Get("lifetime").Duration(),
+		MaxItems: cmp.Or(int(m.Get("max_items").Int(1, mostItems)), login.DefaultMaxItems)}
+	checkName(m.Get("id"), "id", r.ID)
+	if r.ID != "" && slices.ContainsFunc(l.rules.List, func(o *login.Rule) bool { return o.ID == r.ID }) {
+		m.Get("id").Fail("two rules have the id "+r.ID, "", "", "rename one")
+	}
+	if at := m.Get("lifetime"); at.Given() && r.Lifetime < time.Second {
+		at.Fail("lifetime", "", "a second or more", "leave it out for the profile's default")
+	}
+	var issuers []string
+	for _, is := range l.rules.Issuers {
+		issuers = append(issuers, is.Name)
+	}
+	r.Issuer = m.Need("issuer").OneOf(issuers...)
+	for _, f := range m.Get("when").Fields() {
+		r.When = append(r.When, condition(f))
+	}
+	if r.Profile = l.profile(m.Need("profile")); r.Profile == nil {
+		return r
+	}
+	accounts := compile.Accounts(l.rules.Contract, l.rules.Topology, r.Profile)
+	if r.Account = cmp.Or(m.Get("account").OneOf(accounts...), accounts[0]); r.Account == contract.SystemAccount {
+		cmp.Or(m.Get("account"), m.Get("profile")).Fail("no login is placed in the system account", "", "", "choose another profile or account")
+		return r
+	}
+	l.params(r, m)
+	return r
+}
+
+func (l *loader) profile(n source.Node) *contract.Profile {
+	name, c := n.Text(), l.rules.Contract
+	switch p := c.Profiles[name]; {
+	case name == "":
+	case p == nil:
+		names := contract.DeclaredProfiles(c)
+		n.Fail("profile is not declared by "+c.Name, strconv.Quote(name), source.Known(names), source.Suggest(name, names))
+	case p.Trust == contract.TrustSealed || p.Lifetime.Class == contract.LifetimeNone:
+		n.Fail("profile "+name+" is sealed or never expires, so no login can have it", "", "", "choose another profile")
+	case p.Builtin || slices.Contains(contract.Sorted(c.Roles), name) && p.Trust == contract.TrustProvisioning:
+		n.Fail("profile "+name+" is for cotalctl's own work, so no login can have it", "", "", "declare a profile with what the login needs")
+	default:
+		return p
+	}
+	return nil
+}
+
+func condition(f source.Field) login.Condition {
+	path, err := login.ParsePath(f.Name)
+	if err != nil {
+		f.Key.Fail("claim", strconv.Quote(f.Name), "", err.Error())
+	}
+	c, n := login.Condition{Claim: path, Kind: contract.CondIn}, f.Value
+	items := []source.Node{n}
+	if word := n.Reporting(&source.Report{}).Text(); word == "present" || word == "absent" {
+		n.Fail("condition is ambiguous", strconv.Quote(word), "", "write {is: "+word+"} or {equals: "+word+"}")
+	}
+	if n.IsMap() {
+		switch m := n.Map("is", "equals", "in", "has"); {
+		case n.Len() != 1:
+			n.Fail("condition", strconv.Itoa(n.Len())+" tests", "one of is, equals, in, has", "")
+			return c
+		case n.Has("is"):
+			c.Kind, items = contract.CondKind(m.Get("is").OneOf("present", "absent")), nil
+		case n.Has("has"):
+			c.Kind, items[0] = contract.CondHas, m.Get("has")
+		case n.Has("equals"):
+			items[0] = m.Get("equals")
+		default:
+			items = m.Get("in").Items()
+		}
+	}
+	for i, item := range items {
+		if c.Values = append(c.Values, scalar(item)); reflect.TypeOf(c.Values[i]) != reflect.TypeOf(c.Values[0]) {
+			item.Wrong("the type of the first value")
+		}
+	}
+	return c
+}
+
+func scalar(n source.Node) any {
+	switch {
+	case n.IsBool():
+		return n.Bool()
+	case n.IsInt():
+		return json.Number(strconv.FormatInt(n.Int(math.MinInt64, math.MaxInt64), 10))
+	}
+	return n.Text()
+}

@@ -1,0 +1,109 @@
+package login
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+)
+
+// maxSearched bounds a list that a condition searches.
+const maxSearched = 1024
+
+// Condition is a test of one claim.
+type Condition struct {
+	Claim  Path
+	Kind   contract.CondKind // present, absent, in or has
+	Values []any             // all string, all bool or all json.Number
+}
+
+func (c Condition) String() string {
+	if len(c.Values) == 0 {
+		return fmt.Sprintf("%s is %s", c.Claim, c.Kind)
+	}
+	values := make([]string, len(c.Values))
+	for i, v := range c.Values {
+		values[i] = describe(v)
+	}
+	verb := " is "
+	if c.Kind == contract.CondHas {
+		verb = " has "
+	}
+	return c.Claim.String() + verb + strings.Join(values, " or ")
+}
+
+// holds returns an error for a claim of the wrong type, which must not lead past a narrow rule to a wider one.
+func (c Condition) holds(claims map[string]any) (bool, error) {
+	v, err := c.Claim.Lookup(claims)
+	switch {
+	case err != nil:
+		return false, err
+	case v == nil:
+		return c.Kind == contract.CondAbsent, nil
+	case len(c.Values) == 0:
+		return c.Kind == contract.CondPresent, nil
+	}
+	items := []any{v}
+	if c.Kind == contract.CondHas {
+		var ok bool
+		if items, ok = v.([]any); !ok || len(items) > maxSearched {
+			return false, c.Claim.wrong(v, fmt.Sprintf("a list of at most %d", maxSearched))
+		}
+	}
+	found := false
+	for _, item := range items {
+		if reflect.TypeOf(item) != reflect.TypeOf(c.Values[0]) {
+			return false, c.Claim.wrong(item, "a value of the same type as "+describe(c.Values[0]))
+		}
+		found = found || slices.Contains(c.Values, item)
+	}
+	return found, nil
+}
+
+// Unmet returns the conditions that the claims fail, and the error of the first one that cannot be tested.
+func (r *Rule) Unmet(claims map[string]any) (unmet []Condition, err error) {
+	for _, c := range r.When {
+		ok, bad := c.holds(claims)
+		if err = cmp.Or(err, bad); !ok && bad == nil {
+			unmet = append(unmet, c)
+		}
+	}
+	return unmet, err
+}
+
+// Match returns the first rule that the identity does not fail. If a claim is unfit to be tested, the rule comes with a refusal.
+func (r *Rules) Match(id *identity.Identity) (*Rule, error) {
+	var nearest *Rule
+	var missing []Condition
+	for _, rule := range r.List {
+		if rule.Issuer != id.Issuer {
+			continue
+		}
+		switch unmet, err := rule.Unmet(id.Claims); {
+		case len(unmet) == 0 && err != nil:
+			return rule, rule.refuse(BadClaim, err)
+		case len(unmet) == 0:
+			return rule, nil
+		case nearest == nil || len(unmet) < len(missing):
+			nearest, missing = rule, unmet
+		}
+	}
+	hint := "add a rule with issuer: " + id.Issuer
+	if nearest != nil {
+		hint = "rule " + nearest.ID + " matches if " + AllOf(missing)
+	}
+	return nil, &identity.Refusal{Reason: NoRule, Detail: "no rule of issuer " + id.Issuer + " matches " + describe(id.Subject), Hint: hint}
+}
+
+// AllOf joins conditions into one phrase.
+func AllOf(conditions []Condition) string {
+	texts := make([]string, len(conditions))
+	for i, c := range conditions {
+		texts[i] = c.String()
+	}
+	return strings.Join(texts, " and ")
+}

@@ -1,0 +1,90 @@
+// Package login decides what a verified identity may do. The first rule that matches its claims names a profile of a contract, and the
+// claims fill the profile's parameters. The package reads no files and no clock.
+package login
+
+import (
+	"cmp"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+)
+
+// Rules is a loaded logins file. It is safe for concurrent use, and must not be changed after the first decision.
+type Rules struct {
+	Name     string
+	Space    string
+	Contract *contract.Contract
+	Topology *contract.Topology
+	Issuers  []identity.Issuer
+	List     []*Rule
+	Files    []string // the files and directories that it was loaded from
+
+	judges sync.Pool // of *audit.Judge
+	cache  cache
+}
+
+// Rule gives a profile to the identities of one issuer that meet its conditions.
+type Rule struct {
+	ID        string
+	Pos       contract.Pos
+	Issuer    string
+	When      []Condition
+	Profile   *contract.Profile
+	Account   string
+	Params    map[string]any // of [Template], string, bool, []any and map[string]any
+	Wildcards []string       // parameters in which a claim may have the wildcards that their grammar admits
+	MaxItems  int            // of each list in a claim that fills a parameter
+	ClientID  bool           // the client chooses the value of [InboxParam]
+	Lifetime  time.Duration  // 0 is the profile's default
+}
+
+// DefaultMaxItems is [Rule.MaxItems] where a rule states none.
+const DefaultMaxItems = 16
+
+// Connection is what the server reports of a connection.
+type Connection struct {
+	User    string // the user name of CONNECT, which the client chooses freely
+	UserKey string // the key that the server made for it; "" in a dry run
+}
+
+// The reasons for which the rules refuse a login.
+const (
+	NoRule        = "no_rule"
+	BadClaim      = "bad_claim"
+	BadConnection = "bad_connection"
+	NotGranted    = "not_granted"
+	TooLarge      = "too_large"
+	Expired       = "expired"
+)
+
+// Reasons lists them, for metrics.
+var Reasons = []string{NoRule, BadClaim, BadConnection, NotGranted, TooLarge, Expired}
+
+// Accounts returns the accounts that logins are placed in, sorted.
+func (r *Rules) Accounts() []string {
+	var names []string
+	for _, rule := range r.List {
+		names = append(names, rule.Account)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// Longest is the lifetime of a login whose token does not end earlier.
+func (r *Rule) Longest() time.Duration {
+	l := r.Profile.Lifetime
+	return min(cmp.Or(r.Lifetime, l.Default), cmp.Or(l.Max, l.Default))
+}
+
+// InboxParam returns the parameter that identifies one connection of a profile, or nil.
+func InboxParam(p *contract.Profile) *contract.Param {
+	for _, param := range p.Params {
+		if param.Default == contract.DefaultUserKey && param.Type.Kind == contract.TypeScalar && !param.Type.Grammar.Dotted {
+			return param
+		}
+	}
+	return nil
+}

@@ -1,0 +1,160 @@
+package login
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Template is a value with claims in it. Texts[i] stands before Claims[i], and the last text ends it.
+type Template struct {
+	Texts  []string
+	Claims []Path
+}
+
+// ParseTemplate reads a text such as "staff-{sub}".
+func ParseTemplate(text string) (t Template, err error) {
+	for {
+		before, rest, open := strings.Cut(text, "{")
+		name, after, closed := strings.Cut(rest, "}")
+		if open != closed || strings.Contains(before, "}") {
+			return t, errors.New("write each claim between braces, as in {sub}")
+		}
+		if t.Texts = append(t.Texts, before); !open {
+			return t, nil
+		}
+		if before == "" && len(t.Claims) > 0 {
+			return t, errors.New("put a separator between the claims, or two identities can get the same value")
+		}
+		path, err := ParsePath(name)
+		if err != nil {
+			return t, err
+		}
+		t.Claims, text = append(t.Claims, path), after
+	}
+}
+
+// Whole reports whether the template is one claim and nothing else. It then has the type of that claim.
+func (t Template) Whole() bool { return len(t.Claims) == 1 && t.Texts[0] == "" && t.Texts[1] == "" }
+
+// filler puts claims into the value of one parameter.
+type filler struct {
+	rule   *Rule
+	param  string
+	claims map[string]any
+}
+
+func (f filler) fill(v any) (_ any, err error) {
+	switch v := v.(type) {
+	case Template:
+		if v.Whole() {
+			return f.claim(v.Claims[0])
+		}
+		return f.join(v)
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			if out[i], err = f.fill(item); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for _, key := range contract.SortedKeys(v) {
+			if out[key], err = f.fill(v[key]); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+	return v, nil
+}
+
+// claim refuses an absent claim even for an optional parameter, whose default may grant more than any value.
+func (f filler) claim(p Path) (any, error) {
+	v, err := p.Lookup(f.claims)
+	if err != nil {
+		return nil, err
+	}
+	if v == nil {
+		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
+			Hint: "have the issuer add it, or put a rule for identities without it first"}
+	}
+	return v, f.screen(p, v)
+}
+
+// join builds one text. Different claims always give different texts.
+func (f filler) join(t Template) (string, error) {
+	out := t.Texts[0]
+	for i, p := range t.Claims {
+		v, err := f.claim(p)
+		if err != nil {
+			return "", err
+		}
+		text, _ := v.(string)
+		if text == "" || strings.Contains(text, ".") {
+			return "", p.wrong(v, "a text without dots")
+		}
+		next := t.Texts[i+1]
+		if i+1 < len(t.Claims) && strings.Index(text+next, next) < len(text) {
+			return "", p.wrong(v, fmt.Sprintf("a text without the separator %q", next))
+		}
+		out += text + next
+	}
+	return out, nil
+}
+
+// MaxTextBytes bounds a text in a claim that fills a parameter, because some grammars have no bound.
+const MaxTextBytes = 128
+
+// screen refuses what a grammar may admit from an operator, but not from a claim.
+func (f filler) screen(p Path, v any) error {
+	var items []any
+	switch v := v.(type) {
+	case bool:
+	case string:
+		if len(v) > MaxTextBytes {
+			return p.wrong(v, fmt.Sprintf("at most %d bytes", MaxTextBytes))
+		}
+		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {
+			problem := p.wrong(v, "no wildcard")
+			if TakesWildcards(f.rule.Profile.TypeOf(f.param)) {
+				problem.Hint = "if the issuer may grant whole subtrees, add wildcards: [" + f.param + "] to the rule"
+			}
+			return problem
+		}
+	case []any:
+		if items = v; len(v) > f.rule.MaxItems {
+			problem := p.wrong(v, fmt.Sprintf("at most %d items", f.rule.MaxItems))
+			problem.Hint = "raise max_items in the rule, and run cotalctl callout check"
+			return problem
+		}
+	case map[string]any:
+		items = contract.Sorted(v)
+	default:
+		return p.wrong(v, "a text, true, false, or a list or object of them")
+	}
+	for _, item := range items {
+		if err := f.screen(p, item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// TakesWildcards reports whether a value of the type may contain a wildcard.
+func TakesWildcards(t *contract.Type) bool {
+	switch {
+	case t == nil:
+		return false
+	case t.Kind == contract.TypeList:
+		return TakesWildcards(t.Elem)
+	case t.Kind == contract.TypeScalar:
+		return t.Grammar.Tail || t.Grammar.Star != contract.StarNone
+	}
+	return t.Kind == contract.TypePattern || t.Kind == contract.TypeRecord
+}
