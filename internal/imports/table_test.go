@@ -8,6 +8,7 @@ const (
 	cmpM        = "github.com/google/go-cmp"
 	flock       = "github.com/gofrs/flock"
 	highwayhash = "github.com/minio/highwayhash" // of the checksums in the broker's stores
+	jose        = "github.com/go-jose/go-jose"
 	jsm         = "github.com/nats-io/jsm.go"
 	jsonschema  = "github.com/santhosh-tekuri/jsonschema"
 	jwt         = "github.com/nats-io/jwt"
@@ -86,6 +87,11 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA, natsServer: whyNoServer, natsGo: whyNoServer, yaml: whyNoYAML,
 			module + "/compile": "it packs what go build makes, and links none of it"},
 	},
+	"internal/identity": {
+		may:   []string{jose, "github.com/coreos/go-oidc"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsGo: "it verifies identities and needs no broker"},
+	},
+	"internal/identity/local": {may: []string{"internal/identity", jose}},
 	"internal/junit": {
 		never:      map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf},
 		mayNotName: pureIO,

@@ -1,0 +1,157 @@
+package identity
+
+import (
+	"bytes"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-jose/go-jose/v4"
+)
+
+const hintJWT = `send the signed JWT as the issuer gave it, without "Bearer "; opaque and encrypted tokens cannot be verified`
+
+// token is a decoded JWT. Until its signature is verified, its fields only select among the configured issuers and their keys.
+type token struct {
+	text      string
+	algorithm string
+	header    map[string]any
+	claims    map[string]any
+}
+
+func (v *Verifier) verifyToken(ctx context.Context, text string, now time.Time) (Identity, error) {
+	t, err := decodeToken(text)
+	if err != nil {
+		return Identity{}, err
+	}
+	issuer, err := v.issuerOf(t.claims)
+	if err != nil {
+		return Identity{}, err
+	}
+	if err := issuer.verifySignature(ctx, t); err != nil {
+		return Identity{}, err
+	}
+	return issuer.identify(t, now)
+}
+
+func decodeToken(text string) (token, error) {
+	parts := strings.SplitN(text, ".", 4)
+	if len(parts) != 3 {
+		return token{}, refuse(MalformedToken, hintJWT, "the token is not a JWT of three parts")
+	}
+	t := token{text: text, header: decodeObject(parts[0]), claims: decodeObject(parts[1])}
+	t.algorithm, _ = t.header["alg"].(string)
+	switch {
+	case t.algorithm == "" || t.claims == nil:
+		return token{}, refuse(MalformedToken, hintJWT, "the header or the claims of the token cannot be decoded")
+	case t.header["crit"] != nil || t.header["b64"] != nil:
+		return token{}, refuse(MalformedToken, hintJWT, "the header of the token asks for an extension")
+	case strings.EqualFold(t.algorithm, "none"):
+		return token{}, refuse(AlgNone, "have the issuer sign its tokens", "the token has the algorithm none")
+	case parts[2] == "":
+		return token{}, refuse(Unsigned, hintJWT, "the token has no signature")
+	}
+	return t, nil
+}
+
+// decodeObject returns nil unless part is exactly one JSON object in base64url.
+func decodeObject(part string) map[string]any {
+	data, err := base64.RawURLEncoding.DecodeString(part)
+	if err != nil {
+		return nil
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	var object map[string]any
+	if decoder.Decode(&object) != nil || len(bytes.TrimSpace(data[decoder.InputOffset():])) > 0 {
+		return nil
+	}
+	return object
+}
+
+// issuerOf returns the first issuer that has the token's URL and one of its audiences.
+func (v *Verifier) issuerOf(claims map[string]any) (*tokenIssuer, error) {
+	iss, _ := claims["iss"].(string)
+	audiences := texts(claims["aud"])
+	var wanted []string
+	for n := range v.tokens {
+		if issuer := &v.tokens[n]; issuer.URL == iss {
+			if slices.Contains(audiences, issuer.Audience) {
+				return issuer, nil
+			}
+			wanted = append(wanted, quote(issuer.Audience))
+		}
+	}
+	if wanted == nil {
+		return nil, refuse(UnknownIssuer, "the URL of an issuer must equal the token's iss exactly, including a final slash",
+			"no issuer has the URL %s", quote(iss))
+	}
+	return nil, refuse(WrongAudience, "ask the issuer for a token with the audience "+strings.Join(wanted, " or "),
+		"the token has the audience %s", quote(strings.Join(audiences, ", ")))
+}
+
+// texts returns the strings of a claim that is a string or a list.
+func texts(claim any) []string {
+	items, ok := claim.([]any)
+	if !ok {
+		items = []any{claim}
+	}
+	var all []string
+	for _, item := range items {
+		if text, ok := item.(string); ok {
+			all = append(all, text)
+		}
+	}
+	return all
+}
+
+func (i *tokenIssuer) verifySignature(ctx context.Context, t token) error {
+	if !slices.Contains(i.Algorithms, t.algorithm) {
+		return refuse(WrongAlgorithm, "issuer "+i.Name+" accepts "+strings.Join(i.Algorithms, ", "),
+			"the token has the algorithm %s", quote(t.algorithm))
+	}
+	signed, err := jose.ParseSignedCompact(t.text, []jose.SignatureAlgorithm{jose.SignatureAlgorithm(t.algorithm)})
+	if err != nil {
+		return refuse(MalformedToken, hintJWT, "the header or the signature of the token cannot be decoded")
+	}
+	if i.tryKeys(signed) == nil {
+		return nil
+	}
+	// Also after a bad signature: some issuers give a new key the old id, or none.
+	i.cache.refresh(ctx)
+	return i.tryKeys(signed)
+}
+
+// tryKeys uses the cached keys only, never a key or a URL from the token's header.
+func (i *tokenIssuer) tryKeys(signed *jose.JSONWebSignature) error {
+	header := signed.Signatures[0].Header
+	keys, fetchErr := i.cache.current()
+	var known, tried bool
+	for _, key := range keys {
+		if header.KeyID != "" && key.KeyID != header.KeyID {
+			continue
+		}
+		known = true
+		if key.Algorithm != "" && key.Algorithm != header.Algorithm {
+			continue
+		}
+		tried = true
+		if _, err := signed.Verify(key.Key); err == nil {
+			return nil
+		}
+	}
+	const hint = "get a new token from the issuer"
+	switch {
+	case tried:
+		return refuse(BadSignature, hint, "the signature does not match the keys of issuer %s", i.Name)
+	case known:
+		return refuse(WrongAlgorithm, hint, "key %s of issuer %s is not for %s", quote(header.KeyID), i.Name, header.Algorithm)
+	case fetchErr != nil:
+		return refuse(KeysUnavailable, "check that the service can reach the issuer and trusts its certificate",
+			"cannot get the keys of issuer %s: %v", i.Name, fetchErr)
+	}
+	return refuse(UnknownKey, hint, "issuer %s has no key %s", i.Name, quote(header.KeyID))
+}
