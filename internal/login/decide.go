@@ -84,3 +84,12 @@ func (r *Rule) refuse(reason string, err error) error {
 	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),
 		Hint: cmp.Or(hint, "correct the claim at the issuer, or the rule at "+r.Pos.String())}
 }
+
+// SampleConnection stands in for a client in a dry run. Its id is as long as the grammar admits.
+func (r *Rule) SampleConnection() Connection {
+	if !r.ClientID {
+		return Connection{}
+	}
+	const variant = 123456789 // unlike the other generated values
+	return Connection{User: compile.LongestText(InboxParam(r.Profile).Type.Grammar, variant)}
+}

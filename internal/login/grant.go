@@ -80,7 +80,7 @@ func (g *Grant) complete(scope *compile.Scope) (err error) {
 	if g.Tags, err = scope.Tags(); err != nil {
 		return err
 	}
-	g.Name = principal(g.Profile, g.Tags)
+	g.Name = userName(g.Profile, g.Tags)
 	id := ""
 	if param := InboxParam(g.Profile); param != nil {
 		id, _ = scope.Param(param.Name)
@@ -108,21 +108,30 @@ func (g *Grant) outsideInbox(id string) bool {
 		slices.ContainsFunc(slices.Concat(g.Set.Sub.Allow, g.Set.Sub.Deny), beside)
 }
 
-// PrincipalTag is the tag by which a contract names the holders of a profile.
-const PrincipalTag = "principal"
+const principalTag = "principal"
 
-// principal is the value of [PrincipalTag], else the profile and the values of its tags, as in web.alice.
-func principal(p *contract.Profile, tags []string) string {
-	name := p.Name
-	for _, key := range p.Tags {
+// Principal returns how a contract names the holders of a profile: a derived name "principal" that is also a tag.
+func Principal(p *contract.Profile) (contract.Template, bool) {
+	for _, d := range p.Derive {
+		if d.Name == principalTag && slices.Contains(p.Tags, principalTag) {
+			return d.Text, true
+		}
+	}
+	return contract.Template{}, false
+}
+
+// userName is the [Principal], else the profile and the values of its tags, as in web.alice.
+func userName(p *contract.Profile, tags []string) string {
+	parts, keys := []string{p.Name}, p.Tags
+	if _, ok := Principal(p); ok {
+		parts, keys = nil, []string{principalTag}
+	}
+	for _, key := range keys {
 		for _, tag := range tags {
-			switch value, ok := strings.CutPrefix(tag, key+":"); {
-			case ok && key == PrincipalTag && slices.ContainsFunc(p.Derive, func(d contract.Derive) bool { return d.Name == key }):
-				return value
-			case ok:
-				name += "." + value
+			if value, ok := strings.CutPrefix(tag, key+":"); ok {
+				parts = append(parts, value)
 			}
 		}
 	}
-	return name
+	return strings.Join(parts, ".")
 }

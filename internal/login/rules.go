@@ -37,12 +37,16 @@ type Rule struct {
 	Params    map[string]any // of [Template], string, bool, []any and map[string]any
 	Wildcards []string       // parameters in which a claim may have the wildcards that their grammar admits
 	MaxItems  int            // of each list in a claim that fills a parameter
+	MaxBytes  int            // of each text in such a claim; some grammars have no bound
 	ClientID  bool           // the client chooses the value of [InboxParam]
 	Lifetime  time.Duration  // 0 is the profile's default
 }
 
-// DefaultMaxItems is [Rule.MaxItems] where a rule states none.
-const DefaultMaxItems = 16
+// The bounds of a rule that states none.
+const (
+	DefaultMaxItems = 16
+	DefaultMaxBytes = 64
+)
 
 // Connection is what the server reports of a connection.
 type Connection struct {
@@ -57,7 +61,7 @@ const (
 	BadConnection = "bad_connection"
 	NotGranted    = "not_granted"
 	TooLarge      = "too_large"
-	Expired       = "expired"
+	Expired       = identity.Expired
 )
 
 // Reasons lists them, for metrics.

@@ -108,17 +108,14 @@ func (f filler) join(t Template) (string, error) {
 	return out, nil
 }
 
-// MaxTextBytes bounds a text in a claim that fills a parameter, because some grammars have no bound.
-const MaxTextBytes = 128
-
 // screen refuses what a grammar may admit from an operator, but not from a claim.
 func (f filler) screen(p Path, v any) error {
 	var items []any
 	switch v := v.(type) {
 	case bool:
 	case string:
-		if len(v) > MaxTextBytes {
-			return p.wrong(v, fmt.Sprintf("at most %d bytes", MaxTextBytes))
+		if len(v) > f.rule.MaxBytes {
+			return p.wrong(v, fmt.Sprintf("at most %d bytes (max_bytes)", f.rule.MaxBytes))
 		}
 		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {
 			problem := p.wrong(v, "no wildcard")

@@ -11,8 +11,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
-
 func (l *loader) issuer(f source.Field) identity.Issuer {
 	is := identity.Issuer{Name: f.Name}
 	checkName(f.Key, "issuer", f.Name)
@@ -28,6 +26,9 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 	default:
 		n.Fail("issuer "+f.Name+" has no kind", "", "one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
+	if err := is.Check(); err != nil && l.report.Err() == nil { // otherwise it may only repeat an error from above
+		f.Key.Fail(err.Error(), "", "", "")
+	}
 	return is
 }
 
@@ -41,10 +42,7 @@ func (l *loader) tokenIssuer(is *identity.Issuer, n source.Node, kind identity.K
 	m := n.Map(append([]string{string(kind), "audience", "algorithms", "jwks_url", "jwks_file", "ca_file"}, more...)...)
 	is.Kind, is.URL, is.Audience = kind, m.Get(string(kind)).Text(), m.Need("audience").Text()
 	for _, item := range m.Get("algorithms").Items() {
-		is.Algorithms = append(is.Algorithms, item.OneOf(algorithms...))
-	}
-	if is.Algorithms == nil {
-		is.Algorithms = []string{"RS256"}
+		is.Algorithms = append(is.Algorithms, item.OneOf(identity.Algorithms()...))
 	}
 	is.KeysURL, is.Keys, is.CA = m.Get("jwks_url").Text(), l.file(m.Get("jwks_file")), l.file(m.Get("ca_file"))
 	if is.KeysURL != "" && n.Has("jwks_file") {

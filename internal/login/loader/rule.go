@@ -15,14 +15,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-const mostItems = 1024
+// largestBound limits max_items and max_bytes.
+const largestBound = 1024
 
-var ruleKeys = []string{"id", "issuer", "when", "profile", "account", "params", "wildcards", "max_items", "lifetime"}
+var ruleKeys = []string{"id", "issuer", "when", "profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime"}
 
 func (l *loader) rule(n source.Node) *login.Rule {
-	m := n.MapRefusing(map[string]string{"must": "must is not supported: no stored row is read at a login; use a short lifetime"}, ruleKeys...)
+	m := n.MapRefusing(map[string]string{"must": "it is not supported: a login reads no stored rows; use a short lifetime"}, ruleKeys...)
 	r := &login.Rule{ID: m.Need("id").Text(), Pos: n.Pos(), Lifetime: m.Get("lifetime").Duration(),
-		MaxItems: cmp.Or(int(m.Get("max_items").Int(1, mostItems)), login.DefaultMaxItems)}
+		MaxItems: cmp.Or(int(m.Get("max_items").Int(1, largestBound)), login.DefaultMaxItems),
+		MaxBytes: cmp.Or(int(m.Get("max_bytes").Int(1, largestBound)), login.DefaultMaxBytes)}
 	checkName(m.Get("id"), "id", r.ID)
 	if r.ID != "" && slices.ContainsFunc(l.rules.List, func(o *login.Rule) bool { return o.ID == r.ID }) {
 		m.Get("id").Fail("two rules have the id "+r.ID, "", "", "rename one")

@@ -1,0 +1,85 @@
+package main
+
+import (
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login/explain"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+type calloutExplainCmd struct {
+	Token     string `xor:"identity" help:"Token or static bearer; - reads it from standard input." placeholder:"T"`
+	TokenFile string `xor:"identity" help:"File that holds the token." placeholder:"FILE"`
+	Cert      string `xor:"identity" help:"Client certificate in PEM, followed by its intermediates." placeholder:"FILE"`
+	User      string `help:"User name that the client connects with, where it is the inbox id. Default: a sample." placeholder:"ID"`
+	loginsFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (calloutExplainCmd) Help() string {
+	return examples("cotalctl callout explain logins.yaml --token-file alice.token") + "\n\n" +
+		"The token is verified as at a login, and never printed. No NATS server is contacted. The exit code is 3 for a refusal."
+}
+
+func (c *calloutExplainCmd) Run(a *app) error {
+	presented, err := c.presented(a)
+	if err != nil {
+		return err
+	}
+	rules, err := c.load(a)
+	if err != nil {
+		return err
+	}
+	e, err := explain.Login(a.ctx, rules, presented, c.User, a.now())
+	if err != nil {
+		return err
+	}
+	if !e.Admitted && e.Refusal.Reason == identity.KeysUnavailable { // this says nothing about the token
+		return exit.Failed(errors.New(e.Refusal.Detail), e.Refusal.Hint)
+	}
+	if _, err := os.Stat(c.Token); err == nil && e.Issuer == "" {
+		e.Refusal.Hint = "--token takes the token itself; for a file, use --token-file"
+	}
+	return c.printVerdict(a, e, e.Admitted)
+}
+
+func (c *calloutExplainCmd) presented(a *app) (p identity.Presented, err error) {
+	token := []byte(c.Token)
+	switch {
+	case c.Cert != "":
+		return c.certificate(a)
+	case c.Token == source.StdinPath || c.TokenFile == source.StdinPath:
+		token, err = a.files.Text(source.StdinPath, source.MaxBytes)
+	case c.TokenFile != "":
+		if _, err := os.Stat(c.TokenFile); err != nil { // the name is left out: it may be the token
+			return p, exit.Failed(fmt.Errorf("--token-file: %w", errors.Unwrap(err)), "name a file, or give the token itself with --token")
+		}
+		token, err = a.files.Text(c.TokenFile, source.MaxBytes)
+	}
+	if p.Token = strings.TrimSpace(string(token)); p.Token == "" && err == nil {
+		err = exit.Usage(errors.New("no token or certificate was given"), "use --token, --token-file or --cert")
+	}
+	return p, err
+}
+
+func (c *calloutExplainCmd) certificate(a *app) (identity.Presented, error) {
+	data, err := a.files.Text(c.Cert, source.MaxBytes)
+	var chain []string
+	for block, rest := pem.Decode(data); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			chain = append(chain, string(pem.EncodeToMemory(block)))
+		}
+	}
+	if err == nil && chain == nil {
+		err = exit.Failed(fmt.Errorf("%s holds no certificate", show.Path(c.Cert)), "give the client's certificate in PEM, not its key")
+	}
+	return identity.Presented{Chains: [][]string{chain}}, err
+}

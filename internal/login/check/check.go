@@ -1,0 +1,158 @@
+// Package check audits the rules of a logins file over generated claims. It contacts no issuer and no server.
+package check
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+type checker struct {
+	*login.Rules
+	judge  *audit.Judge
+	report Report
+}
+
+// Run checks each rule, and the rules against each other.
+func Run(rules *login.Rules) (*Report, error) {
+	judge, err := rules.NewJudge()
+	if err != nil {
+		return nil, err
+	}
+	c := &checker{rules, judge, Report{Schema: Schema, Findings: []Finding{}}}
+	for i, rule := range rules.List {
+		if err := c.tryTokens(rule); err != nil {
+			return nil, err
+		}
+		c.settings(rule)
+		for _, earlier := range rules.List[:i] {
+			c.compare(earlier, rule)
+		}
+	}
+	return &c.report, nil
+}
+
+func (c *checker) tryTokens(rule *login.Rule) error {
+	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
+		Gate: c.Contract.GateOf(rule.Profile)}
+	tokens, static := c.bearers(rule)
+	if !static {
+		tokens = generate(c.Rules, rule)
+	}
+	for _, t := range tokens {
+		result.Tokens++
+		g, refusal := c.apply(rule, t)
+		if refusal != nil {
+			c.refused(rule, t, refusal, static)
+			continue
+		}
+		result.Admitted++
+		result.JWTBytes = max(result.JWTBytes, g.JWTBytes)
+		if err := c.audit(g); err != nil {
+			return err
+		}
+	}
+	if result.Admitted == 0 {
+		c.report.add(rule, audit.Error, "unproven", "no token was admitted, so the rule was not audited",
+			"compare its conditions and parameters with the profile; try a real token with cotalctl callout explain")
+	}
+	c.report.Rules = append(c.report.Rules, result)
+	return nil
+}
+
+// bearers returns the static bearers that meet the rule, and whether its issuer is a list of them.
+func (c *checker) bearers(rule *login.Rule) (tokens []token, static bool) {
+	issuer := c.Issuers[slices.IndexFunc(c.Issuers, func(is identity.Issuer) bool { return is.Name == rule.Issuer })]
+	for _, b := range issuer.Bearers {
+		claims := map[string]any{}
+		maps.Copy(claims, b.Claims)
+		claims["sub"] = b.Name
+		if first, _ := c.Match(&identity.Identity{Issuer: issuer.Name, Claims: claims}); first == rule {
+			tokens = append(tokens, token{name: "bearer " + b.Name, claims: claims})
+		}
+	}
+	return tokens, issuer.Kind == identity.Bearers
+}
+
+func (c *checker) apply(rule *login.Rule, t token) (g login.Grant, refusal *identity.Refusal) {
+	if _, err := rule.Unmet(t.claims); err != nil {
+		return g, &identity.Refusal{Reason: login.BadClaim, Detail: err.Error(), Hint: "use the claim with one type"}
+	}
+	g, err := c.Apply(rule, t.claims, rule.SampleConnection())
+	errors.As(err, &refusal)
+	return g, refusal
+}
+
+func (c *checker) refused(rule *login.Rule, t token, refusal *identity.Refusal, static bool) {
+	message := t.name + " is refused: " + refusal.Detail
+	switch {
+	case refusal.Reason == login.TooLarge && !static:
+		c.report.add(rule, audit.Error, refusal.Reason, message, c.fittingBound(*rule))
+	case static || refusal.Reason != login.BadClaim:
+		c.report.add(rule, audit.Error, refusal.Reason, message, refusal.Hint)
+	case t.largest:
+		c.report.add(rule, audit.Warning, "unsized", message, hintUnsized)
+	}
+}
+
+const hintUnsized = "larger credentials may be possible; one above the gate is refused at login"
+
+// fittingBound names the largest max_items with which the rule fits its gate.
+func (c *checker) fittingBound(rule login.Rule) string {
+	most := sort.Search(rule.MaxItems, func(i int) bool {
+		smaller := rule
+		smaller.MaxItems = i + 1
+		return slices.ContainsFunc(generate(c.Rules, &smaller), func(t token) bool {
+			_, refusal := c.apply(&smaller, t)
+			return refusal != nil && refusal.Reason == login.TooLarge
+		})
+	})
+	if most == 0 {
+		return "lower max_bytes, or give the profile fewer rows"
+	}
+	return fmt.Sprintf("write max_items: %d in the rule, or lower max_bytes", most)
+}
+
+func (c *checker) audit(g login.Grant) error {
+	scope, err := compile.NewScope(c.Contract, c.Topology, g.Profile, compile.Input{Values: g.Params})
+	if err != nil {
+		return err
+	}
+	findings, err := c.judge.Set(audit.NewHolder(scope, g.Profile), g.Set)
+	for _, f := range findings {
+		if f.Counts() {
+			c.report.add(g.Rule, audit.Error, f.Code, f.Entry+": "+f.Message, "cotalctl explain "+f.Code)
+		}
+	}
+	return err
+}
+
+// settings reports what is valid and probably not meant.
+func (c *checker) settings(rule *login.Rule) {
+	warn := func(code, message, hint string) { c.report.add(rule, audit.Warning, code, message, hint) }
+	if id := login.InboxParam(rule.Profile); id != nil && !rule.ClientID && rule.Params[id.Name] == nil {
+		warn("no_inbox", "clients cannot know their inbox, so their requests get no answers", `add connection: {`+id.Name+`: "{connect.user}"}`)
+	}
+	if rule.Lifetime > rule.Longest() {
+		warn("lifetime", fmt.Sprintf("the profile cuts the lifetime of %s to %s", rule.Lifetime, rule.Longest()), "lower the rule's lifetime")
+	}
+	if _, static := c.bearers(rule); static {
+		return
+	}
+	if len(rule.When) == 0 && rule.Profile.Trust != contract.TrustUntrusted {
+		warn("unconditional", "every identity of "+rule.Issuer+" gets the trusted profile "+rule.Profile.Name, "add when:")
+	}
+	for _, s := range slotsOf(rule) {
+		if t := s.element(); t != nil && (t.Kind == contract.TypeRecord || t.Kind == contract.TypePattern) {
+			warn("unsized", "parameter "+s.path+" is tried with samples, not with its largest values", hintUnsized)
+		}
+	}
+}

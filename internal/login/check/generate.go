@@ -1,0 +1,171 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// token is the claims of one trial.
+type token struct {
+	name    string
+	claims  map[string]any
+	largest bool
+}
+
+// slot is a place in a rule's parameters that claims fill.
+type slot struct {
+	login.Template
+	param, path string
+	of          *contract.Type // nil for the member of a family
+}
+
+// element is the type of the slot, or of its items if it is a list.
+func (s slot) element() *contract.Type {
+	if s.of == nil {
+		return nil
+	}
+	return cmp.Or(s.of.Elem, s.of)
+}
+
+func slotsOf(rule *login.Rule) (slots []slot) {
+	var walk func(param, path string, v any)
+	walk = func(param, path string, v any) {
+		switch v := v.(type) {
+		case login.Template:
+			slots = append(slots, slot{v, param, path, rule.Profile.TypeOf(path)})
+		case []any:
+			for i, item := range v {
+				walk(param, path+"."+strconv.Itoa(i), item)
+			}
+		case map[string]any:
+			for _, key := range contract.SortedKeys(v) {
+				walk(param, path+"."+key, v[key])
+			}
+		}
+	}
+	for _, name := range contract.SortedKeys(rule.Params) {
+		walk(name, name, rule.Params[name])
+	}
+	return slots
+}
+
+// size is how large the texts and lists of a generated token are.
+type size int
+
+const (
+	smallest size = iota
+	typical
+	largest
+	subtrees // the largest, with a final wildcard where the rule admits one
+	widest   // ">" alone where the rule admits it
+)
+
+var sizeNames = [...]string{"the smallest token", "a typical token", "the largest token", "the largest token with wildcards", "the widest token"}
+
+// generator builds the claims of one token.
+type generator struct {
+	rule   *login.Rule
+	slots  []slot
+	size   size
+	claims map[string]any
+}
+
+// generate returns tokens that meet the conditions of a rule: every size with every value that a condition or a type enumerates.
+func generate(rules *login.Rules, rule *login.Rule) (tokens []token) {
+	slots, rounds, last := slotsOf(rule), 1, largest
+	choices := make([][]any, len(slots))
+	for i, s := range slots {
+		choices[i] = samples(rules, rule, s)
+		rounds = max(rounds, len(choices[i]))
+	}
+	for _, c := range rule.When {
+		rounds = max(rounds, len(c.Values))
+	}
+	if len(rule.Wildcards) > 0 {
+		last = widest
+	}
+	for round := range rounds {
+		for size := range last + 1 {
+			g := &generator{rule: rule, slots: slots, size: size}
+			g.build(choices, round)
+			if unmet, _ := rule.Unmet(g.claims); len(unmet) == 0 {
+				tokens = append(tokens, token{sizeNames[size], g.claims, size == largest})
+			}
+		}
+	}
+	return tokens
+}
+
+// samples returns the compiler's sample values for a slot that has no grammar.
+func samples(rules *login.Rules, rule *login.Rule, s slot) (values []any) {
+	if t := s.element(); t != nil && t.Kind == contract.TypeScalar {
+		return nil
+	}
+	profile := rule.Profile
+	if s.of != nil {
+		profile = &contract.Profile{Params: []*contract.Param{{Name: s.param, Type: s.of}}}
+	}
+	for _, sample := range compile.Samples(rules.Contract, profile, rules.Space, 0) {
+		v := sample.Input.Values[s.param]
+		list, _ := v.([]any)
+		if len(list) == 0 {
+			values = append(values, v)
+		}
+		for part := range slices.Chunk(list, rule.MaxItems) {
+			values = append(values, part)
+		}
+	}
+	return values
+}
+
+func (g *generator) build(choices [][]any, round int) {
+	for _, c := range g.rule.When {
+		if c.Kind == contract.CondIn {
+			g.set(c.Claim, c.Values[round%len(c.Values)])
+		}
+	}
+	for i, s := range g.slots {
+		switch {
+		case len(choices[i]) == 0 && s.of.Kind == contract.TypeScalar:
+			g.text(s, i)
+		case g.get(s.Claims[0]) != nil:
+		case len(choices[i]) > 0:
+			g.set(s.Claims[0], choices[i][round%len(choices[i])])
+		default:
+			g.set(s.Claims[0], g.list(s))
+		}
+	}
+	for _, c := range g.rule.When {
+		list, _ := g.get(c.Claim).([]any)
+		if c.Kind == contract.CondHas && !slices.Contains(list, c.Values[0]) {
+			g.set(c.Claim, slices.Concat(c.Values, list[:min(len(list), g.rule.MaxItems-1)]))
+		} else if c.Kind == contract.CondPresent && g.get(c.Claim) == nil {
+			g.set(c.Claim, "x")
+		}
+	}
+}
+
+func (g *generator) get(p login.Path) any {
+	v, _ := p.Lookup(g.claims)
+	return v
+}
+
+func (g *generator) set(p login.Path, v any) { g.claims = put(g.claims, p, v) }
+
+// put sets a claim, and makes the objects above it.
+func put(claims map[string]any, p login.Path, v any) map[string]any {
+	if claims == nil {
+		claims = map[string]any{}
+	}
+	if len(p) > 1 {
+		inner, _ := claims[p[0]].(map[string]any)
+		v = put(inner, p[1:], v)
+	}
+	claims[p[0]] = v
+	return claims
+}

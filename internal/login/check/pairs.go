@@ -1,0 +1,118 @@
+package check
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// compare reports a rule that an earlier one hides, or whose principals another issuer can claim.
+func (c *checker) compare(earlier, rule *login.Rule) {
+	if earlier.Issuer != rule.Issuer {
+		c.sharedPrincipal(earlier, rule)
+		return
+	}
+	for _, need := range earlier.When {
+		if !slices.ContainsFunc(rule.When, func(have login.Condition) bool { return implies(have, need) }) {
+			return
+		}
+	}
+	c.report.add(rule, audit.Error, "shadowed", "it is never reached: rule "+earlier.ID+" matches all of its identities first",
+		"move it above "+earlier.ID+", or delete it")
+}
+
+func implies(have, need login.Condition) bool {
+	switch need.Kind {
+	case contract.CondPresent:
+		return have.Kind != contract.CondAbsent && within(have.Claim, need.Claim)
+	case contract.CondAbsent:
+		return have.Kind == contract.CondAbsent && within(need.Claim, have.Claim)
+	}
+	return have.Kind == need.Kind && slices.Equal(have.Claim, need.Claim) &&
+		!slices.ContainsFunc(have.Values, func(v any) bool { return !slices.Contains(need.Values, v) })
+}
+
+func within(inner, outer login.Path) bool {
+	return len(inner) >= len(outer) && slices.Equal(inner[:len(outer)], outer)
+}
+
+// sharedPrincipal is an error if a claim decides the name. Constants, or equal values in two profiles, may be meant and give a warning.
+func (c *checker) sharedPrincipal(a, b *login.Rule) {
+	kindA, names := naming(a.Profile)
+	kindB, others := naming(b.Profile)
+	if !slices.Equal(names, others) || kindA != kindB && (len(names) == 0 || a.Account != b.Account) {
+		return
+	}
+	severity, what := audit.Warning, "principal"
+	for _, name := range names {
+		theirs := c.forms(b, name)
+		if !slices.ContainsFunc(c.forms(a, name), func(f form) bool { return slices.ContainsFunc(theirs, f.overlaps) }) {
+			return
+		}
+		_, claimA := a.Params[name].(login.Template)
+		_, claimB := b.Params[name].(login.Template)
+		if (claimA || claimB) && kindA == kindB {
+			severity = audit.Error
+		}
+	}
+	if kindA != kindB {
+		what = strings.Join(names, " and ")
+	}
+	c.report.add(b, severity, "shared_principal", fmt.Sprintf("issuers %s (rule %s) and %s can claim the same %s", a.Issuer, a.ID, b.Issuer, what),
+		`give the values of each issuer a prefix of their own, as in "`+b.Issuer+`_{sub}"`)
+}
+
+// naming returns a text that is equal for profiles whose principals can be equal, and the parameters in their names.
+func naming(p *contract.Profile) (kind string, params []string) {
+	t, ok := login.Principal(p)
+	if !ok {
+		return p.Name, p.Tags
+	}
+	for _, path := range t.Paths() {
+		params = append(params, path[0])
+	}
+	return t.Source, params
+}
+
+// form is a set of texts: those with a prefix and a suffix, or exactly one.
+type form struct {
+	prefix, suffix string
+	exact          bool
+}
+
+func (f form) overlaps(g form) bool {
+	return (f.prefix == g.prefix || !g.exact && strings.HasPrefix(f.prefix, g.prefix) || !f.exact && strings.HasPrefix(g.prefix, f.prefix)) &&
+		(strings.HasSuffix(f.suffix, g.suffix) || strings.HasSuffix(g.suffix, f.suffix))
+}
+
+// forms covers every value that a rule can give to a parameter.
+func (c *checker) forms(rule *login.Rule, param string) (out []form) {
+	if text, ok := rule.Params[param].(string); ok {
+		return []form{{text, text, true}}
+	}
+	t, ok := rule.Params[param].(login.Template)
+	if !ok {
+		return []form{{}}
+	}
+	known, static := c.bearers(rule)
+	for _, cond := range rule.When {
+		if !static && cond.Kind == contract.CondIn && len(t.Claims) == 1 && slices.Equal(cond.Claim, t.Claims[0]) {
+			for _, v := range cond.Values {
+				known = append(known, token{claims: put(nil, cond.Claim, v)})
+			}
+		}
+	}
+	if !static && known == nil {
+		return []form{{prefix: t.Texts[0], suffix: t.Texts[len(t.Claims)]}}
+	}
+	for _, k := range known {
+		if text, ok := render(t, k.claims); ok {
+			out = append(out, form{text, text, true})
+		}
+	}
+	return out
+}

@@ -1,0 +1,93 @@
+package check
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// candidates returns texts to try for a slot, those that suit the size first. Different n give different texts.
+func (g *generator) candidates(s slot, n int) (texts []string) {
+	bounded := *s.element().Grammar
+	bounded.Max = cmp.Or(bounded.Max, g.rule.MaxBytes)
+	long := compile.LongestText(&bounded, n)
+	for bounded.Dotted && len(long) < bounded.Max {
+		long += "." + long
+	}
+	wild := bounded.Tail && s.Whole() && slices.Contains(g.rule.Wildcards, s.param)
+	if wild && g.size == widest {
+		return []string{">"}
+	}
+	for length := min(len(long), g.rule.MaxBytes); length > 0; length-- {
+		if wild && g.size == subtrees && length > len(".>") {
+			texts = append(texts, long[:length-len(".>")]+".>")
+		}
+		texts = append(texts, long[:length], long[len(long)-length:])
+	}
+	if g.size < largest {
+		slices.Reverse(texts)
+	}
+	return texts
+}
+
+func (g *generator) list(s slot) []any {
+	count := g.rule.MaxItems
+	if g.size < largest {
+		count = min(count, 2*int(g.size))
+	}
+	items := []any{}
+	for n := range count {
+		for _, text := range g.candidates(s, n) {
+			if !slices.Contains(items, any(text)) && compile.CheckGrammar(s.element().Grammar, text) == nil {
+				items = append(items, text)
+				break
+			}
+		}
+	}
+	return items
+}
+
+// text gives each open claim of a slot a value that suits all slots that use it.
+func (g *generator) text(s slot, n int) {
+	open := slices.DeleteFunc(slices.Clone(s.Claims), func(p login.Path) bool { return g.get(p) != nil })
+	for _, p := range open {
+		g.set(p, "a")
+	}
+	for _, p := range open {
+		users := slices.DeleteFunc(slices.Clone(g.slots), func(o slot) bool {
+			return o.of == nil || o.of.Kind != contract.TypeScalar ||
+				!slices.ContainsFunc(o.Claims, func(q login.Path) bool { return slices.Equal(p, q) })
+		})
+		var texts []string
+		for _, user := range users {
+			texts = append(texts, g.candidates(user, n)...)
+		}
+		for _, text := range texts {
+			if g.set(p, text); !slices.ContainsFunc(users, g.misfit) {
+				break
+			}
+		}
+	}
+}
+
+func (g *generator) misfit(s slot) bool {
+	text, complete := render(s.Template, g.claims)
+	return complete && compile.CheckGrammar(s.of.Grammar, text) != nil
+}
+
+// render fills a template if all its claims are texts.
+func render(t login.Template, claims map[string]any) (string, bool) {
+	out := t.Texts[0]
+	for i, p := range t.Claims {
+		v, _ := p.Lookup(claims)
+		text, ok := v.(string)
+		if !ok {
+			return "", false
+		}
+		out += text + t.Texts[i+1]
+	}
+	return out, true
+}

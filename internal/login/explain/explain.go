@@ -1,0 +1,121 @@
+// Package explain is the dry run of one login. It signs nothing, and its output never holds the token.
+package explain
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// Schema names the JSON form of an explanation.
+const Schema = "cotalctl/callout-explain/v1"
+
+// Explanation says how far a login gets. It has either a Grant or a Refusal.
+type Explanation struct {
+	Schema   string    `json:"schema"`
+	Admitted bool      `json:"admitted"`
+	Issuer   string    `json:"issuer"`
+	Subject  string    `json:"subject"`
+	Skipped  []Skipped `json:"skipped"`
+	Rule     string    `json:"rule"`
+	At       string    `json:"at"`
+	Grant    *Grant    `json:"grant"`
+	Refusal  *Refusal  `json:"refusal"`
+}
+
+// Skipped is a rule of the issuer that was tried and did not match.
+type Skipped struct {
+	Rule  string `json:"rule"`
+	Needs string `json:"needs"`
+}
+
+// Refusal is what the service would log.
+type Refusal struct {
+	Reason string `json:"reason"`
+	Detail string `json:"detail"`
+	Hint   string `json:"hint"`
+}
+
+// Grant is what the service would mint.
+type Grant struct {
+	Profile   string         `json:"profile"`
+	Account   string         `json:"account"`
+	Name      string         `json:"name"`
+	Params    map[string]any `json:"params"`
+	Tags      []string       `json:"tags"`
+	Pub       compile.List   `json:"pub"`
+	Sub       compile.List   `json:"sub"`
+	Inbox     string         `json:"inbox_prefix"`
+	SampleID  string         `json:"sample_id"` // stands for the id that the client chooses, if none was given
+	JWTBytes  int            `json:"jwt_bytes"`
+	Gate      int            `json:"gate"`
+	Expires   time.Time      `json:"expires"`
+	LimitedBy string         `json:"limited_by"` // identity, rule or profile
+}
+
+// Login verifies what a client presents and applies the rules. user is the user name of its CONNECT; "" takes a sample.
+func Login(ctx context.Context, rules *login.Rules, p identity.Presented, user string, now time.Time) (*Explanation, error) {
+	verifier, err := identity.NewVerifier(rules.Issuers, identity.Options{})
+	if err != nil {
+		return nil, err
+	}
+	defer verifier.Close()
+	var refusal *identity.Refusal
+	id, err := verifier.Verify(ctx, p, now)
+	if errors.As(err, &refusal) && refusal.Reason == identity.KeysUnavailable { // a dry run can wait longer than a login
+		verifier.Wait(ctx)
+		id, err = verifier.Verify(ctx, p, now)
+	}
+	e := &Explanation{Schema: Schema, Skipped: []Skipped{}}
+	if err == nil {
+		err = e.decide(rules, &id, login.Connection{User: user}, now)
+	}
+	if errors.As(err, &refusal) {
+		e.Refusal, err = &Refusal{refusal.Reason, refusal.Detail, refusal.Hint}, ctx.Err()
+	}
+	return e, err
+}
+
+func (e *Explanation) decide(rules *login.Rules, id *identity.Identity, conn login.Connection, now time.Time) error {
+	e.Issuer, e.Subject = id.Issuer, id.Subject
+	matched, err := rules.Match(id)
+	for _, rule := range rules.List {
+		if rule == matched {
+			e.Rule, e.At = rule.ID, rule.Pos.String()
+			break
+		}
+		if unmet, _ := rule.Unmet(id.Claims); rule.Issuer == id.Issuer {
+			e.Skipped = append(e.Skipped, Skipped{rule.ID, login.AllOf(unmet)})
+		}
+	}
+	if err != nil {
+		return err
+	}
+	sample := ""
+	if conn.User == "" {
+		conn = matched.SampleConnection()
+		sample = conn.User
+	}
+	g, err := rules.Decide(id, conn, now)
+	if err != nil {
+		return err
+	}
+	e.Admitted = true
+	e.Grant = &Grant{Profile: g.Profile.Name, Account: g.Account, Name: g.Name, Params: g.Params, Tags: g.Tags, Pub: g.Set.Pub, Sub: g.Set.Sub,
+		Inbox: g.Inbox, SampleID: sample, JWTBytes: g.JWTBytes, Gate: g.Gate, Expires: g.Expires.UTC(), LimitedBy: limitOf(g)}
+	return nil
+}
+
+func limitOf(g *login.Grant) string {
+	switch longest := g.Rule.Longest(); {
+	case g.TTL < longest.Truncate(time.Second):
+		return "identity"
+	case longest == g.Rule.Lifetime:
+		return "rule"
+	}
+	return "profile"
+}
