@@ -23,6 +23,7 @@ type auditCase struct {
 	Rows        int            // entries of each
 	Vary        string         // the parameter that is another for each
 	Holder      map[string]any // further parameters of the measured profile
+	Reads       string         // a stream that all of them can read
 	Rounds      int            // of the ways on one core
 }
 
@@ -53,6 +54,7 @@ const (
 type auditJob struct {
 	Work, Contract, Dir string
 	Rules               string // directory of the user rule
+	Stream              string // that who-can asks about
 	Now                 time.Time
 }
 
@@ -91,6 +93,7 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 	if err := errors.Join(writeAllowAll(allowAll, f.all), writeStore(store), writeUserRule(rules)); err != nil {
 		return f, err
 	}
+	reads := map[string]string{store: "INVOICES", all: s.audit.Reads}
 	for range max(1, s.audit.Rounds) {
 		for _, w := range []struct {
 			work, dir string
@@ -100,7 +103,7 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 			{workContract, "", &f.contract}, {workContractRules, "", &f.rules}, {workAllowAll, allowAll, &f.allowAll},
 			{workWhoCan, store, &f.whoStore}, {workWhoCan, all, &f.whoFleet},
 		} {
-			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Now: time.Now()})
+			r, err := apart(ctx, auditJob{Work: w.work, Contract: s.contract.Name, Dir: w.dir, Rules: rules, Stream: reads[w.dir], Now: time.Now()})
 			if err != nil {
 				return f, fmt.Errorf("%s: %w", w.work, err)
 			}
@@ -117,7 +120,7 @@ func (f auditFigures) check() error {
 			result
 			files int
 		}{{f.decode[i], f.all}, {f.fewAudit[i], f.few}, {f.audit[i], f.all}, {f.fewRules[i], f.few},
-			{f.whoStore[i], storeUsers}, {f.whoFleet[i], f.all}} {
+			{f.whoStore[i], storeUsers / 2}, {f.whoFleet[i], f.all}} {
 			if r.Files != r.files || r.Errors > 0 {
 				return fmt.Errorf("got %d files with %d errors, want %d and none", r.Files, r.Errors, r.files)
 			}

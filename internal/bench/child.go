@@ -49,7 +49,7 @@ func (j auditJob) do(ctx context.Context, c *contract.Contract) (result, error) 
 	case workDecode:
 		return decodeAll(j.Dir)
 	case workWhoCan:
-		return whoCan(cfg, j.Dir)
+		return whoCan(cfg, j.Dir, j.Stream)
 	case workAuditRules, workContractRules:
 		rules, err := rego.New(ctx, rego.Config{Dirs: []string{j.Rules}})
 		if err != nil {

@@ -22,14 +22,14 @@ const (
 	whoStoreTarget, whoFleetTarget = 0.1, 5.0 // seconds, less
 )
 
-// whoCan asks who can read a stream and writes the text. Files is the number of users.
-func whoCan(cfg audit.Config, dir string) (r result, err error) {
+// whoCan asks who can read a stream and writes the text. Files is the number of readers.
+func whoCan(cfg audit.Config, dir, stream string) (r result, err error) {
 	cfg.Unnamed = true
 	s, err := site.Open(cfg, dir)
 	if err != nil {
 		return r, err
 	}
-	q, err := who.Parse("read", "INVOICES")
+	q, err := who.Parse("read", stream)
 	if err != nil {
 		return r, err
 	}
@@ -38,7 +38,7 @@ func whoCan(cfg audit.Config, dir string) (r result, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.Files, r.Errors = len(s.Users), len(holders.Partial)
+	r.Files, r.Errors = len(holders.Holders), len(holders.Partial)
 	holders.Write(answer.Screen{Writer: (*byteCount)(&r.Text)}, false)
 	return r, nil
 }
@@ -75,10 +75,10 @@ func writeStore(dir string) (failed error) {
 }
 
 func (f auditFigures) whoCanTable(b *bytes.Buffer) {
-	b.WriteString("\n`who-can read INVOICES`, written as text:\n\n| input | CPU, s | target: less than | |\n|---|---:|---:|---|\n")
+	b.WriteString("\n`who-can read STREAM`, written as text:\n\n| input | CPU, s | target: less than | |\n|---|---:|---:|---|\n")
 	row := func(name string, r result, target float64) {
 		fmt.Fprintf(b, "| %s | %.3f | %g | **%s** |\n", name, r.time(), target, verdict(r.time() > 0 && r.time() < target))
 	}
-	row(fmt.Sprintf("an nsc store of %d users in %d accounts", storeUsers, storeAccounts), middle(f.whoStore), whoStoreTarget)
-	row(fmt.Sprintf("the fleet of %d", f.all), middle(f.whoFleet), whoFleetTarget)
+	row(fmt.Sprintf("an nsc store of %d users in %d accounts, half of whom can read it", storeUsers, storeAccounts), middle(f.whoStore), whoStoreTarget)
+	row(fmt.Sprintf("the fleet of %d, who can all read it", f.all), middle(f.whoFleet), whoFleetTarget)
 }

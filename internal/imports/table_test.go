@@ -196,7 +196,7 @@ var table = map[string]rule{
 	},
 	"internal/answer/who": {
 		may: []string{"audit", "compile", "internal/answer", "internal/answer/site", "internal/checks", "internal/contract", "internal/deputy",
-			"internal/inventory", "internal/subject", jwt},
+			"internal/describe", "internal/inventory", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/audittest": {may: []string{all}, test: true},

@@ -225,10 +225,3 @@ func doubles(s *site.Site) (notes []string) {
 	}
 	return notes
 }
-
-func count(n int, noun string) string {
-	if n != 1 {
-		noun += "s"
-	}
-	return fmt.Sprint(n, " ", noun)
-}

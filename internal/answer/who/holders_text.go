@@ -9,6 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
 // folded is how many names or lines of a secondary list are shown.
@@ -54,7 +55,7 @@ type tally struct{ users, profiles int }
 
 // phrase puts a text before each count. A count of 0 is left out, unless both are.
 func (t tally) phrase(users, profiles string) string {
-	users, profiles = users+count(t.users, "user"), profiles+count(t.profiles, "profile")
+	users, profiles = users+describe.Count(t.users, "user"), profiles+describe.Count(t.profiles, "profile")
 	switch {
 	case t.profiles == 0:
 		return users

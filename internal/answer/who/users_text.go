@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
 // cell is a list of texts, of which a narrow column shows the first and counts the rest.
@@ -86,7 +87,7 @@ func (l *Users) Write(s answer.Screen) {
 }
 
 func (l *Users) headline() string {
-	line := count(l.total, "user")
+	line := describe.Count(l.total, "user")
 	if !l.until.IsZero() {
 		line = fmt.Sprintf("%d of %s will have expired by %s", len(l.Users), line, l.until.UTC().Format("2006-01-02 15:04 UTC"))
 	} else if l.total > 1 {
