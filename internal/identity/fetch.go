@@ -78,7 +78,7 @@ func discover(ctx context.Context, client *http.Client, issuer Issuer) (string, 
 		// An API server advertises its external address, and serves the same keys under every name.
 		return strings.TrimSuffix(issuer.URL, "/") + "/openid/v1/jwks", nil
 	}
-	return "", fmt.Errorf("discovery: the key set %s is not on the issuer's host; to trust it, name it in the logins file",
+	return "", fmt.Errorf("discovery: the key set %s is not on the issuer's host; to trust it, set it as jwks_url",
 		quote(document.Keys))
 }
 
