@@ -297,6 +297,10 @@ var table = map[string]rule{
 		may:   []string{"internal/contract", "internal/mint", "compile", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"broker/callout": {
+		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"wire": {
 		may: []string{"internal/subject"},
 		never: map[string]string{natsGo: "a client brings its own connection", natsServer: "a client brings its own connection",

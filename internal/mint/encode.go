@@ -87,6 +87,9 @@ func appendTexts(b []byte, texts []string) []byte {
 // appendClaims writes the registered claims as one JSON object; an empty id and an expiry of 0, which is never, are left out.
 func (i *Issuer) appendClaims(b []byte, name string, t terms, subject string, id []byte) []byte {
 	b = append(b, '{')
+	if i.audience != "" {
+		b = append(appendText(append(b, `"aud":`...), i.audience), ',')
+	}
 	if t.expires != 0 {
 		b = append(strconv.AppendInt(append(b, `"exp":`...), t.expires, 10), ',')
 	}

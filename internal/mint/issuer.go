@@ -15,10 +15,11 @@ import (
 
 // Issuer signs user credentials for one account. It is safe for concurrent use.
 type Issuer struct {
-	public  string        // of the signing key
-	account string        // identity key of the account
-	signer  crypto.Signer // Ed25519
-	pool    sync.Pool     // of *scratch
+	public   string        // of the signing key
+	account  string        // identity key of the account
+	audience string        // name of the account in a server configuration, for an auth callout
+	signer   crypto.Signer // Ed25519
+	pool     sync.Pool     // of *scratch
 }
 
 // NewIssuer takes the seed of an account key ("SA…") and the public identity key of the account ("A…"). The two belong together
@@ -32,6 +33,25 @@ func NewIssuer(signingSeed []byte, account string) (*Issuer, error) {
 		return nil, refuse("signing key", "a key of the fixtures", "one that is secret", "everybody can sign with it: give the account a new identity and signing key")
 	}
 	return i, err
+}
+
+// NewConfigIssuer signs for the auth callout of a server without an operator. Such a server takes the user's account from the claim
+// "aud", by its name in the configuration, and refuses the claim "issuer_account".
+func NewConfigIssuer(issuerSeed []byte, accountName string) (*Issuer, error) {
+	pair, err := nkeys.FromSeed(issuerSeed)
+	if err != nil {
+		return nil, fmt.Errorf("issuer seed: %w", err)
+	}
+	public, err := pair.PublicKey()
+	if err != nil {
+		return nil, fmt.Errorf("issuer seed: %w", err)
+	}
+	i, err := NewIssuer(issuerSeed, public)
+	if err != nil {
+		return nil, err
+	}
+	i.audience = accountName
+	return i, nil
 }
 
 func makeIssuer(signingSeed []byte, account string) (*Issuer, error) {

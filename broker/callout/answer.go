@@ -1,0 +1,113 @@
+package callout
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"runtime"
+	"runtime/debug"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+)
+
+// exchange is one request on the way to its answer.
+type exchange struct {
+	reply    string
+	received time.Time
+	request  *jwt.AuthorizationRequest // nil until it is read
+}
+
+// receive never waits, so that no request ages unnoticed in the connection's buffer.
+func (s *Service) receive(msg *nats.Msg) {
+	x := exchange{reply: msg.Reply, received: time.Now()}
+	if !s.places.TryAcquire(1) {
+		s.answer(x, Grant{}, refuse(ReasonOverloaded, "the queue of %d requests is full", s.config.Queue))
+		return
+	}
+	go s.serve(x, msg)
+}
+
+// serve answers exactly once: with the handler's decision, or with a refusal at the deadline.
+func (s *Service) serve(x exchange, msg *nats.Msg) {
+	finish := func(grant Grant, refusal *Refusal) {
+		s.answer(x, grant, refusal)
+		s.places.Release(1)
+	}
+	claims, refusal := s.codec.open(msg)
+	if refusal == nil {
+		x.request, refusal = &claims.AuthorizationRequest, checkClock(claims, x.received)
+	}
+	if refusal != nil {
+		finish(Grant{}, refusal)
+		return
+	}
+	budget := min(s.config.Timeout, serverBudget(claims))
+	ctx, cancel := context.WithDeadline(context.Background(), x.received.Add(budget))
+	defer cancel()
+	select {
+	case s.workers <- struct{}{}:
+		defer func() { <-s.workers }()
+	case <-ctx.Done():
+		finish(Grant{}, refuse(ReasonOverloaded, "no worker became free within %s", budget))
+		return
+	}
+	stop := context.AfterFunc(ctx, func() {
+		s.overdue.Add(1)
+		finish(Grant{}, refuse(ReasonTimeout, "no decision within %s", budget))
+	})
+	if grant, refusal := s.decide(ctx, x.request); stop() {
+		finish(grant, refusal)
+	} else {
+		s.overdue.Add(-1)
+	}
+}
+
+// decide calls the handler and turns each of its failures into a refusal.
+func (s *Service) decide(ctx context.Context, request *jwt.AuthorizationRequest) (grant Grant, refusal *Refusal) {
+	defer func() {
+		switch cause := recover().(type) {
+		case nil:
+		case runtime.Error:
+			refusal = refuse(ReasonInternal, "panic: %v\n%s", cause, debug.Stack())
+		default: // the value may hold a token
+			refusal = refuse(ReasonInternal, "panic with a %T\n%s", cause, debug.Stack())
+		}
+	}()
+	grant, err := s.config.Handler(ctx, request)
+	switch {
+	case err == nil && grant.JWT != "":
+		return grant, nil
+	case err == nil:
+		return grant, refuse(ReasonInternal, "the handler returned neither a JWT nor an error")
+	case errors.As(err, &refusal):
+		return grant, &Refusal{Reason: cmp.Or(refusal.Reason, ReasonInternal), Err: refusal.Err}
+	}
+	return grant, &Refusal{Reason: ReasonInternal, Err: err}
+}
+
+func (s *Service) answer(x exchange, grant Grant, refusal *Refusal) {
+	if refusal == nil {
+		if err := s.publish(x, jwt.AuthorizationResponse{Jwt: grant.JWT}); err != nil {
+			refusal = &Refusal{Reason: ReasonNotSent, Err: err}
+		}
+	}
+	if refusal != nil && isServerInbox(x.reply) {
+		_ = s.publish(x, jwt.AuthorizationResponse{Error: refusal.Reason}) // without an answer the server refuses too
+	}
+	if s.config.Observe != nil {
+		s.config.Observe(Outcome{Request: x.request, Refusal: refusal, Attrs: grant.Attrs, Took: time.Since(x.received)})
+	}
+}
+
+func (s *Service) publish(x exchange, response jwt.AuthorizationResponse) error {
+	if x.request == nil {
+		return s.conn.Publish(x.reply, nil) // the server takes an empty answer for a refusal
+	}
+	data, err := s.codec.seal(x.request, response)
+	if err != nil {
+		return err
+	}
+	return s.conn.Publish(x.reply, data)
+}
