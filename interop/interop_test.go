@@ -64,6 +64,7 @@ func TestInterop(t *testing.T) {
 	t.Run("stock command line", func(t *testing.T) { testStockCommandLine(t, built) })
 	t.Run("contexts", func(t *testing.T) { testContexts(t, built) })
 	t.Run("targets", func(t *testing.T) { testTargets(t, built) })
+	t.Run("identities", func(t *testing.T) { testIdentities(t, built) })
 	t.Run("space", func(t *testing.T) { testSpace(t, built) })
 	t.Run("examples", func(t *testing.T) { testExamples(t, built) })
 	t.Run("nsc", func(t *testing.T) { testNSC(t, built) })

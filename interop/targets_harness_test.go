@@ -17,6 +17,7 @@ type deployment struct {
 	built programs
 	flags []string          // that name the target
 	urls  map[string]string // by connection type
+	stop  func()            // ends the stock server
 }
 
 var targetNames = []string{"directory", "nsc store", "configuration"}
@@ -65,13 +66,19 @@ func deploy(t *testing.T, built programs, target string, accounts ...string) *de
 
 func (d *deployment) start(t *testing.T, config string, flags ...string) {
 	d.write(t, "nats.conf", fmt.Sprintf(allListeners, filepath.Join(d.home, "store"), filepath.Join(d.home, "pid"))+config)
-	url, log, _ := serveFile(t, d.built.server, filepath.Join(d.home, "nats.conf"))
+	d.boot(t)
+	d.flags = append(flags, "--server", d.urls["standard"])
+}
+
+// boot runs a stock server on nats.conf.
+func (d *deployment) boot(t *testing.T) {
+	url, log, stop := serveFile(t, d.built.server, filepath.Join(d.home, "nats.conf"))
 	address := func(of string) string {
 		return regexp.MustCompile(`Listening for ` + of + ` \w+ on (\S+)`).FindStringSubmatch(log)[1]
 	}
 	d.urls = map[string]string{"standard": url, "websocket": address("websocket"), "mqtt": address("MQTT"),
 		"leafnode": "nats-leaf://" + address("leafnode")}
-	d.flags = append(flags, "--server", url)
+	d.stop = stop
 }
 
 func (d *deployment) write(t *testing.T, name, text string) {
