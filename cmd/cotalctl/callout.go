@@ -4,6 +4,7 @@ type calloutCmd struct {
 	// Setting it up:
 
 	// Running it:
+	Serve calloutServeCmd `cmd:"" help:"Answer the logins of servers by the rules of a logins file."`
 
 	// Checking the servers:
 

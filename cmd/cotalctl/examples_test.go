@@ -55,6 +55,7 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		switch own {
+		case "cotalctl callout serve": // it does not end; TestCalloutServe runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl broker run":

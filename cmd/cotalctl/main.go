@@ -125,9 +125,9 @@ func description() string {
 		indented(exampleStart)
 }
 
-// stopSignals end a command in good order. Under nohup a hangup stays ignored.
-func stopSignals() []os.Signal {
-	if signal.Ignored(syscall.SIGHUP) {
+// stopSignals end a command in good order. Under nohup a hangup stays ignored, and callout serve reloads on it.
+func stopSignals(args []string) []os.Signal {
+	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && args[0] == "callout" && args[1] == "serve" {
 		return []os.Signal{os.Interrupt, syscall.SIGTERM}
 	}
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
@@ -135,7 +135,7 @@ func stopSignals() []os.Signal {
 
 // run parses args, runs the command and maps its error to an exit code.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(args)...)
 	defer stop()
 	// A second signal ends the process at once, and a command that does not come back after the first one is ended too: what it
 	// was writing is written whole or not at all.

@@ -303,6 +303,13 @@ var table = map[string]rule{
 		may:   []string{"internal/contract", "internal/mint", "compile", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"internal/login/service": {
+		may: []string{"broker/callout", "internal/connect", "internal/contract", "internal/exit", "internal/identity", "internal/login",
+			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
+		never: map[string]string{opa: whyAuthPath},
+	},
+	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
+	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/callout": {
 		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
@@ -357,6 +364,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
+		"internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+type calloutServeCmd struct {
+	loginsFlags
+	Keys    string        `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
+	Server  string        `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Listen  string        `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Workers int           `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
+	Queue   int           `default:"1024" help:"Logins that may wait for a worker. Default: ${default}." placeholder:"N"`
+	Timeout waitFlag      `default:"1.5s" help:"Refuse a login that is undecided after this time. Default: ${default}." placeholder:"DURATION"`
+	Watch   time.Duration `default:"2s" help:"How often to look for changed files; 0 is never. Default: ${default}." placeholder:"DURATION"`
+	tlsFlags
+}
+
+func (c *calloutServeCmd) Help() string {
+	return "It logs each login as JSON on standard error. SIGHUP reloads rules and contract; a broken file leaves the old ones in force. " +
+		"SIGTERM answers the logins that have arrived and ends. Several instances share the work.\n\n" +
+		examples("cotalctl callout serve logins.yaml")
+}
+
+// mostLogins bounds --workers and --queue.
+const mostLogins = 1_000_000
+
+func (c *calloutServeCmd) Validate() error {
+	if min(c.Workers, c.Queue) < 1 || max(c.Workers, c.Queue) > mostLogins {
+		return fmt.Errorf("--workers and --queue, got %d and %d, want 1 to %d", c.Workers, c.Queue, mostLogins)
+	}
+	if c.Watch < 0 {
+		return fmt.Errorf("--watch, got %s, want 0 or more", c.Watch)
+	}
+	return nil
+}
+
+func (c *calloutServeCmd) Run(a *app) error {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	options, err := c.tlsFlags.options()
+	if err != nil {
+		return err
+	}
+	log := slog.New(slog.NewJSONHandler(a.stderr, nil))
+	s, err := c.service(a, log)
+	if err != nil {
+		return err
+	}
+	defer s.Drain()
+	servers, err := c.servers(a.ctx)
+	if err != nil {
+		return err
+	}
+	var attrs []any
+	if c.Listen != "" {
+		listener, err := net.Listen("tcp", c.Listen)
+		if err != nil {
+			return exit.Failed(err, "give --listen a free address, such as 127.0.0.1:9464")
+		}
+		web := &http.Server{Handler: s.Endpoints(), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
+			ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+		defer web.Close()
+		go web.Serve(listener)
+		attrs = []any{"listen", listener.Addr().String()}
+	}
+	ctx, cancel := context.WithCancel(a.ctx)
+	defer cancel()
+	go s.Watch(ctx, hangups, time.Tick(c.Watch))
+	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), attrs...)
+}
+
+func (c *calloutServeCmd) service(a *app, log *slog.Logger) (*service.Service, error) {
+	k, err := keys.Read(c.Keys)
+	if err != nil {
+		return nil, err
+	}
+	c.Topology = cmp.Or(c.Topology, k.Topology)
+	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log,
+		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.duration()})
+}
+
+// brokerWait is for a broker that was started together with the service.
+const brokerWait = 10 * time.Second
+
+// servers is --server, else the broker of the space directory.
+func (c *calloutServeCmd) servers(ctx context.Context) (string, error) {
+	if c.Server != "" {
+		return c.Server, nil
+	}
+	const hint = "name the servers with --server, or start cotalctl broker run"
+	dir, err := trust.OpenRecords(c.Dir)
+	if err != nil {
+		return "", exit.Usage(fmt.Errorf("no --server, and %v", err), hint)
+	}
+	ctx, cancel := context.WithTimeout(ctx, brokerWait)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		if running := dir.Announced(ctx); running != nil {
+			return running.URL, nil
+		}
+	}
+	return "", exit.Failed(fmt.Errorf("no broker runs on %s", c.Dir), hint)
+}

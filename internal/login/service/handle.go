@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// issuerShare is the part of a login's time that fetching an issuer's keys may take. An issuer that hangs is then named in the refusal.
+const issuerShare = 0.8
+
+func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel func()
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(issuerShare*float64(time.Until(deadline))))
+		defer cancel()
+	}
+	answer, err := s.admit(ctx, request)
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok {
+		err = &callout.Refusal{Reason: refusal.Reason, Err: refusal}
+	}
+	return answer, err
+}
+
+// admit decides with one version of the rules. Beside an error, the attributes say what was known by then.
+func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) (answer callout.Grant, err error) {
+	set := s.current.Load()
+	who, err := set.verifier.Verify(ctx, presented(request), time.Now())
+	if err != nil {
+		return answer, err
+	}
+	answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", shorten(who.Subject)))
+	now := time.Now()
+	grant, err := set.rules.Decide(&who, login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey}, now)
+	if err != nil {
+		return answer, err
+	}
+	answer.Attrs = append(answer.Attrs, slog.String(ruleKey, grant.Rule.ID), slog.String("profile", grant.Profile.Name),
+		slog.String("account", grant.Account), slog.String("name", grant.Name))
+	if err := checkLimits(grant.Profile, request); err != nil {
+		return answer, err
+	}
+	user, err := s.signers[grant.Account].Mint(grant.Request(request.UserNkey, now))
+	if err != nil {
+		return answer, err
+	}
+	answer.JWT, answer.Attrs = user.JWT, append(answer.Attrs, slog.Time("expires", time.Unix(user.Expires, 0).UTC()))
+	return answer, nil
+}
+
+// presented takes only the chains that the server verified: a certificate alone proves nothing.
+func presented(request *jwt.AuthorizationRequest) identity.Presented {
+	options := &request.ConnectOptions
+	p := identity.Presented{Token: options.Token}
+	if p.Token == "" && options.Password != options.JWT { // an MQTT client may send the sentinel as its password
+		p.Token = options.Password
+	}
+	if request.TLS != nil {
+		for _, chain := range request.TLS.VerifiedChains {
+			p.Chains = append(p.Chains, chain)
+		}
+	}
+	return p
+}

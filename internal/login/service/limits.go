@@ -1,0 +1,81 @@
+package service
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"golang.org/x/mod/semver"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+)
+
+// Reasons for which a connection does not fit its profile.
+const (
+	reasonConnectionType = "connection_type"
+	reasonSourceNetwork  = "source_network"
+	reasonOldServer      = "server_too_old"
+)
+
+const upgradeHint = "upgrade to nats-server 2.14.11, 2.15.3 or newer"
+
+// appliesLimits reports whether a server is known to apply the limits and tags of a callout's user JWT. Older ones ignore them.
+func appliesLimits(version string) bool {
+	v := "v" + version
+	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0
+}
+
+// checkLimits enforces the limits that the request shows, for every server, so that the reason is in the service's log. It refuses a
+// limit that neither the service nor this server can enforce.
+func checkLimits(p *contract.Profile, request *jwt.AuthorizationRequest) error {
+	client, version := &request.ClientInformation, request.Server.Version
+	types := possibleTypes(client)
+	refuse := func(reason, hint, format string, args ...any) error {
+		return &identity.Refusal{Reason: reason, Detail: "profile " + p.Name + ": " + fmt.Sprintf(format, args...), Hint: hint}
+	}
+	switch {
+	case !p.ConnectsVia(types...):
+		return refuse(reasonConnectionType, "allow the connection type in the profile",
+			"got %s, want %s", strings.Join(types, " or "), strings.Join(p.ConnectionTypes(), " or "))
+	case len(p.SourceNetworks) > 0 && !inNetworks(client.Host, p.SourceNetworks):
+		return refuse(reasonSourceNetwork, "allow the client's network in the profile",
+			"got %q, want an address in %s", client.Host, strings.Join(p.SourceNetworks, " or "))
+	case appliesLimits(version):
+		return nil
+	case p.Subs > 0 || p.MaxPayload > 0:
+		return refuse(reasonOldServer, upgradeHint+", or move the limits from the profile to the account",
+			"nats-server %s may ignore its limits of payload and subscriptions", version)
+	case slices.ContainsFunc(types, func(t string) bool { return !p.ConnectsVia(t) }):
+		return refuse(reasonOldServer, upgradeHint+", or allow both types in the profile",
+			"nats-server %s may not tell %s", version, strings.Join(types, " from "))
+	}
+	return nil
+}
+
+// possibleTypes are the connection types that a client may have: a request does not say whether MQTT or a leaf node uses WebSocket.
+func possibleTypes(client *jwt.ClientInformation) []string {
+	switch {
+	case client.Kind == "Leafnode":
+		return []string{jwt.ConnectionTypeLeafnode, jwt.ConnectionTypeLeafnodeWS}
+	case client.Type == "mqtt":
+		return []string{jwt.ConnectionTypeMqtt, jwt.ConnectionTypeMqttWS}
+	case client.Type == "websocket":
+		return []string{jwt.ConnectionTypeWebsocket}
+	case client.Type != "nats":
+		return []string{"an unknown type"}
+	case client.Host == "":
+		return []string{jwt.ConnectionTypeInProcess}
+	}
+	return []string{jwt.ConnectionTypeStandard}
+}
+
+func inNetworks(host string, networks []string) bool {
+	address := net.ParseIP(host)
+	return slices.ContainsFunc(networks, func(cidr string) bool {
+		_, network, err := net.ParseCIDR(cidr)
+		return err == nil && network.Contains(address)
+	})
+}

@@ -1,0 +1,88 @@
+package service
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// ownReasons are those beside the reasons of issuers and rules.
+var ownReasons = []string{callout.ReasonBadRequest, callout.ReasonWrongKey, callout.ReasonClock, callout.ReasonOverloaded,
+	callout.ReasonTimeout, callout.ReasonInternal, callout.ReasonNotSent, reasonConnectionType, reasonSourceNetwork, reasonOldServer}
+
+// metrics have no label whose value a client chooses.
+type metrics struct {
+	registry          *prometheus.Registry
+	admitted, refused *prometheus.CounterVec
+	fetches           *prometheus.CounterVec
+	duration          prometheus.Histogram
+	stale, loaded     prometheus.Gauge
+}
+
+func newMetrics(ready func() bool) *metrics {
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_callout_", registry))
+	m := &metrics{
+		registry: registry,
+		admitted: add.NewCounterVec(prometheus.CounterOpts{Name: "admitted_total", Help: "Logins that got a user JWT."}, []string{"rule"}),
+		refused:  add.NewCounterVec(prometheus.CounterOpts{Name: "refused_total", Help: "Refused requests."}, []string{"reason"}),
+		fetches: add.NewCounterVec(prometheus.CounterOpts{Name: "key_fetches_total", Help: "Fetches of an issuer's key set."},
+			[]string{"issuer", "result"}),
+		duration: add.NewHistogram(prometheus.HistogramOpts{Name: "duration_seconds", Help: "Time from a request to its answer.",
+			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13)}),
+		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."}),
+		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the rules in force were loaded."}),
+	}
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "1 if this instance takes logins."}, func() float64 {
+		if ready() {
+			return 1
+		}
+		return 0
+	})
+	for _, reason := range slices.Concat(ownReasons, identity.Reasons(), login.Reasons) {
+		m.refused.WithLabelValues(reason) // starts at 0, so that rate() sees the first refusal
+	}
+	return m
+}
+
+func (m *metrics) count(o callout.Outcome) {
+	m.duration.Observe(o.Took.Seconds())
+	if o.Refusal != nil {
+		m.refused.WithLabelValues(o.Refusal.Reason).Inc()
+		return
+	}
+	for _, attr := range o.Attrs {
+		if attr.Key == ruleKey {
+			m.admitted.WithLabelValues(attr.Value.String()).Inc()
+		}
+	}
+}
+
+// Endpoints serves /metrics, /healthz and /readyz.
+func (s *Service) Endpoints() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(s.metrics.registry, promhttp.HandlerOpts{}))
+	mux.Handle("GET /healthz", probe(s.healthy))
+	mux.Handle("GET /readyz", probe(s.Ready))
+	return mux
+}
+
+func probe(ok func() bool) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		if !ok() {
+			http.Error(w, "unavailable", http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	}
+}

@@ -1,0 +1,93 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"io"
+	"net"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+const (
+	retryWait    = 250 * time.Millisecond // shorter than that of clients, so that the service is back before them
+	pingInterval = 5 * time.Second
+)
+
+// Run connects, answers logins until ctx ends, and drains. It waits without end for a server that is away. It fails if the first login
+// is refused, or if the server closes the connection for good. The attributes go into the log line "ready".
+func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
+	closed := make(chan struct{})
+	conn, err := s.dial(ctx, servers, append(s.options(), options...))
+	if err != nil {
+		if ctx.Err() != nil {
+			return nil
+		}
+		return explained(servers, err)
+	}
+	defer conn.Close()
+	conn.SetClosedHandler(func(*nats.Conn) { close(closed) })
+	if err := s.Start(conn); err != nil {
+		return exit.Failed(err, provisionHint)
+	}
+	if version := conn.ConnectedServerVersion(); !appliesLimits(version) {
+		s.log.Warn("the server may ignore the tags and limits of logins", "version", version, "hint", upgradeHint)
+	}
+	s.log.Info("ready", append([]any{"url", connect.Redacted(conn.ConnectedUrl()), "space", s.config.Keys.Space}, attrs...)...)
+	select {
+	case <-closed:
+		return explained(servers, errors.Join(nats.ErrConnectionClosed, conn.LastError()))
+	case <-ctx.Done():
+	}
+	if err := s.Drain(); err != nil {
+		return exit.Failed(err, "the last logins may have had no answer")
+	}
+	s.log.Info("drained")
+	return nil
+}
+
+const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
+
+func explained(servers string, err error) error {
+	if errors.Is(err, nats.ErrAuthorization) {
+		return exit.Failed(errors.New(connect.Redacted(servers)+" refuses the service's user"), provisionHint)
+	}
+	return connect.Explained(connect.Redacted(servers), err)
+}
+
+func (s *Service) dial(ctx context.Context, servers string, options []nats.Option) (*nats.Conn, error) {
+	for first := true; ; first = false {
+		conn, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
+		if !unreachable(err) {
+			return conn, err
+		}
+		if first {
+			s.log.Warn("waiting for a server", "url", connect.Redacted(servers), "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(retryWait):
+		}
+	}
+}
+
+func unreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+}
+
+func (s *Service) options() []nats.Option {
+	return []nats.Option{
+		s.config.Keys.Login(), nats.Name("cotalctl callout"), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
+		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
+		nats.ReconnectBufSize(-1), // a buffered answer would be logged as admitted and come too late
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { s.log.Warn("disconnected", "error", err) }),
+		nats.ReconnectHandler(func(conn *nats.Conn) { s.log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl())) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.log.Error("connection error", "error", err) }),
+	}
+}

@@ -1,0 +1,121 @@
+// Package service is the auth callout of a logins file: it verifies an identity, applies the rules and mints the user. It also reloads
+// the rules, logs each login and counts it.
+package service
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+// Config describes a service.
+type Config struct {
+	Keys *keys.Keys
+	Load func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
+	Log  *slog.Logger                 // nil logs nothing
+
+	// As in [callout.Config].
+	Workers, Queue int
+	Timeout        time.Duration
+}
+
+// Service is one instance.
+type Service struct {
+	config  Config
+	log     *slog.Logger
+	signers map[string]*mint.Issuer // by the contract's name of the account
+	metrics *metrics
+	current atomic.Pointer[ruleset]
+	running atomic.Pointer[callout.Service]
+
+	reloading sync.Mutex
+	digest    string // of the files, taken before the last load
+	failure   string // of the last load, or ""
+}
+
+// New loads the rules and checks that the keys can sign for them. End the service with Drain, also if it was not started.
+func New(c Config) (*Service, error) {
+	s := &Service{config: c, log: c.Log, signers: map[string]*mint.Issuer{}}
+	if s.log == nil {
+		s.log = slog.New(slog.DiscardHandler)
+	}
+	s.metrics = newMetrics(s.Ready)
+	newIssuer := mint.NewConfigIssuer
+	if c.Keys.OperatorMode() {
+		newIssuer = mint.NewIssuer
+	}
+	for name, signer := range c.Keys.Accounts {
+		issuer, err := newIssuer([]byte(signer.Seed), signer.Account)
+		if err != nil {
+			return nil, err
+		}
+		s.signers[name] = issuer
+	}
+	verifier, err := identity.NewVerifier(nil, identity.Options{OnFetch: s.fetched})
+	if err != nil {
+		return nil, err
+	}
+	s.current.Store(&ruleset{verifier: verifier})
+	if err := s.load(nil); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// Callout is the configuration that Start runs.
+func (s *Service) Callout() callout.Config {
+	k := s.config.Keys
+	c := callout.Config{SignerSeed: []byte(k.Callout.Seed), CurveSeed: []byte(k.Curve), Handler: s.handle, Observe: s.observe,
+		Workers: s.config.Workers, Queue: s.config.Queue, Timeout: s.config.Timeout}
+	if k.OperatorMode() {
+		c.Account = k.Callout.Account
+	}
+	return c
+}
+
+// keysWait bounds the wait for the issuers' keys at the start.
+const keysWait = 5 * time.Second
+
+// Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not
+// refuse what the others would admit.
+func (s *Service) Start(conn *nats.Conn) error {
+	ctx, cancel := context.WithTimeout(context.Background(), keysWait)
+	defer cancel()
+	s.current.Load().verifier.Wait(ctx)
+	running, err := callout.Start(conn, s.Callout())
+	if err == nil {
+		s.running.Store(running)
+	}
+	return err
+}
+
+// Drain answers the logins that have arrived and takes no more. The caller closes the connection afterwards.
+func (s *Service) Drain() error {
+	defer func() { s.current.Load().verifier.Close() }()
+	if running := s.running.Swap(nil); running != nil {
+		return running.Drain()
+	}
+	return nil
+}
+
+// Ready reports whether the service takes logins now.
+func (s *Service) Ready() bool {
+	running := s.running.Load()
+	return running != nil && running.Ready()
+}
+
+// healthy is false if only a restart helps. Waiting for a server is healthy.
+func (s *Service) healthy() bool {
+	running := s.running.Load()
+	return running == nil || running.Healthy()
+}
