@@ -115,7 +115,7 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 	refused, repairs, deletes := plan.With(apply.Refused), plan.With(apply.Repair), plan.With(apply.Deletes)
 	switch {
 	case confirmed != nil && !plan.Same(confirmed):
-		return exit.Refused(errors.New("the plan changed while you were asked; nothing was changed"), "run it again to see the new plan")
+		return planChanged()
 	case len(refused) > 0:
 		return exit.Refused(fmt.Errorf("%s cannot be applied; nothing was changed", apply.Names(refused)), "the lines with ! say why")
 	case c.Plan && len(repairs) > 0:
@@ -131,6 +131,10 @@ func (c *applyCmd) refusal(plan, confirmed *apply.Plan) error {
 			"add --force if that is meant")
 	}
 	return nil
+}
+
+func planChanged() error {
+	return exit.Refused(errors.New("the plan changed while you were asked; nothing was changed"), "run it again to see the new plan")
 }
 
 // confirm asks on the terminal.

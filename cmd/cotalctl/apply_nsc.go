@@ -15,11 +15,13 @@ type nscFlags struct {
 	NscKeys  string `type:"path" help:"With --nsc: key store. Default: the one that nsc uses." placeholder:"DIR"`
 }
 
-func (c *applyCmd) nscTarget(*app) (target.Target, error) {
+func (c *applyCmd) nscTarget(*app) (target.Target, error) { return c.findStore() }
+
+func (c nscFlags) findStore() (nsc.Target, error) {
 	home, _ := os.UserHomeDir() // not needed where flags or variables name the directories
 	work, err := os.Getwd()
 	if err != nil {
-		return nil, err
+		return nsc.Target{}, err
 	}
 	return nsc.Search{Store: c.NscStore, Keys: c.NscKeys, Home: home, WorkDir: work, Getenv: os.Getenv}.Find(c.Nsc)
 }

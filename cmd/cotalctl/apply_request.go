@@ -23,7 +23,7 @@ import (
 var targetsOfFlag = map[string][]string{
 	"dir": {"dir"}, "cluster": {"dir"}, "skip-doctor": {"dir"}, "creds": {"dir", "nsc"},
 	"nsc": {"nsc"}, "nsc-store": {"nsc"}, "nsc-keys": {"nsc"},
-	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf"}, "without": {"conf"}, "wait": {"conf"},
+	"conf": {"conf"}, "account": {"conf"}, "adopt-login": {"conf"}, "without": {"conf"}, "wait": {"conf"}, "write": {"conf"},
 }
 
 // target is where the flags say that the policy goes.
@@ -35,16 +35,24 @@ func (c *applyCmd) target(a *app) (target.Target, error) {
 	case c.Nsc != "":
 		chosen, open = "nsc", c.nscTarget
 	}
+	if err := checkTargetFlags(a, chosen); err != nil {
+		return nil, err
+	}
+	return open(a)
+}
+
+// checkTargetFlags refuses the flags of another target.
+func checkTargetFlags(a *app, chosen string) error {
 	for _, flag := range contract.SortedKeys(targetsOfFlag) {
 		switch targets := targetsOfFlag[flag]; {
 		case !a.given[flag] || slices.Contains(targets, chosen):
 		case flag == targets[0]:
-			return nil, exit.Usage(errors.New("want one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
+			return exit.Usage(errors.New("want one target"), "give one of --dir D, --nsc ACCOUNT and --conf FILE, with its value")
 		default:
-			return nil, exit.Usage(fmt.Errorf("--%s is only for --%s", flag, strings.Join(targets, " and --")), "")
+			return exit.Usage(fmt.Errorf("--%s is only for --%s", flag, strings.Join(targets, " and --")), "")
 		}
 	}
-	return open(a)
+	return nil
 }
 
 func (c *applyCmd) dirTarget(a *app) (target.Target, error) {
@@ -52,19 +60,24 @@ func (c *applyCmd) dirTarget(a *app) (target.Target, error) {
 	return space.Target{Dir: c.Dir, Fit: &fit}, nil
 }
 
+// targetRequest starts a request for these servers that writes credentials to out.
+func (f serverFlags) targetRequest(a *app, out string) (target.Request, error) {
+	servers, err := f.request("", "")
+	if err == nil && (out == "" || out == "-") {
+		err = exit.Usage(fmt.Errorf("--out, got %q, want a directory", out), "credentials are never printed")
+	}
+	env := a.env()
+	return target.Request{Out: target.Out(show.Path(kong.ExpandPath(out))), Server: f.Server, Offline: f.Offline, Options: servers.Options,
+		Timeout: servers.Timeout, Context: env.Context, Now: env.Now, Rand: env.Rand, Notes: env.Notes, Wrote: env.Wrote}, err
+}
+
 // load reads the flags and the policy, which must compile and pass its tests and its audit.
 func (c *applyCmd) load(a *app, into target.Target) (req target.Request, err error) {
-	servers, err := c.request("", "")
+	req, err = c.targetRequest(a, c.Out)
 	if err := cmp.Or(c.fitFlags.check(a), err); err != nil {
 		return req, err
 	}
-	if c.Out == "" || c.Out == "-" {
-		return req, exit.Usage(fmt.Errorf("--out, got %q, want a directory", c.Out), "credentials are never printed")
-	}
-	env := a.env()
-	req = target.Request{Returning: c.Previous, Out: target.Out(show.Path(kong.ExpandPath(c.Out))), Renew: c.Renew, Force: c.Force,
-		Server: c.Server, Servers: c.Servers, Offline: c.Offline, Creds: c.Creds, Options: servers.Options, Timeout: servers.Timeout,
-		Context: env.Context, Now: env.Now, Rand: env.Rand, Notes: env.Notes, Wrote: env.Wrote}
+	req.Returning, req.Renew, req.Force, req.Servers, req.Creds = c.Previous, c.Renew, c.Force, c.Servers, c.Creds
 	file := c.File
 	if c.Previous {
 		if file, err = c.previousFile(a, into.Home()); err != nil {

@@ -2,6 +2,7 @@ package main
 
 type calloutCmd struct {
 	// Setting it up:
+	Provision calloutProvisionCmd `cmd:"" help:"Make the account, keys and server settings that the service needs."`
 
 	// Running it:
 	Serve calloutServeCmd `cmd:"" help:"Answer the logins of servers by the rules of a logins file."`

@@ -74,7 +74,7 @@ func keptSigners(d *trust.Dir, info trust.SpaceInfo, acc *trust.Account) ([]stri
 		if err != nil {
 			return nil, err
 		}
-		if kept || slices.ContainsFunc(info.Scoped, func(s trust.ScopedKey) bool { return s.Key == key }) {
+		if kept || acc.SignsForCallout(key) || slices.ContainsFunc(info.Scoped, func(s trust.ScopedKey) bool { return s.Key == key }) {
 			out = append(out, key)
 		}
 	}

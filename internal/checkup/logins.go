@@ -34,6 +34,9 @@ func (c *Case) loginsOf(d *trust.Dir, acc *trust.Account) space.Logins {
 			return space.Logins{}
 		}
 	}
+	if acc.Account == trust.CalloutAccount && acc.Claims.HasExternalAuthorization() { // logins to any account pass through it
+		return space.LoginsOf(ct, t, "")
+	}
 	if acc.Account == "" {
 		return space.LoginsOf(ct, t, t.Accounts[0])
 	}

@@ -256,8 +256,12 @@ var table = map[string]rule{
 	"internal/apply/conf": {
 		may: []string{"compile", "internal/apply", "internal/apply/target", "internal/connect", "internal/contract", "internal/describe",
 			"internal/exit", "internal/greeting", "internal/natsconf", "internal/provision", "internal/show", "internal/source",
-			"internal/subject", "internal/trust", "internal/apply/jwtplan", jwt, nkeys, natsGo, "golang.org/x/crypto/bcrypt"},
+			"internal/subject", "internal/trust", "internal/apply/jwtplan", jwt, nkeys, natsGo, "golang.org/x/crypto/bcrypt",
+			"internal/login/setup"},
 		never: map[string]string{opa: whyNoOPA},
+	},
+	"internal/login/setup": {
+		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},
 	},
 	"internal/apply/target": {
 		may: []string{"compile", "internal/apply", "internal/contract", "internal/exit", "internal/provision", "internal/shape", "internal/show",
@@ -277,11 +281,11 @@ var table = map[string]rule{
 	"internal/apply/nsc": {
 		may: []string{"compile", "internal/apply", "internal/apply/jwtplan", "internal/apply/target", "internal/connect", "internal/contract",
 			"internal/describe", "internal/exit", "internal/issue", "internal/provision", "internal/show", "internal/source", "internal/trust",
-			jwt, nkeys, natsGo},
+			"internal/login/setup", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/space": {
-		may: []string{"internal/apply/jwtplan", "internal/issue",
+		may: []string{"internal/apply/jwtplan", "internal/issue", "internal/login/setup",
 			"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
 			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver,
@@ -365,7 +369,7 @@ var everywhere = []struct {
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
 		"internal/login/loopback", "internal/login/service",
-		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target",
+		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"internal/page", "internal/space", "internal/spacetest",

@@ -87,6 +87,9 @@ func (s *Space) catchUp() error {
 
 // inspectAccounts compares each account with the directory and, where a broker runs, with what it holds.
 func (s *Space) inspectAccounts() error {
+	if err := s.checkCalloutName(); err != nil {
+		return err
+	}
 	s.accounts = nil
 	for _, name := range s.topology.Accounts {
 		acc := accountState{name: name, spec: s.accountSpec(name), change: trust.Create, fresh: true}

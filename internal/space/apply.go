@@ -87,7 +87,7 @@ func (r *Rollout) readRecord() error {
 	}
 	s.known = rec.Contract != ""
 	s.info = trust.SpaceInfo{Contract: filepath.ToSlash(trust.PolicyFile(s.name)), Name: s.name, Topology: s.topology.Name,
-		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped}
+		Replicas: max(1, rec.Replicas), Scoped: rec.Scoped, Callout: rec.Callout}
 	if s.known {
 		was, err := rec.contract()
 		switch {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // workUnread has a change of trust work without the contract, which cannot be loaded: a file that is being edited must not stand
@@ -17,6 +18,7 @@ func (s *Space) workUnread(cause error) error {
 	if err != nil {
 		return err
 	}
+	ids = slices.DeleteFunc(ids, func(id string) bool { return s.info.Callout && id == trust.CalloutAccount })
 	c := &contract.Contract{Name: s.info.Contract, Roles: map[string]string{}}
 	slices.Sort(ids) // the space's own first, without a name: what the contract calls it is not recorded
 	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}

@@ -59,7 +59,8 @@ type Account struct {
 	JWT            string
 	Claims         *jwt.AccountClaims
 
-	state mergeState
+	state   mergeState
+	callout Callout
 }
 
 // AccountID is the name under which this package keeps one of a space's accounts: "" for the first, which is the space's own
@@ -113,6 +114,9 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	if err := d.readMerged(a); err != nil { // after the JWT, since it is written before it
 		return nil, err
 	}
+	if a.callout, err = d.Callout(space); err != nil {
+		return nil, err
+	}
 	keys := a.plainSigners()
 	if len(keys) == 0 {
 		return nil, fmt.Errorf("account %s: signing keys, got none without a scope, want one", a.Name)
@@ -130,7 +134,9 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 
 // plainSigners are the signing keys of this directory without a scope, by key order.
 func (a *Account) plainSigners() []string {
-	return slices.DeleteFunc(plainSigners(a.Claims), func(k string) bool { return a.ofOthers(position{claim: signingKeys, name: k}) })
+	return slices.DeleteFunc(plainSigners(a.Claims), func(k string) bool {
+		return a.ofOthers(position{claim: signingKeys, name: k}) || slices.Contains(a.callout.Keys(), k)
+	})
 }
 
 // ofOthers reports whether another writer put an entry into the claims.

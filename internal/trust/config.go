@@ -78,6 +78,10 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	sentinel, _, err := d.DefaultSentinel()
+	if err != nil {
+		return nil, err
+	}
 	store := cmp.Or(o.Store, d.path)
 	var b strings.Builder
 	fmt.Fprintf(&b, "server_name: %s\n", quote(o.ServerName))
@@ -88,6 +92,9 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
 	}
 	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(d.join(operatorFile)), quote(d.SystemAccount()))
+	if sentinel != "" {
+		fmt.Fprintf(&b, "default_sentinel: %s\n", quote(sentinel))
+	}
 	fmt.Fprintf(&b, "resolver: {\n  type: full\n  dir: %s\n  allow_delete: false\n  interval: \"2m\"\n}\n", quote(filepath.Join(store, "resolver")))
 	fmt.Fprintf(&b, "resolver_preload: {\n  # system\n  %s: %s\n", quote(d.SystemAccount()), quote(string(system)))
 	for _, a := range accounts {

@@ -9,6 +9,7 @@
 //	  spaces/<space>/account.jwt          the account of a space that has one
 //	  spaces/<space>/account-<name>.jwt   an account of a space that has several
 //	  spaces/<space>/account….jwt.merged  which claims of that account other programs wrote, and which of its JWTs were merged
+//	  spaces/<space>/callout.json         the public keys of its auth callout service
 //	  spaces/<space>/revoked.json         until when the revocation of a user is needed
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/log.jsonl            what the doctor said before something was written for a server; lines are only added

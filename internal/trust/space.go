@@ -27,6 +27,7 @@ type SpaceInfo struct {
 	Settings map[string]string `yaml:"settings,omitempty"` // the contract's choices
 	Replicas int               `yaml:"replicas"`           // of every stream and bucket, 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
+	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
 }
 
 func (s SpaceInfo) check() error {

@@ -46,13 +46,18 @@ func (s *site) edit(d draft) (map[string]string, error) {
 	for _, e := range d.cuts {
 		splices = append(splices, s.cut(e.span))
 	}
+	return s.spliced(splices), nil
+}
+
+// spliced returns the new texts of the files that change.
+func (s *site) spliced(splices []splice) map[string]string {
 	slices.SortStableFunc(splices, func(a, b splice) int { return cmp.Or(a.start-b.start, a.end-b.end) })
 	texts := maps.Clone(s.texts)
 	for _, x := range slices.Backward(splices) {
 		texts[x.file] = texts[x.file][:x.start] + x.text + texts[x.file][x.end:]
 	}
 	maps.DeleteFunc(texts, func(file, text string) bool { return text == s.texts[file] })
-	return texts, nil
+	return texts
 }
 
 // insert puts a new section at the top of its list. A missing list is made outside the marks, so that other policies can share it.
@@ -66,9 +71,13 @@ func (s *site) insert(p place, lines []string) (splice, error) {
 	case block != nil:
 		return splice{}, notExtensible(cmp.Or(list, block))
 	}
+	return s.atEnd(enclose("authorization {", enclose(p.key+": [", lines, "]"), "}")), nil
+}
+
+// atEnd appends lines to the main file.
+func (s *site) atEnd(lines []string) splice {
 	text := s.texts[s.path]
-	lines = enclose("authorization {", enclose(p.key+": [", lines, "]"), "}")
-	return splice{s.path, len(text), len(text), lineEnd(text) + joinLines(lines, "", lineEnd(text))}, nil
+	return splice{s.path, len(text), len(text), lineEnd(text) + joinLines(lines, "", lineEnd(text))}
 }
 
 var (

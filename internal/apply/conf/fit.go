@@ -69,7 +69,7 @@ func (r *rollout) checkLimits() error {
 // candidates are the accounts of the site that can take users of a policy.
 func (s *site) candidates() (names []string) {
 	for _, n := range s.Accounts() {
-		if name := natsconf.AccountName(n); name != s.SystemAccount() {
+		if name := natsconf.AccountName(n); name != s.SystemAccount() && (name != calloutAccount || !s.hasCalloutAccount()) {
 			names = append(names, name)
 		}
 	}
@@ -151,6 +151,9 @@ func (r *rollout) checkAccounts() error {
 			return refusal(r.site.block(account).At, "account "+account+" has no JetStream for the policy's streams and buckets",
 				"add jetstream: enabled to it")
 		}
+	}
+	if callout != nil && slices.ContainsFunc(apply.Profiles(r.Policy), (*contract.Profile).Leaf) {
+		r.warn(apply.Note, "the callout decides on every leaf node that its auth_users does not list: run callout provision after adding one")
 	}
 	if r.site.open() {
 		const what = "clients connect without a login now, and the first user locks them out"

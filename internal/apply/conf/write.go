@@ -28,6 +28,11 @@ func (r *rollout) writeChange() error {
 	if r.change == nil {
 		return nil
 	}
+	return r.withStaged(r.replace)
+}
+
+// withStaged stages all files of the change, and afterwards removes those that were not renamed.
+func (r *rollout) withStaged(then func([]staged) error) error {
 	var files []staged
 	for _, path := range r.change.order {
 		file, err := r.stage(path)
@@ -39,7 +44,7 @@ func (r *rollout) writeChange() error {
 		}
 		files = append(files, file)
 	}
-	return r.replace(files)
+	return then(files)
 }
 
 // replace writes the record, and then renames the files.
@@ -55,6 +60,15 @@ func (r *rollout) replace(files []staged) error {
 	if err := r.site.unchanged(); err != nil {
 		return errors.Join(err, restore())
 	}
+	if err := r.rename(files, restore); err != nil {
+		return err
+	}
+	r.rec.Leaving = nil
+	return r.writeRecord()
+}
+
+// rename puts staged files in place. It calls restore if not even the first one can be.
+func (r *rollout) rename(files []staged, restore func() error) error {
 	for i, file := range files {
 		if err := os.Rename(file.temporary, file.path); err != nil && i == 0 {
 			return errors.Join(notWritten(file.path, err), restore())
@@ -65,8 +79,7 @@ func (r *rollout) replace(files []staged) error {
 			return err
 		}
 	}
-	r.rec.Leaving = nil
-	return r.writeRecord()
+	return nil
 }
 
 func notWritten(path string, err error) error {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -65,8 +66,8 @@ func (r *rollout) accountOf(i trust.Issued) *account {
 	return r.find(func(a *account) bool { return a.stored.Subject == i.Account })
 }
 
-// readAccounts gives the policy's first account to the named one. The others go by their names, in any case of letters.
-func (r *rollout) readAccounts() error {
+// readTopology gives the policy's first account to the named one. The others go by their names, in any case of letters.
+func (r *rollout) readTopology() error {
 	all := r.store.accounts()
 	for n, role := range r.Topology.Accounts {
 		alike := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return !strings.EqualFold(name, role) })
@@ -83,7 +84,12 @@ func (r *rollout) readAccounts() error {
 			return err
 		}
 	}
-	if err := r.addSystemAccount(); err != nil {
+	return nil
+}
+
+func (r *rollout) readAccounts() error {
+	all := r.store.accounts()
+	if err := target.InTurn(r.readTopology, r.addSystemAccount); err != nil {
 		return err
 	}
 	for _, name := range r.rec.Accounts {
@@ -152,23 +158,31 @@ func isKeyOf(operator *jwt.OperatorClaims, key string) bool {
 	return key == operator.Subject || operator.SigningKeys.Contains(key)
 }
 
-// planAccounts makes the next version of each account. It is signed with a key that nobody trusts, so a plan needs no secret.
-func (r *rollout) planAccounts() error {
-	draft, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, r.Req.Rand)
+// draft makes the next version of an account. It is signed with a key that nobody trusts, so a plan needs no secret.
+func (r *rollout) draft(a *account) (changes []string, err error) {
+	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteOperator, r.Req.Rand)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	if a.next, err = a.part.signInto(a.stored, key, r.Req.Now(), 0); err != nil {
+		return nil, err
+	}
+	changes = edits(a.stored, a.next)
+	if a.changes = len(changes) > 0; !a.changes {
+		a.next = a.stored
+	}
+	return changes, nil
+}
+
+func (r *rollout) planAccounts() error {
 	for _, a := range r.accounts {
 		r.planRevocations(a)
 		if err := errors.Join(r.planScopes(a), r.planExports(a)); err != nil {
 			return err
 		}
-		if a.next, err = a.part.signInto(a.stored, draft, r.Req.Now(), 0); err != nil {
+		changes, err := r.draft(a)
+		if err != nil {
 			return err
-		}
-		changes := edits(a.stored, a.next)
-		if a.changes = len(changes) > 0; !a.changes {
-			a.next = a.stored
 		}
 		r.noteSetBack(a, changes)
 		r.checkLimits(a)

@@ -25,6 +25,10 @@ type part struct {
 	Scopes  []*jwt.UserScope `json:"scopes"`
 	Exports jwt.Exports      `json:"exports"`
 	Imports jwt.Imports      `json:"imports"`
+
+	// Only for the part of an auth callout.
+	plain   []string           // signing keys without a scope
+	callout *jwt.AccountClaims // in its own account: the authorization, and the limits on leaf nodes and bearer tokens
 }
 
 func (p *part) owns(name string) bool { return strings.HasPrefix(name, p.Policy+"/") }
@@ -54,6 +58,10 @@ func (p *part) outside(v version) (doc trust.Document, body map[string]any, err 
 	for user := range p.Users {
 		delete(revoked, user)
 	}
+	if limits, ok := body["limits"].(map[string]any); ok && p.callout != nil { // set alike in every version, so they never differ
+		body["authorization"] = nil
+		limits["leaf"], limits["disallow_bearer"] = p.callout.Limits.LeafNodeConn, p.callout.Limits.DisallowBearer
+	}
 	return doc, body, nil
 }
 
@@ -74,6 +82,10 @@ func (p *part) signInto(base version, key nkeys.KeyPair, now time.Time, last int
 		return version{}, err
 	}
 	extend(body, "signing_keys", p.Scopes)
+	extend(body, "signing_keys", p.plain)
+	if p.callout != nil {
+		body["authorization"] = p.callout.Authorization
+	}
 	extend(body, "exports", p.Exports)
 	extend(body, "imports", p.Imports)
 	revoked := map[string]any{}
@@ -114,7 +126,7 @@ func (p *part) same(a, b version) bool {
 	return err == nil && len(outside)+len(edits(a, b)) == 0
 }
 
-// edits lists all differences in signing keys, exports, imports and revocations, each after "- " or "+ ".
+// edits lists all differences in signing keys, exports, imports, revocations and the callout, each after "- " or "+ ".
 func edits(from, to version) (out []string) {
 	facts := []map[string]bool{factsOf(from), factsOf(to)}
 	for i, mark := range []string{"- ", "+ "} {
@@ -138,6 +150,10 @@ func factsOf(v version) map[string]bool {
 		for _, fact := range append(scopeFacts(scope.Template), "has the signing key "+key) {
 			facts[fmt.Sprintf("%s (%.8s) %s", scope.Role, key, fact)] = true
 		}
+	}
+	if v.HasExternalAuthorization() {
+		facts["callout "+compact(v.Authorization)] = true
+		facts[fmt.Sprintf("callout allows leaf nodes: %d, bearer tokens: %t", v.Limits.LeafNodeConn, !v.Limits.DisallowBearer)] = true
 	}
 	for _, e := range v.Exports {
 		facts["export "+compact(e)] = true

@@ -101,7 +101,7 @@ func (r *rollout) await(a *account) (err error) {
 }
 
 // proveInForce names in the plan the servers that enforce all accounts, and fails if there are others.
-func (r *rollout) proveInForce() error {
+func (r *rollout) proveInForce(what, command string) error {
 	s, plan := r.servers, r.Plan()
 	var lacking []string
 	for _, a := range r.accounts {
@@ -114,18 +114,17 @@ func (r *rollout) proveInForce() error {
 			plan.Warn(apply.Unmet, apply.KindPolicy, plan.Policy, "not in force on "+name)
 		}
 	}
-	const (
-		reload = "put the output of nsc generate config --mem-resolver into its configuration, reload it, and run apply again"
-		later  = "run apply again when all servers are back"
-	)
-	notInForce := fmt.Errorf("the store has the policy, but it is not in force on %s", strings.Join(lacking, ", "))
+	again := "run " + command + " again"
+	reload := "put the output of nsc generate config --mem-resolver into its configuration, reload it, and " + again
+	later := again + " when all servers are back"
+	notInForce := fmt.Errorf("the store has the %s, but it is not in force on %s", what, strings.Join(lacking, ", "))
 	switch want := max(r.Req.Servers, s.expected); {
 	case len(lacking) > 0 && errors.Is(s.pushErr, provision.ErrNobody):
 		return exit.Refused(notInForce, "only a resolver of type full or cache takes a push; with resolver: MEMORY, "+reload)
 	case len(lacking) > 0 && s.pushErr != nil:
 		return exit.Refused(fmt.Errorf("%w: %s", notInForce, s.pushErr.Error()), "see the server's log; if it has resolver: MEMORY, "+reload)
 	case len(lacking) > 0:
-		return exit.Refused(notInForce, "run apply again")
+		return exit.Refused(notInForce, again)
 	case len(s.silent) > 0:
 		return exit.Refused(fmt.Errorf("not known to be in force on %s, which could not be asked", strings.Join(s.silent, ", ")), later)
 	case len(s.names) < want:

@@ -203,7 +203,7 @@ func (r *rollout) removeSeeds() error {
 
 // Conclude implements target.Rollout.
 func (r *rollout) Conclude() error {
-	if err := r.proveInForce(); err != nil || r.stores == nil {
+	if err := r.proveInForce("policy", "apply"); err != nil || r.stores == nil {
 		return cmp.Or(err, r.storesErr)
 	}
 	if r.Plan().Applied {

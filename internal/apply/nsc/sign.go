@@ -53,12 +53,18 @@ func signersOf(operator *jwt.OperatorClaims) []string {
 	return append(slices.Clone(operator.SigningKeys), operator.Subject)
 }
 
-// signAccounts prefers the key that signed an account last, which the servers are known to trust. An unchanged account is signed again
-// if a server has another one that is not older: resolvers pass the latest on to each other.
-func (r *rollout) signAccounts() error {
+// operatorKey prefers the key that signed an account last, which the servers are known to trust. It is "" if no seed is at hand.
+func (r *rollout) operatorKey(a *account) string {
 	signers := signersOf(r.operator)
-	fallback := r.store.firstHeld(signers...)
-	if fallback == "" {
+	if slices.Contains(signers, a.stored.Issuer) {
+		signers = append([]string{a.stored.Issuer}, signers...)
+	}
+	return r.store.firstHeld(signers...)
+}
+
+// signAccounts also signs an unchanged account if a server has another one that is not older: resolvers pass the latest on.
+func (r *rollout) signAccounts() error {
+	if r.store.firstHeld(signersOf(r.operator)...) == "" {
 		return r.takeSigned()
 	}
 	for _, a := range r.accounts {
@@ -66,11 +72,7 @@ func (r *rollout) signAccounts() error {
 		if !slices.ContainsFunc(a.versions(), overtakes) {
 			continue
 		}
-		public := fallback
-		if slices.Contains(signers, a.stored.Issuer) {
-			public = r.store.firstHeld(a.stored.Issuer, fallback)
-		}
-		key, err := r.store.key(public)
+		key, err := r.store.key(r.operatorKey(a))
 		if err != nil {
 			return err
 		}

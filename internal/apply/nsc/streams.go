@@ -91,7 +91,7 @@ func (r *rollout) applyStores() error {
 	}
 	err := r.stores.Apply(r.Req.Context)
 	if err != nil {
-		return cmp.Or(r.proveInForce(), err)
+		return cmp.Or(r.proveInForce("policy", "apply"), err)
 	}
 	return nil
 }

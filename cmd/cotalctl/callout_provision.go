@@ -1,0 +1,142 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/apply/conf"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/setup"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type calloutProvisionCmd struct {
+	loginsFlags
+	Yes    bool   `short:"y" help:"Provision without asking."`
+	Out    string `default:"callout" help:"Directory for the keys of the service and the sentinel." placeholder:"DIR"`
+	Rotate bool   `help:"Replace all keys of the service, after a leak or a loss. Clients keep their sentinel."`
+	planFlags
+	nscFlags
+	Conf        string `help:"Print what to add to this nats-server configuration, which uses no JWTs." placeholder:"FILE"`
+	Account     string `help:"With --conf: the account that takes the logins, where there are several." placeholder:"NAME"`
+	Write       bool   `help:"With --conf: edit the configuration instead of printing."`
+	Creds       string `type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
+	Servers     uint16 `help:"Servers that must answer." placeholder:"N"`
+	serverFlags `set:"or_servers=; those that the store or configuration names"`
+}
+
+// Help is the example under the flags.
+func (calloutProvisionCmd) Help() string {
+	return examples("cotalctl callout provision logins.yaml --plan") + "\n\n" +
+		"Run it after apply, with the same target, and again when the rules reach another account or connection type."
+}
+
+func (c *calloutProvisionCmd) Run(a *app) error {
+	into, err := c.target(a)
+	if err != nil {
+		return err
+	}
+	req, err := c.wanted(a)
+	if err != nil {
+		return err
+	}
+	plan, err := c.attempt(a, into, req, nil)
+	if err == nil && plan.Pending() && !c.Plan && !c.Yes {
+		var unseen []string
+		if c.json() || !isTerminal(a.stdout) {
+			unseen = plan.Lines()
+		}
+		if err = askYes(a, "provision?", unseen); err == nil {
+			req.PlanOnly = false
+			plan, err = c.attempt(a, into, req, plan)
+		}
+	}
+	if plan != nil && c.json() {
+		return errors.Join(err, writeJSON(a.stdout, plan))
+	}
+	return err
+}
+
+func (c *calloutProvisionCmd) target(a *app) (setup.Target, error) {
+	switch {
+	case c.Conf != "":
+		return conf.Target{Path: show.Path(kong.ExpandPath(c.Conf)), Account: c.Account}, checkTargetFlags(a, "conf")
+	case c.Nsc != "":
+		if err := checkTargetFlags(a, "nsc"); err != nil {
+			return nil, err
+		}
+		return c.findStore()
+	}
+	return space.Target{Dir: c.Dir}, checkTargetFlags(a, "dir")
+}
+
+// wanted reads the flags and the rules.
+func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
+	if req.Request, err = c.targetRequest(a, c.Out); err != nil {
+		return req, err
+	}
+	rules, err := c.load(a)
+	if err != nil {
+		return req, err
+	}
+	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.Accounts()
+	req.PlanOnly, req.Rotate, req.Write, req.Creds, req.Servers = c.Plan || !c.Yes, c.Rotate, c.Write, c.Creds, int(c.Servers)
+	for _, rule := range rules.List {
+		if rule.Account == contract.SystemAccount {
+			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),
+				"give system users a credential: cotalctl mint "+rule.Profile.Name)
+		}
+		req.MQTT, req.Leaf = req.MQTT || rule.Profile.Bearer(), req.Leaf || rule.Profile.Leaf()
+	}
+	if len(req.Accounts) == 0 {
+		return req, exit.Refused(errors.New("the rules reach no account"), "add a rule first")
+	}
+	return req, nil
+}
+
+// attempt makes a plan and, unless the request is PlanOnly, applies it. confirmed is the plan that the user agreed to, if any.
+func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Request, confirmed *setup.Plan) (*setup.Plan, error) {
+	rollout, err := into.PlanCallout(req)
+	if err != nil {
+		return nil, err
+	}
+	defer rollout.Close()
+	plan := rollout.Plan()
+	if confirmed != nil && !slices.Equal(plan.Changes, confirmed.Changes) {
+		return plan, planChanged()
+	}
+	if confirmed == nil && !c.json() {
+		printLines(a.stdout, plan.Lines()...)
+	}
+	if plan.Pending() {
+		if req.PlanOnly {
+			return plan, nil
+		}
+		if err := rollout.Apply(); err != nil {
+			return plan, err
+		}
+		plan.Applied = true
+	}
+	if err = rollout.Conclude(); !c.json() && (err == nil || len(plan.Servers) > 0) {
+		printLines(a.stdout, plan.Outcome(c.next(plan))...)
+	}
+	return plan, err
+}
+
+// next says how a server gets the callout.
+func (c *calloutProvisionCmd) next(plan *setup.Plan) string {
+	switch {
+	case len(plan.Settings) > 0:
+		return "make these edits, then restart the server"
+	case c.Conf != "":
+		return "start or restart it; a reload is not enough"
+	case c.Nsc != "" || c.Offline:
+		return "run it again with --server URL, and without --rotate"
+	}
+	return "cotalctl broker run starts one"
+}

@@ -1,0 +1,168 @@
+package conf
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/setup"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// calloutAccount holds only the service's user.
+const calloutAccount = "CALLOUT"
+
+// calloutRollout is a run of callout provision against a configuration.
+type calloutRollout struct {
+	*rollout
+	want    setup.Request
+	result  *setup.Plan
+	secrets *setup.Secrets
+	exempt  []string        // existing logins that the server would hand to the callout
+	edits   []setup.Setting // that the files still lack
+}
+
+// PlanCallout implements setup.Target.
+func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
+	r := &calloutRollout{want: req, result: setup.NewPlan(req.Space, t.Path), rollout: &rollout{Target: t, Request: req.Request,
+		state: target.State{Home: t.Home(), Policy: req.Policy.Name}, topology: req.Topology, unlock: func() {}}}
+	r.PlanOnly = r.PlanOnly || !req.Write // nothing is written beside the configuration then, not even a lock
+	if err := target.InTurn(r.open, r.readRecord, r.checkSite, r.findExempt, r.planKeys, r.planEdits); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Plan implements setup.Rollout.
+func (r *calloutRollout) Plan() *setup.Plan { return r.result }
+
+func (s *site) callout() *natsconf.Node { return s.Root.Get("authorization", "auth_callout") }
+
+// hasCalloutAccount reports whether the site has the account as callout provision writes it.
+func (s *site) hasCalloutAccount() bool {
+	block := s.block(calloutAccount)
+	users := block.Get(usersKey).Items()
+	return len(block.Fields()) == 1 && len(users) == 1 && users[0].Get("permissions", "subscribe").Text() == setup.Requests
+}
+
+func (r *calloutRollout) checkSite() error {
+	if n := r.site.callout(); n != nil && n.Get("account").Text() != calloutAccount {
+		return refusal(n.At, "a server has one auth_callout, and this one belongs to another service", "remove it first")
+	}
+	if n := r.site.block(calloutAccount); n != nil && !r.site.hasCalloutAccount() {
+		return refusal(n.At, "account "+calloutAccount+" must hold only the user of the callout service", "rename or remove it")
+	}
+	if err := r.chooseAccounts(); err != nil {
+		return err
+	}
+	if slices.Contains(contract.Sorted(r.accounts), natsconf.GlobalAccount) {
+		return refusal(r.site.Root.At, "a callout needs named accounts: it takes over all logins to the global account, also that of apply",
+			"add accounts { APP { jetstream: enabled } } and use --account APP; streams of the global account do not move there")
+	}
+	if r.site.open() {
+		r.result.Note("clients connect without a login now, and the callout locks them out")
+	}
+	return nil
+}
+
+// findExempt lists the logins that allowed_accounts does not protect: those of the global account, and leaf nodes.
+func (r *calloutRollout) findExempt() error {
+	var ids []*natsconf.Node
+	leaves := cmp.Or(r.site.Root.Get("leafnodes", "port"), r.site.Root.Get("leafnodes", "listen")) != nil
+	for _, u := range r.site.Users() {
+		leaf := len(u.Types()) == 0 || strings.Contains(strings.Join(u.Types(), " "), "LEAFNODE")
+		if u.ID != nil && (u.Account == "" || leaves && leaf) {
+			ids = append(ids, u.ID)
+		}
+	}
+	for _, listener := range []string{"websocket", "mqtt"} {
+		auth := r.site.Root.Get(listener, "authorization")
+		if n := auth.Get("token"); n != nil {
+			return refusal(n.At, "the callout would take over the clients of this token", "give them a user and a password first")
+		}
+		ids = append(ids, auth.Get("user").Items()...)
+	}
+	if list := r.site.list(place{natsconf.GlobalAccount, usersKey}); list.Unknown() {
+		ids = append(ids, list)
+	}
+	for _, id := range ids {
+		if id.Unknown() {
+			return refusal(id.At, "auth_users must name this login, but it comes from the server's environment", "write its name in the file")
+		}
+		r.exempt = append(r.exempt, id.Text())
+	}
+	if r.exempt = slices.Compact(slices.Sorted(slices.Values(r.exempt))); len(r.exempt) > 0 {
+		r.result.Note("listed in auth_users, so that they log in as before: " + apply.Names(r.exempt))
+	}
+	return nil
+}
+
+func (r *calloutRollout) planKeys() (err error) {
+	had := r.site.callout()
+	if r.secrets, err = setup.ForConfig(r.want, r.result, calloutAccount, had != nil, r.accounts); err != nil {
+		return err
+	}
+	if had != nil && !r.want.Rotate && had.Get("issuer").Text() != r.secrets.Issuer() { // they may be the ones that leaked
+		return refusal(had.At, "auth_callout names other keys than those in "+string(r.Out),
+			"name the folder of the current keys with --out, or replace them with --rotate")
+	}
+	return nil
+}
+
+// Apply implements setup.Rollout.
+func (r *calloutRollout) Apply() error {
+	if !r.want.Write {
+		return r.secrets.Write()
+	}
+	r.edits = nil
+	return r.withStaged(func(files []staged) error {
+		if err := target.InTurn(r.site.unchanged, r.secrets.Write); err != nil {
+			return err
+		}
+		return r.rename(files, func() error { return nil })
+	})
+}
+
+// Conclude implements setup.Rollout. A server cannot reload auth_callout, so one that admits the service was started with it.
+func (r *calloutRollout) Conclude() error {
+	if r.result.Settings = append(r.result.Settings, r.edits...); len(r.edits) > 0 || r.Offline {
+		return nil
+	}
+	urls := r.named()
+	if r.Server == "" {
+		urls = strings.Fields(r.site.listener())
+	}
+	options := append([]nats.Option{r.secrets.Login(), nats.Timeout(r.Timeout), connect.Reach(r.Timeout),
+		nats.NoReconnect(), connect.Quiet()}, r.Options...)
+	var lacking []string
+	seen := map[string]bool{}
+	for _, url := range urls {
+		nc, err := connect.Interruptible(r.Context, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
+		if err == nil {
+			s := server{url: url, id: nc.ConnectedServerId(), name: nc.ConnectedServerName()}
+			if nc.Close(); !seen[s.id] {
+				r.result.Servers, seen[s.id] = append(r.result.Servers, s.String()), true
+			}
+		} else if r.Server != "" || !errors.Is(err, nats.ErrNoServers) {
+			lacking = append(lacking, fmt.Sprintf("%s (%s)", url, err))
+		}
+	}
+	if len(lacking) > 0 {
+		return exit.Refused(fmt.Errorf("%s has the callout, but it is not in force on %s", r.Path, strings.Join(lacking, ", ")),
+			"restart the server: a reload does not change auth_callout")
+	}
+	if len(seen) < r.Servers {
+		return exit.Refused(fmt.Errorf("only %d of %d servers answered", len(seen), r.Servers), "name each one with --server")
+	}
+	return nil
+}

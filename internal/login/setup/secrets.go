@@ -1,0 +1,151 @@
+package setup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+const rotateHint = "name the folder of the current keys with --out, or replace them with --rotate"
+
+// Secrets are the keys of the service as a run leaves them.
+type Secrets struct {
+	req   Request
+	plan  *Plan
+	keys  keys.Keys
+	files map[string][]byte // to be written beside the keys, by name
+	err   error             // of drawing a key
+}
+
+// open reads the keys of an earlier run, or draws new ones. account is the callout's; trusted says that the target names keys already.
+func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, error) {
+	s, path := &Secrets{req: req, plan: plan, files: map[string][]byte{}}, req.Out.Path(keys.KeysFile)
+	if err := req.Out.Check(); err != nil {
+		return nil, err
+	}
+	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+		old, err := keys.Read(path)
+		switch {
+		case err != nil:
+			return nil, exit.Failed(errors.New(err.Error()), "restore it, or remove it and run this with --rotate")
+		case old.Space != req.Space || old.Callout.Account != account:
+			return nil, exit.Refused(fmt.Errorf("%s holds the keys of another callout", path), "name another folder with --out")
+		case !req.Rotate:
+			s.keys = *old
+			return s, nil
+		}
+		trusted = true
+	}
+	switch {
+	case !trusted:
+		plan.Change("+ %s: service user, curve key, key that signs answers", path)
+	case !req.Rotate:
+		return nil, exit.Refused(fmt.Errorf("the callout of %s was provisioned, but %s is missing", req.Space, path), rotateHint)
+	default:
+		plan.Change("~ %s: all keys are replaced", path)
+		plan.Note("logins through the callout end, and new ones fail until callout serve runs with the new keys")
+	}
+	s.keys = keys.Keys{Schema: keys.Schema, Space: req.Space, UserSeed: s.draw(nkeys.PrefixByteUser), Curve: s.draw(nkeys.PrefixByteCurve),
+		Callout: keys.Signer{Account: account, Seed: s.draw(nkeys.PrefixByteAccount)}}
+	return s, s.err
+}
+
+// ForConfig plans the keys for a server without JWTs. accounts holds the configuration's name for each account of the contract.
+func ForConfig(req Request, plan *Plan, account string, trusted bool, accounts map[string]string) (*Secrets, error) {
+	s, err := open(req, plan, account, trusted)
+	if err != nil {
+		return nil, err
+	}
+	s.reach(func(name string) keys.Signer { return keys.Signer{Account: accounts[name], Seed: s.keys.Callout.Seed} })
+	return s, nil
+}
+
+// reach leaves a signer for exactly the accounts that the rules reach.
+func (s *Secrets) reach(signer func(name string) keys.Signer) {
+	next := map[string]keys.Signer{}
+	for _, name := range s.req.Accounts {
+		if next[name] = signer(name); next[name] != s.keys.Accounts[name] {
+			s.plan.Change("+ key that signs logins to account %s", name)
+		}
+	}
+	for _, name := range contract.SortedKeys(s.keys.Accounts) {
+		if !slices.Contains(s.req.Accounts, name) {
+			s.plan.Change("- key that signs logins to account %s: no rule reaches it", name)
+		}
+	}
+	if s.keys.Accounts != nil && (!maps.Equal(next, s.keys.Accounts) || s.keys.Topology != s.req.Topology.Name) {
+		s.plan.Change("~ %s: restart callout serve with it", s.req.Out.Path(keys.KeysFile))
+	}
+	s.keys.Accounts, s.keys.Topology = next, s.req.Topology.Name
+}
+
+func (s *Secrets) draw(kind nkeys.PrefixByte) string {
+	var seed []byte
+	key, err := nkeys.CreatePairWithRand(kind, s.req.Rand)
+	if err == nil {
+		seed, err = key.Seed()
+	}
+	s.err = errors.Join(s.err, err)
+	return string(seed)
+}
+
+// public returns "" for what is no seed.
+func public(seed string) string {
+	key, err := nkeys.FromSeed([]byte(seed))
+	if err != nil {
+		return ""
+	}
+	name, _ := key.PublicKey() // fails only for an invalid seed
+	return name
+}
+
+// User is the public key of the service's login.
+func (s *Secrets) User() string { return public(s.keys.UserSeed) }
+
+// Curve is the public key that requests are encrypted to.
+func (s *Secrets) Curve() string { return public(s.keys.Curve) }
+
+// Issuer is the public key that signs answers.
+func (s *Secrets) Issuer() string { return public(s.keys.Callout.Seed) }
+
+// Login makes a connection that of the service user.
+func (s *Secrets) Login() nats.Option { return s.keys.Login() }
+
+// Write stores the files. It comes before the target trusts the keys.
+func (s *Secrets) Write() error {
+	text, err := json.MarshalIndent(s.keys, "", "  ")
+	if err := errors.Join(err, s.err, os.MkdirAll(string(s.req.Out), 0o700)); err != nil {
+		return err
+	}
+	s.files[keys.KeysFile] = append(text, '\n')
+	const ignoreFile, ignored = ".gitignore", "*" + keys.KeysFile + "*\n" // also its temporary file
+	switch had, err := target.ReadFile(s.req.Out.Path(ignoreFile)); {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case !strings.Contains(string(had), ignored):
+		s.files[ignoreFile] = append([]byte(ignored), had...)
+	}
+	for _, name := range contract.SortedKeys(s.files) {
+		if err := trust.ReplaceFile(s.req.Out.Path(name), s.files[name]); err != nil {
+			return err
+		}
+		if err := s.req.Step(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
