@@ -63,6 +63,7 @@ func TestExamples(t *testing.T) {
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")
 			runBroker(t, other, strings.TrimSpace(lines[0]))
+		case "cotalctl callout check", "cotalctl callout explain": // they need a logins file; their testscripts run them
 		default:
 			for _, block := range lines {
 				paste(t, dir, block)

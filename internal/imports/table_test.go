@@ -268,6 +268,16 @@ var table = map[string]rule{
 			"internal/source", "internal/subject", "internal/trust", "matrix", flock, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/login": {
+		may:        []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint", nkeys},
+		mayNotName: pureIO,
+	},
+	"internal/login/loader": {
+		may: []string{"compile", "internal/contract", "internal/identity", "internal/login", "internal/show", "internal/source",
+			"internal/space", "matrix"},
+	},
+	"internal/login/check":   {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/explain": {may: []string{"compile", "internal/contract", "internal/identity", "internal/login"}},
 	"internal/issue": {
 		may: []string{"audit", "compile", "internal/contract", "internal/exit", "internal/mint", "internal/show", "internal/source",
 			"internal/trust", jwt, nkeys},
@@ -373,6 +383,7 @@ var everywhere = []struct {
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"internal/page", "internal/space", "internal/spacetest",
+		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},

@@ -27,9 +27,31 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 		n.Fail("issuer "+f.Name+" has no kind", "", "one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
 	if err := is.Check(); err != nil && l.report.Err() == nil { // otherwise it may only repeat an error from above
-		f.Key.Fail(err.Error(), "", "", "")
+		f.Key.Fail("issuer "+is.Name+": "+err.Error(), "", "", "")
+	}
+	for _, other := range l.rules.Issuers {
+		if what := shared(is, other); what != "" {
+			f.Key.Fail("issuers "+other.Name+" and "+is.Name+" have the same "+what, "", "", "keep one issuer, and use when: in its rules")
+		}
 	}
 	return is
+}
+
+// shared names what would make one identity belong to both issuers, or returns "".
+func shared(a, b identity.Issuer) string {
+	switch {
+	case a.URL != "" && a.URL == b.URL && a.Audience == b.Audience:
+		return "URL and audience"
+	case a.Kind == identity.Certificate && b.Kind == a.Kind && len(a.CA) > 0 && slices.Equal(a.CA, b.CA):
+		return "CA"
+	case slices.ContainsFunc(a.Bearers, func(x identity.Bearer) bool { return hasSecret(b.Bearers, x) }):
+		return "secret"
+	}
+	return ""
+}
+
+func hasSecret(list []identity.Bearer, of identity.Bearer) bool {
+	return slices.ContainsFunc(list, func(b identity.Bearer) bool { return b.SHA256 == of.SHA256 })
 }
 
 func checkName(at source.Node, what, name string) {
@@ -82,7 +104,7 @@ func bearers(n source.Node) (out []identity.Bearer) {
 			m.Get("sha256").Fail("sha256 is not a hash", "", "64 hexadecimal digits", howToHash)
 		case b.SHA256 == sha256.Sum256(nil):
 			m.Get("sha256").Fail("sha256 is the hash of an empty secret", "", "", howToHash)
-		case slices.ContainsFunc(out, func(o identity.Bearer) bool { return o.SHA256 == b.SHA256 }):
+		case hasSecret(out, b):
 			m.Get("sha256").Fail("two bearers have the same secret", "", "", "give each its own")
 		}
 		b.Claims, _ = values(m.Get("claims"))

@@ -1,0 +1,41 @@
+package main
+
+import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"os"
+	"time"
+
+	"github.com/rogpeppe/go-internal/testscript"
+
+	"github.com/cotalctl/cotalctl/internal/identity/local"
+)
+
+// identities starts an issuer and puts its URL for $ISSUER into logins.yaml. It writes tokens and certificates. $TOKEN is alice.token.
+func identities(ts *testscript.TestScript, _ bool, _ []string) {
+	sso, err := local.Start()
+	ts.Check(err)
+	ts.Defer(sso.Close)
+	now := time.Now()
+	write := func(name string, data []byte) { ts.Check(os.WriteFile(ts.MkAbs(name), data, 0o600)) }
+	for name, claims := range map[string]map[string]any{
+		"alice":    sso.Keycloak("alice", []string{"customer"}, now, time.Hour),
+		"visitor":  sso.Keycloak("bob", []string{"visitor"}, now, time.Hour),
+		"wildcard": sso.Keycloak("*", []string{"customer"}, now, time.Hour),
+		"expired":  sso.Keycloak("alice", []string{"customer"}, now.Add(-2*time.Hour), time.Hour),
+	} {
+		token, err := sso.Sign(claims)
+		ts.Check(err)
+		write(name+".token", []byte(token))
+	}
+	ts.Setenv("ISSUER", sso.URL)
+	ts.Setenv("TOKEN", ts.ReadFile("alice.token"))
+	write("logins.yaml", []byte(os.Expand(ts.ReadFile("logins.yaml"), ts.Getenv)))
+	ca, err := local.NewCA("machines", now)
+	ts.Check(err)
+	client, err := ca.Issue(x509.Certificate{Subject: pkix.Name{CommonName: "orders-1"}})
+	ts.Check(err)
+	write("ca.pem", ca.PEM)
+	write("client.pem", client.PEM)
+	write("client.key", client.KeyPEM)
+}
