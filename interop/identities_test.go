@@ -7,6 +7,7 @@ import (
 	"crypto/x509/pkix"
 	"fmt"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -77,6 +78,9 @@ func testIdentities(t *testing.T, built programs) {
 				s.requireCertificates(t)
 				s.serve(t, "--tlsca", "all-ca.pem", "--tlscert", "server.pem", "--tlskey", "server.key")
 				s.testCases(t, proof{token: monitorSecret, tls: device.good.tls}, device)
+				if s.operator {
+					s.testSentinelAsPassword(t, device)
+				}
 			})
 		})
 	}
@@ -146,4 +150,11 @@ func (s *loginSite) publishMQTT(t *testing.T, c identityCase) {
 	for _, name := range []string{"other", c.name} {
 		completed(t, sender.Publish("readings/"+name, 1, false, "21"))
 	}
+}
+
+// testSentinelAsPassword checks that the sentinel of an MQTT client is not taken for its token, which would hide its certificate.
+func (s *loginSite) testSentinelAsPassword(t *testing.T, device identityCase) {
+	sentinel := strings.Split(s.read(t, "callout/sentinel.conf"), `"`)[1]
+	device.good.token, device.bad.token = sentinel, sentinel
+	s.publishMQTT(t, device)
 }
