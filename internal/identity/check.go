@@ -16,30 +16,49 @@ func Algorithms() []string {
 	return []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
 }
 
-// Check reports what makes the issuer unusable. It contacts nothing and reads no file.
-func (i Issuer) Check() error {
+// Check reports what makes the issuer unusable, alone or after the earlier issuers of a file. It contacts nothing and reads no file.
+func (i Issuer) Check(earlier ...Issuer) error {
 	if _, err := i.roots(); err != nil {
 		return err
 	}
 	switch i.Kind {
 	case OIDC, Kubernetes:
-		return i.checkTokens()
+		return i.checkTokens(earlier)
 	case Certificate:
 		return nil
 	case Bearers:
-		for _, b := range i.Bearers {
-			if b.Name == "" || b.SHA256 == [32]byte{} || b.SHA256 == sha256.Sum256(nil) {
-				return fmt.Errorf("bearer %q needs a name and the hash of a secret that is not empty", b.Name)
-			}
-		}
-		return nil
+		return i.checkBearers(earlier)
 	}
 	return fmt.Errorf("unknown kind %q", i.Kind)
 }
 
-func (i Issuer) checkTokens() error {
+func (i Issuer) checkBearers(earlier []Issuer) error {
+	owners := map[[32]byte]string{}
+	for _, other := range earlier {
+		for _, b := range other.Bearers {
+			owners[b.SHA256] = other.Name
+		}
+	}
+	for _, b := range i.Bearers {
+		if b.Name == "" || b.SHA256 == [32]byte{} || b.SHA256 == sha256.Sum256(nil) {
+			return fmt.Errorf("bearer %q needs a name and the hash of a secret that is not empty", b.Name)
+		}
+		if owner, taken := owners[b.SHA256]; taken {
+			return fmt.Errorf("bearer %s has the same secret as a bearer of issuer %s", b.Name, owner)
+		}
+		owners[b.SHA256] = i.Name
+	}
+	return nil
+}
+
+func (i Issuer) checkTokens(earlier []Issuer) error {
 	if i.URL == "" || i.Audience == "" {
 		return errors.New("an issuer of tokens needs a URL and an audience")
+	}
+	for _, other := range earlier {
+		if other.URL == i.URL && other.Audience == i.Audience {
+			return fmt.Errorf("issuer %s has the same URL and audience", other.Name)
+		}
 	}
 	for _, name := range i.Algorithms {
 		if !slices.Contains(Algorithms(), name) {

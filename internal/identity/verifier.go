@@ -63,10 +63,11 @@ func NewVerifier(issuers []Issuer, options Options) (*Verifier, error) {
 // Reload returns a second verifier, which shares the caches of the issuers whose source of keys is unchanged. Both must be closed.
 func (v *Verifier) Reload(issuers []Issuer) (*Verifier, error) {
 	next := &Verifier{options: v.options, bearers: map[[32]byte]Identity{}}
-	for _, issuer := range issuers {
-		if err := next.add(issuer); err != nil {
+	for n, issuer := range issuers {
+		if err := issuer.Check(issuers[:n]...); err != nil {
 			return nil, fmt.Errorf("issuer %s: %w", issuer.Name, err)
 		}
+		next.add(issuer)
 	}
 	for n := range next.tokens {
 		next.tokens[n].cache = v.cacheFor(next.tokens[n].Issuer)
@@ -74,36 +75,24 @@ func (v *Verifier) Reload(issuers []Issuer) (*Verifier, error) {
 	return next, nil
 }
 
-func (v *Verifier) add(issuer Issuer) error {
-	if err := issuer.Check(); err != nil {
-		return err
-	}
+func (v *Verifier) add(issuer Issuer) {
 	switch issuer.Kind {
 	case Certificate:
-		roots, _ := issuer.roots() // checked above
+		roots, _ := issuer.roots() // Check has parsed them
 		v.authorities = append(v.authorities, authority{issuer.Name, roots})
 	case Bearers:
 		for _, b := range issuer.Bearers {
-			if other, taken := v.bearers[b.SHA256]; taken {
-				return fmt.Errorf("bearer %s has the same secret as bearer %s of issuer %s", b.Name, other.Subject, other.Issuer)
-			}
 			claims := map[string]any{}
 			maps.Copy(claims, b.Claims)
 			claims["sub"] = b.Name
 			v.bearers[b.SHA256] = Identity{Issuer: issuer.Name, Subject: b.Name, Claims: claims}
 		}
 	default:
-		for _, other := range v.tokens {
-			if other.URL == issuer.URL && other.Audience == issuer.Audience {
-				return fmt.Errorf("it has the same URL and audience as issuer %s", other.Name)
-			}
-		}
 		if len(issuer.Algorithms) == 0 {
 			issuer.Algorithms = Algorithms()
 		}
 		v.tokens = append(v.tokens, tokenIssuer{Issuer: issuer})
 	}
-	return nil
 }
 
 func (v *Verifier) cacheFor(issuer Issuer) *keyCache {

@@ -84,6 +84,12 @@ func (f filler) claim(p Path) (any, error) {
 		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
 			Hint: "have the issuer add it, or put a rule for identities without it first"}
 	}
+	// A list of one item, such as the o of a certificate, can fill a parameter that takes one value.
+	if list, _ := v.([]any); len(list) == 1 {
+		if t := f.rule.Profile.TypeOf(f.param); t != nil && t.Kind == contract.TypeScalar {
+			v = list[0]
+		}
+	}
 	return v, f.screen(p, v)
 }
 

@@ -86,3 +86,22 @@ func probe(ok func() bool) http.HandlerFunc {
 		fmt.Fprintln(w, "ok")
 	}
 }
+
+// issuerKeys reports the keys of the issuers in force. They are no part of readiness, because the other issuers still work.
+type issuerKeys struct {
+	service *Service
+	desc    *prometheus.Desc
+}
+
+func newIssuerKeys(s *Service) issuerKeys {
+	const help = "Usable keys of an issuer. At 0 its tokens are refused."
+	return issuerKeys{s, prometheus.NewDesc("cotalctl_callout_issuer_keys", help, []string{"issuer"}, nil)}
+}
+
+func (k issuerKeys) Describe(out chan<- *prometheus.Desc) { out <- k.desc }
+
+func (k issuerKeys) Collect(out chan<- prometheus.Metric) {
+	for _, status := range k.service.current.Load().verifier.Status() {
+		out <- prometheus.MustNewConstMetric(k.desc, prometheus.GaugeValue, float64(status.Keys), status.Issuer)
+	}
+}

@@ -43,6 +43,9 @@ func (s *Service) load(files []string) error {
 		return err
 	}
 	defer old.verifier.Close()
+	if old.rules != nil {
+		next.waitForKeys() // the old rules answer meanwhile
+	}
 	s.current.Store(next)
 	s.metrics.loaded.SetToCurrentTime()
 	return nil

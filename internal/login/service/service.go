@@ -50,6 +50,7 @@ func New(c Config) (*Service, error) {
 		s.log = slog.New(slog.DiscardHandler)
 	}
 	s.metrics = newMetrics(s.Ready)
+	s.metrics.registry.MustRegister(newIssuerKeys(s))
 	newIssuer := mint.NewConfigIssuer
 	if c.Keys.OperatorMode() {
 		newIssuer = mint.NewIssuer
@@ -83,15 +84,19 @@ func (s *Service) Callout() callout.Config {
 	return c
 }
 
-// keysWait bounds the wait for the issuers' keys at the start.
+// keysWait bounds the wait for the issuers' keys at the start and at a reload.
 const keysWait = 5 * time.Second
+
+func (r *ruleset) waitForKeys() {
+	ctx, cancel := context.WithTimeout(context.Background(), keysWait)
+	defer cancel()
+	r.verifier.Wait(ctx)
+}
 
 // Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not
 // refuse what the others would admit.
 func (s *Service) Start(conn *nats.Conn) error {
-	ctx, cancel := context.WithTimeout(context.Background(), keysWait)
-	defer cancel()
-	s.current.Load().verifier.Wait(ctx)
+	s.current.Load().waitForKeys()
 	running, err := callout.Start(conn, s.Callout())
 	if err == nil {
 		s.running.Store(running)
@@ -101,7 +106,11 @@ func (s *Service) Start(conn *nats.Conn) error {
 
 // Drain answers the logins that have arrived and takes no more. The caller closes the connection afterwards.
 func (s *Service) Drain() error {
-	defer func() { s.current.Load().verifier.Close() }()
+	defer func() {
+		s.reloading.Lock()
+		defer s.reloading.Unlock()
+		s.current.Load().verifier.Close()
+	}()
 	if running := s.running.Swap(nil); running != nil {
 		return running.Drain()
 	}
