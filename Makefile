@@ -62,16 +62,19 @@ installed:
 
 demo: build
 	./$(BIN) demo
+	./$(BIN) demo --login
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop: build
 	cd interop && $(GO) test ./...
 
 # Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
+# Then runs the JavaScript of docs/callout/clients.md, and its Python where nats-py is installed.
 JS := internal/clientcalls/testdata/js
 clients: $(JS)/node_modules
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
+	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 $(JS)/node_modules: $(JS)/package-lock.json
 	cd $(JS) && npm ci

@@ -63,6 +63,7 @@ func TestInterop(t *testing.T) {
 	built := build(t)
 	t.Run("stock command line", func(t *testing.T) { testStockCommandLine(t, built) })
 	t.Run("contexts", func(t *testing.T) { testContexts(t, built) })
+	t.Run("callout pages", func(t *testing.T) { testCalloutPages(t, built) })
 	t.Run("targets", func(t *testing.T) { testTargets(t, built) })
 	t.Run("space", func(t *testing.T) { testSpace(t, built) })
 	t.Run("examples", func(t *testing.T) { testExamples(t, built) })

@@ -1,0 +1,189 @@
+package interop
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/identity/local"
+)
+
+var nodeModules = flag.String("node-modules", "", "absolute path of a node_modules with nats.js; make clients sets it")
+
+const (
+	walkThroughPage = "callout.md"
+	clientsPage     = "callout/clients.md"
+	operatorSection = "Operator mode"
+)
+
+// loginShop is the shop of docs/callout.md, with a local issuer in place of Keycloak.
+type loginShop struct {
+	*terminal
+	issuer *local.Issuer
+	mode   string // heading of its section
+}
+
+// inBothModes gives test the files of the walk-through. No server runs yet.
+func inBothModes(t *testing.T, built programs, test func(*testing.T, *loginShop)) {
+	for _, mode := range []string{operatorSection, "Configuration mode"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			issuer := must(local.Start())(t)
+			t.Cleanup(issuer.Close)
+			s := &loginShop{newTerminal(t, built, "https://sso.example.com/realms/shop", issuer.URL), issuer, mode}
+			check(t, s.write("shop.yaml", string(must(os.ReadFile("../examples/shop.yaml"))(t))))
+			check(t, s.saveToken(time.Hour))
+			s.follow(t, pageSection(t, walkThroughPage, ""))
+			test(t, s)
+		})
+	}
+}
+
+func (s *loginShop) saveToken(lifetime time.Duration) error {
+	token, err := s.issuer.Sign(s.issuer.Keycloak("alice", []string{"customer"}, time.Now(), lifetime))
+	if err != nil {
+		return err
+	}
+	return s.write("token", token+"\n")
+}
+
+func (s *loginShop) walkThrough(t *testing.T) {
+	if n := s.follow(t, pageSection(t, walkThroughPage, s.mode)); n == 0 || n >= 10 {
+		t.Errorf("got %d commands, want 1 to 9", n)
+	}
+	equal(t, "commands about refusals", s.follow(t, pageSection(t, walkThroughPage, "When a login is refused")), 2)
+	s.jobs["cotalctl"].await(t, `"msg":"refused"`, 1)
+}
+
+// logIn connects one of the shop's services.
+func (s *loginShop) logIn(t *testing.T, role string) *client {
+	options := []nats.Option{nats.Token(must(s.issuer.Sign(s.issuer.Keycloak(role, []string{role}, time.Now(), time.Hour)))(t))}
+	if s.mode == operatorSection {
+		options = append(options, nats.UserCredentials(filepath.Join(s.home, "callout/sentinel.creds")))
+	}
+	return dial(t, s.address, options...)
+}
+
+func (s *loginShop) takeOrders(t *testing.T) {
+	orders := s.logIn(t, "orders")
+	must(orders.Subscribe("orders.create", func(m *nats.Msg) { _ = m.Respond(fmt.Appendf(nil, "ordered %s", m.Data)) }))(t)
+	check(t, orders.Flush())
+}
+
+// testCalloutPages runs what the two pages show, except the programs of TestScriptClients.
+func testCalloutPages(t *testing.T, built programs) {
+	t.Run("Keycloak", func(t *testing.T) {
+		inBothModes(t, built, func(t *testing.T, s *loginShop) {
+			s.walkThrough(t)
+			s.takeOrders(t)
+			equal(t, "commands", s.follow(t, pageSection(t, clientsPage, "The nats command")), 1)
+			s.enter(t, "nats --timeout 1s kv get sessions alice.cart # exit 1", "")
+			s.jobs["nats-server"].await(t, `Subscription Violation.*"_INBOX\.`, 1)
+		})
+	})
+	t.Run("static bearer", func(t *testing.T) {
+		inBothModes(t, built, func(t *testing.T, s *loginShop) {
+			s.issuer.Close()
+			s.follow(t, pageSection(t, walkThroughPage, "Without an identity provider"))
+			s.walkThrough(t)
+		})
+	})
+	t.Run("Go", func(t *testing.T) {
+		program := filepath.Join(saveSnippet(t, built, "Go"), "client")
+		if r := finish(t, exec.Command("go", "build", "-o", program, program+".go")); r.code != 0 {
+			t.Fatal(r.stderr)
+		}
+		testRenewingClient(t, built, program)
+	})
+}
+
+// TestScriptClients runs the JavaScript and Python programs of docs/callout/clients.md.
+func TestScriptClients(t *testing.T) {
+	if *nodeModules == "" {
+		t.Skip("needs -node-modules: run make clients")
+	}
+	built := build(t)
+	t.Run("JavaScript", func(t *testing.T) {
+		dir := saveSnippet(t, built, "JavaScript")
+		check(t, os.Symlink(*nodeModules, filepath.Join(dir, "node_modules")))
+		testRenewingClient(t, built, "node "+filepath.Join(dir, "client.mjs"))
+	})
+	t.Run("Python", func(t *testing.T) {
+		if _, err := exec.LookPath("python3"); err != nil {
+			t.Skip("not checked: python3 is not installed")
+		}
+		file := filepath.Join(saveSnippet(t, built, "Python"), "client.py")
+		if r := finish(t, exec.Command("python3", "-m", "py_compile", file)); r.code != 0 {
+			t.Fatal(r.stderr)
+		}
+		// The program runs with another home, so it is told where the interpreter and its packages are.
+		r := finish(t, exec.Command("python3", "-c",
+			`import nats, nkeys, shlex, sys; print(shlex.join(["env", "PYTHONPATH=" + ":".join(sys.path), sys.executable]))`))
+		if r.code != 0 {
+			t.Skip("only the syntax was checked: nats-py[nkeys] is not installed")
+		}
+		testRenewingClient(t, built, strings.TrimSpace(r.stdout)+" "+file)
+	})
+}
+
+// saveSnippet returns a folder with the program of one language.
+func saveSnippet(t *testing.T, built programs, language string) string {
+	m := newTerminal(t, built)
+	m.follow(t, pageSection(t, clientsPage, language))
+	return m.home
+}
+
+// testRenewingClient lets the token of a program expire while the service is away. After three refusals the service returns, and the
+// subscription must work again.
+func testRenewingClient(t *testing.T, built programs, command string) {
+	const lifetime, refusal = 4 * time.Second, `\[ERR\].*authentication error`
+	inBothModes(t, built, func(t *testing.T, s *loginShop) {
+		s.follow(t, pageSection(t, walkThroughPage, s.mode))
+		s.takeOrders(t)
+		billing, server, service := s.logIn(t, "billing"), s.jobs["nats-server"], s.jobs["cotalctl"]
+		keepDoing(t, func() error { return s.saveToken(lifetime) })
+		program := s.start(t, command)
+		program.await(t, "ordered socks", 1)
+		invoice := func(text string) {
+			defer keepDoing(t, func() error { return billing.Publish("billing.events.alice.invoiced", []byte(text)) })()
+			program.await(t, text, 1)
+		}
+		invoice("first invoice")
+		service.stop()
+		server.await(t, refusal, server.count(refusal)+3)
+		s.start(t, service.line).await(t, `"msg":"admitted".*web\.alice`, 1)
+		invoice("second invoice")
+	})
+}
+
+// keepDoing calls do now, and then repeatedly until stop or the end of the test.
+func keepDoing(t *testing.T, do func() error) (stop func()) {
+	check(t, do())
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for tick := time.Tick(200 * time.Millisecond); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick:
+				if err := do(); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		}
+	}()
+	stop = func() { cancel(); <-done }
+	t.Cleanup(stop)
+	return stop
+}
