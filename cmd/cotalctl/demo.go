@@ -8,6 +8,7 @@ import (
 )
 
 type demoCmd struct {
+	Login bool `help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
 	outputFlag
 }
 
@@ -21,7 +22,11 @@ func (c *demoCmd) Run(a *app) error {
 	if !c.json() {
 		text = a.stdout
 	}
-	doc, err := demo.Run(a.env(), text)
+	run := demo.Run
+	if c.Login {
+		run = demo.RunLogin
+	}
+	doc, err := run(a.env(), text)
 	if err == nil && c.json() {
 		err = writeJSON(a.stdout, doc)
 	}

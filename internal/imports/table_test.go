@@ -300,7 +300,9 @@ var table = map[string]rule{
 		mayNotName: map[string]string{"os/exec": "looking starts nothing"},
 	},
 	"cmd/cotalctl/demo": {
-		may:   []string{"compile", "internal/connect", "internal/embedded", "internal/space", "internal/trust", "wire", natsGo},
+		may: []string{"compile", "internal/connect", "internal/embedded", "internal/space", "internal/trust", "wire", natsGo,
+			"internal/apply/target", "internal/identity", "internal/identity/local", "internal/login", "internal/login/keys",
+			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker": {

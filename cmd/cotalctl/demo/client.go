@@ -72,7 +72,12 @@ func (d *demo) client(p principal) (*participant, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &participant{principal: p, inbox: "_INBOX_" + cred.PublicKey, denied: make(chan error, 64), seen: map[string]bool{}}
+	return d.dial(p, "_INBOX_"+cred.PublicKey, opts)
+}
+
+// dial connects a participant until the end of the demo.
+func (d *demo) dial(p principal, inbox string, opts []nats.Option) (c *participant, err error) {
+	c = &participant{principal: p, inbox: inbox, denied: make(chan error, 64), seen: map[string]bool{}}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		if errors.Is(err, nats.ErrPermissionViolation) {
 			select {

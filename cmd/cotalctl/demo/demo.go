@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/embedded"
@@ -33,7 +34,9 @@ type Line struct {
 }
 
 // Run plays the scenario in a directory that is removed afterwards. Each attempt is printed to text as it is made, unless text is nil.
-func Run(env *space.Env, text io.Writer) (*Document, error) {
+func Run(env *space.Env, text io.Writer) (*Document, error) { return play(env, text, (*demo).run) }
+
+func play(env *space.Env, text io.Writer, scenario func(*demo) error) (*Document, error) {
 	dir, err := os.MkdirTemp("", "cotalctl-demo-")
 	if err != nil {
 		return nil, err
@@ -41,7 +44,7 @@ func Run(env *space.Env, text io.Writer) (*Document, error) {
 	defer os.RemoveAll(dir)
 	d := &demo{env: env, dir: filepath.Join(dir, "space"), text: text, doc: Document{Schema: "cotalctl/demo/v1", Steps: []Step{}}}
 	defer d.close()
-	if err := d.run(); err != nil {
+	if err := scenario(d); err != nil {
 		return nil, err
 	}
 	d.summary()
@@ -58,11 +61,16 @@ type demo struct {
 	trust   *trust.Dir
 	broker  *embedded.Server
 	clients []*participant
+
+	cleanups []func() // run in reverse, after the clients close and before the broker stops
 }
 
 func (d *demo) close() {
 	for _, c := range d.clients {
 		c.nc.Close()
+	}
+	for _, cleanup := range slices.Backward(d.cleanups) {
+		cleanup()
 	}
 	if d.work != nil {
 		d.work.Close()
@@ -169,13 +177,17 @@ func (d *demo) provision() error {
 	return nil
 }
 
-// start runs the broker and opens the space on it.
-func (d *demo) start(req space.Request) error {
-	var err error
+func (d *demo) startBroker() (err error) {
 	if d.trust, err = trust.Open(d.dir); err != nil {
 		return err
 	}
-	if d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: trust.ServerOptions{Port: -1}}); err != nil {
+	d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: trust.ServerOptions{Port: -1}})
+	return err
+}
+
+// start runs the broker and opens the space on it.
+func (d *demo) start(req space.Request) (err error) {
+	if err := d.startBroker(); err != nil {
 		return err
 	}
 	req.Server = d.broker.ClientURL()
