@@ -24,17 +24,24 @@ type LiveUser struct {
 	IssuedAt, Expires int64 // Unix seconds; 0: not known, or none
 }
 
+// Connection is a client or leaf node as a server lists it.
+type Connection struct {
+	JWT           string   `json:"jwt"` // "" for a bearer, and after an auth callout
+	Issuer        string   `json:"issuer_key"`
+	User          string   `json:"authorized_user"`
+	Name          string   `json:"name_tag"`
+	Tags          []string `json:"tags"`
+	Subscriptions []struct {
+		Subject string `json:"subject"`
+		Queue   string `json:"qgroup"`
+	} `json:"subscriptions_list_detail"`
+}
+
 // connections is one server's answer.
 type connections struct {
 	Data *struct {
-		Total       int `json:"total"`
-		Connections []struct {
-			JWT    string   `json:"jwt"`
-			Issuer string   `json:"issuer_key"`
-			User   string   `json:"authorized_user"`
-			Name   string   `json:"name_tag"`
-			Tags   []string `json:"tags"`
-		} `json:"connections"`
+		Total       int          `json:"total"`
+		Connections []Connection `json:"connections"`
 	} `json:"data"`
 	Error *struct {
 		Description string `json:"description"`
@@ -46,40 +53,54 @@ type connections struct {
 func LiveUsers(ctx context.Context, nc *nats.Conn, account string, servers int) ([]LiveUser, error) {
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
+	all, err := Connections(ctx, nc, account, servers, false)
 	var out []LiveUser
+	for _, c := range all {
+		user := LiveUser{User: c.User, Issuer: c.Issuer, Name: c.Name, Tags: c.Tags}
+		if u, err := jwt.DecodeUserClaims(c.JWT); err == nil {
+			user = LiveUser{User: u.Subject, Issuer: u.Issuer, Name: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt, Expires: u.Expires}
+		}
+		out = append(out, user)
+	}
+	return out, err
+}
+
+// Connections lists an account's connections on so many servers. The connection's timeout applies to each page.
+func Connections(ctx context.Context, nc *nats.Conn, account string, servers int, subscriptions bool) ([]Connection, error) {
+	var out []Connection
 	for offset, more := 0, true; more; offset += pageSize {
 		more = false
-		body, err := json.Marshal(map[string]any{"auth": true, "acc": account, "limit": pageSize, "offset": offset})
+		body, err := json.Marshal(map[string]any{"auth": true, "acc": account, "limit": pageSize, "offset": offset,
+			"subscriptions_detail": subscriptions})
 		if err != nil {
 			return nil, err
 		}
 		missing := max(1, servers)
-		err = answers(ctx, nc, connectionsPing, body, func(msg *nats.Msg) (bool, error) {
-			var page connections
-			if err := json.Unmarshal(msg.Data, &page); err != nil {
-				return false, fmt.Errorf("answer: %w", err)
-			}
-			switch {
-			case page.Error != nil:
-				return false, fmt.Errorf("server refused: %s", page.Error.Description)
-			case page.Data == nil:
-				return false, errors.New("answer, got neither connections nor an error, want one")
-			}
-			for _, c := range page.Data.Connections {
-				user := LiveUser{User: c.User, Issuer: c.Issuer, Name: c.Name, Tags: c.Tags}
-				if u, err := jwt.DecodeUserClaims(c.JWT); err == nil {
-					user = LiveUser{User: u.Subject, Issuer: u.Issuer, Name: u.Name, Tags: u.Tags, IssuedAt: u.IssuedAt, Expires: u.Expires}
-				}
-				out = append(out, user)
-			}
-			n := len(page.Data.Connections)
-			more = more || n > 0 && offset+n < page.Data.Total
+		bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
+		err = answers(bounded, nc, connectionsPing, body, func(msg *nats.Msg) (bool, error) {
+			page, total, err := readConnections(msg.Data)
+			out = append(out, page...)
+			more = more || len(page) > 0 && offset+len(page) < total
 			missing--
-			return missing == 0, nil
+			return missing == 0, err
 		})
+		cancel()
 		if err != nil {
 			return nil, fmt.Errorf("connections of account %s: %w", account, err)
 		}
 	}
 	return out, nil
+}
+
+func readConnections(answer []byte) (listed []Connection, total int, err error) {
+	var page connections
+	switch err := json.Unmarshal(answer, &page); {
+	case err != nil:
+		return nil, 0, fmt.Errorf("answer: %w", err)
+	case page.Error != nil:
+		return nil, 0, fmt.Errorf("server refused: %s", page.Error.Description)
+	case page.Data == nil:
+		return nil, 0, errors.New("answer, got neither connections nor an error, want one")
+	}
+	return page.Data.Connections, page.Data.Total, nil
 }

@@ -1,0 +1,114 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/provision"
+)
+
+const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
+
+// minted reports whether the service admitted a connection. A client can claim a name, but neither tags nor an issuer.
+func (s *site) minted(c provision.Connection) bool {
+	if !slices.ContainsFunc(c.Tags, func(tag string) bool { return strings.EqualFold(tag, "space:"+s.Keys.Space) }) {
+		return false
+	}
+	if !s.Keys.OperatorMode() {
+		return true // configured users have no tags
+	}
+	// The server drops the JWT of a callout login. It hides that of a static bearer too, but shows its key.
+	return s.issuers[c.Issuer] && c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User)
+}
+
+func (s *site) checkBypass(_ context.Context, r *Result) string {
+	logins, accepted := 0, 0
+	for _, account := range s.targets() {
+		static := map[string]int{}
+		for _, c := range s.connections[account].read(r) {
+			switch names := namesOf(c); {
+			case s.minted(c):
+				logins++
+			case s.allowed(names...) || s.allowed(c.Tags...):
+				accepted++
+			default:
+				static[cmp.Or(names...)]++
+			}
+		}
+		for _, name := range contract.SortedKeys(static) {
+			r.fail("move the client to the callout and revoke its credential, or accept it with --allow NAME or --allow profile:NAME",
+				"user %q is in account %s without the callout (connections: %d)", name, s.label(account), static[name])
+		}
+	}
+	for _, set := range s.settings(r) {
+		s.exemptUsers(r, set)
+	}
+	return fmt.Sprintf("connections through the callout: %d, accepted with --allow: %d, others: 0", logins, accepted)
+}
+
+// namesOf prefers what a JWT states to what the client sent.
+func namesOf(c provision.Connection) []string {
+	if u, err := jwt.DecodeUserClaims(c.JWT); err == nil && u.Issuer == c.Issuer {
+		return []string{u.Name, u.Subject}
+	}
+	return []string{c.User}
+}
+
+// exemptUsers finds the settings that let a client in without the callout, connected or not.
+func (s *site) exemptUsers(r *Result, set settings) {
+	const hint = "remove the setting, or accept the user with --allow NAME"
+	for _, user := range set.AuthUsers {
+		if user != public(s.Keys.UserSeed) && !s.allowed(user) {
+			r.fail(hint, "%s: auth_users exempts %s, which is not the service", set.where, user)
+		}
+	}
+	if set.config == nil || len(set.AllowedAccounts) == 0 {
+		return
+	}
+	for _, path := range [][]string{{"no_auth_user"}, {"websocket", "no_auth_user"}, {"mqtt", "no_auth_user"}} {
+		n := set.config.Root.Get(path...)
+		for _, u := range set.config.Users() {
+			if n != nil && u.ID.Text() == n.Text() && u.Account != "" && !set.AllowedAccounts.Contains(u.Account) && !s.allowed(n.Text()) {
+				r.fail(hint, "%s: no_auth_user admits clients without credentials to account %s as %s", n.At, u.Account, n.Text())
+			}
+		}
+	}
+}
+
+// listeners counts the subscriptions that match the servers' requests, by queue group; "" is none.
+func (s *site) listeners(r *Result) (groups map[string]int, total int) {
+	groups = map[string]int{}
+	for _, c := range s.connections[s.Keys.Callout.Account].read(r) {
+		for _, sub := range c.Subscriptions {
+			if requestSubject.IsContainedIn(jwt.Subject(sub.Subject)) && !s.minted(c) {
+				groups[sub.Queue]++
+				total++
+			}
+		}
+	}
+	return groups, total
+}
+
+func (s *site) checkQueueGroup(_ context.Context, r *Result) string {
+	const hint = "stop the other service: each gets every request, and the first answer decides"
+	groups, total := s.listeners(r)
+	if total == 0 && r.Status == Pass {
+		return r.skip("nothing is subscribed")
+	}
+	if groups[""] > 0 {
+		r.fail(hint, "%d of %d subscriptions to %s are in no queue group", groups[""], total, requestSubject)
+	}
+	delete(groups, "")
+	names := strings.Join(contract.SortedKeys(groups), ", ")
+	if len(groups) > 1 {
+		r.fail(hint, "%d queue groups get the requests: %s", len(groups), names)
+	}
+	return fmt.Sprintf("%s is the only one (instances: %d)", names, total)
+}

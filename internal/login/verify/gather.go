@@ -1,0 +1,202 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/provision"
+)
+
+const (
+	hintSystem = "use a user of the system account that may request $SYS.REQ.SERVER.PING.*; for slow servers, raise --timeout"
+	hintConf   = "name each server's file with --conf FILE, with its environment variables set; if the file has changed, reload the server"
+	hintSetup  = "run cotalctl callout provision, or name the keys of these servers with --keys FILE"
+)
+
+// site is what the servers said.
+type site struct {
+	Request
+	servers   []server // by name
+	connected server   // the one that trial logins go to
+	absent    []Problem
+	issuers   map[string]bool // public keys that the service signs users with
+
+	configs     seen[*natsconf.Config]                // those that a server runs on
+	accounts    map[string]seen[*jwt.AccountClaims]   // operator mode: the version of each server, by public key
+	connections map[string]seen[provision.Connection] // by Signer.Account
+}
+
+type server struct {
+	id, name string
+	*doctor.Varz
+}
+
+// seen is a list with the reasons why it may be incomplete.
+type seen[T any] struct {
+	items []T
+	gaps  []Problem
+}
+
+// read returns the items and records the gaps, so that no check passes on an incomplete list.
+func (s seen[T]) read(r *Result) []T {
+	r.add(s.gaps...)
+	return s.items
+}
+
+func (s *seen[T]) gap(status Status, hint, message string) {
+	s.gaps = append(slices.Clip(s.gaps), Problem{status, message, hint})
+}
+
+func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
+	s := &site{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
+	s.issuers = map[string]bool{}
+	for _, signer := range s.Keys.Accounts {
+		s.issuers[public(signer.Seed)] = true
+	}
+	if err := s.findServers(ctx, nc); err != nil {
+		return nil, exit.Failed(fmt.Errorf("ask the servers: %w", err), hintSystem)
+	}
+	operator := len(s.connected.Operators) > 0
+	if operator != s.Keys.OperatorMode() {
+		return nil, exit.Refused(fmt.Errorf("the server runs in %s mode, but the keys are for %s mode", mode(operator), mode(!operator)),
+			hintSetup)
+	}
+	accounts := append(s.targets(), s.Keys.Callout.Account)
+	for _, account := range accounts {
+		list, err := provision.Connections(ctx, nc, account, len(s.servers), account == s.Keys.Callout.Account)
+		found := seen[provision.Connection]{list, s.absent}
+		if err != nil {
+			found.gap(Unknown, hintSystem, err.Error())
+		}
+		s.connections[account] = found
+	}
+	if operator {
+		for _, account := range append(accounts, s.connected.SystemAccount) {
+			s.accounts[account] = s.findAccount(ctx, nc, account)
+		}
+	}
+	return s, s.matchConfigs()
+}
+
+func (s *site) findServers(ctx context.Context, nc *nats.Conn) error {
+	census, err := provision.Count(ctx, nc)
+	if errors.Is(err, provision.ErrNobody) {
+		return errors.New("the user is not in the system account")
+	} else if err != nil {
+		return err
+	}
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: nc.Opts.Timeout, Now: s.Now})
+	if err != nil {
+		return err
+	}
+	for _, a := range snapshot.Varz.Answers {
+		if a.Data != nil {
+			s.servers = append(s.servers, server{a.Server.ID, a.Server.Name, a.Data})
+		}
+	}
+	slices.SortFunc(s.servers, func(a, b server) int { return cmp.Compare(a.name, b.name) })
+	i := slices.IndexFunc(s.servers, func(v server) bool { return v.id == nc.ConnectedServerId() })
+	if i < 0 {
+		return errors.New("the connected server did not answer VARZ")
+	}
+	s.connected = s.servers[i]
+	if len(s.servers) < census.Expected {
+		s.absent = []Problem{{Unknown, fmt.Sprintf("only %d of %d servers answered", len(s.servers), census.Expected),
+			"cotalctl doctor says which are missing"}}
+	}
+	return nil
+}
+
+func (s *site) findAccount(ctx context.Context, nc *nats.Conn, account string) seen[*jwt.AccountClaims] {
+	found := seen[*jwt.AccountClaims]{gaps: s.absent}
+	held, err := provision.AccountByServer(ctx, nc, account, len(s.servers))
+	if err != nil {
+		found.gap(Unknown, hintSystem, fmt.Sprintf("account %s: %v", s.label(account), err))
+		return found
+	}
+	for _, v := range s.servers {
+		token, answered := held[v.id]
+		switch claims, err := jwt.DecodeAccountClaims(token); {
+		case !answered:
+			found.gap(Unknown, hintSystem, fmt.Sprintf("server %s did not answer for account %s", v.name, s.label(account)))
+		case err != nil:
+			found.gap(Fail, hintSetup, fmt.Sprintf("server %s does not know account %s", v.name, s.label(account)))
+		default:
+			found.items = append(found.items, claims)
+		}
+	}
+	return found
+}
+
+// matchConfigs keeps the files that are in force. Any other says nothing about the servers.
+func (s *site) matchConfigs() error {
+	s.configs.gaps = s.absent
+	if len(s.Configs) == 0 {
+		s.configs.gap(Unknown, "name it with --conf FILE", "this needs the server's configuration file")
+		return nil
+	}
+	byDigest := map[string]*natsconf.Config{}
+	for _, c := range s.Configs {
+		digest, err := c.Digest()
+		if err != nil {
+			return err
+		}
+		byDigest[digest] = c
+	}
+	for _, v := range s.servers {
+		if c := byDigest[v.Digest]; c != nil {
+			s.configs.items = append(s.configs.items, c)
+		} else {
+			s.configs.gap(Unknown, hintConf, fmt.Sprintf("server %s runs on a configuration that differs from --conf", v.name))
+		}
+	}
+	return nil
+}
+
+func (s *site) checkServers(_ context.Context, r *Result) string {
+	r.add(s.absent...)
+	return fmt.Sprintf("%d answered, in %s mode", len(s.servers), mode(s.Keys.OperatorMode()))
+}
+
+// targets are the accounts that the service places logins in, sorted.
+func (s *site) targets() (accounts []string) {
+	for _, signer := range s.Keys.Accounts {
+		accounts = append(accounts, signer.Account)
+	}
+	slices.Sort(accounts)
+	return slices.Compact(accounts)
+}
+
+// label names an account for a person.
+func (s *site) label(account string) string {
+	for _, name := range contract.SortedKeys(s.Keys.Accounts) {
+		if s.Keys.OperatorMode() && s.Keys.Accounts[name].Account == account {
+			return name
+		}
+	}
+	if account == s.connected.SystemAccount {
+		return account + " (the system account)"
+	}
+	return account
+}
+
+// public returns the public key of a seed. keys.Read has checked the seeds; a bad one gives a text that equals no key.
+func public(seed string) string {
+	if pair, err := nkeys.FromSeed([]byte(seed)); err == nil {
+		if key, err := pair.PublicKey(); err == nil {
+			return key
+		}
+	}
+	return "(invalid seed)"
+}

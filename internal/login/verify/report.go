@@ -1,0 +1,115 @@
+package verify
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+// Schema names the JSON form of a Report.
+const Schema = "cotalctl/callout-verify/v1"
+
+// Status is the outcome of a check.
+type Status string
+
+// The outcomes.
+const (
+	Pass    Status = "pass"
+	Fail    Status = "fail"
+	Unknown Status = "unknown" // it could not look
+	Skipped Status = "skipped" // it does not apply, or was not asked for
+)
+
+// Report has one result for each check.
+type Report struct {
+	Schema string   `json:"schema"`
+	Mode   string   `json:"mode"`
+	Checks []Result `json:"checks"`
+}
+
+// Result is what one check found. It has either a summary or problems.
+type Result struct {
+	Check    string    `json:"check"`
+	Status   Status    `json:"status"`
+	Summary  string    `json:"summary,omitempty"`
+	Problems []Problem `json:"problems"`
+}
+
+// Problem is a finding, or something that could not be looked at.
+type Problem struct {
+	Status  Status `json:"status"`
+	Message string `json:"message"`
+	Hint    string `json:"hint"`
+}
+
+func (r *Result) fail(hint, format string, args ...any) {
+	r.add(Problem{Fail, fmt.Sprintf(format, args...), hint})
+}
+
+func (r *Result) unknown(hint, format string, args ...any) {
+	r.add(Problem{Unknown, fmt.Sprintf(format, args...), hint})
+}
+
+func (r *Result) add(problems ...Problem) {
+	for _, p := range problems {
+		p.Message = contract.Redact(p.Message)
+		if !slices.Contains(r.Problems, p) { // servers that agree give the same problem
+			r.Problems = append(r.Problems, p)
+		}
+		if r.Status != Fail {
+			r.Status = p.Status
+		}
+	}
+}
+
+func (r *Result) skip(why string) string {
+	r.Status = Skipped
+	return why
+}
+
+func (r *Report) count(status Status) (n int) {
+	for _, c := range r.Checks {
+		if c.Status == status {
+			n++
+		}
+	}
+	return n
+}
+
+// ExitCode is that of findings if a check failed, and that of a failure if one could not look.
+func (r *Report) ExitCode() int {
+	switch {
+	case r.count(Fail) > 0:
+		return exit.CodeFindings
+	case r.count(Unknown) > 0:
+		return exit.CodeFailed
+	}
+	return exit.CodeClean
+}
+
+// maxShown bounds the problems of one check in the text form.
+const maxShown = 10
+
+// Write prints the report for a person.
+func (r *Report) Write(s answer.Screen) {
+	for _, c := range r.Checks {
+		if len(c.Problems) == 0 {
+			s.Field(string(c.Status), c.Check+": "+c.Summary)
+		}
+		shown := c.Problems[:min(len(c.Problems), maxShown)]
+		for i, p := range shown {
+			s.Field(string(p.Status), c.Check+": "+p.Message)
+			if i == len(shown)-1 || shown[i+1].Hint != p.Hint {
+				s.Field("", "hint: "+p.Hint)
+			}
+		}
+		if more := len(c.Problems) - len(shown); more > 0 {
+			s.Field("", fmt.Sprintf("and %d more; -o json lists all", more))
+		}
+	}
+	s.Line(answer.Bold, fmt.Sprintf("%d passed, %d failed, %d unknown, %d skipped",
+		r.count(Pass), r.count(Fail), r.count(Unknown), r.count(Skipped)))
+}

@@ -1,0 +1,112 @@
+package verify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	invalidToken = "cotalctl-callout-verify"
+	hintLog      = "the reason is in the service's log, or else in the server's"
+
+	// The login rate is measured with so many clients, each of which logs in so often.
+	trialClients = 8
+	trialRounds  = 8
+)
+
+// login waits longer than the server does, so that the server decides.
+func (s *site) login(ctx context.Context, token string) error {
+	return s.Login(ctx, token, s.connected.AuthTimeout+time.Second)
+}
+
+// checkService tries a login. A client gets the same error for a refusal and for silence, so the time tells them apart.
+func (s *site) checkService(ctx context.Context, r *Result) string {
+	if _, total := s.listeners(r); total == 0 && r.Status == Pass {
+		r.fail("start cotalctl callout serve", "no service is subscribed to %s, so every login is refused after %s",
+			requestSubject, s.connected.AuthTimeout)
+		return ""
+	}
+	if s.lacksSentinel(r) {
+		return ""
+	}
+	began := s.Now()
+	err := s.login(ctx, cmp.Or(s.Token, invalidToken))
+	switch {
+	case err != nil && s.Now().Sub(began) >= s.connected.AuthTimeout:
+		r.fail("check that the service is not stuck and that the sentinel is valid",
+			"a trial login got no answer within %s", s.connected.AuthTimeout)
+	case err != nil && !errors.Is(err, nats.ErrAuthorization):
+		r.unknown("check --server, the TLS flags and the control line", "the trial login did not reach the service: %v", err)
+	case err != nil && s.Token != "":
+		r.fail(hintLog, "the token of --token-file was refused")
+	case err != nil:
+		return "an invalid token was refused in time; --token-file tries a valid one"
+	case s.Token == "" && !s.Certificate:
+		r.fail("check that the callout is on, and which service answers", "an invalid token was admitted")
+	}
+	return "a trial login was admitted"
+}
+
+// checkHerd assumes that all servers are reloaded together, and that all logins return at once.
+func (s *site) checkHerd(ctx context.Context, r *Result) string {
+	logins, timeout := 0, s.connected.AuthTimeout
+	for _, account := range s.targets() {
+		for _, c := range s.connections[account].read(r) {
+			if s.minted(c) {
+				logins++
+			}
+		}
+	}
+	for _, v := range s.servers {
+		timeout = min(timeout, v.AuthTimeout)
+	}
+	if logins == 0 && s.Rate == 0 && s.Token == "" {
+		return "no login is connected"
+	}
+	rate, source := s.Rate, "stated"
+	if rate == 0 {
+		if rate, source = s.measure(ctx, r), "measured"; rate == 0 {
+			return ""
+		}
+	}
+	capacity := math.Floor(rate * timeout.Seconds())
+	figures := fmt.Sprintf("%d connected; at %.1f logins/s (%s), %.0f can return within %s", logins, rate, source, capacity, timeout)
+	if float64(logins) > capacity {
+		r.fail(fmt.Sprintf("reload one server at a time, spread the clients' reconnects over %.0fs, or add capacity",
+			math.Ceil(float64(logins)/rate)), "a reload or restart can lock clients out: %s", figures)
+	}
+	return figures
+}
+
+// measure returns logins per second, or 0 after recording why it cannot.
+func (s *site) measure(ctx context.Context, r *Result) float64 {
+	if s.Token == "" {
+		r.unknown("measure it with --token-file FILE, or state it with --rate N", "logins are connected, but the login rate is not known")
+		return 0
+	}
+	if s.lacksSentinel(r) {
+		return 0
+	}
+	began := s.Now()
+	group, ctx := errgroup.WithContext(ctx)
+	for range trialClients {
+		group.Go(func() (err error) {
+			for i := 0; i < trialRounds && err == nil; i++ {
+				err = s.login(ctx, s.Token)
+			}
+			return err
+		})
+	}
+	if err := group.Wait(); err != nil {
+		r.unknown(hintLog, "the login rate could not be measured: %v", err)
+		return 0
+	}
+	return trialClients * trialRounds / max(s.Now().Sub(began), time.Millisecond).Seconds()
+}

@@ -1,0 +1,106 @@
+// Package verify checks an auth callout on live servers. It changes nothing on them.
+package verify
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// Request describes the intended setup, and how to try it.
+type Request struct {
+	Keys     *keys.Keys
+	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
+	Configs  []*natsconf.Config // of the servers; each is matched by its digest
+	Allow    []string           // users, tags and accounts that are intended exceptions
+	Skip     []string           // names of checks
+
+	Token      string  // a valid one, or ""
+	TokenBytes int     // of the longest token that must fit
+	Rate       float64 // logins per second; 0 measures it with Token
+
+	// Login connects as a client with the token and disconnects. It is called concurrently.
+	Login       func(ctx context.Context, token string, timeout time.Duration) error
+	Certificate bool // Login presents a client certificate, which may admit it whatever the token
+	Now         func() time.Time
+}
+
+type check struct {
+	name string
+	// run records problems in the result, and returns what holds if there are none.
+	run func(*site, context.Context, *Result) string
+}
+
+var checks = []check{
+	{"servers", (*site).checkServers},
+	{"keys", (*site).checkKeys},
+	{"xkey", (*site).checkXKey},
+	{"delegation", (*site).checkDelegation},
+	{"sentinel", (*site).checkSentinel},
+	{"default-sentinel", (*site).checkDefaultSentinel},
+	{"control-line", (*site).checkControlLine},
+	{"bypass", (*site).checkBypass},
+	{"queue-group", (*site).checkQueueGroup},
+	{"service", (*site).checkService},
+	{"herd", (*site).checkHerd},
+}
+
+// Names lists the checks in the order of a report.
+func Names() (names []string) {
+	for _, c := range checks {
+		names = append(names, c.name)
+	}
+	return names
+}
+
+// CheckNames refuses a name that no check has.
+func CheckNames(names []string) error {
+	for _, name := range names {
+		if !slices.Contains(Names(), name) {
+			return exit.Usage(fmt.Errorf("there is no check %q", name), "the checks are "+strings.Join(Names(), ", "))
+		}
+	}
+	return nil
+}
+
+// Run asks the servers over nc, a connection in the system account, and runs the checks. An error means that there is no report.
+func Run(ctx context.Context, nc *nats.Conn, req Request) (*Report, error) {
+	s, err := gather(ctx, nc, req)
+	if err != nil {
+		return nil, err
+	}
+	report := &Report{Schema: Schema, Mode: mode(req.Keys.OperatorMode())}
+	for _, c := range checks {
+		r := Result{Check: c.name, Status: Pass, Problems: []Problem{}}
+		if slices.Contains(req.Skip, c.name) {
+			r.Summary = r.skip("left out with --skip")
+		} else if summary := c.run(s, ctx, &r); len(r.Problems) == 0 {
+			r.Summary = summary
+		}
+		report.Checks = append(report.Checks, r)
+	}
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	return report, nil
+}
+
+func mode(operator bool) string {
+	if operator {
+		return "operator"
+	}
+	return "configuration"
+}
+
+// allowed reports whether one of the names is an intended exception.
+func (r *Request) allowed(names ...string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return name != "" && slices.Contains(r.Allow, name) })
+}
