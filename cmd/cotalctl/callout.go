@@ -6,6 +6,7 @@ type calloutCmd struct {
 	// Running it:
 
 	// Checking the servers:
+	Verify calloutVerifyCmd `cmd:"" help:"Find on live servers what breaks logins, now or later."`
 
 	// Checking the rules:
 }

@@ -16,7 +16,11 @@ import (
 
 // callout is an auth callout service. The zero value admits every client to the callout's own account.
 type callout struct {
-	user                       func(*jwt.UserClaims) // edits the user JWT
+	user                       func(*jwt.UserClaims)                 // edits the user JWT
+	serverID                   string                                // that the response names; "" for the right one
+	before, after              string                                // further responses
+	asked                      func(*jwt.AuthorizationRequestClaims) // runs before it answers
+	options                    []nats.Option                         // of its connection
 	refusal                    string
 	userSigner, responseSigner nkeys.KeyPair // nil for the account's key
 	curve                      nkeys.KeyPair // the account's xkey, nil for none
@@ -36,17 +40,26 @@ func (c callout) serve(t *testing.T, s *natstest.Server) natstest.Creds {
 		}
 	})
 	c.userSigner, c.responseSigner = cmp.Or(c.userSigner, account.Key), cmp.Or(c.responseSigner, account.Key)
-	nc := s.Connect(t, service)
+	c.listen(t, s.Connect(t, service, c.options...))
+	return account.User(t, jwt.Permissions{Pub: jwt.Permission{Deny: []string{">"}}})
+}
+
+func (c callout) listen(t *testing.T, nc *nats.Conn) {
+	t.Helper()
 	must(nc.Subscribe(server.AuthCalloutSubject, func(m *nats.Msg) {
 		data, err := c.respond(m)
-		if err = errors.Join(err, m.Respond(data)); err != nil {
+		for _, response := range []string{c.before, string(data), c.after} {
+			if response != "" {
+				err = errors.Join(err, m.Respond([]byte(response)))
+			}
+		}
+		if err != nil {
 			t.Errorf("callout: %v", err)
 		}
 	}))(t)
 	if err := nc.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	return account.User(t, jwt.Permissions{Pub: jwt.Permission{Deny: []string{">"}}})
 }
 
 func (c callout) respond(m *nats.Msg) (data []byte, err error) {
@@ -61,7 +74,10 @@ func (c callout) respond(m *nats.Msg) (data []byte, err error) {
 		return nil, err
 	}
 	user, response := jwt.NewUserClaims(request.UserNkey), jwt.NewAuthorizationResponseClaims(request.UserNkey)
-	response.Audience, response.Error = request.Server.ID, c.refusal
+	response.Audience, response.Error = cmp.Or(c.serverID, request.Server.ID), c.refusal
+	if c.asked != nil {
+		c.asked(request)
+	}
 	if c.user != nil {
 		c.user(user)
 	}

@@ -289,6 +289,11 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA},
 		mayNotName: map[string]string{"os/exec": "the broker that it may need runs in this process"},
 	},
+	"internal/login/verify": {
+		may: []string{"doctor", "internal/answer", "internal/connect", "internal/contract", "internal/exit", "internal/login/keys",
+			"internal/mint", "internal/natsconf", "internal/provision", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
+		never: map[string]string{opa: whyNoOPA},
+	},
 	"internal/checkup": {
 		may: []string{"compile", "doctor", "internal/connect", "internal/contract", "internal/exit", "internal/fixtures", "internal/mint",
 			"internal/shape", "internal/show", "internal/space", "internal/trust", "internal/apply/jwtplan", "internal/issue", jwt, natsGo},
@@ -355,7 +360,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{
-		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo",
+		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
@@ -16,16 +15,13 @@ import (
 
 const requestSubject jwt.Subject = "$SYS.REQ.USER.AUTH"
 
-// minted reports whether the service admitted a connection. A client can claim a name, but neither tags nor an issuer.
+// minted reports whether the callout admitted a connection. Such a one has an issuer, unlike a user with a password. It shows neither
+// a JWT nor a user key, unlike any other. Tags would not do: older servers drop them.
 func (s *site) minted(c provision.Connection) bool {
-	if !slices.ContainsFunc(c.Tags, func(tag string) bool { return strings.EqualFold(tag, "space:"+s.Keys.Space) }) {
+	if c.Issuer == "" || c.JWT != "" || nkeys.IsValidPublicUserKey(c.User) {
 		return false
 	}
-	if !s.Keys.OperatorMode() {
-		return true // configured users have no tags
-	}
-	// The server drops the JWT of a callout login. It hides that of a static bearer too, but shows its key.
-	return s.issuers[c.Issuer] && c.JWT == "" && !nkeys.IsValidPublicUserKey(c.User)
+	return !s.Keys.OperatorMode() || s.issuers[c.Issuer]
 }
 
 func (s *site) checkBypass(_ context.Context, r *Result) string {

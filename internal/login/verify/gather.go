@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
@@ -27,6 +28,7 @@ const (
 // site is what the servers said.
 type site struct {
 	Request
+	url       string   // of the connected server, without the system user
 	servers   []server // by name
 	connected server   // the one that trial logins go to
 	absent    []Problem
@@ -60,7 +62,7 @@ func (s *seen[T]) gap(status Status, hint, message string) {
 
 func gather(ctx context.Context, nc *nats.Conn, req Request) (*site, error) {
 	s := &site{Request: req, accounts: map[string]seen[*jwt.AccountClaims]{}, connections: map[string]seen[provision.Connection]{}}
-	s.issuers = map[string]bool{}
+	s.url, s.issuers = connect.Redacted(nc.ConnectedUrl()), map[string]bool{}
 	for _, signer := range s.Keys.Accounts {
 		s.issuers[public(signer.Seed)] = true
 	}

@@ -51,6 +51,11 @@ func texts(list *natsconf.Node) (out []string) {
 }
 
 func (s *site) checkKeys(_ context.Context, r *Result) string {
+	for _, name := range s.Accounts {
+		if _, ok := s.Keys.Accounts[name]; !ok {
+			r.fail(hintSetup, "a rule uses account %s, for which the service has no key", name)
+		}
+	}
 	for _, set := range s.settings(r) {
 		if user := public(s.Keys.UserSeed); !set.AuthUsers.Contains(user) {
 			r.fail(hintSetup, "%s: auth_users lacks the service's user %s", set.where, user)

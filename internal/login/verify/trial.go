@@ -6,14 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
 )
 
 const (
 	invalidToken = "cotalctl-callout-verify"
+	trialUser    = "cotalctlcalloutverifytrial" // for rules that read connect.user
 	hintLog      = "the reason is in the service's log, or else in the server's"
 
 	// The login rate is measured with so many clients, each of which logs in so often.
@@ -23,7 +27,14 @@ const (
 
 // login waits longer than the server does, so that the server decides.
 func (s *site) login(ctx context.Context, token string) error {
-	return s.Login(ctx, token, s.connected.AuthTimeout+time.Second)
+	wait := s.connected.AuthTimeout + time.Second
+	opts := append(slices.Clip(s.Client), nats.Name(ClientName), nats.UserInfo(trialUser, ""), nats.Token(token),
+		nats.Timeout(wait), connect.Reach(wait), nats.NoReconnect(), connect.Quiet())
+	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(s.url, opts...) })
+	if err == nil {
+		nc.Close()
+	}
+	return err
 }
 
 // checkService tries a login. A client gets the same error for a refusal and for silence, so the time tells them apart.

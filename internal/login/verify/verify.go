@@ -15,9 +15,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
+// ClientName is the name of the connections that the command makes.
+const ClientName = "cotalctl callout verify"
+
 // Request describes the intended setup, and how to try it.
 type Request struct {
 	Keys     *keys.Keys
+	Accounts []string           // that the rules place logins in, by the contract's names
 	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
 	Configs  []*natsconf.Config // of the servers; each is matched by its digest
 	Allow    []string           // users, tags and accounts that are intended exceptions
@@ -27,9 +31,8 @@ type Request struct {
 	TokenBytes int     // of the longest token that must fit
 	Rate       float64 // logins per second; 0 measures it with Token
 
-	// Login connects as a client with the token and disconnects. It is called concurrently.
-	Login       func(ctx context.Context, token string, timeout time.Duration) error
-	Certificate bool // Login presents a client certificate, which may admit it whatever the token
+	Client      []nats.Option // of trial logins: TLS and the sentinel
+	Certificate bool          // Client has a client certificate, which may admit it whatever the token
 	Now         func() time.Time
 }
 

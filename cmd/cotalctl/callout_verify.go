@@ -1,0 +1,185 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/verify"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+type calloutVerifyCmd struct {
+	loginsFlags
+	Keys       string   `type:"path" default:"callout/keys.json" help:"The service's keys. Default: callout/keys.json." placeholder:"FILE"`
+	Sentinel   string   `type:"path" help:"Credential of the clients. Default: sentinel.creds beside the keys." placeholder:"FILE"`
+	Server     string   `help:"Server URLs, which may hold a system user. Default: the directory's broker." placeholder:"URL[,URL…]"`
+	Creds      string   `type:"path" help:"System-account credential, or nkey seed. Default: the directory's." placeholder:"FILE"`
+	Conf       []string `sep:"none" help:"Configuration file of a server; repeatable." placeholder:"FILE"`
+	TokenFile  string   `help:"A valid token, to try a login and measure the login rate; - is standard input." placeholder:"FILE"`
+	TokenBytes int      `default:"2048" help:"Longest token that must fit. Default: 2048." placeholder:"N"`
+	Rate       float64  `help:"Logins per second that the site takes, instead of measuring it." placeholder:"N"`
+	Allow      []string `sep:"none" help:"User, profile:NAME or account that is an intended exception; repeatable." placeholder:"NAME"`
+	Skip       []string `help:"Checks to leave out." placeholder:"CHECK"`
+	timeoutFlag
+	tlsFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (calloutVerifyCmd) Help() string {
+	return examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not look."
+}
+
+func (c *calloutVerifyCmd) Run(a *app) error {
+	if c.TokenBytes < 0 || a.given["rate"] && !(c.Rate > 0) || math.IsInf(c.Rate, 0) {
+		return exit.Usage(errors.New("--rate must be above 0, and --token-bytes at least 0"), "for example: --rate 500 --token-bytes 4096")
+	}
+	if err := verify.CheckNames(c.Skip); err != nil {
+		return err
+	}
+	rules, err := c.load(a)
+	if err != nil {
+		return err
+	}
+	req := verify.Request{Accounts: rules.Accounts(), Allow: c.Allow, Skip: c.Skip, TokenBytes: c.TokenBytes, Rate: c.Rate,
+		Certificate: c.TLSCert != "", Now: a.now}
+	if err := c.read(a, &req); err != nil {
+		return err
+	}
+	if req.Keys.Space != rules.Space {
+		return exit.Refused(fmt.Errorf("%s is for space %s, but the rules are for %s", show.Path(c.Keys), req.Keys.Space, rules.Space),
+			"name the keys of this space with --keys FILE")
+	}
+	nc, err := c.connect(a, rules.Contract, req.Keys)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	report, err := verify.Run(a.ctx, nc, req)
+	if err != nil {
+		return err
+	}
+	if !c.json() {
+		report.Write(a.screen())
+	} else if err := writeJSON(a.stdout, report); err != nil {
+		return err
+	}
+	return exitWith(report.ExitCode())
+}
+
+// read fills in what comes from files.
+func (c *calloutVerifyCmd) read(a *app, req *verify.Request) (err error) {
+	if req.Keys, err = keys.Read(c.Keys); err != nil {
+		return err
+	}
+	if req.Client, err = c.tlsFlags.options(); err != nil {
+		return err
+	}
+	for _, path := range c.Conf {
+		data, err := natsconf.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		config, err := natsconf.Load(natsconf.Options{Read: natsconf.ReadFile, Env: os.LookupEnv}, path, data)
+		if err != nil {
+			return err
+		}
+		req.Configs = append(req.Configs, config)
+	}
+	if c.TokenFile != "" {
+		const maxToken = 1 << 20
+		data, err := a.files.Text(c.TokenFile, maxToken)
+		if err != nil {
+			return err
+		}
+		if req.Token = strings.TrimSpace(string(data)); req.Token == "" {
+			return exit.Failed(fmt.Errorf("%s is empty", show.Path(c.TokenFile)), "write a token into it that a rule admits")
+		}
+	}
+	if !req.Keys.OperatorMode() {
+		return nil
+	}
+	return c.readSentinel(req)
+}
+
+func (c *calloutVerifyCmd) readSentinel(req *verify.Request) error {
+	path := cmp.Or(c.Sentinel, filepath.Join(filepath.Dir(c.Keys), keys.SentinelFile))
+	data, err := source.ReadFile(path)
+	if c.Sentinel == "" && errors.Is(err, fs.ErrNotExist) {
+		return nil // the checks that need it say so
+	} else if err != nil {
+		return err
+	}
+	parsed, err := mint.ReadCreds(data)
+	if err != nil {
+		return fmt.Errorf("%s: %w", show.Path(path), err)
+	}
+	req.Sentinel, req.Client = parsed.JWT, append(req.Client, nats.UserCredentialBytes(data))
+	return nil
+}
+
+// connect logs in to the system account. It finds the credential and the server as the doctor does.
+func (c *calloutVerifyCmd) connect(a *app, ct *contract.Contract, k *keys.Keys) (*nats.Conn, error) {
+	d := doctorCmd{Server: c.Server, Creds: c.Creds, timeoutFlag: c.timeoutFlag, dirFlag: dirFlag{c.Dir}}
+	user, err := c.systemUser(&d, ct, k)
+	if err != nil {
+		return nil, err
+	}
+	url, err := d.url(a)
+	if err != nil {
+		return nil, err
+	}
+	opts, err := c.tlsFlags.options()
+	if err != nil {
+		return nil, err
+	}
+	opts = slices.Concat(opts, user, d.patience(url), []nats.Option{nats.Name(verify.ClientName), connect.Quiet()})
+	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(url, opts...) })
+	if err == nil {
+		return nc, nil
+	}
+	what := "server " + connect.Redacted(url)
+	if !k.OperatorMode() && (errors.Is(err, nats.ErrAuthorization) || errors.Is(err, os.ErrDeadlineExceeded)) {
+		return nil, exit.Failed(fmt.Errorf("%s did not admit the system user: %w", what, err),
+			"if its credentials are right, the system account is delegated: set allowed_accounts: ["+k.Callout.Account+"] in auth_callout")
+	}
+	return nil, connect.Explained(what, err)
+}
+
+func (c *calloutVerifyCmd) systemUser(d *doctorCmd, ct *contract.Contract, k *keys.Keys) ([]nats.Option, error) {
+	switch {
+	case c.Creds == "" && strings.Contains(c.Server, "@"):
+		return nil, nil
+	case k.OperatorMode():
+		path, err := d.credential(ct)
+		if err != nil {
+			return nil, exit.Failed(err, "name one with --creds FILE, or the space directory with --dir D")
+		}
+		user, _, err := connect.File(path)
+		return user, err
+	case c.Creds == "" || c.Server == "":
+		return nil, exit.Usage(errors.New("configuration mode needs a server and a user of its system account"),
+			"give --server nats://USER:PASSWORD@HOST, or --server URL and an nkey seed with --creds FILE")
+	}
+	user, err := nats.NkeyOptionFromSeed(c.Creds)
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(c.Creds), err), "name a file with the nkey seed of a system user")
+	}
+	return []nats.Option{user}, nil
+}

@@ -1,0 +1,57 @@
+package natstest
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+)
+
+// Log collects text that other goroutines write.
+type Log struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+// Write is that of io.Writer.
+func (l *Log) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(p)
+}
+
+// String returns what has been written.
+func (l *Log) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
+// Await returns when the log contains a text.
+func (l *Log) Await(t testing.TB, want string) {
+	t.Helper()
+	Await(t, func() string {
+		if got := l.String(); !strings.Contains(got, want) {
+			return fmt.Sprintf("%q in the log:\n%s", want, got)
+		}
+		return ""
+	})
+}
+
+// Warnings returns the warnings and errors that a server logs from now on.
+func Warnings(s *server.Server) *Log {
+	l := new(Log)
+	s.SetLogger(warnings{l}, false, false)
+	return l
+}
+
+type warnings struct{ to *Log }
+
+func (w warnings) Warnf(format string, v ...any)  { fmt.Fprintf(w.to, format+"\n", v...) }
+func (w warnings) Errorf(format string, v ...any) { w.Warnf(format, v...) }
+func (w warnings) Fatalf(format string, v ...any) { w.Warnf(format, v...) }
+func (warnings) Noticef(string, ...any)           {}
+func (warnings) Debugf(string, ...any)            {}
+func (warnings) Tracef(string, ...any)            {}
