@@ -46,27 +46,23 @@ func (calloutVerifyCmd) Help() string {
 	return examples("cotalctl callout verify logins.yaml") + "\n\nExit 0 no problem, 3 a check failed, 1 a check could not look."
 }
 
-func (c *calloutVerifyCmd) Run(a *app) error {
+func (c *calloutVerifyCmd) Run(a *app) (err error) {
 	if c.TokenBytes < 0 || a.given["rate"] && !(c.Rate > 0) || math.IsInf(c.Rate, 0) {
 		return exit.Usage(errors.New("--rate must be above 0, and --token-bytes at least 0"), "for example: --rate 500 --token-bytes 4096")
 	}
 	if err := verify.CheckNames(c.Skip); err != nil {
 		return err
 	}
-	rules, err := c.load(a)
-	if err != nil {
-		return err
-	}
-	req := verify.Request{Accounts: rules.Accounts(), Allow: c.Allow, Skip: c.Skip, TokenBytes: c.TokenBytes, Rate: c.Rate,
+	req := verify.Request{Allow: c.Allow, Skip: c.Skip, TokenBytes: c.TokenBytes, Rate: c.Rate,
 		Certificate: c.TLSCert != "", Now: a.now}
 	if err := c.read(a, &req); err != nil {
 		return err
 	}
-	if req.Keys.Space != rules.Space {
-		return exit.Refused(fmt.Errorf("%s is for space %s, but the rules are for %s", show.Path(c.Keys), req.Keys.Space, rules.Space),
-			"name the keys of this space with --keys FILE")
+	c.Topology = cmp.Or(c.Topology, req.Keys.Topology)
+	if req.Rules, err = c.load(a); err != nil {
+		return err
 	}
-	nc, err := c.connect(a, rules.Contract, req.Keys)
+	nc, err := c.connect(a, req.Rules.Contract, req.Keys)
 	if err != nil {
 		return err
 	}

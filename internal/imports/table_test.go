@@ -291,7 +291,7 @@ var table = map[string]rule{
 	},
 	"internal/login/verify": {
 		may: []string{"doctor", "internal/answer", "internal/connect", "internal/contract", "internal/exit", "internal/login/keys",
-			"internal/mint", "internal/natsconf", "internal/provision", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
+			"internal/login", "internal/mint", "internal/natsconf", "internal/provision", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/checkup": {

@@ -51,7 +51,10 @@ func texts(list *natsconf.Node) (out []string) {
 }
 
 func (s *site) checkKeys(_ context.Context, r *Result) string {
-	for _, name := range s.Accounts {
+	if s.Keys.Space != s.Rules.Space {
+		r.fail(hintSetup, "the keys are for space %s, but the rules are for %s", s.Keys.Space, s.Rules.Space)
+	}
+	for _, name := range s.Rules.Accounts() {
 		if _, ok := s.Keys.Accounts[name]; !ok {
 			r.fail(hintSetup, "a rule uses account %s, for which the service has no key", name)
 		}

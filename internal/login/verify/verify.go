@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
@@ -21,7 +22,7 @@ const ClientName = "cotalctl callout verify"
 // Request describes the intended setup, and how to try it.
 type Request struct {
 	Keys     *keys.Keys
-	Accounts []string           // that the rules place logins in, by the contract's names
+	Rules    *login.Rules
 	Sentinel string             // the JWT that clients connect with in operator mode; "" if it is not known
 	Configs  []*natsconf.Config // of the servers; each is matched by its digest
 	Allow    []string           // users, tags and accounts that are intended exceptions
