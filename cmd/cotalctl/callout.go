@@ -11,4 +11,6 @@ type calloutCmd struct {
 	Verify calloutVerifyCmd `cmd:"" help:"Find on live servers what breaks logins, now or later."`
 
 	// Checking the rules:
+	Explain calloutExplainCmd `cmd:"" help:"Show what a token or certificate would get, or why it is refused."`
+	Check   calloutCheckCmd   `cmd:"" help:"Audit and size every rule over generated tokens."`
 }
