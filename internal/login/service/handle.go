@@ -59,7 +59,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 func presented(request *jwt.AuthorizationRequest) identity.Presented {
 	options := &request.ConnectOptions
 	p := identity.Presented{Token: options.Token}
-	if p.Token == "" && !sentinelAsPassword(options) {
+	if p.Token == "" && options.Password != options.JWT { // an MQTT client may send the sentinel as its password
 		p.Token = options.Password
 	}
 	if request.TLS != nil {
@@ -68,14 +68,4 @@ func presented(request *jwt.AuthorizationRequest) identity.Presented {
 		}
 	}
 	return p
-}
-
-// sentinelAsPassword reports whether the password is a NATS user JWT. An MQTT client may send the sentinel that way, and the server
-// then leaves the field JWT empty.
-func sentinelAsPassword(options *jwt.ConnectOptions) bool {
-	if options.JWT != "" {
-		return options.Password == options.JWT
-	}
-	_, err := jwt.DecodeUserClaims(options.Password)
-	return err == nil
 }
