@@ -89,7 +89,9 @@ func (r *run) user(u *inventory.User) {
 	h := holder.New(r.Contract, u)
 	mask, class := h.Mask(u)
 	v := r.verdicts[class]
-	if v == nil {
+	if h.Callout { // its verdict does not hold for others with the same permissions
+		v = r.judge(mask.Apply(h))
+	} else if v == nil {
 		if len(r.verdicts) >= maxVerdicts {
 			clear(r.verdicts)
 		}

@@ -33,7 +33,8 @@ type calloutProvisionCmd struct {
 // Help is the example under the flags.
 func (calloutProvisionCmd) Help() string {
 	return examples("cotalctl callout provision logins.yaml --plan") + "\n\n" +
-		"Run it after apply, with the same target, and again when the rules reach another account or connection type."
+		"Run it after apply, with the same target, and again when the rules reach another account or connection type. " +
+		"See cotalctl explain callout/provision."
 }
 
 func (c *calloutProvisionCmd) Run(a *app) error {

@@ -28,7 +28,7 @@ var loginChecks = []*Check{{
 	Under: AllowAll, User: ofJWT(neverExpires),
 	Why:    "A JWT without `exp`, and every leaked copy of it, is valid until the user is revoked or the signing key is removed.",
 	Fix:    "issue it with an expiry; under a contract only a profile of lifetime none may lack one",
-	Limits: "Any expiry passes. A032 judges the length of the lifetime.",
+	Limits: "Any expiry passes. A032 judges the length of the lifetime. The deny-all sentinel of a callout passes if its account is given.",
 }, {
 	Code: "A009", Severity: Error, Title: "the credential was issued in the future", Cite: fact("revocation"), User: ofJWT(issuedInFuture),
 	Why:    "A revocation covers the JWTs that were issued up to its time. A JWT whose `iat` is in the future survives a revocation made now.",
@@ -90,7 +90,7 @@ var clientTypes = []string{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsock
 
 // connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges: then its profile must declare the type.
 func connectionTypes(ctx *Context, u *inventory.User) []Hit {
-	if u.May == nil || u.May.Unknown || ctx.Contract == nil && !u.Admits(clientTypes...) {
+	if u.May == nil || u.May.Unknown || u.IsSentinel() || ctx.Contract == nil && !u.Admits(clientTypes...) {
 		return nil
 	}
 	where := ""
@@ -111,6 +111,9 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 }
 
 func neverExpires(ctx *Context, u *inventory.User) []Hit {
+	if u.IsSentinel() { // its expiry would end every login that was made through it
+		return nil
+	}
 	p := ctx.Contract.ProfileOf(u)
 	return when(u.JWT.Expires == 0 && (p == nil || p.Lifetime.Class != contract.LifetimeNone), Hit{Says: "never expires", Was: "the JWT has no exp"})
 }

@@ -45,6 +45,9 @@ func systemGrants(s *Set) (hits []Hit) {
 		doubt = "; no given file makes it a system user"
 	}
 	for _, g := range those(s.server, func(g subject.Grant) bool { return subject.Overlaps(g.Pattern, "$SYS.>") }) {
+		if s.Callout && (g.Dir == subject.Sub && g.Pattern == "$SYS.REQ.USER.AUTH" || g.Dir == subject.Pub && g.Pattern == "$SYS._INBOX.>") {
+			continue
+		}
 		if g.Dir == subject.Sub {
 			hits = append(hits, s.reaching([]subject.Grant{g}, target{g.Dir, "$SYS.>", "hears subjects of the servers" + doubt})...)
 		} else if witness, ok := s.Reaches(g, "$SYS.REQ.>", "$SYS.REQ.USER.INFO"); ok {

@@ -38,7 +38,8 @@ const (
 // Holder is a permission set with what is known of who holds it. It has no name and no place: many users can be the same holder.
 type Holder struct {
 	inventory.Powers
-	Source Source
+	Source  Source
+	Callout bool // it is the service of an auth callout
 
 	Contract    *Contract         // nil without one
 	Profile     *contract.Profile // nil where none is known: the holder is then untrusted
@@ -84,7 +85,7 @@ func (c *Contract) NameOf(u *inventory.User) string {
 
 // New sees a user by a contract, which may be nil.
 func New(c *Contract, u *inventory.User) *Holder {
-	h := &Holder{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u)}
+	h := &Holder{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
 	if u.JWT != nil {
 		h.Source = JWT
 	}

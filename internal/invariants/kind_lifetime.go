@@ -20,7 +20,7 @@ var lifetime = &Kind{
 }
 
 func livesTooLong(j *run, r *Rule, u *inventory.User) string {
-	if u.JWT == nil {
+	if u.JWT == nil || u.IsSentinel() {
 		return ""
 	}
 	forever, lives := u.JWT.Expires == 0, u.JWT.Expires-u.JWT.IssuedAt

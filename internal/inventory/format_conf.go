@@ -78,7 +78,8 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 			known, foreign = known || ok, foreign || !ok && !n.Used
 			telling, uncommon = telling || natsKey.MatchString(n.Name), uncommon || ok && !commonKey.MatchString(n.Name)
 		}
-		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign
+		fragment := len(c.Root.Fields()) == 1 && c.Root.Get("default_sentinel") != nil // as callout provision writes it
+		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign && !fragment
 	}
 	switch {
 	case !ours && expected && gluedKey(c) != nil:

@@ -1,0 +1,30 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/natsconf"
+)
+
+// AnswersCallout reports whether the given files make the user the service of an auth callout.
+func (u *User) AnswersCallout() bool {
+	if u.JWT != nil {
+		return u.inCalloutAccount() && u.Account.JWT.Authorization.AuthUsers.Contains(u.JWT.Subject)
+	}
+	if u.Server == nil {
+		return false
+	}
+	block := u.Server.Conf.Root.Get("authorization", "auth_callout")
+	return u.Login.Account == cmp.Or(block.Get("account").Text(), natsconf.GlobalAccount) &&
+		slices.ContainsFunc(block.Get("auth_users").Items(), func(n *natsconf.Node) bool { return n.Text() == u.Label })
+}
+
+// IsSentinel reports whether the user's JWT denies everything and only leads to an auth callout.
+func (u *User) IsSentinel() bool {
+	return u.JWT != nil && u.inCalloutAccount() && !u.AnswersCallout() && u.JWT.Pub.Deny.Contains(">") && u.JWT.Sub.Deny.Contains(">")
+}
+
+func (u *User) inCalloutAccount() bool {
+	return u.Account != nil && u.Account.JWT != nil && u.Account.JWT.HasExternalAuthorization()
+}
