@@ -84,6 +84,12 @@ func (f filler) claim(p Path) (any, error) {
 		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
 			Hint: "have the issuer add it, or put a rule for identities without it first"}
 	}
+	// A list of one item, such as the o of a certificate, can fill a parameter that takes one value.
+	if list, _ := v.([]any); len(list) == 1 {
+		if t := f.rule.Profile.TypeOf(f.param); t != nil && t.Kind == contract.TypeScalar {
+			v = list[0]
+		}
+	}
 	return v, f.screen(p, v)
 }
 
@@ -108,17 +114,14 @@ func (f filler) join(t Template) (string, error) {
 	return out, nil
 }
 
-// MaxTextBytes bounds a text in a claim that fills a parameter, because some grammars have no bound.
-const MaxTextBytes = 128
-
 // screen refuses what a grammar may admit from an operator, but not from a claim.
 func (f filler) screen(p Path, v any) error {
 	var items []any
 	switch v := v.(type) {
 	case bool:
 	case string:
-		if len(v) > MaxTextBytes {
-			return p.wrong(v, fmt.Sprintf("at most %d bytes", MaxTextBytes))
+		if len(v) > f.rule.MaxBytes {
+			return p.wrong(v, fmt.Sprintf("at most %d bytes (max_bytes)", f.rule.MaxBytes))
 		}
 		if strings.ContainsAny(v, "*>") && !slices.Contains(f.rule.Wildcards, f.param) {
 			problem := p.wrong(v, "no wildcard")
