@@ -57,7 +57,7 @@ func TestClientTypesOfACallout(t *testing.T) {
 	r, service = listening(t, "mqtt")
 	equal(t, "MQTT with default_sentinel", true, r.mqtt(token))
 	equal(t, "MQTT with the sentinel as password, and so no token", false, r.mqtt(r.Sentinel))
-	service.refused("no_credentials")
+	service.refused("no_identity")
 	r.leaf()
 	service.refused("connection_type")
 	equal(t, "leaf nodes outside the profile", 0, r.server.NumLeafNodes())

@@ -123,7 +123,7 @@ func TestExpiredLoginAsksForAToken(t *testing.T) {
 	r.logins = strings.Replace(r.logins, "1h", "2s", 1)
 	service := r.start().serve()
 	var asked atomic.Int32
-	nc := r.connect(r.client("", nats.TokenHandler(func() string { asked.Add(1); return token }))...)
+	nc := r.connect(append(r.client(""), nats.TokenHandler(func() string { asked.Add(1); return token }))...)
 	r.await("a second login", func() bool { return service.admitted() >= 2 && asked.Load() >= 2 && nc.IsConnected() })
 }
 
