@@ -53,6 +53,7 @@ func TestScripts(t *testing.T) {
 			"oldserver": oldServer, "holdlock": holdLock, "snapshot": snapshot, "stockserver": stockServerOn, "killstock": killStock, "edit": edit,
 			"nscstore":    nscStore,
 			"certificate": certificate,
+			"configured":  configuredServer,
 			"encode":      encode,
 		},
 		Condition: func(name string) (bool, error) {

@@ -3,6 +3,7 @@ package verify_test
 // These tests show, with the real service, the behaviour of the server that the checks rely on. See docs/broker-facts.md#auth-callout.
 
 import (
+	"context"
 	"fmt"
 	"sort"
 	"strings"
@@ -205,4 +206,28 @@ func TestSystemAccountIsDelegatedByDefault(t *testing.T) {
 	_, err := r.dial(r.server.ClientURL(), r.system)
 	equal(t, "without allowed_accounts", violation, fmt.Sprint(err))
 	service.refused("unknown_bearer")
+}
+
+// TestHerdAfterAReload limits the service to 4 logins a second, so that 16 clients are a herd.
+func TestHerdAfterAReload(t *testing.T) {
+	r := slowRig(t).start()
+	service := r.serve()
+	for range 16 {
+		r.connect(r.client(token)...)
+	}
+	r.Rate = 4
+	fixture{want: "herd"}.compare(t, must(verify.Run(t.Context(), r.connect(r.system), r.Request)))
+
+	config, turn := service.Callout(), time.Tick(time.Second/4)
+	decide := config.Handler
+	config.Workers, config.Timeout = 1, 750*time.Millisecond
+	config.Handler = func(ctx context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
+		<-turn
+		return decide(ctx, request)
+	}
+	check(service.Drain())
+	defer must(callout.Start(r.connect(r.Keys.Login()), config)).Drain()
+	check(r.server.Reload())
+	r.await("some to return", func() bool { return service.admitted() > 16 })
+	service.log.Await(t, `"reason":"`+callout.ReasonOverloaded+`"`)
 }
