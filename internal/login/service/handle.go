@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -58,9 +59,9 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 // presented takes only the chains that the server verified: a certificate alone proves nothing.
 func presented(request *jwt.AuthorizationRequest) identity.Presented {
 	options := &request.ConnectOptions
-	p := identity.Presented{Token: options.Token}
-	if p.Token == "" && options.Password != options.JWT { // an MQTT client may send the sentinel as its password
-		p.Token = options.Password
+	p := identity.Presented{Token: cmp.Or(options.Token, options.Password)}
+	if p.Token == options.JWT { // an MQTT client may send the sentinel as its password, which the server copies into both fields
+		p.Token = ""
 	}
 	if request.TLS != nil {
 		for _, chain := range request.TLS.VerifiedChains {
