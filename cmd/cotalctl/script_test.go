@@ -54,6 +54,7 @@ func TestScripts(t *testing.T) {
 			"nscstore":    nscStore,
 			"certificate": certificate,
 			"identities":  identities,
+			"configured":  configuredServer,
 			"encode":      encode,
 		},
 		Condition: func(name string) (bool, error) {
