@@ -156,6 +156,16 @@ func TestRulesOfAnotherIssuerDoNotMatch(t *testing.T) {
 	}
 }
 
+func TestOneNameOfACertificateFillsAParameter(t *testing.T) {
+	rules := load(shop(), shopRules)
+	rules.List[0].Kind = identity.Certificate
+	for names, want := range map[string]string{`["a"]`: "writer.a", `["a", "b"]`: login.BadClaim, `["*"]`: login.BadClaim} {
+		if got := outcome(rules.Decide(who(writer+`, "name": `+names), login.Connection{}, now)); got != want {
+			t.Errorf("%s: got %s, want %s", names, got, want)
+		}
+	}
+}
+
 func TestInvariantsJudgeEveryLogin(t *testing.T) {
 	c := *shop()
 	c.Invariants = []*contract.Invariant{{Code: "X1", Kind: "never", Severity: "error", Direction: contract.DirPublish,

@@ -31,6 +31,7 @@ type Rule struct {
 	ID        string
 	Pos       contract.Pos
 	Issuer    string
+	Kind      identity.Kind // of the issuer
 	When      []Condition
 	Profile   *contract.Profile
 	Account   string

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
 )
 
 // Template is a value with claims in it. Texts[i] stands before Claims[i], and the last text ends it.
@@ -84,8 +85,8 @@ func (f filler) claim(p Path) (any, error) {
 		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
 			Hint: "have the issuer add it, or put a rule for identities without it first"}
 	}
-	// A list of one item, such as the o of a certificate, can fill a parameter that takes one value.
-	if list, _ := v.([]any); len(list) == 1 {
+	// A certificate's o, ou and dns are always lists. With one item, they can fill a parameter that takes one value.
+	if list, _ := v.([]any); len(list) == 1 && f.rule.Kind == identity.Certificate {
 		if t := f.rule.Profile.TypeOf(f.param); t != nil && t.Kind == contract.TypeScalar {
 			v = list[0]
 		}

@@ -144,7 +144,7 @@ func (c *checker) settings(rule *login.Rule) {
 	if rule.Lifetime > rule.Longest() {
 		warn("lifetime", fmt.Sprintf("the profile cuts the lifetime of %s to %s", rule.Lifetime, rule.Longest()), "lower the rule's lifetime")
 	}
-	if _, static := c.bearers(rule); static {
+	if rule.Kind == identity.Bearers {
 		return
 	}
 	if len(rule.When) == 0 && rule.Profile.Trust != contract.TrustUntrusted {

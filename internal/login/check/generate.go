@@ -65,7 +65,8 @@ const (
 	widest   // ">" alone where the rule admits it
 )
 
-var sizeNames = [...]string{"the smallest token", "a typical token", "the largest token", "the largest token with wildcards", "the widest token"}
+var sizeNames = [...]string{"the smallest token", "a typical token", "the largest token",
+	"the largest token with wildcards", "the widest token"}
 
 // generator builds the claims of one token.
 type generator struct {

@@ -62,8 +62,8 @@ func (c *checker) sharedPrincipal(a, b *login.Rule) {
 	if kindA != kindB {
 		what = strings.Join(names, " and ")
 	}
-	c.report.add(b, severity, "shared_principal", fmt.Sprintf("issuers %s (rule %s) and %s can claim the same %s", a.Issuer, a.ID, b.Issuer, what),
-		`give the values of each issuer a prefix of their own, as in "`+b.Issuer+`_{sub}"`)
+	message := fmt.Sprintf("issuers %s (rule %s) and %s can claim the same %s", a.Issuer, a.ID, b.Issuer, what)
+	c.report.add(b, severity, "shared_principal", message, `give each issuer's values their own prefix, as in "`+b.Issuer+`_{sub}"`)
 }
 
 // naming returns a text that is equal for profiles whose principals can be equal, and the parameters in their names.

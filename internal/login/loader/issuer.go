@@ -27,7 +27,7 @@ func (l *loader) issuer(f source.Field) identity.Issuer {
 		n.Fail("issuer "+f.Name+" has no kind", "", "one of oidc, kubernetes, certificate, bearers", "write {oidc: URL, audience: NAME}")
 	}
 	if err := is.Check(l.rules.Issuers...); err != nil && l.report.Err() == nil { // otherwise it may only repeat an error from above
-		f.Key.Fail(err.Error(), "", "", "")
+		f.Key.Fail("issuer "+is.Name+": "+err.Error(), "", "", "")
 	}
 	return is
 }

@@ -37,6 +37,9 @@ func (l *loader) rule(n source.Node) *login.Rule {
 		issuers = append(issuers, is.Name)
 	}
 	r.Issuer = m.Need("issuer").OneOf(issuers...)
+	if i := slices.Index(issuers, r.Issuer); i >= 0 {
+		r.Kind = l.rules.Issuers[i].Kind
+	}
 	for _, f := range m.Get("when").Fields() {
 		r.When = append(r.When, condition(f))
 	}
