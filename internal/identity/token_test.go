@@ -70,7 +70,7 @@ func TestSignatures(t *testing.T) {
 		{"unsigned", part[0] + "." + part[1] + ".", identity.Unsigned},
 		{"alg none", encode(`{"alg":"none"}`) + "." + part[1] + ".", identity.AlgNone},
 		{"alg nOnE with signature", encode(`{"alg":"nOnE"}`) + "." + part[1] + "." + part[2], identity.AlgNone},
-		{"public key as HMAC secret", sign(as(must(x509.MarshalPKIXPublicKey(private.Public())), "any", "HS256"), good), identity.WrongAlgorithm},
+		{"public key for HMAC", sign(as(must(x509.MarshalPKIXPublicKey(private.Public())), "any", "HS256"), good), identity.WrongAlgorithm},
 		{"algorithm not listed", sign(as(private, "any", "RS512"), good), identity.WrongAlgorithm},
 		{"algorithm not the key's", sign(as(private, "rsa", "PS256"), good), identity.WrongAlgorithm},
 		{"key of another type", sign(as(curve, "any", "ES256"), good), identity.BadSignature},
