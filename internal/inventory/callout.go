@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/natsconf"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // AnswersCallout reports whether the given files make the user the service of an auth callout.
@@ -22,7 +23,12 @@ func (u *User) AnswersCallout() bool {
 
 // IsSentinel reports whether the user's JWT denies everything and only leads to an auth callout.
 func (u *User) IsSentinel() bool {
-	return u.JWT != nil && u.inCalloutAccount() && !u.AnswersCallout() && u.JWT.Pub.Deny.Contains(">") && u.JWT.Sub.Deny.Contains(">")
+	if u.JWT == nil || u.May == nil || u.May.Unknown || !u.inCalloutAccount() || u.AnswersCallout() {
+		return false
+	}
+	_, publishes := u.May.MaySome(subject.Pub, ">")
+	_, subscribes := u.May.MaySome(subject.Sub, ">")
+	return !publishes && !subscribes
 }
 
 func (u *User) inCalloutAccount() bool {
