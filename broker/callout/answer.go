@@ -57,7 +57,7 @@ func (s *Service) serve(x exchange, msg *nats.Msg) {
 		s.overdue.Add(1)
 		finish(Grant{}, refuse(ReasonTimeout, "no decision within %s", budget))
 	})
-	if grant, refusal := s.decide(ctx, x.request); stop() {
+	if grant, refusal := s.decide(ctx, x.request); ctx.Err() == nil && stop() {
 		finish(grant, refusal)
 	} else {
 		s.overdue.Add(-1)

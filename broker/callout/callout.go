@@ -81,11 +81,12 @@ func (r *Refusal) Unwrap() error { return r.Err }
 
 // The reasons of the refusals that this package makes.
 const (
-	ReasonBadRequest = "bad_request" // not a request as a server sends it to this callout
-	ReasonWrongKey   = "wrong_xkey"  // not encrypted, or encrypted to another key
-	ReasonClock      = "clock_skew"  // the clocks of server and service differ by more than a minute
-	ReasonOverloaded = "overloaded"  // the queue was full, or no worker became free in time
-	ReasonTimeout    = "timeout"     // the handler did not return in time
-	ReasonInternal   = "internal"    // the handler panicked, or its error is no Refusal
-	ReasonNotSent    = "not_sent"    // the grant could not be published
+	ReasonBadRequest = "bad_request"       // not a request as a server sends it to this callout
+	ReasonWrongKey   = "wrong_xkey"        // not encrypted, or encrypted to another key
+	ReasonTooLarge   = "request_too_large" // above the 1 MiB that a JWT may have
+	ReasonClock      = "clock_skew"        // the clocks of server and service differ by more than a minute
+	ReasonOverloaded = "overloaded"        // the queue was full, or no worker became free in time
+	ReasonTimeout    = "timeout"           // the handler did not return in time
+	ReasonInternal   = "internal"          // the handler panicked, or its error is no Refusal
+	ReasonNotSent    = "not_sent"          // the grant could not be published
 )

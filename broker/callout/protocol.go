@@ -64,6 +64,9 @@ func (k *codec) open(msg *nats.Msg) (*jwt.AuthorizationRequestClaims, *Refusal) 
 	if !isServerInbox(msg.Reply) {
 		return nil, refuse(ReasonBadRequest, "the reply subject is not a server's")
 	}
+	if len(msg.Data) > jwt.MaxTokenSize {
+		return nil, refuse(ReasonTooLarge, "the request with the client's token has %d bytes; the limit is %d", len(msg.Data), jwt.MaxTokenSize)
+	}
 	sender := msg.Header.Get(xkeyHeader)
 	if sender == "" {
 		return nil, refuse(ReasonWrongKey, "the request is not encrypted")

@@ -3,7 +3,7 @@
 // calls, a whole process that mints against one that only starts, and commands beside a hundred spaces against the same alone. It owns how the figures are made and how they are printed; it
 // judges nothing but the targets beside them, and its exit code does not depend on them, because a busy machine is no fault of the code.
 //
-// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N]
+// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N] [-callout N]
 package main
 
 import (
@@ -20,11 +20,12 @@ import (
 
 // options are the flags.
 type options struct {
-	out    string        // file to write, or ""
-	d      time.Duration // of the mints and small compiles, and again of the large compiles
-	spaces int           // provisioned by each side
-	audit  int           // if not 0, measure only the audit, with this many credentials
-	few    bool          // a fleet of few credentials, and each command once: for tests
+	out     string        // file to write, or ""
+	d       time.Duration // of the mints and small compiles, and again of the large compiles
+	spaces  int           // provisioned by each side
+	audit   int           // if not 0, measure only the audit, with this many credentials
+	callout int           // if not 0, measure only the auth callout, with this many logins
+	few     bool          // a fleet of few credentials, and each command once: for tests
 }
 
 func main() {
@@ -33,6 +34,7 @@ func main() {
 	flag.DurationVar(&o.d, "d", 20*time.Second, "how long to measure mints and small compiles, and again large compiles")
 	flag.IntVar(&o.spaces, "spaces", 60, "how many spaces each side provisions")
 	flag.IntVar(&o.audit, "audit", 0, "measure only the audit, with this many credentials (the targets are for 10000)")
+	flag.IntVar(&o.callout, "callout", 0, "measure only the auth callout, with this many logins (the targets are for 100000)")
 	flag.Parse()
 	if mine, err := child(context.Background(), os.Stdout); mine {
 		if err != nil {
@@ -50,6 +52,9 @@ func main() {
 func run(ctx context.Context, o options, stdout io.Writer) error {
 	if o.d <= 0 || o.spaces <= 0 {
 		return fmt.Errorf("flags, got -d %s and -spaces %d, want more than nothing", o.d, o.spaces)
+	}
+	if o.callout != 0 {
+		return runCallout(o, stdout)
 	}
 	c, err := loadCase(caseFile)
 	if err != nil {
@@ -80,6 +85,9 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	if !o.few {
 		if f.many, err = measureMany(ctx, c); err != nil {
 			return fmt.Errorf("many spaces: %w", err)
+		}
+		if f.callout, err = measureCallout(calloutTotal, calloutRounds, calloutSamples); err != nil {
+			return fmt.Errorf("callout: %w", err)
 		}
 	}
 	text := f.report()

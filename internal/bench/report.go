@@ -18,6 +18,7 @@ const (
 
 // figures are the results of one run.
 type figures struct {
+	callout   calloutFigures
 	machine   machine
 	name      string // of what was measured
 	mint      mintFigures
@@ -48,6 +49,9 @@ func (f figures) report() []byte {
 	}
 	if f.many.spaces > 0 {
 		f.manyTable(&b)
+	}
+	if f.callout.logins > 0 {
+		f.callout.table(&b)
 	}
 	return b.Bytes()
 }

@@ -323,6 +323,8 @@ var table = map[string]rule{
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
 	"internal/bench": {
 		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
+			"broker/callout", "internal/identity", "internal/identity/local", "internal/login", "internal/login/loader", "internal/login/loopback",
+			"internal/login/service", "golang.org/x/sync/errgroup",
 			"internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
 		never: map[string]string{"testing": "a program of its own; the testing package would bring its flags"},
 	},

@@ -93,7 +93,7 @@ func (s *Site) addOperator(account string, user, curve, signer key) {
 
 // Start runs a server on the configuration. The caller shuts it down.
 func (s *Site) Start(edits ...func(*server.Options)) (*server.Server, error) {
-	options := &server.Options{NoLog: true, NoSigs: true}
+	options := &server.Options{NoLog: true, NoSigs: true, MaxClosedClients: 1} // their records would look like a leak
 	if err := options.ProcessConfigString(s.Config); err != nil {
 		return nil, err
 	}

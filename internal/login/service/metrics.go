@@ -17,7 +17,8 @@ import (
 
 // ownReasons are those beside the reasons of issuers and rules.
 var ownReasons = []string{callout.ReasonBadRequest, callout.ReasonWrongKey, callout.ReasonClock, callout.ReasonOverloaded,
-	callout.ReasonTimeout, callout.ReasonInternal, callout.ReasonNotSent, reasonConnectionType, reasonSourceNetwork, reasonOldServer}
+	callout.ReasonTooLarge, callout.ReasonTimeout, callout.ReasonInternal, callout.ReasonNotSent,
+	reasonConnectionType, reasonSourceNetwork, reasonOldServer}
 
 // metrics have no label whose value a client chooses.
 type metrics struct {

@@ -1,0 +1,162 @@
+package callout_test
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+)
+
+func publicKey(prefix nkeys.PrefixByte) string {
+	return must(must(nkeys.CreatePair(prefix)).PublicKey())
+}
+
+// draft is a request before it is signed and encrypted.
+type draft struct {
+	*jwt.AuthorizationRequestClaims
+	signer           nkeys.KeyPair
+	reply, recipient string
+}
+
+func (r *rig) request(edit func(*draft)) *nats.Msg {
+	curve := must(nkeys.CreateCurveKeys())
+	d := draft{jwt.NewAuthorizationRequestClaims(r.Keys.Callout.Account), must(nkeys.CreateServer()), "$SYS._INBOX.a.b",
+		must(must(nkeys.FromSeed([]byte(r.Keys.Curve))).PublicKey())}
+	d.Audience, d.UserNkey, d.Expires = server.AuthRequestSubject, publicKey(nkeys.PrefixByteUser), time.Now().Unix()+2
+	d.Server = jwt.ServerID{ID: must(d.signer.PublicKey()), XKey: must(curve.PublicKey())}
+	header, _, _ := strings.Cut(must(d.Encode(d.signer)), ".")
+	edit(&d)
+	text := header + "." + base64.RawURLEncoding.EncodeToString(must(json.Marshal(d.AuthorizationRequestClaims)))
+	text += "." + base64.RawURLEncoding.EncodeToString(must(d.signer.Sign([]byte(text))))
+	msg := &nats.Msg{Subject: callout.Subject, Reply: d.reply, Data: []byte(text), Header: nats.Header{}}
+	if d.recipient != "" {
+		msg.Data = must(curve.Seal(msg.Data, d.recipient))
+		msg.Header.Set(server.AuthRequestXKeyHeader, must(curve.PublicKey()))
+	}
+	return msg
+}
+
+var requests = []struct {
+	name, reason string
+	edit         func(*draft)
+}{
+	{"as a server sends it", "", func(*draft) {}},
+	{"reply to a client", "bad_request", func(d *draft) { d.reply = "_INBOX.a.b" }},
+	{"no reply", "bad_request", func(d *draft) { d.reply = "" }},
+	{"not encrypted", "wrong_xkey", func(d *draft) { d.recipient = "" }},
+	{"for another xkey", "wrong_xkey", func(d *draft) { d.recipient = publicKey(nkeys.PrefixByteCurve) }},
+	{"bad signature", "bad_request", func(d *draft) { d.signer = must(nkeys.CreateServer()) }},
+	{"names another server", "bad_request", func(d *draft) { d.Server.ID = publicKey(nkeys.PrefixByteServer) }},
+	{"answer to another xkey", "bad_request", func(d *draft) { d.Server.XKey = publicKey(nkeys.PrefixByteCurve) }},
+	{"for another callout", "bad_request", func(d *draft) { d.Subject = publicKey(nkeys.PrefixByteAccount) }},
+	{"another audience", "bad_request", func(d *draft) { d.Audience = "x" }},
+	{"no user key", "bad_request", func(d *draft) { d.UserNkey = "" }},
+	{"clock behind", "clock_skew", func(d *draft) { d.IssuedAt -= 300; d.Expires -= 300 }},
+	{"clock ahead", "clock_skew", func(d *draft) { d.IssuedAt += 300; d.Expires += 300 }},
+}
+
+// The service listens in an account without a callout here, because only there can a client send it a request.
+func TestBadRequests(t *testing.T) {
+	r := newRig(t, true)
+	conn := must(nats.Connect(r.server.ClientURL(), r.System))
+	defer conn.Close()
+	inbox := must(conn.SubscribeSync("_INBOX.>"))
+	var calls atomic.Int32
+	s := must(callout.Start(conn, r.config(callout.Config{Handler: func(ctx context.Context, q *jwt.AuthorizationRequest) (callout.Grant, error) {
+		calls.Add(1)
+		return r.admit(ctx, q)
+	}})))
+	for _, tt := range requests {
+		if err := conn.PublishMsg(r.request(tt.edit)); err != nil {
+			t.Fatal(err)
+		}
+		if got := next(t, r.reasons); got != tt.reason {
+			t.Errorf("%s: got %q, want %q", tt.name, got, tt.reason)
+		}
+	}
+	r.drain(s)
+	if answers, _, _ := inbox.Pending(); answers != 0 || calls.Load() != 1 {
+		t.Errorf("got %d answers to a client and %d calls of the handler, want 0 and 1", answers, calls.Load())
+	}
+}
+
+func TestClientsCannotSendRequests(t *testing.T) {
+	bothModes(t, func(t *testing.T, r *rig) {
+		s, own := r.serve(callout.Config{}), r.connect()
+		admitted := must(r.Login(r.server.ClientURL(), "good"))
+		defer admitted.Close()
+		next(t, r.reasons)
+		for _, conn := range []*nats.Conn{own, admitted} {
+			if err := errors.Join(conn.PublishMsg(r.request(func(*draft) {})), conn.Flush()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := own.LastError(); !errors.Is(err, nats.ErrPermissionViolation) {
+			t.Errorf("the service's own user: got %v, want a permission violation", err)
+		}
+		r.drain(s) // fails if a request arrived
+	})
+}
+
+func TestServerWithAnotherXKey(t *testing.T) {
+	bothModes(t, func(t *testing.T, r *rig) {
+		s := r.serve(callout.Config{CurveSeed: must(must(nkeys.CreateCurveKeys()).Seed())})
+		r.expect("good", "wrong_xkey")
+		r.drain(s)
+		r.serve(callout.Config{})
+		r.expect("good", "")
+	})
+}
+
+// answerByHand answers with the fault that the client's token names.
+func (r *rig) answerByHand(msg *nats.Msg) {
+	curve, signer := must(nkeys.FromSeed([]byte(r.Keys.Curve))), must(nkeys.FromSeed([]byte(r.Keys.Callout.Seed)))
+	q := must(jwt.DecodeAuthorizationRequestClaims(string(must(curve.Open(msg.Data, msg.Header.Get(server.AuthRequestXKeyHeader))))))
+	user, answer := jwt.NewUserClaims(q.UserNkey), jwt.NewAuthorizationResponseClaims(q.UserNkey)
+	answer.Audience = q.Server.ID
+	switch q.ConnectOptions.Token {
+	case "junk first":
+		_ = msg.Respond([]byte("junk"))
+	case "junk second":
+		defer msg.Respond([]byte("junk"))
+	case "another key":
+		answer.Subject = publicKey(nkeys.PrefixByteUser)
+	case "another server":
+		answer.Audience = publicKey(nkeys.PrefixByteServer)
+	case "expired":
+		answer.Expires = 1
+	case "foreign signer":
+		signer = must(nkeys.CreateAccount())
+	case "connection type":
+		user.AllowedConnectionTypes.Add(jwt.ConnectionTypeWebsocket)
+	case "source network":
+		user.Src.Add("192.0.2.0/24")
+	}
+	answer.Jwt = r.sign(user)
+	_ = msg.Respond(must(curve.Seal([]byte(must(answer.Encode(signer))), q.Server.XKey)))
+}
+
+func TestWhatTheServerAccepts(t *testing.T) {
+	bothModes(t, func(t *testing.T, r *rig) {
+		conn := r.connect()
+		must(conn.Subscribe(callout.Subject, r.answerByHand))
+		must(conn.RTT())
+		for fault, want := range map[string]bool{"none": true, "junk second": true, "foreign signer": true, "junk first": false,
+			"another key": false, "another server": false, "expired": false, "connection type": false, "source network": false} {
+			if err := r.login(fault); (err == nil) != want {
+				t.Errorf("%s: got %v, want admitted %t", fault, err, want)
+			}
+		}
+	})
+}

@@ -1,0 +1,163 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"runtime"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+)
+
+const (
+	calloutTotal   = 100_000 // logins over which memory must be flat
+	calloutRounds  = 31
+	calloutSamples = 100 // of the heap
+)
+
+type calloutFigures struct {
+	speeds                    []calloutSpeed
+	logins                    int
+	heap                      []float64 // MiB, live
+	goroutines, subscriptions int       // left after the drain
+}
+
+// calloutSpeed has a value for each round: of the constant handler, of the service, and their ratio.
+type calloutSpeed struct {
+	clients   int
+	p50, rate [3][]float64
+}
+
+// runCallout prints only the callout's section.
+func runCallout(o options, stdout io.Writer) error {
+	if o.callout < 0 || o.out != "" || o.audit != 0 {
+		return errors.New("-callout needs a positive number, and cannot be combined with -o or -audit")
+	}
+	f, err := measureCallout(o.callout, calloutRounds, calloutSamples)
+	if err != nil {
+		return fmt.Errorf("callout: %w", err)
+	}
+	var text bytes.Buffer
+	f.table(&text)
+	_, err = text.WriteTo(stdout)
+	return err
+}
+
+func measureCallout(logins, rounds, samples int) (f calloutFigures, err error) {
+	err = withCalloutSite(func(s *calloutSite) error {
+		for _, clients := range []int{1, 16} {
+			speed, err := s.compare(clients, rounds, min(max(logins/rounds, 1), 64+16*clients))
+			if err != nil {
+				return err
+			}
+			f.speeds = append(f.speeds, speed)
+		}
+		return s.soak(&f, samples, max(logins/samples, 1))
+	})
+	return f, err
+}
+
+// compare gives both handlers the same tokens in each round, in alternating order. Round 0 warms up.
+func (s *calloutSite) compare(clients, rounds, block int) (calloutSpeed, error) {
+	speed := calloutSpeed{clients: clients}
+	for round := range rounds + 1 {
+		tokens, err := s.tokens(block)
+		if err != nil {
+			return speed, err
+		}
+		var p50, rate [3]float64
+		for _, side := range []int{round % 2, 1 - round%2} {
+			running, err := callout.Start(s.conn, []callout.Config{s.constant, s.real}[side])
+			if err != nil {
+				return speed, err
+			}
+			p50[side], rate[side], err = s.logIn(tokens, clients)
+			if err = errors.Join(err, running.Drain()); err != nil {
+				return speed, err
+			}
+		}
+		p50[2], rate[2] = p50[1]/p50[0], rate[1]/rate[0]
+		for i := 0; round > 0 && i < len(p50); i++ {
+			speed.p50[i], speed.rate[i] = append(speed.p50[i], p50[i]), append(speed.rate[i], rate[i])
+		}
+	}
+	return speed, nil
+}
+
+// logIn connects once with each token. It returns the median in milliseconds and the logins per second.
+func (s *calloutSite) logIn(tokens []string, clients int) (p50, rate float64, err error) {
+	var group errgroup.Group
+	group.SetLimit(clients)
+	times, start := make([]time.Duration, len(tokens)), time.Now()
+	for i, token := range tokens {
+		group.Go(func() error {
+			began := time.Now()
+			conn, err := s.Login(s.url, token)
+			times[i] = time.Since(began)
+			conn.Close()
+			return err
+		})
+	}
+	err = group.Wait()
+	return quantile(times, 0.5).Seconds() * 1000, float64(len(tokens)) / time.Since(start).Seconds(), err
+}
+
+// soak samples the heap while one instance answers, and counts what its drain leaves.
+func (s *calloutSite) soak(f *calloutFigures, samples, block int) error {
+	before := settledGoroutines()
+	running, err := callout.Start(s.conn, s.real)
+	if err != nil {
+		return err
+	}
+	for range samples {
+		tokens, err := s.tokens(block)
+		if err != nil {
+			return err
+		}
+		if _, _, err := s.logIn(tokens, 16); err != nil {
+			return err
+		}
+		var memory runtime.MemStats
+		runtime.GC()
+		runtime.ReadMemStats(&memory)
+		f.logins, f.heap = f.logins+block, append(f.heap, float64(memory.HeapAlloc)/(1<<20))
+	}
+	err = running.Drain()
+	f.goroutines, f.subscriptions = max(settledGoroutines()-before, 0), s.conn.NumSubscriptions()
+	return err
+}
+
+// settledGoroutines counts once those of closed connections have ended.
+func settledGoroutines() int {
+	for {
+		n := runtime.NumGoroutine()
+		time.Sleep(200 * time.Millisecond)
+		if runtime.NumGoroutine() == n {
+			return n
+		}
+	}
+}
+
+func (f calloutFigures) table(b *bytes.Buffer) {
+	b.WriteString("\n## Logins through the auth callout\n\n" +
+		"Operator mode with xkey; server, service and clients share one process. Each login is a new user of the shop's profile `web`,\n" +
+		"with an RS256 token. The constant handler signs a set of the same size, and verifies, logs and counts nothing.\n\n" +
+		"| clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
+		"|---|---|---|---|---|---|---|\n")
+	median := func(values []float64) float64 { return quantile(values, 0.5) }
+	for _, s := range f.speeds {
+		p50, rate := median(s.p50[2]), median(s.rate[2])
+		fmt.Fprintf(b, "| %d | %.2f | %.2f | %.2f, %s | %.0f | %.0f | %.2f, %s |\n", s.clients, median(s.p50[0]), median(s.p50[1]),
+			p50, verdict(p50 <= 1.2), median(s.rate[0]), median(s.rate[1]), rate, verdict(rate >= 0.85))
+	}
+	first, second := slices.Max(f.heap[:len(f.heap)/2]), slices.Max(f.heap[len(f.heap)/2:])
+	fmt.Fprintf(b, "\n- largest live heap over %d logins: %.1f MiB in the first half, %.1f MiB in the second (at most 1.1 times): %s\n",
+		f.logins, first, second, verdict(second <= 1.1*first))
+	fmt.Fprintf(b, "- left after the drain: %d goroutines, %d subscriptions: %s\n", f.goroutines, f.subscriptions,
+		verdict(f.goroutines+f.subscriptions == 0))
+}
