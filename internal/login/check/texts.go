@@ -3,6 +3,7 @@ package check
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -13,10 +14,7 @@ import (
 func (g *generator) candidates(s slot, n int) (texts []string) {
 	bounded := *s.element().Grammar
 	bounded.Max = cmp.Or(bounded.Max, g.rule.MaxBytes)
-	long := compile.LongestText(&bounded, n)
-	for bounded.Dotted && len(long) < bounded.Max {
-		long += "." + long
-	}
+	long := longest(bounded, n)
 	wild := bounded.Tail && s.Whole() && slices.Contains(g.rule.Wildcards, s.param)
 	if wild && g.size == widest {
 		return []string{">"}
@@ -31,6 +29,22 @@ func (g *generator) candidates(s slot, n int) (texts []string) {
 		slices.Reverse(texts)
 	}
 	return texts
+}
+
+// longest pads a short text where the grammar admits that, because LongestText is slow for nested repeats.
+func longest(g contract.Grammar, n int) string {
+	const stemBytes = 16
+	short := g
+	short.Max = min(g.Max, stemBytes)
+	text := compile.LongestText(&short, n)
+	if text += strings.Repeat("a", max(0, g.Max-len(text))); compile.CheckGrammar(&g, text) == nil {
+		return text
+	}
+	text = compile.LongestText(&g, n)
+	for g.Dotted && len(text) < g.Max {
+		text += "." + text
+	}
+	return text
 }
 
 func (g *generator) list(s slot) []any {

@@ -49,7 +49,7 @@ var mistakes = []struct {
 	{"RS256", "HS256", 4, "HS256", true},
 	{"audience: nats, ", "", 4, "audience", true},
 	{"oidc:", "odic:", 4, "no kind", true},
-	{`oidc: "https`, `oidc: "ftp`, 4, "issuer sso", false},
+	{`jwks_url: "https`, `jwks_url: "ftp`, 4, "issuer sso", false},
 	{"audience: pods", "audience: nats", 5, "same URL and audience", false},
 	{"token_file", "ca_file", 5, "relative to the logins file", false},
 	{"sha256: ab", "sha256: hunter2", 6, "not a hash", true},
