@@ -107,9 +107,10 @@ func TestAuditErrorIsReported(t *testing.T) {
 // The hint names the exact bound, and the reported size is that of the largest token written by hand.
 func TestLargestToken(t *testing.T) {
 	c := must(matrix.ParsePolicy("shop.yaml", []byte(policy)))
+	c.Profiles["writer"].Gate = 3000
 	const rule = `a, profile: writer, params: {user: "{sub}", topics: "{t}"}, max_items: `
 	var most int
-	must(fmt.Sscanf(must(Run(load(c, rule+"200"))).Findings[0].Hint, "write max_items: %d", &most))
+	must(fmt.Sscanf(must(Run(load(c, rule+"32"))).Findings[0].Hint, "write max_items: %d", &most))
 	expect(t, c, fmt.Sprint(rule, most), "")
 	expect(t, c, fmt.Sprint(rule, most+1), "R0 error too_large")
 	var topics []any

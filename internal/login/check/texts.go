@@ -33,7 +33,7 @@ func (g *generator) candidates(s slot, n int) (texts []string) {
 
 // longest pads a short text where the grammar admits that, because LongestText is slow for nested repeats.
 func longest(g contract.Grammar, n int) string {
-	const stemBytes = 16
+	const stemBytes = 8
 	short := g
 	short.Max = min(g.Max, stemBytes)
 	text := compile.LongestText(&short, n)
