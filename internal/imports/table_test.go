@@ -269,8 +269,8 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/login": {
-		may:        []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint", nkeys},
-		mayNotName: pureIO,
+		may:   []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint", nkeys},
+		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/login/loader": {
 		may: []string{"compile", "internal/contract", "internal/identity", "internal/login", "internal/show", "internal/source",
