@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -105,6 +106,8 @@ func (r *calloutRollout) planParts() error {
 		switch err := r.planPart(a); {
 		case err != nil:
 			return err
+		case a.changes && a == r.own:
+			r.plan.Change("~ account %s: keys, allowed accounts, and the limits on bearer tokens and leaf nodes are set", a.name)
 		case a.changes:
 			r.plan.Change("~ account %s: trusts the service's current keys", a.name)
 		case len(r.lacking(a)) > 0:
@@ -182,7 +185,7 @@ func (r *calloutRollout) makeOwn(operator string) error {
 		return err
 	}
 	defer key.Wipe()
-	token, err := trust.SignNewAccount(claims, key, r.Req.Now())
+	token, err := trust.SignNewAccount(claims, key, r.Req.Now().Add(-time.Second)) // so that the next version is not dated ahead
 	if err != nil {
 		return err
 	}
