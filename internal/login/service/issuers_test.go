@@ -69,13 +69,22 @@ func TestReloadWaitsForTheKeysOfAChangedIssuer(t *testing.T) {
 
 func TestDuplicateIssuerHasAPosition(t *testing.T) {
 	_, err := loadTenants(t, issuerLine("staff", "https://sso.invalid")+issuerLine("again", "https://sso.invalid"))
-	if want := "logins.yaml:5:3: issuer staff has the same URL and audience"; err == nil || !strings.Contains(err.Error(), want) {
+	const want = "logins.yaml:5:3: issuer again: issuer staff has the same URL and audience"
+	if err == nil || !strings.Contains(err.Error(), want) {
 		t.Errorf("got %v, want %s", err, want)
 	}
 }
 
 func TestListOfOneFillsASingleParameter(t *testing.T) {
-	rules, err := loadTenants(t, issuerLine("staff", "https://sso.invalid"))
+	ca, err := local.NewCA("devices", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(file, ca.PEM, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	rules, err := loadTenants(t, "  staff: {certificate: '"+file+"'}\n")
 	if err != nil {
 		t.Fatal(err)
 	}
