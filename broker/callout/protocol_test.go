@@ -73,10 +73,11 @@ func TestBadRequests(t *testing.T) {
 	defer conn.Close()
 	inbox := must(conn.SubscribeSync("_INBOX.>"))
 	var calls atomic.Int32
-	s := must(callout.Start(conn, r.config(callout.Config{Handler: func(ctx context.Context, q *jwt.AuthorizationRequest) (callout.Grant, error) {
+	counting := func(ctx context.Context, q *jwt.AuthorizationRequest) (callout.Grant, error) {
 		calls.Add(1)
 		return r.admit(ctx, q)
-	}})))
+	}
+	s := must(callout.Start(conn, r.config(callout.Config{Handler: counting})))
 	for _, tt := range requests {
 		if err := conn.PublishMsg(r.request(tt.edit)); err != nil {
 			t.Fatal(err)

@@ -114,5 +114,6 @@ func (s *Site) Start(edits ...func(*server.Options)) (*server.Server, error) {
 
 // Login connects a client through the callout.
 func (s *Site) Login(url, token string, options ...nats.Option) (*nats.Conn, error) {
-	return nats.Connect(url, append([]nats.Option{s.Sentinel, nats.Token(token), nats.NoReconnect(), nats.Timeout(time.Minute)}, options...)...)
+	usual := []nats.Option{s.Sentinel, nats.Token(token), nats.NoReconnect(), nats.Timeout(time.Minute)}
+	return nats.Connect(url, append(usual, options...)...)
 }
