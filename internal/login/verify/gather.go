@@ -98,7 +98,8 @@ func (s *site) findServers(ctx context.Context, nc *nats.Conn) error {
 	} else if err != nil {
 		return err
 	}
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: nc.Opts.Timeout, Now: s.Now})
+	// Without a number of servers, Gather waits for its whole timeout on a cluster without JetStream.
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Servers: len(census.Names), Timeout: nc.Opts.Timeout, Now: s.Now})
 	if err != nil {
 		return err
 	}
