@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
@@ -29,16 +30,17 @@ type calloutFigures struct {
 
 // calloutSpeed has a value for each round: of the constant handler, of the service, and their ratio.
 type calloutSpeed struct {
+	profile   string
 	clients   int
 	p50, rate [3][]float64
 }
 
 // runCallout prints only the callout's section.
-func runCallout(o options, stdout io.Writer) error {
+func runCallout(c *subject, o options, stdout io.Writer) error {
 	if o.callout < 0 || o.out != "" || o.audit != 0 {
 		return errors.New("-callout needs a positive number, and cannot be combined with -o or -audit")
 	}
-	f, err := measureCallout(o.callout, calloutRounds, calloutSamples)
+	f, err := measureCallout(c, o.callout, calloutRounds, calloutSamples)
 	if err != nil {
 		return fmt.Errorf("callout: %w", err)
 	}
@@ -48,17 +50,25 @@ func runCallout(o options, stdout io.Writer) error {
 	return err
 }
 
-func measureCallout(logins, rounds, samples int) (f calloutFigures, err error) {
-	err = withCalloutSite(func(s *calloutSite) error {
+func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures, err error) {
+	cases, err := calloutCases(of)
+	if err != nil {
+		return f, err
+	}
+	for _, c := range cases {
 		for _, clients := range []int{1, 16} {
-			speed, err := s.compare(clients, rounds, min(max(logins/rounds, 1), 64+16*clients))
-			if err != nil {
+			err := withCalloutSite(c, func(s *calloutSite) error {
+				speed, err := s.compare(clients, rounds, min(max(logins/rounds, 1), 64+16*clients))
+				speed.profile = "`" + c.profile + "` of " + c.contract.Name
+				f.speeds = append(f.speeds, speed)
 				return err
+			})
+			if err != nil {
+				return f, err
 			}
-			f.speeds = append(f.speeds, speed)
 		}
-		return s.soak(&f, samples, max(logins/samples, 1))
-	})
+	}
+	err = withCalloutSite(cases[0], func(s *calloutSite) error { return s.soak(&f, samples, max(logins/samples, 1)) })
 	return f, err
 }
 
@@ -97,7 +107,7 @@ func (s *calloutSite) logIn(tokens []string, clients int) (p50, rate float64, er
 	for i, token := range tokens {
 		group.Go(func() error {
 			began := time.Now()
-			conn, err := s.Login(s.url, token)
+			conn, err := s.Login(s.url, token, nats.UserInfo(calloutClientID, ""))
 			times[i] = time.Since(began)
 			conn.Close()
 			return err
@@ -145,18 +155,19 @@ func settledGoroutines() int {
 
 func (f calloutFigures) table(b *bytes.Buffer) {
 	b.WriteString("\n## Logins through the auth callout\n\n" +
-		"Operator mode with xkey; server, service and clients share one process. Each login is a new user of the shop's profile `web`,\n" +
+		"Operator mode with xkey; server, service and clients share one process. Each login is a new user,\n" +
 		"with an RS256 token. The constant handler signs a set of the same size, and verifies, logs and counts nothing.\n\n" +
-		"| clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
-		"|---|---|---|---|---|---|---|\n")
+		"| profile | clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
+		"|---|---|---|---|---|---|---|---|\n")
 	median := func(values []float64) float64 { return quantile(values, 0.5) }
 	for _, s := range f.speeds {
 		p50, rate := median(s.p50[2]), median(s.rate[2])
-		fmt.Fprintf(b, "| %d | %.2f | %.2f | %.2f, %s | %.0f | %.0f | %.2f, %s |\n", s.clients, median(s.p50[0]), median(s.p50[1]),
+		fmt.Fprintf(b, "| %s | %d | %.2f | %.2f | %.2f, %s | %.0f | %.0f | %.2f, %s |\n", s.profile, s.clients,
+			median(s.p50[0]), median(s.p50[1]),
 			p50, verdict(p50 <= 1.2), median(s.rate[0]), median(s.rate[1]), rate, verdict(rate >= 0.85))
 	}
 	first, second := slices.Max(f.heap[:len(f.heap)/2]), slices.Max(f.heap[len(f.heap)/2:])
-	fmt.Fprintf(b, "\n- largest live heap over %d logins: %.1f MiB in the first half, %.1f MiB in the second (at most 1.1 times): %s\n",
+	fmt.Fprintf(b, "\n- largest live heap over %d logins of `web`: %.1f MiB in the first half, %.1f MiB in the second (at most 1.1 times): %s\n",
 		f.logins, first, second, verdict(second <= 1.1*first))
 	fmt.Fprintf(b, "- left after the drain: %d goroutines, %d subscriptions: %s\n", f.goroutines, f.subscriptions,
 		verdict(f.goroutines+f.subscriptions == 0))

@@ -2,9 +2,11 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/identity/local"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -33,12 +36,44 @@ profiles:
     subscribe: billing.events.{user}.>
 `
 
-const calloutLogins = `logins: shop
+const calloutLogins = `logins: %s
 issuers:
   staff: {oidc: %q, audience: nats}
 rules:
-- {id: WEB, issuer: staff, when: {realm_access.roles: {has: customer}}, profile: web, params: {user: "{preferred_username}"}}
+- {id: USER, issuer: staff, when: {realm_access.roles: {has: customer}}, profile: %s, params: %s}
 `
+
+// calloutCase is a profile that users log in to.
+type calloutCase struct {
+	contract       *contract.Contract
+	space, profile string
+	params         map[string]any
+}
+
+// calloutCases are the profile of a policy, and the measured one of a large contract.
+func calloutCases(s *subject) ([]calloutCase, error) {
+	const user = "{preferred_username}"
+	params := maps.Clone(s.params)
+	params[s.audit.Vary] = user
+	delete(params, compile.SpaceParam)
+	policy, err := matrix.ParsePolicy("shop.yaml", []byte(calloutPolicy))
+	return []calloutCase{{policy, "shop", "web", map[string]any{"user": user}}, {s.contract, s.space, s.profile.Name, params}}, err
+}
+
+func (c calloutCase) rules(issuerURL string) (*login.Rules, error) {
+	params, err := json.Marshal(c.params)
+	if err != nil {
+		return nil, err
+	}
+	text := fmt.Appendf(nil, calloutLogins, c.contract.Name, issuerURL, c.profile, params)
+	if id := login.InboxParam(c.contract.Profiles[c.profile]); id != nil {
+		text = fmt.Appendf(text, "connection: {%s: \"{connect.user}\"}\n", id.Name)
+	}
+	return loader.Parse("logins.yaml", text, loader.Options{Loaded: c.contract, Space: c.space})
+}
+
+// calloutClientID is what every client sends as the id of its inbox.
+const calloutClientID = "Zq7Lw2Xk9Rt4Vb6Nm1Pc8Hd3"
 
 // calloutSite is a server in operator mode on which one handler at a time answers.
 type calloutSite struct {
@@ -50,17 +85,13 @@ type calloutSite struct {
 	users          int // that have had a token
 }
 
-func withCalloutSite(measure func(*calloutSite) error) error {
+func withCalloutSite(c calloutCase, measure func(*calloutSite) error) error {
 	issuer, err := local.Start()
 	if err != nil {
 		return err
 	}
 	defer issuer.Close()
-	policy, err := matrix.ParsePolicy("shop.yaml", []byte(calloutPolicy))
-	if err != nil {
-		return err
-	}
-	rules, err := loader.Parse("logins.yaml", fmt.Appendf(nil, calloutLogins, issuer.URL), loader.Options{Loaded: policy})
+	rules, err := c.rules(issuer.URL)
 	if err != nil {
 		return err
 	}
@@ -92,8 +123,8 @@ func withCalloutSite(measure func(*calloutSite) error) error {
 // constantHandler signs one user's set for every client and does not read the token.
 func (s *calloutSite) constantHandler(rules *login.Rules) (callout.Handler, error) {
 	claims := map[string]any{"preferred_username": "user000000", "realm_access": map[string]any{"roles": []any{"customer"}}}
-	grant, err := rules.Decide(&identity.Identity{Issuer: "staff", Claims: claims}, login.Connection{UserKey: compile.PlaceholderKey},
-		time.Now())
+	grant, err := rules.Decide(&identity.Identity{Issuer: "staff", Claims: claims},
+		login.Connection{User: calloutClientID, UserKey: compile.PlaceholderKey}, time.Now())
 	if err != nil {
 		return nil, err
 	}

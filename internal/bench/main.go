@@ -53,15 +53,15 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	if o.d <= 0 || o.spaces <= 0 {
 		return fmt.Errorf("flags, got -d %s and -spaces %d, want more than nothing", o.d, o.spaces)
 	}
-	if o.callout != 0 {
-		return runCallout(o, stdout)
-	}
 	c, err := loadCase(caseFile)
 	if err != nil {
 		return err
 	}
 	if o.few {
 		c.audit.Credentials, c.audit.Rounds, c.commands = 10, 1, 1
+	}
+	if o.callout != 0 {
+		return runCallout(c, o, stdout)
 	}
 	if o.audit != 0 {
 		return runAudit(ctx, c, o, stdout)
@@ -86,7 +86,7 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 		if f.many, err = measureMany(ctx, c); err != nil {
 			return fmt.Errorf("many spaces: %w", err)
 		}
-		if f.callout, err = measureCallout(calloutTotal, calloutRounds, calloutSamples); err != nil {
+		if f.callout, err = measureCallout(c, calloutTotal, calloutRounds, calloutSamples); err != nil {
 			return fmt.Errorf("callout: %w", err)
 		}
 	}

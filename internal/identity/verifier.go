@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
@@ -152,17 +151,6 @@ func (v *Verifier) Status() []Status {
 		all = append(all, Status{issuer.Name, len(keys), err})
 	}
 	return all
-}
-
-// Ready returns nil if every issuer can verify identities now.
-func (v *Verifier) Ready() error {
-	var errs []error
-	for _, s := range v.Status() {
-		if s.Keys == 0 {
-			errs = append(errs, fmt.Errorf("issuer %s: %w", s.Issuer, s.Err))
-		}
-	}
-	return errors.Join(errs...)
 }
 
 // Wait returns when the first fetch of every issuer has succeeded or failed, or when ctx ends.
