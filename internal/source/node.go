@@ -21,6 +21,7 @@ type Node struct {
 	row  string
 	name string // of the key under which it stands, for messages
 	r    *Report
+	bare bool // the whole file is this one value, so it may be a secret that was named by mistake
 }
 
 // Given reports whether the value was written.
@@ -82,7 +83,11 @@ func (n Node) Wrong(want string) {
 	if n.y == nil || n.y.Kind == yaml.AliasNode {
 		return
 	}
-	n.Fail(n.label(), describe(n.y), want, "")
+	got := describe(n.y)
+	if n.bare {
+		got = "a single value"
+	}
+	n.Fail(n.label(), got, want, "")
 }
 
 func (n Node) label() string {

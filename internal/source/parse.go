@@ -66,7 +66,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	if !c.tree(doc, 0) {
 		return Node{}
 	}
-	return Node{y: doc, file: file, r: r}
+	return Node{y: doc, file: file, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
 }
 
 // holds reports whether a character stands in any key or value.
