@@ -3,6 +3,8 @@ package identity
 import (
 	"bytes"
 	"context"
+	"crypto/ecdsa"
+	"crypto/rsa"
 	"encoding/base64"
 	"encoding/json"
 	"slices"
@@ -135,7 +137,7 @@ func (i *tokenIssuer) tryKeys(signed *jose.JSONWebSignature) error {
 			continue
 		}
 		known = true
-		if key.Algorithm != "" && key.Algorithm != header.Algorithm {
+		if !fits(key, header.Algorithm) {
 			continue
 		}
 		tried = true
@@ -154,4 +156,18 @@ func (i *tokenIssuer) tryKeys(signed *jose.JSONWebSignature) error {
 			"cannot get the keys of issuer %s: %v", i.Name, fetchErr)
 	}
 	return refuse(UnknownKey, hint, "issuer %s has no key %s", i.Name, quote(header.KeyID))
+}
+
+// fits reports whether a key's type, and its algorithm if it names one, allow an algorithm.
+func fits(key jose.JSONWebKey, algorithm string) bool {
+	if key.Algorithm != "" && key.Algorithm != algorithm {
+		return false
+	}
+	switch public := key.Key.(type) {
+	case *rsa.PublicKey:
+		return strings.HasPrefix(algorithm, "RS") || strings.HasPrefix(algorithm, "PS")
+	case *ecdsa.PublicKey:
+		return algorithm == map[int]string{256: "ES256", 384: "ES384", 521: "ES512"}[public.Params().BitSize]
+	}
+	return algorithm == string(jose.EdDSA)
 }

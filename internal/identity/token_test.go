@@ -73,7 +73,7 @@ func TestSignatures(t *testing.T) {
 		{"public key for HMAC", sign(as(must(x509.MarshalPKIXPublicKey(private.Public())), "any", "HS256"), good), identity.WrongAlgorithm},
 		{"algorithm not listed", sign(as(private, "any", "RS512"), good), identity.WrongAlgorithm},
 		{"algorithm not the key's", sign(as(private, "rsa", "PS256"), good), identity.WrongAlgorithm},
-		{"key of another type", sign(as(curve, "any", "ES256"), good), identity.BadSignature},
+		{"key of another type", sign(as(curve, "any", "ES256"), good), identity.WrongAlgorithm},
 		{"foreign key", sign(key("b"), good), identity.UnknownKey},
 		{"foreign key with a known id", sign(as(key("b").Key, "a", "EdDSA"), good), identity.BadSignature},
 		{"key in the header", signWith(key("b"), good, &jose.SignerOptions{EmbedJWK: true}), identity.BadSignature},
