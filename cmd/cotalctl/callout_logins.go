@@ -1,6 +1,9 @@
 package main
 
 import (
+	"cmp"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 )
@@ -14,7 +17,17 @@ type loginsFlags struct {
 	dirFlag
 }
 
-// load reads the files anew at each call.
-func (f loginsFlags) load(*app) (*login.Rules, error) {
-	return loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir})
+// load reads the files anew at each call. It refuses a policy that apply would refuse.
+func (f loginsFlags) load(a *app) (*login.Rules, error) {
+	rules, err := loader.Load(f.Logins, loader.Options{Contract: f.Contract, Topology: f.Topology, Space: f.Space, Dir: f.Dir})
+	if err != nil || !rules.Contract.Policy {
+		return rules, err
+	}
+	if err := compiles(rules.Contract); err != nil {
+		return nil, err
+	}
+	if err := cmp.Or(apply.CheckUsers(rules.Contract), apply.RunTests(rules.Contract)); err != nil {
+		return nil, err
+	}
+	return rules, apply.Audit(rules.Contract, a.now())
 }

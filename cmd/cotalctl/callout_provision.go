@@ -87,7 +87,7 @@ func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
 	}
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.Accounts()
 	req.PlanOnly, req.Rotate, req.Write, req.Creds, req.Servers = c.Plan || !c.Yes, c.Rotate, c.Write, c.Creds, int(c.Servers)
-	for _, rule := range rules.List {
+	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {
 			return req, exit.Refused(fmt.Errorf("rule %s reaches the system account, for which the service gets no key", rule.ID),
 				"give system users a credential: cotalctl mint "+rule.Profile.Name)

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 	"time"
 
@@ -54,6 +56,16 @@ func (c *calloutServeCmd) Validate() error {
 }
 
 func (c *calloutServeCmd) Run(a *app) error {
+	signal.Ignore(syscall.SIGPIPE) // else a closed log ends the process
+	buffer := service.NewLogBuffer(a.stderr)
+	err := c.serve(a, buffer)
+	if !buffer.Close(time.Second) {
+		a.stderr = io.Discard // printing err would block too
+	}
+	return err
+}
+
+func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
 	defer signal.Stop(hangups)
@@ -61,8 +73,8 @@ func (c *calloutServeCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	log := slog.New(slog.NewJSONHandler(a.stderr, nil))
-	s, err := c.service(a, log)
+	log := slog.New(slog.NewJSONHandler(buffer, nil))
+	s, err := c.service(a, log, buffer)
 	if err != nil {
 		return err
 	}
@@ -89,13 +101,17 @@ func (c *calloutServeCmd) Run(a *app) error {
 	return s.Run(ctx, servers, append(options, connect.Reach(nats.DefaultTimeout)), attrs...)
 }
 
-func (c *calloutServeCmd) service(a *app, log *slog.Logger) (*service.Service, error) {
+func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *service.LogBuffer) (*service.Service, error) {
 	k, err := keys.Read(c.Keys)
 	if err != nil {
 		return nil, err
 	}
+	// Only a warning, and none for the group: Kubernetes mounts a secret with 0644 by default, and fsGroup needs 0440.
+	if info, err := os.Stat(c.Keys); err == nil && info.Mode()&0o006 != 0 && runtime.GOOS != "windows" {
+		log.Warn("the keys are open to all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
+	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
-	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log,
+	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log, Buffer: buffer,
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.duration()})
 }
 

@@ -8,10 +8,12 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -30,6 +32,7 @@ type servedProcess struct {
 	t      *testing.T
 	lines  chan servedLine
 	listen string
+	log    io.Closer
 }
 
 func startServed(t *testing.T, dir, watch string) *servedProcess {
@@ -43,6 +46,7 @@ func startServed(t *testing.T, dir, watch string) *servedProcess {
 	if err != nil {
 		t.Fatal(err)
 	}
+	p.log = log
 	t.Cleanup(func() { _ = p.Wait() })
 	go func() {
 		for lines := bufio.NewScanner(log); lines.Scan(); {
@@ -149,5 +153,41 @@ func TestCalloutServeKilled(t *testing.T) {
 	startServed(t, dir, "0").await("admitted")
 	if refused := stop(); refused > clients {
 		t.Errorf("got %d refusals, want at most the %d logins that were under way", refused, clients)
+	}
+}
+
+func TestCalloutServeOutlivesFailingPolicyAndClosedLog(t *testing.T) {
+	t.Parallel()
+	dir, url := servedSpace(t)
+	paste(t, dir, "sed -i.bak 's/logins: shop,/& contract: shop.yaml,/' logins.yaml")
+	p := startServed(t, dir, "0")
+	paste(t, dir, "echo '{policy: shop, profiles: {web: {publish: news}}, tests: {web: {cannot: [publish news]}}}' > shop.yaml\n"+
+		"cotalctl callout check logins.yaml 2>&1 | grep 'test failed'")
+	p.send(syscall.SIGHUP)
+	p.await("reload failed")
+	p.log.Close()
+	for range 3 {
+		conn, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
+		if conn.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	p.send(syscall.SIGTERM)
+	if err := p.Wait(); err != nil {
+		t.Errorf("after SIGTERM: %v", err)
+	}
+}
+
+func TestCalloutServeReplacedKeys(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for the server's timeout")
+	}
+	t.Parallel()
+	dir, _ := servedSpace(t)
+	paste(t, dir, "cp callout/keys.json old\ncotalctl callout provision logins.yaml --rotate --yes")
+	serve := exec.CommandContext(t.Context(), "cotalctl", "callout", "serve", "logins.yaml", "--keys", "old")
+	serve.Dir = dir
+	if out, err := serve.CombinedOutput(); serve.ProcessState.ExitCode() != 1 || !strings.Contains(string(out), " keys") {
+		t.Errorf("got %v, %s, want exit code 1 and a message about the keys", err, out)
 	}
 }

@@ -24,7 +24,7 @@ func ParsePath(text string) (Path, error) {
 		return nil, errors.New("write a claim as realm_access.roles, and a name with dots or blanks in brackets: [kubernetes.io].namespace")
 	}
 	if path[0] == "connect" {
-		return nil, errors.New("the client chooses this value: it may only fill the inbox id, under connection:")
+		return nil, errors.New("the client chooses this value: it may only fill the inbox id, under the key connection")
 	}
 	for i, name := range path {
 		path[i] = strings.Trim(name, "[]")

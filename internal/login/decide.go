@@ -80,6 +80,9 @@ func (r *Rule) refuse(reason string, err error) error {
 	hint := ""
 	if p := (*contract.Problem)(nil); errors.As(err, &p) && !strings.Contains(p.Hint, "-f FILE") { // a login has no flags
 		hint = p.Hint
+		if r.Kind == identity.OIDC && hint != "" && strings.Contains(p.What, "grammar") {
+			hint += "; or fill the parameter from a claim that always fits, such as a UUID in {sub}"
+		}
 	}
 	return &identity.Refusal{Reason: reason, Detail: "rule " + r.ID + ": " + contract.Redact(err.Error()),
 		Hint: cmp.Or(hint, "correct the claim at the issuer, or the rule at "+r.Pos.String())}

@@ -75,7 +75,7 @@ func (r *Rule) Unmet(claims map[string]any) (unmet []Condition, err error) {
 	return unmet, err
 }
 
-// Match returns the first rule that the identity does not fail. If a claim is unfit to be tested, the rule comes with a refusal.
+// Match returns the first rule that the identity does not fail. It comes with a refusal if it refuses, or cannot test a claim.
 func (r *Rules) Match(id *identity.Identity) (*Rule, error) {
 	var nearest *Rule
 	var missing []Condition
@@ -86,9 +86,12 @@ func (r *Rules) Match(id *identity.Identity) (*Rule, error) {
 		switch unmet, err := rule.Unmet(id.Claims); {
 		case len(unmet) == 0 && err != nil:
 			return rule, rule.refuse(BadClaim, err)
+		case len(unmet) == 0 && rule.Refuses:
+			return rule, &identity.Refusal{Reason: ByRule, Detail: "rule " + rule.ID + " refuses " + describe(id.Subject),
+				Hint: "to admit this identity, change the rule at " + rule.Pos.String()}
 		case len(unmet) == 0:
 			return rule, nil
-		case nearest == nil || len(unmet) < len(missing):
+		case !rule.Refuses && (nearest == nil || len(unmet) < len(missing)):
 			nearest, missing = rule, unmet
 		}
 	}

@@ -26,13 +26,14 @@ type Rules struct {
 	cache  cache
 }
 
-// Rule gives a profile to the identities of one issuer that meet its conditions.
+// Rule gives a profile to the identities of one issuer that meet its conditions, or refuses them.
 type Rule struct {
 	ID        string
 	Pos       contract.Pos
 	Issuer    string
 	Kind      identity.Kind // of the issuer
 	When      []Condition
+	Refuses   bool // it has no profile, account or parameters
 	Profile   *contract.Profile
 	Account   string
 	Params    map[string]any // of [Template], string, bool, []any and map[string]any
@@ -58,6 +59,7 @@ type Connection struct {
 // The reasons for which the rules refuse a login.
 const (
 	NoRule        = "no_rule"
+	ByRule        = "refused_by_rule"
 	BadClaim      = "bad_claim"
 	BadConnection = "bad_connection"
 	NotGranted    = "not_granted"
@@ -66,12 +68,17 @@ const (
 )
 
 // Reasons lists them, for metrics.
-var Reasons = []string{NoRule, BadClaim, BadConnection, NotGranted, TooLarge, Expired}
+var Reasons = []string{NoRule, ByRule, BadClaim, BadConnection, NotGranted, TooLarge, Expired}
+
+// Granting returns the rules that have a profile.
+func (r *Rules) Granting() []*Rule {
+	return slices.DeleteFunc(slices.Clone(r.List), func(rule *Rule) bool { return rule.Refuses })
+}
 
 // Accounts returns the accounts that logins are placed in, sorted.
 func (r *Rules) Accounts() []string {
 	var names []string
-	for _, rule := range r.List {
+	for _, rule := range r.Granting() {
 		names = append(names, rule.Account)
 	}
 	slices.Sort(names)

@@ -29,10 +29,12 @@ func Run(rules *login.Rules) (*Report, error) {
 	}
 	c := &checker{rules, judge, Report{Schema: Schema, Findings: []Finding{}}}
 	for i, rule := range rules.List {
-		if err := c.tryTokens(rule); err != nil {
-			return nil, err
+		if !rule.Refuses {
+			if err := c.tryTokens(rule); err != nil {
+				return nil, err
+			}
+			c.settings(rule)
 		}
-		c.settings(rule)
 		for _, earlier := range rules.List[:i] {
 			c.compare(earlier, rule)
 		}
@@ -44,6 +46,10 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 	result := Result{Rule: rule.ID, Issuer: rule.Issuer, Profile: rule.Profile.Name, Account: rule.Account,
 		Gate: c.Contract.GateOf(rule.Profile)}
 	tokens, static := c.bearers(rule)
+	if static && len(tokens) == 0 { // a rule stays proven while all its bearers are shut out
+		granting := checker{Rules: &login.Rules{Issuers: c.Issuers, List: c.Granting()}}
+		tokens, _ = granting.bearers(rule)
+	}
 	if !static {
 		tokens = generate(c.Rules, rule)
 	}

@@ -13,8 +13,13 @@ import (
 // compare reports a rule that an earlier one hides, or whose principals another issuer can claim.
 func (c *checker) compare(earlier, rule *login.Rule) {
 	if earlier.Issuer != rule.Issuer {
-		c.sharedPrincipal(earlier, rule)
+		if !earlier.Refuses && !rule.Refuses {
+			c.sharedPrincipal(earlier, rule)
+		}
 		return
+	}
+	if rule.Refuses && !earlier.Refuses {
+		c.report.add(rule, audit.Warning, "late_refusal", "it does not refuse those whom rule "+earlier.ID+" admits", "move it above "+earlier.ID)
 	}
 	for _, need := range earlier.When {
 		if !slices.ContainsFunc(rule.When, func(have login.Condition) bool { return implies(have, need) }) {

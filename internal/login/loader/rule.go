@@ -18,7 +18,10 @@ import (
 // largestBound limits max_items and max_bytes.
 const largestBound = 1024
 
-var ruleKeys = []string{"id", "issuer", "when", "profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime"}
+var (
+	grantKeys = []string{"profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime"}
+	ruleKeys  = append([]string{"id", "issuer", "when", "refuse"}, grantKeys...)
+)
 
 func (l *loader) rule(n source.Node) *login.Rule {
 	m := n.MapRefusing(map[string]string{"must": "it is not supported: a login reads no stored rows; use a short lifetime"}, ruleKeys...)
@@ -43,6 +46,9 @@ func (l *loader) rule(n source.Node) *login.Rule {
 	for _, f := range m.Get("when").Fields() {
 		r.When = append(r.When, condition(f))
 	}
+	if r.Refuses = refuses(m); r.Refuses {
+		return r
+	}
 	if r.Profile = l.profile(m.Need("profile")); r.Profile == nil {
 		return r
 	}
@@ -53,6 +59,23 @@ func (l *loader) rule(n source.Node) *login.Rule {
 	}
 	l.params(r, m)
 	return r
+}
+
+func refuses(m source.Map) bool {
+	n := m.Get("refuse")
+	if !n.Given() {
+		return false
+	}
+	if !n.Bool() && n.IsBool() {
+		n.Fail("refuse", "false", "true", "leave it out in a rule with a profile")
+		return false
+	}
+	for _, key := range grantKeys {
+		if at := m.Get(key); at.Given() {
+			at.Fail("a rule that refuses has no "+key, "", "", "remove "+key+" or refuse")
+		}
+	}
+	return true
 }
 
 func (l *loader) profile(n source.Node) *contract.Profile {

@@ -29,7 +29,7 @@ type metrics struct {
 	stale, loaded     prometheus.Gauge
 }
 
-func newMetrics(ready func() bool) *metrics {
+func newMetrics(ready func() bool, log *LogBuffer) *metrics {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_callout_", registry))
@@ -44,6 +44,7 @@ func newMetrics(ready func() bool) *metrics {
 		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."}),
 		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the rules in force were loaded."}),
 	}
+	add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, log.Dropped)
 	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "1 if this instance takes logins."}, func() float64 {
 		if ready() {
 			return 1

@@ -56,7 +56,7 @@ func (s *Service) checkKeys(rules *login.Rules) error {
 		return fmt.Errorf("the rules are for space %q with topology %q, the keys for %q with %q",
 			rules.Space, rules.Topology.Name, k.Space, k.Topology)
 	}
-	for _, rule := range rules.List {
+	for _, rule := range rules.Granting() {
 		if s.signers[rule.Account] == nil {
 			return fmt.Errorf("rule %s: the keys cannot sign for account %s", rule.ID, rule.Account)
 		}

@@ -52,7 +52,26 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 
 const provisionHint = "the server must run with the settings that cotalctl callout provision made for these keys"
 
+const keysHint = "if the keys were rotated, restart the service with the current keys.json; else check the server's address and load"
+
+// unanswered is how replaced keys look: the server passes the unknown user to the callout, and nobody answers.
+func unanswered(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "read" && op.Timeout()
+}
+
+func (s *Service) connectionError(_ *nats.Conn, _ *nats.Subscription, err error) {
+	attrs := []any{"error", err}
+	if unanswered(err) || errors.Is(err, nats.ErrAuthorization) {
+		attrs = append(attrs, "hint", keysHint)
+	}
+	s.log.Error("connection error", attrs...)
+}
+
 func explained(servers string, err error) error {
+	if unanswered(err) {
+		return exit.Failed(errors.New(connect.Redacted(servers)+" did not accept the service's keys in time"), keysHint)
+	}
 	if errors.Is(err, nats.ErrAuthorization) {
 		return exit.Failed(errors.New(connect.Redacted(servers)+" refuses the service's user"), provisionHint)
 	}
@@ -88,6 +107,6 @@ func (s *Service) options() []nats.Option {
 		nats.ReconnectBufSize(-1), // a buffered answer would be logged as admitted and come too late
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { s.log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(conn *nats.Conn) { s.log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl())) }),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { s.log.Error("connection error", "error", err) }),
+		nats.ErrorHandler(s.connectionError),
 	}
 }

@@ -20,9 +20,10 @@ import (
 
 // Config describes a service.
 type Config struct {
-	Keys *keys.Keys
-	Load func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
-	Log  *slog.Logger                 // nil logs nothing
+	Keys   *keys.Keys
+	Load   func() (*login.Rules, error) // reads rules and contract, at the start and at each reload
+	Log    *slog.Logger                 // nil logs nothing
+	Buffer *LogBuffer                   // the one that Log writes to, if any
 
 	// As in [callout.Config].
 	Workers, Queue int
@@ -49,7 +50,7 @@ func New(c Config) (*Service, error) {
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	s.metrics = newMetrics(s.Ready)
+	s.metrics = newMetrics(s.Ready, c.Buffer)
 	s.metrics.registry.MustRegister(newIssuerKeys(s))
 	newIssuer := mint.NewConfigIssuer
 	if c.Keys.OperatorMode() {
