@@ -68,6 +68,7 @@ func writeStore(dir string) (failed error) {
 		for n := range storeUsers / storeAccounts {
 			user := jwt.NewUserClaims("-")
 			user.Pub.Allow.Add("$JS.API.CONSUMER.CREATE." + []string{"INVOICES", "ORDERS"}[n%2] + ".>")
+			user.Sub.Allow.Add(fmt.Sprintf("_INBOX_%d.>", n))
 			write(nkeys.PrefixByteUser, account, user, filepath.Join(folder, "users"), fmt.Sprint("user", n))
 		}
 	}
