@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -243,4 +244,36 @@ func TestCalloutProvisionLeavesARevokedKeyOut(t *testing.T) {
 	s.run(0, "", "revoke", record.Signers["main"])
 	s.provision(3, "taken out of its account")
 	s.provision(0, "", "--rotate")
+}
+
+func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
+	t.Parallel()
+	s := newProvisionSite(newPolicyDir(t))
+	s.flags = []string{"--conf", s.write("nats.conf", "listen: \"127.0.0.1:-1\"\naccounts {MAIN {}}\n")}
+	s.policy(provisionPolicy, "--offline")
+	s.provision(0, "", "--write", "--offline")
+	good, err := os.ReadFile(s.path("nats.conf"))
+	s.check(err)
+	for lost, code := range map[string]int{"^": 0, "(?s)auth_callout: {.*?}": 3, "xkey: .*": 3, "max_control_line.*": 3} {
+		url := natstest.StartConfigured(t, s.write("nats.conf", regexp.MustCompile(lost).ReplaceAllString(string(good), ""))).ClientURL()
+		s.serve(url)
+		for range 2 { // the first run repairs the file
+			s.provision(code, "in force on", "--write", "--server", url)
+		}
+	}
+}
+
+func TestCalloutProvisionAddsNotesToApplyAndRevoke(t *testing.T) {
+	t.Parallel()
+	provisionTargets(t, func(s provisionSite, _ setup.Target, _ string) {
+		s.provision(0, "signs logins to account "+map[string]string{"--dir": "main", "--nsc": "APP"}[s.flags[0]])
+		next := s.write("next.yaml", "policy: shop\nprofiles: {web: {publish: b}}\nusers: {}\n")
+		for _, note := range []string{"at their next login", "refuse: true"} {
+			s.run(0, note, "apply", next, "--plan", "--out", s.work)
+		}
+		if s.flags[0] == "--dir" {
+			s.run(0, "refuse: true", "revoke", "web.bob")
+			s.run(1, "refuse: true", "revoke", "web.alice")
+		}
+	})
 }

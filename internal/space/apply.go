@@ -60,6 +60,9 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		r.Close()
 		return nil, err
 	}
+	if s.info.Callout {
+		r.plan.NoteCallout()
+	}
 	return r, nil
 }
 

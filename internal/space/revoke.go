@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -93,6 +94,9 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	roster, err := s.dir.Roster(s.name)
 	if err != nil {
 		return nil, err
+	}
+	if s.info.Callout {
+		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
 	}
 	t, err := s.findTarget(arg, names, recordsNamed(arg, records, roster))
 	if err != nil {

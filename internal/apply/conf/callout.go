@@ -72,6 +72,7 @@ func (r *calloutRollout) checkSite() error {
 	if r.site.open() {
 		r.result.Note("clients connect without a login now, and the callout locks them out")
 	}
+	r.noteAnonymous()
 	return nil
 }
 
@@ -112,7 +113,7 @@ func (r *calloutRollout) planKeys() (err error) {
 	if r.secrets, err = setup.ForConfig(r.want, r.result, calloutAccount, had != nil, r.accounts); err != nil {
 		return err
 	}
-	if had != nil && !r.want.Rotate && had.Get("issuer").Text() != r.secrets.Issuer() { // they may be the ones that leaked
+	if had != nil && !r.secrets.Supersede(had.Get("issuer").Text()) {
 		return refusal(had.At, "auth_callout names other keys than those in "+string(r.Out),
 			"name the folder of the current keys with --out, or replace them with --rotate")
 	}
@@ -133,7 +134,7 @@ func (r *calloutRollout) Apply() error {
 	})
 }
 
-// Conclude implements setup.Rollout. A server cannot reload auth_callout, so one that admits the service was started with it.
+// Conclude implements setup.Rollout.
 func (r *calloutRollout) Conclude() error {
 	if r.result.Settings = append(r.result.Settings, r.edits...); len(r.edits) > 0 || r.Offline {
 		return nil
@@ -142,15 +143,11 @@ func (r *calloutRollout) Conclude() error {
 	if r.Server == "" {
 		urls = strings.Fields(r.site.listener())
 	}
-	options := append([]nats.Option{r.secrets.Login(), nats.Timeout(r.Timeout), connect.Reach(r.Timeout),
-		nats.NoReconnect(), connect.Quiet()}, r.Options...)
 	var lacking []string
 	seen := map[string]bool{}
 	for _, url := range urls {
-		nc, err := connect.Interruptible(r.Context, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
-		if err == nil {
-			s := server{url: url, id: nc.ConnectedServerId(), name: nc.ConnectedServerName()}
-			if nc.Close(); !seen[s.id] {
+		if s, err := r.try(url); err == nil {
+			if !seen[s.id] {
 				r.result.Servers, seen[s.id] = append(r.result.Servers, s.String()), true
 			}
 		} else if r.Server != "" || !errors.Is(err, nats.ErrNoServers) {
@@ -165,4 +162,35 @@ func (r *calloutRollout) Conclude() error {
 		return exit.Refused(fmt.Errorf("only %d of %d servers answered", len(seen), r.Servers), "name each one with --server")
 	}
 	return nil
+}
+
+// try fails unless a server admits the service and hands it a login with a large token.
+func (r *calloutRollout) try(url string) (server, error) {
+	dial := func(login ...nats.Option) (*nats.Conn, error) {
+		options := slices.Concat(login, []nats.Option{nats.Timeout(r.Timeout), connect.Reach(r.Timeout), nats.NoReconnect(),
+			nats.IgnoreDiscoveredServers(), connect.Quiet()}, r.Options)
+		return connect.Interruptible(r.Context, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
+	}
+	nc, err := dial(r.secrets.Login())
+	if err != nil {
+		return server{}, err
+	}
+	defer nc.Close()
+	if len(r.change.order) > 0 {
+		return server{}, errors.New("it was started before these edits")
+	}
+	size := setup.ControlLine - 1024 // leaves room for the rest of CONNECT
+	if r.site.Root.Get("max_control_line").Unknown() {
+		size = 32
+	}
+	return server{url: url, id: nc.ConnectedServerId(), name: nc.ConnectedServerName()}, r.secrets.Try(nc, size, dial)
+}
+
+// noteAnonymous names each listener that admits clients without credentials.
+func (r *calloutRollout) noteAnonymous() {
+	for _, block := range []*natsconf.Node{r.site.Root, r.site.Root.Get("websocket"), r.site.Root.Get("mqtt")} {
+		if n := block.Get("no_auth_user"); n != nil {
+			r.result.Note(n.At.String() + ": no_auth_user admits clients without a token, and the callout is not asked; remove it to require one")
+		}
+	}
 }

@@ -117,6 +117,12 @@ func (r *rollout) finishPlan() error {
 	case len(diff) > 0 || len(r.rec.Ended) > 0 || r.old == nil || len(r.old.Users) != len(r.Policy.Users):
 		r.warn(apply.Change, "only the records in "+r.state.Path("")+" change")
 	}
+	if r.site.callout() != nil {
+		r.plan.NoteCallout()
+		if r.change != nil || len(r.lacking()) > 0 {
+			r.warn(apply.Note, "the reload disconnects the logins through the callout, and their clients must log in again")
+		}
+	}
 	return nil
 }
 

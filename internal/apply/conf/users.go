@@ -82,7 +82,7 @@ func (r *rollout) removeUnlisted() {
 	}
 	if r.Policy.Users == nil && before > gone {
 		r.warn(apply.Note, describe.Count(before-gone, "user")+" listed earlier: neither renewed nor revoked; users: {} revokes all")
-	} else if r.Policy.Users == nil {
+	} else if r.Policy.Users == nil && r.site.callout() == nil {
 		r.warn(apply.Note, "lists no users, so nobody gets a login: add users: {PROFILE: [alice, bob]}")
 	}
 }

@@ -84,7 +84,7 @@ func (r *rollout) rename(files []staged, restore func() error) error {
 
 func notWritten(path string, err error) error {
 	return exit.Failed(fmt.Errorf("write %s: %w; nothing was changed", path, err),
-		"apply replaces the file by a rename: it needs free space and write access to the folder, and must run as the file's owner or root")
+		"the file is replaced by a rename, which needs free space and write access to the folder; run this as the file's owner or root")
 }
 
 // stage writes the new text beside the file that a path leads to, with the same owner, mode and attributes.

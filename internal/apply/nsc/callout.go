@@ -90,7 +90,10 @@ func (r *calloutRollout) readFormer() error {
 }
 
 func (r *calloutRollout) planSecrets() (err error) {
-	had := setup.Stored{Record: r.had, Accounts: map[string]*jwt.AccountClaims{}}
+	had := setup.Stored{Record: r.had, Accounts: map[string]*jwt.AccountClaims{}, Names: map[string]string{}}
+	for _, a := range r.accounts {
+		had.Names[a.role] = a.name
+	}
 	for _, role := range r.want.Accounts {
 		had.Accounts[role] = r.accountFor(role).stored.AccountClaims
 	}

@@ -62,6 +62,9 @@ func (t Target) Plan(req target.Request) (_ target.Rollout, err error) {
 		r.Close()
 		return nil, err
 	}
+	if exists(r.state.Path(trust.CalloutFile)) {
+		r.Plan().NoteCallout()
+	}
 	return r, nil
 }
 

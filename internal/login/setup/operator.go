@@ -22,6 +22,7 @@ type Stored struct {
 	Record   trust.Callout
 	Callout  *jwt.AccountClaims            // nil if the account is not made yet
 	Accounts map[string]*jwt.AccountClaims // by the contract's name
+	Names    map[string]string             // the target's names of these accounts, where they differ
 }
 
 // Operator is the callout of servers that use JWTs.
@@ -44,8 +45,11 @@ func ForOperator(req Request, plan *Plan, had Stored) (*Operator, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.replaced {
+		plan.Note("logins through the callout end, and new ones fail until callout serve runs with the new keys")
+	}
 	withdrawn := had.withdrawn(s.Issuer(), had.Callout)
-	s.reach(func(name string) keys.Signer {
+	s.reach(had.Names, func(name string) keys.Signer {
 		old, account := s.keys.Accounts[name], had.Accounts[name]
 		if old.Account != account.Subject {
 			return keys.Signer{Account: account.Subject, Seed: s.draw(nkeys.PrefixByteAccount)}

@@ -1,12 +1,14 @@
 package setup
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"os"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -29,6 +31,8 @@ type Secrets struct {
 	keys  keys.Keys
 	files map[string][]byte // to be written beside the keys, by name
 	err   error             // of drawing a key
+
+	replaced bool // the run replaces earlier keys
 }
 
 // open reads the keys of an earlier run, or draws new ones. account is the callout's; trusted says that the target names keys already.
@@ -46,6 +50,7 @@ func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, erro
 			return nil, exit.Refused(fmt.Errorf("%s holds the keys of another callout", path), "name another folder with --out")
 		case !req.Rotate:
 			s.keys = *old
+			s.checkMode(path)
 			return s, nil
 		}
 		trusted = true
@@ -57,11 +62,31 @@ func open(req Request, plan *Plan, account string, trusted bool) (*Secrets, erro
 		return nil, exit.Refused(fmt.Errorf("the callout of %s was provisioned, but %s is missing", req.Space, path), rotateHint)
 	default:
 		plan.Change("~ %s: all keys are replaced", path)
-		plan.Note("logins through the callout end, and new ones fail until callout serve runs with the new keys")
+		s.replaced = true
 	}
 	s.keys = keys.Keys{Schema: keys.Schema, Space: req.Space, UserSeed: s.draw(nkeys.PrefixByteUser), Curve: s.draw(nkeys.PrefixByteCurve),
 		Callout: keys.Signer{Account: account, Seed: s.draw(nkeys.PrefixByteAccount)}}
 	return s, s.err
+}
+
+// checkMode only warns: a group may be meant to read the keys.
+func (s *Secrets) checkMode(path string) {
+	if info, err := os.Stat(path); err == nil && info.Mode().Perm()&0o006 != 0 && runtime.GOOS != "windows" {
+		s.plan.Note(path + " is open to every user of this machine: chmod 600 it, and use --rotate if somebody may have read it")
+	}
+}
+
+// Supersede reports whether the keys may take the place of a configuration's issuer. A rotation records the two public keys, so that
+// a later run can make the edits. Any other keys may be the ones that leaked.
+func (s *Secrets) Supersede(issuer string) bool {
+	const file = ".rotation" // sorts before the keys, and so is written first
+	step := issuer + " " + s.Issuer() + "\n"
+	if s.replaced {
+		s.files[file] = []byte(step)
+		return true
+	}
+	recorded, _ := target.ReadFile(s.req.Out.Path(file)) // one that cannot be read permits nothing
+	return issuer == s.Issuer() || string(recorded) == step
 }
 
 // ForConfig plans the keys for a server without JWTs. accounts holds the configuration's name for each account of the contract.
@@ -70,21 +95,24 @@ func ForConfig(req Request, plan *Plan, account string, trusted bool, accounts m
 	if err != nil {
 		return nil, err
 	}
-	s.reach(func(name string) keys.Signer { return keys.Signer{Account: accounts[name], Seed: s.keys.Callout.Seed} })
+	if s.replaced {
+		plan.Note("the old keys and their logins work until the server is restarted with the edits; then restart callout serve")
+	}
+	s.reach(accounts, func(name string) keys.Signer { return keys.Signer{Account: accounts[name], Seed: s.keys.Callout.Seed} })
 	return s, nil
 }
 
 // reach leaves a signer for exactly the accounts that the rules reach.
-func (s *Secrets) reach(signer func(name string) keys.Signer) {
+func (s *Secrets) reach(labels map[string]string, signer func(name string) keys.Signer) {
 	next := map[string]keys.Signer{}
 	for _, name := range s.req.Accounts {
 		if next[name] = signer(name); next[name] != s.keys.Accounts[name] {
-			s.plan.Change("+ key that signs logins to account %s", name)
+			s.plan.Change("+ key that signs logins to account %s", cmp.Or(labels[name], name))
 		}
 	}
 	for _, name := range contract.SortedKeys(s.keys.Accounts) {
 		if !slices.Contains(s.req.Accounts, name) {
-			s.plan.Change("- key that signs logins to account %s: no rule reaches it", name)
+			s.plan.Change("- key that signs logins to account %s: no rule reaches it", cmp.Or(labels[name], name))
 		}
 	}
 	if s.keys.Accounts != nil && (!maps.Equal(next, s.keys.Accounts) || s.keys.Topology != s.req.Topology.Name) {

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
@@ -61,8 +63,9 @@ func namesOf(c provision.Connection) []string {
 func (s *site) exemptUsers(r *Result, set settings) {
 	const hint = "remove the setting, or accept the user with --allow NAME"
 	for _, user := range set.AuthUsers {
-		if user != public(s.Keys.UserSeed) && !s.allowed(user) {
-			r.fail(hint, "%s: auth_users exempts %s, which is not the service", set.where, user)
+		if user != public(s.Keys.UserSeed) && !s.allowed(user) && !s.unrelated(set, user) {
+			r.fail("accept the user with --allow NAME, or give its client a token and then remove the user",
+				"%s: auth_users exempts %s, which is not the service", set.where, user)
 		}
 	}
 	if set.config == nil || len(set.AllowedAccounts) == 0 {
@@ -76,6 +79,28 @@ func (s *site) exemptUsers(r *Result, set settings) {
 			}
 		}
 	}
+}
+
+// unrelated reports whether a configured user is in an account that the callout is not meant for.
+// Users of the global account and leaf nodes keep their logins only through auth_users.
+func (s *site) unrelated(set settings, user string) bool {
+	if set.config == nil || len(set.AllowedAccounts) == 0 {
+		return false
+	}
+	var accounts []string
+	for _, u := range set.config.Users() {
+		if u.ID.Text() == user {
+			accounts = append(accounts, cmp.Or(u.Account, natsconf.GlobalAccount))
+		}
+	}
+	for _, listener := range []string{"websocket", "mqtt"} {
+		if set.config.Root.Get(listener, "authorization", "user").Text() == user {
+			accounts = append(accounts, natsconf.GlobalAccount)
+		}
+	}
+	return len(accounts) > 0 && !slices.ContainsFunc(accounts, func(a string) bool {
+		return a == s.Keys.Callout.Account || set.AllowedAccounts.Contains(a) || slices.Contains(s.targets(), a)
+	})
 }
 
 // listeners counts the subscriptions that match the servers' requests, by queue group; "" is none.

@@ -21,8 +21,9 @@ import (
 
 const (
 	hintSystem = "use a user of the system account that may request $SYS.REQ.SERVER.PING.*; for slow servers, raise --timeout"
-	hintConf   = "name each server's file with --conf FILE, with its environment variables set; if the file has changed, reload the server"
-	hintSetup  = "run cotalctl callout provision, or name the keys of these servers with --keys FILE"
+	hintConf   = "name each server's file with --conf FILE, with its environment variables set; " +
+		"if the file has changed, reload the server, or restart it if auth_callout has"
+	hintSetup = "run cotalctl callout provision, or name the keys of these servers with --keys FILE"
 )
 
 // site is what the servers said.

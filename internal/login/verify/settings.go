@@ -160,7 +160,8 @@ func (s *site) configuredDelegation(r *Result, set settings) {
 	}
 	for _, u := range set.config.Users() {
 		if name := u.ID.Text(); u.Account == "" && !set.AuthUsers.Contains(name) && !s.allowed(name) {
-			r.fail("move the user into an account", "%s: user %s is in the global account, which is always delegated", u.At, name)
+			r.fail("run cotalctl callout provision, which lists it in auth_users, or move the user into an account",
+				"%s: user %s is in the global account, which is always delegated", u.At, name)
 		}
 	}
 }

@@ -106,7 +106,7 @@ func (s *site) measure(ctx context.Context, r *Result) float64 {
 		return 0
 	}
 	began := s.Now()
-	group, ctx := errgroup.WithContext(ctx)
+	var group errgroup.Group // a failure cancels no other login: an abandoned one would still reach the server after the check
 	for range trialClients {
 		group.Go(func() (err error) {
 			for i := 0; i < trialRounds && err == nil; i++ {

@@ -83,6 +83,11 @@ var fixtures = []fixture{
 		before: func(r *rig) { r.edit(", allowed_accounts: [AUTH]", ""); r.edit("auth_users: [", "auth_users: [sys, ") },
 		want:   "delegation bypass", says: "every account is delegated"},
 	{name: "global user", mode: configured, before: replace("30,", "30, users: [{user: old, password: p}],"), want: "delegation"},
+	{name: "exempt global user", mode: configured, before: func(r *rig) {
+		r.edit("30,", "30, users: [{user: old, password: p}],")
+		r.edit("auth_users: [", "auth_users: [old, ")
+	}},
+	{name: "exempt user of the target", mode: configured, before: replace("auth_users: [", "auth_users: [static, "), want: "bypass"},
 
 	{name: "sentinel expires", mode: operator, before: func(r *rig) { r.sentinel.Expires = year2100 }, want: "sentinel", says: "2100-01-01"},
 	{name: "sentinel publishes", mode: operator, before: func(r *rig) { r.sentinel.Pub.Deny = nil }, want: "sentinel", says: "not deny"},
