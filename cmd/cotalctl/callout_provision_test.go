@@ -249,7 +249,7 @@ func TestCalloutProvisionLeavesARevokedKeyOut(t *testing.T) {
 func TestCalloutProvisionTriesTheRunningServer(t *testing.T) {
 	t.Parallel()
 	s := newProvisionSite(newPolicyDir(t))
-	s.flags = []string{"--conf", s.write("nats.conf", "listen: \"127.0.0.1:-1\"\naccounts {MAIN {}}\n")}
+	s.flags = []string{"--conf", s.write("nats.conf", "listen: \"127.0.0.1:-1\"\naccounts {MAIN {users: [{user: a, password: p}]}}\n")}
 	s.policy(provisionPolicy, "--offline")
 	s.provision(0, "", "--write", "--offline")
 	good, err := os.ReadFile(s.path("nats.conf"))
