@@ -36,7 +36,8 @@ type applyCmd struct {
 // Help is the example under the flags.
 func (applyCmd) Help() string {
 	return examples("cotalctl init shop.yaml", "cotalctl apply shop.yaml --plan") + "\n\n" +
-		"A changed grant reaches connected users without a new credential. No stream or bucket is ever deleted. See cotalctl explain apply."
+		"A changed grant reaches connected users without a new credential, but users of a callout only at their next login. " +
+		"No stream or bucket is ever deleted. See cotalctl explain apply."
 }
 
 func (c *applyCmd) Run(a *app) error {
