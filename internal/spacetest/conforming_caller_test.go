@@ -269,7 +269,7 @@ func human(t *testing.T, s *spacetest.Space, actor string, channels ...string) *
 func operatorSends(t *testing.T, s *spacetest.Space) {
 	h := human(t, s, "opal", "opal")
 	h.Store(wire+"chat."+owner+".opal.opal", "hello", "Nats-Msg-Id: opal-1")
-	h.Store(wire+"inst."+owner+".ann."+owner+".opal", "note to nobody here")
+	h.Store(wire+"inst."+owner+".nobody."+owner+".opal", "note to nobody here")
 	h.Store(wire+"svc.opalrole."+owner+".opal", "task")
 	h.Store("$KV.cotal_presence_main."+owner+".opal", "here")
 	h.Admits("PUB " + wire + "chat." + owner + ".opal.opal")
