@@ -1,4 +1,4 @@
-# 40 more pasted errors; the format: /work/shared/cases/explain/README.md. Causes, decisions and terms are model-labelled.
+# 40 more pasted errors; cases_test.go explains the fields. Causes, decisions and terms are model-labelled.
 # 25 December 2026, nats-server 2.15.3 on 127.0.0.1; ten each with nats.go 1.55.0, nats.js 3.4.0 (Node 20), nats 0.5.0 and
 # nats.c 3.4.1 (Debian's libnats-dev). Each call ran twice, on fresh servers (operator cases: with fresh keys): as `server` says,
 # where it failed, and with `mend`, where it succeeded and the server logged no refusal. `pasted` is what was printed: paths replaced,
