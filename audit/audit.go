@@ -39,6 +39,8 @@ type Config struct {
 	// Provisioned are the operator and account JWTs of space directories. [Paths] joins users to them and does not judge them.
 	Provisioned []string
 	Rules       Ruler // the user's own rules; may be nil
+	// NoDeputies leaves Report.Deputies empty. That table lists every store for every user; the findings do not need it.
+	NoDeputies bool
 }
 
 // Paths judges files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order

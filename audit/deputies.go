@@ -65,7 +65,7 @@ func deputiesOf(h *holder.Holder) []Deputy {
 			d, known := seen[p.Reach]
 			if !known {
 				d = Deputy{Topology: h.Contract.Placed.Name, Account: p.Account, Targets: deputy.Union(nil, p.Targets...), Except: deputy.Union(nil, p.Except...)}
-				for _, route := range p.Routes {
+				for route := range p.Routes {
 					if d.Stores = deputy.Union(d.Stores, route.ID); route.Keeps() {
 						d.FreeOnly = deputy.Union(d.FreeOnly, route.ID)
 					}

@@ -117,7 +117,10 @@ type verdict struct {
 func (r *run) judge(h *holder.Holder) *verdict {
 	r.report.sets++
 	h.Join()
-	v := &verdict{deputies: deputiesOf(h)}
+	v := &verdict{}
+	if !r.cfg.NoDeputies {
+		v.deputies = deputiesOf(h)
+	}
 	for _, hit := range append(checks.RunSet(h), r.violations(h)...) {
 		v.findings = append(v.findings, newFinding(h, hit))
 	}

@@ -36,9 +36,12 @@ var headerKeys = []struct{ key, power string }{
 
 // headers takes a bucket that no contract describes to be as clients create it: with roll-up.
 func headers(s *Set) (hits []Hit) {
-	var declared []subject.Pattern
+	var declared, published []subject.Pattern
+	for g := range s.Allows(subject.Pub) {
+		published = append(published, g.Pattern)
+	}
 	for _, space := range s.Spaces {
-		for _, store := range s.Contract.Space(space).Stores.All {
+		for _, store := range s.Contract.Space(space).Stores.Near(published...) {
 			if store.Bucket {
 				declared = append(declared, store.Captures...)
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
-	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -42,7 +41,7 @@ func undeclaredWrites(s *Set) (hits []Hit) {
 	for _, space := range s.DeputySpaces() {
 		byRow := map[string][]deputy.Power{}
 		for _, p := range s.DeputyPowers(space) {
-			if s.Source == holder.Sample || s.Trust() == contract.TrustUntrusted && len(p.Routes) > 0 {
+			if s.Source == holder.Sample || s.Trust() == contract.TrustUntrusted && p.Witness() != "" {
 				for _, row := range s.undeclaredRows(space, p) {
 					byRow[row] = append(byRow[row], p)
 				}
@@ -61,17 +60,14 @@ func (s *Set) undeclared(row string, powers []deputy.Power) Hit {
 	if row != "" {
 		h.Rows, by = []string{row}, "a residual of row "+row
 	}
-	var stores []string
-	for _, route := range first.Routes {
-		if stores = deputy.Union(stores, route.ID); h.Witness == "" {
-			h.Witness = route.Outside(append(s.allowed(), first.Except...)) // best is a subject that the user may not publish itself
+	for route := range first.Routes { // best is a subject that the user may not publish itself
+		if h.Witness = route.Outside(append(s.allowed(), first.Except...)); h.Witness != "" {
+			break
 		}
 	}
-	if h.Witness == "" && stores != nil {
-		h.Witness = first.Routes[0].Witness
-	}
+	h.Witness = cmp.Or(h.Witness, first.Witness())
 	h.Says = fmt.Sprintf("can make the server publish %s messages on any subject of its account (stored by %s), which %s would have to declare",
-		classesOf(powers), cmp.Or(describe.Some(stores, 6), "nothing of the contract"), by)
+		classesOf(powers), cmp.Or(first.Summary(), "nothing of the contract"), by)
 	return h
 }
 

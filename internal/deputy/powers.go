@@ -105,7 +105,8 @@ func (all *Stores) requests(may *subject.Permissions, g subject.Grant, account s
 // publishes finds the powers of a plain publish: a stream acknowledges it, and a stream with schedules publishes it again.
 func (all *Stores) publishes(may *subject.Permissions, g subject.Grant, account string, add func(class, request string, to reachKey)) {
 	acked := ""
-	for _, route := range all.routes[account] {
+	for _, i := range all.byVia[account].Overlapping(g.Pattern) {
+		route := all.routes[account][i]
 		request, ok := may.ReachesAny(g, route.Via...)
 		if ok && route.On("allow_msg_schedules") {
 			add(contract.DeputySchedule, request, reachKey{account: route.Account, only: route.Store})

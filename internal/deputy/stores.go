@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -42,6 +43,9 @@ type Stores struct {
 	byStream map[string]*Store
 	routes   map[string][]Route // by account
 	reaches  map[reachKey]*Reach
+
+	byCapture subject.Index             // positions in All
+	byVia     map[string]*subject.Index // by account, positions in routes
 }
 
 // NewStores resolves the resources and shares of a contract in the space of a scope.
@@ -61,7 +65,38 @@ func NewStores(c *contract.Contract, t *contract.Topology, scope *compile.Scope)
 	for _, share := range all.Shares {
 		all.carry(share)
 	}
+	all.index()
 	return all, err
+}
+
+func (all *Stores) index() {
+	for i, s := range all.All {
+		for _, p := range s.Captures {
+			all.byCapture.Add(p, i)
+		}
+	}
+	all.byVia = map[string]*subject.Index{}
+	for account, routes := range all.routes {
+		all.byVia[account] = &subject.Index{}
+		for i, route := range routes {
+			for _, p := range route.Via {
+				all.byVia[account].Add(p, i)
+			}
+		}
+	}
+}
+
+// Near returns the stores that capture some subject of the patterns, in the order of All.
+func (all *Stores) Near(patterns ...subject.Pattern) (stores []*Store) {
+	var found []int
+	for _, p := range patterns {
+		found = append(found, all.byCapture.Overlapping(p)...)
+	}
+	slices.Sort(found)
+	for _, i := range slices.Compact(found) {
+		stores = append(stores, all.All[i])
+	}
+	return stores
 }
 
 // Share is a subject that one account of a space exports to another.
@@ -112,7 +147,7 @@ func (all *Stores) carry(share Share) {
 // Touched returns the stores that capture a subject of a publish grant, or that its API request names or leaves open.
 func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched []*Store) {
 	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
-		for _, s := range all.All {
+		for _, s := range all.Near(g.Wide()) {
 			if _, ok := may.ReachesAny(g, s.Captures...); ok {
 				touched = append(touched, s)
 			}
@@ -133,7 +168,43 @@ func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched [
 // Reach is where the server can be made to publish, and what stores it there.
 type Reach struct {
 	Targets, Except []subject.Pattern
-	Routes          []Route
+
+	routes    []Route        // of the account; shared by its reaches
+	witnesses map[int]string // for the routes that have another one here; "" closes a route
+	summary   string
+}
+
+// Routes yields the ways into stores.
+func (r *Reach) Routes(yield func(Route) bool) {
+	for i, route := range r.routes {
+		if witness, ok := r.witnesses[i]; ok {
+			route.Witness = witness
+		}
+		if route.Witness != "" && !yield(route) {
+			return
+		}
+	}
+}
+
+// Witness returns a subject that gets stored, or "".
+func (r *Reach) Witness() string {
+	for route := range r.Routes {
+		return route.Witness
+	}
+	return ""
+}
+
+// Summary names the first stores and counts the others.
+func (r *Reach) Summary() string {
+	if r.summary == "" {
+		ids := make([]string, 0, len(r.routes))
+		for route := range r.Routes {
+			ids = append(ids, route.ID)
+		}
+		slices.Sort(ids)
+		r.summary = describe.Some(slices.Compact(ids), 6)
+	}
+	return r.summary
 }
 
 // reachKey identifies a Reach: all subjects of an account, all but those of the store not, or only those of the store only.
@@ -150,15 +221,23 @@ func (all *Stores) reach(key reachKey) *Reach {
 		return r
 	}
 	r := &Reach{Targets: []subject.Pattern{">"}, Except: reserved}
-	if key.not != nil {
-		r.Except = slices.Concat(reserved, key.not.Captures)
-	}
 	if key.only != nil {
 		r.Targets, r.Except = key.only.Captures, nil
 	}
-	for _, route := range all.routes[key.account] {
-		if route.Witness = route.Outside(r.Except); route.Witness != "" && (key.only == nil || key.only == route.Store) {
-			r.Routes = append(r.Routes, route)
+	if key.not != nil {
+		r.Except = slices.Concat(reserved, key.not.Captures)
+		r.routes, r.witnesses = all.reach(reachKey{account: key.account}).routes, map[int]string{}
+		for _, p := range key.not.Captures {
+			for _, i := range all.byVia[key.account].Overlapping(p) {
+				r.witnesses[i] = r.routes[i].Outside(r.Except)
+			}
+		}
+	} else {
+		for _, route := range all.routes[key.account] {
+			if key.only == nil || key.only == route.Store {
+				route.Witness = route.Outside(r.Except)
+				r.routes = append(r.routes, route)
+			}
 		}
 	}
 	if all.reaches != nil {

@@ -20,7 +20,7 @@ var noDeputy = &Kind{
 	},
 	set: func(j *run, r *Rule) (hits []checks.Hit) {
 		for _, p := range j.DeputyPowers(j.rules.Name) {
-			for _, route := range p.Routes {
+			for route := range p.Routes {
 				if len(r.Classes) > 0 && !slices.Contains(r.Classes, p.Class) || !slices.Contains(r.On, route.ID) {
 					continue
 				}
