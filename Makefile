@@ -1,4 +1,4 @@
-# Every target needs Go, git, bash and make; clients also needs Node.js.
+# Every target needs Go, git, bash and make; clients and bench also need Node.js and Chromium.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
@@ -8,8 +8,10 @@ FUZZTIME ?= 10s
 export CGO_ENABLED := 0
 export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 
+PAGE := internal/report/testdata/browser
+
 .DEFAULT_GOAL := build
-.PHONY: build test test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients fixtures drift api check clean
+.PHONY: build test test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
 build:
 	$(GO) build -o $(BIN) ./cmd/cotalctl
@@ -43,9 +45,10 @@ fuzz:
 
 # Mints, compiles and provisions beside what they are made of, in one run; BENCH takes flags, such as BENCH='-d 1m'.
 # The doctor and apply are measured with the stock programs, which the other module has.
-bench:
+bench: $(PAGE)/node_modules
 	$(GO) run ./internal/bench -o docs/performance.md $(BENCH)
 	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
+	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
@@ -71,13 +74,19 @@ interop: build
 # Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
 # Then runs the JavaScript of docs/callout/clients.md, and its Python where nats-py is installed.
 JS := internal/clientcalls/testdata/js
-clients: $(JS)/node_modules
+clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
-$(JS)/node_modules: $(JS)/package-lock.json
-	cd $(JS) && npm ci
+# Checks the types of the report's script, lints it, and tests the page in the chromium of PATH or CHROMIUM.
+# SHOTS=DIR also saves screenshots and PDFs of every size.
+browser: $(PAGE)/node_modules
+	cd $(PAGE) && npm run --silent lint
+	$(GO) test -count=1 -vet=off -v ./internal/report -run TestBrowser -node node -shots "$(abspath $(SHOTS))"
+
+%/node_modules: %/package-lock.json
+	cd $* && npm ci
 	touch $@
 
 # Rewrites fixtures/jwt after a change of the contract or the compiler; the diff says by how many bytes.
@@ -94,4 +103,4 @@ api:
 check: lint test drift
 
 clean:
-	rm -rf bin dist interop/bin $(JS)/node_modules
+	rm -rf bin dist interop/bin $(JS)/node_modules $(PAGE)/node_modules

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/answer/who"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
@@ -101,16 +102,27 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 		return nil, err
 	}
 	const hint = "name credentials, an nsc store or a server configuration: cotalctl users PATH"
-	var report *audit.Report
 	switch {
 	case len(paths) > 0:
-		report, err = audit.Paths(cfg, paths)
 	case len(s.Users) == 0:
 		return nil, exit.Usage(fmt.Errorf("%s lists no users", s.Contract.Name),
 			"for minted credentials, name their files or directory: cotalctl users .")
 	case c.ExpiresWithin > 0:
 		return nil, exit.Usage(errors.New("--expires-within: a policy does not say when its credentials expire"), hint)
-	default:
+	}
+	findings, err := findingsOf(s, cfg, paths)
+	if err != nil {
+		return nil, err
+	}
+	return who.List(s, findings), nil
+}
+
+// findingsOf audits what a site was read from. What cannot be judged makes the site partial.
+func findingsOf(s *site.Site, cfg audit.Config, paths []string) (_ []audit.Finding, err error) {
+	var report *audit.Report
+	if cfg.NoDeputies = true; len(paths) > 0 {
+		report, err = audit.Paths(cfg, paths)
+	} else {
 		report, err = audit.Contract(cfg)
 	}
 	if report == nil {
@@ -119,7 +131,7 @@ func (c *usersCmd) list(a *app) (*who.Users, error) {
 	if err != nil && len(s.Partial) == 0 {
 		s.Partial = []string{err.Error()}
 	}
-	return who.List(s, report.Findings), nil
+	return report.Findings, nil
 }
 
 // readOnce keeps what a pipe gave, for a second reader.

@@ -50,6 +50,7 @@ func TestEstates(t *testing.T) {
 				c.runLine(strings.TrimSpace(line))
 			}
 			c.checkFindings()
+			c.checkPage()
 		})
 	}
 }

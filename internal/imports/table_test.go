@@ -166,7 +166,9 @@ var table = map[string]rule{
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
-	"internal/deputy":       {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/deputy": {
+		may: []string{"compile", "internal/contract", "internal/describe", "internal/subject"}, never: noEngine, mayNotName: pureIO,
+	},
 	"internal/answer/pasted": {
 		may:   []string{"internal/answer", "internal/answer/calls", "internal/subject", yaml},
 		never: noEngine, mayNotName: offline,
@@ -198,6 +200,11 @@ var table = map[string]rule{
 	"internal/answer/site": {
 		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
 			"internal/inventory", "internal/source", "internal/subject"},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/report": {
+		may: []string{"audit", "internal/answer", "internal/answer/diff", "internal/answer/site", "internal/answer/who", "internal/checks",
+			"internal/contract", "internal/subject"},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/who": {
@@ -387,7 +394,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-		"internal/login/loopback", "internal/login/service",
+		"internal/login/loopback", "internal/login/service", "internal/report",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

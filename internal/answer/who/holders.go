@@ -119,7 +119,7 @@ func (x *search) holder(u *site.User) *Holder {
 	if !u.Known() {
 		return nil
 	}
-	ways := x.waysOf(u)
+	ways := x.waysOf(u, views(u, x.links))
 	if len(ways) == 0 {
 		return nil
 	}

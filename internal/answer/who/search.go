@@ -23,6 +23,8 @@ type search struct {
 	filled map[string]bool   // the values of roles
 	plain  map[string]bool   // accounts that cannot have streams
 	remote map[string]bool   // see [remoteStreams]
+
+	noDeputies bool // leave out what a user can make the server publish
 }
 
 func newSearch(s *site.Site, q Question) (*search, error) {
@@ -33,16 +35,23 @@ func newSearch(s *site.Site, q Question) (*search, error) {
 	if err != nil {
 		return nil, err
 	}
-	x := &search{q, s, t, t.copies(s), linksOf(s), accountNames(s), map[string]string{}, map[string]bool{}, map[string]bool{},
-		remoteStreams(s)}
-	for _, a := range accounts(s) {
-		x.plain[site.AccountID(a)] = a.System || a.NoJetStream
-	}
-	x.findRoles()
+	x := searchOf(s)
+	x.Question, x.target, x.copies = q, t, t.copies(s)
 	if q.Account != "" && !slices.ContainsFunc(contract.SortedKeys(x.names), x.asked) {
 		return nil, fmt.Errorf("--account, got %q, want one of %s", q.Account, brief(deputy.Union(nil, contract.Sorted(x.names)...), 12))
 	}
 	return x, nil
+}
+
+// searchOf prepares what is the same for every question.
+func searchOf(s *site.Site) *search {
+	x := &search{site: s, links: linksOf(s), names: accountNames(s), roles: map[string]string{}, filled: map[string]bool{},
+		plain: map[string]bool{}, remote: remoteStreams(s)}
+	for _, a := range accounts(s) {
+		x.plain[site.AccountID(a)] = a.System || a.NoJetStream
+	}
+	x.findRoles()
+	return x
 }
 
 // remoteStreams marks the accounts that no configuration gives JetStream, although a server that was not read may.
@@ -125,8 +134,8 @@ func (x *search) hasStreams(u *site.User, v view) bool {
 }
 
 // waysOf returns a user's grants for the question or, if it has none, its indirect ways, the strongest first.
-func (x *search) waysOf(u *site.User) (ways []Way) {
-	for _, v := range views(u, x.links) {
+func (x *search) waysOf(u *site.User, views []view) (ways []Way) {
+	for _, v := range views {
 		p, streams := &probe{view: v, user: u}, x.hasStreams(u, v)
 		switch {
 		case x.target.stream != "" && !streams:
@@ -188,7 +197,7 @@ func (x *search) writing(p *probe) {
 	if here && t.stream != "" {
 		p.changes(t)
 	}
-	if p.via == "" && !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Only == "" }) {
+	if p.via == "" && !x.noDeputies && !slices.ContainsFunc(p.ways, func(w Way) bool { return w.Only == "" }) {
 		role := x.roles[p.account]
 		p.deputies(t, x.site.Stores, role, func(in string) bool {
 			return in == role && here || in != role && (t.store == nil && x.asked(in) || t.store != nil && t.store.Account == in)

@@ -32,6 +32,13 @@ const (
 var strongest = []string{viaGrant, viaImport, viaMapping, viaStream, viaSubscription, viaConfig, viaSchedule, viaConsumer, viaResponse,
 	viaDeliver, viaReply, viaInbox, viaServer}
 
+// Texts of a Way that a [Survey] reads back.
+const (
+	howChanges   = "change or delete what is stored"
+	onlySelected = "what the consumer selects"
+	onlyWithout  = " without "
+)
+
 // Way is one way in which a user can do what was asked.
 type Way struct {
 	Kind    string `json:"kind"`
@@ -70,7 +77,7 @@ func (p *probe) subjects(kind, how string, dir subject.Dir, parts []subject.Patt
 		denied := slices.DeleteFunc(slices.Clone(p.may.Denied(g)), func(d subject.Pattern) bool { return within(reached, d) == nil })
 		only := limit(parts, reached)
 		if len(denied) > 0 {
-			only = join(reached) + " without " + join(denied)
+			only = join(reached) + onlyWithout + join(denied)
 		}
 		if kind == viaGrant && within(parts, g.Pattern) == nil {
 			p.add(kind, how+" as "+string(p.may.Admits(g))+", which a final * admits (A005)", g, only)
@@ -128,7 +135,7 @@ func (p *probe) reads(kind string, t *target) {
 			case r.Consumer != "" && !t.whole:
 				p.add(viaConsumer, "pull from a consumer of "+t.stream+", if one selects it", g, "")
 			case r.Consumer != "":
-				p.add(kind, r.How, g, "what the consumer selects")
+				p.add(kind, r.How, g, onlySelected)
 			case kind == viaStream:
 				p.add(kind, "read it from stream "+t.stream, g, limit(t.parts, reached))
 			default:
@@ -168,14 +175,19 @@ func (p *probe) overhears(t *target) {
 	}
 }
 
-// changes adds the ways to write a store other than publishing on its subjects.
-func (p *probe) changes(t *target) {
-	p.requests(viaGrant, "change or delete what is stored", func(api string) (list []subject.Pattern) {
-		for _, verb := range []string{"PURGE", "MSG.DELETE", "UPDATE", "DELETE"} {
+// managing returns the requests with these verbs for the target's stream.
+func (t *target) managing(verbs ...string) func(api string) []subject.Pattern {
+	return func(api string) (list []subject.Pattern) {
+		for _, verb := range verbs {
 			list = append(list, subject.Pattern(api+"STREAM."+verb+"."+t.stream))
 		}
 		return list
-	})
+	}
+}
+
+// changes adds the ways to write a store other than publishing on its subjects.
+func (p *probe) changes(t *target) {
+	p.requests(viaGrant, howChanges, t.managing("PURGE", "MSG.DELETE", "UPDATE", "DELETE"))
 	if kind, _ := kindOf(t.stream); kind == "kv" {
 		p.requests(viaGrant, "publish through a domain", func(api string) []subject.Pattern {
 			if api == subject.API {

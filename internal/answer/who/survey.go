@@ -1,0 +1,102 @@
+package who
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/answer/site"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Survey asks the questions of [Can] about every stream and subject of a site. An index finds the things that a user's entries
+// name, and only those are asked about. One answer for each account stands for all its other things.
+type Survey struct {
+	People      []*Person
+	Things      []*Thing // after FindThings
+	Partial     []string // as in Holders
+	OtherLogins []string // ways to log in that are not among the people
+
+	search *search
+	areas  map[string]*area // by account id
+	forms  []subject.Pattern
+	verbs  subject.Index // of forms
+}
+
+// Person is a user with all its credentials, or a profile for which no user is listed.
+type Person struct {
+	Name, Account string
+	Logins        []*site.User      // those that a server takes; one that it refuses if there are none
+	Refused       string            // why it cannot log in, or ""
+	Samples       map[string]string // of a profile: made-up value → parameter. nil for a user
+}
+
+// NewSurvey finds the people of a site.
+func NewSurvey(s *site.Site) *Survey {
+	v := &Survey{Partial: partial(s), OtherLogins: otherLogins(s), search: searchOf(s), areas: map[string]*area{}}
+	v.search.noDeputies = true
+	v.indexVerbs()
+	seen, listed := map[string]*Person{}, map[string]bool{}
+	for _, u := range s.Users {
+		listed[u.Profile] = true
+		switch p, refused := seen[identity(u)], u.Refused(); {
+		case p == nil:
+			p = &Person{Name: u.Called, Account: v.search.names[u.AccountID], Logins: []*site.User{u}, Refused: refused}
+			v.People, seen[identity(u)] = append(v.People, p), p
+		case refused != "":
+		case p.Refused != "":
+			p.Logins, p.Refused = []*site.User{u}, ""
+		default:
+			p.Logins = append(p.Logins, u)
+		}
+	}
+	for _, p := range s.Profiles() {
+		if !listed[p.Name] {
+			v.addProfile(p)
+		}
+	}
+	return v
+}
+
+// addProfile adds one person for each account of a profile. Its logins are the profile's samples.
+func (v *Survey) addProfile(p *contract.Profile) {
+	byAccount, samples := map[string]*Person{}, map[string]string{}
+	for _, in := range v.search.samples(p) {
+		users, err := v.search.site.Compile(p, in)
+		if err != nil {
+			v.Partial = append(v.Partial, fmt.Sprintf("profile %s does not compile: %v", p.Name, err))
+			return
+		}
+		for _, m := range markersOf(p, in) {
+			samples[m.text] = m.name
+		}
+		for _, u := range users {
+			if byAccount[u.AccountID] == nil {
+				byAccount[u.AccountID] = &Person{Name: p.Name, Account: v.search.names[u.AccountID], Samples: samples}
+			}
+			byAccount[u.AccountID].Logins = append(byAccount[u.AccountID].Logins, u)
+		}
+	}
+	v.People = append(v.People, contract.Sorted(byAccount)...)
+}
+
+// InForce returns the logins that work and whose permissions are known.
+func (p *Person) InForce() []*site.User {
+	return slices.DeleteFunc(slices.Clone(p.Logins), func(u *site.User) bool { return p.Refused != "" || !u.Known() })
+}
+
+// Everything reports whether the person may publish and subscribe to all that is not denied, as the audit counts it.
+func (p *Person) Everything() bool {
+	open := func(may *subject.Permissions, dir subject.Dir) bool {
+		_, some := may.Reaches(subject.Allow(dir, ">"), ">")
+		return some && (may.List(dir).Open() || slices.Contains(may.List(dir).Allow, subject.Entry{Pattern: ">"}))
+	}
+	return slices.ContainsFunc(p.InForce(), func(u *site.User) bool {
+		return open(&u.May.Permissions, subject.Pub) && open(&u.May.Permissions, subject.Sub)
+	})
+}
+
+// Anonymous reports whether a connection without credentials becomes this person.
+func (p *Person) Anonymous() bool {
+	return slices.ContainsFunc(p.Logins, func(u *site.User) bool { return login(u) == "open" })
+}

@@ -1,0 +1,163 @@
+package report
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+)
+
+// Schema names the form of the data in a page.
+const Schema = schemaPrefix + "v1"
+
+// What a page is recognized by, in every version.
+const (
+	schemaPrefix = "cotalctl/report/"
+	pageMark     = `<meta name="generator" content="cotalctl report">`
+	dataStart    = `<script type="application/json" id="data">`
+)
+
+// MaxBytes bounds a page that is read.
+const MaxBytes = 1 << 30
+
+// Data is what a page carries for its script and for the next report. page/data.js has the same types.
+type Data struct {
+	Schema   string    `json:"schema"`
+	Title    string    `json:"title"`
+	Time     time.Time `json:"time"`
+	Partial  bool      `json:"partial,omitempty"`
+	Unsure   bool      `json:"unsure,omitempty"` // there may be users that the files do not show
+	Accounts []string  `json:"accounts"`
+	Things   []*Thing  `json:"things"` // by account, kind and name
+	Groups   []*Group  `json:"groups"` // by account and name
+}
+
+// Thing is a stream, bucket, object store or subject. One without a name stands for a whole account.
+type Thing struct {
+	Account   int      `json:"account"`
+	Kind      string   `json:"kind"` // as in package who
+	Name      string   `json:"name"`
+	Subjects  []string `json:"subjects,omitempty"`
+	WriteNote string   `json:"writeNote,omitempty"` // stands after the writers
+	ReadNote  string   `json:"readNote,omitempty"`
+}
+
+// Group is the users of an account that have the same rights. In its subjects, {x} is what each member has in Own.
+type Group struct {
+	Account    int       `json:"account"`
+	Name       string    `json:"name"`
+	Count      int       `json:"count,omitempty"` // of members, unless Name lists them
+	Profile    bool      `json:"profile,omitempty"`
+	Everything bool      `json:"everything,omitempty"`
+	Unknown    bool      `json:"unknown,omitempty"` // no file tells its rights
+	Refused    bool      `json:"refused,omitempty"` // it cannot log in
+	Members    []*Member `json:"members"`
+	Rights     []Rights  `json:"rights,omitempty"` // of each different credential of a member
+	Writes     []*Line   `json:"writes,omitempty"` // by thing
+	Reads      []*Line   `json:"reads,omitempty"`
+}
+
+// Member is one user.
+type Member struct {
+	Name string            `json:"name"`           // unique in its account
+	Key  string            `json:"key,omitempty"`  // the end of its public key
+	Ends int64             `json:"ends,omitempty"` // Unix time, never or notIssued
+	Why  string            `json:"why,omitempty"`  // it cannot log in
+	Own  map[string]string `json:"own,omitempty"`
+
+	group *Group
+}
+
+// Values of Member.Ends.
+const never, notIssued = 0, -1
+
+// Rights is a permission set. Unlike in NATS, an empty allow list allows nothing.
+type Rights struct {
+	Pub       []string `json:"pub,omitempty"`
+	PubDeny   []string `json:"pubDeny,omitempty"`
+	Sub       []string `json:"sub,omitempty"`
+	SubDeny   []string `json:"subDeny,omitempty"`
+	Responses bool     `json:"responses,omitempty"`
+}
+
+// Line is a [who.Access] with what the page says about it.
+type Line struct {
+	Thing  int        `json:"thing"`
+	Means  who.Means  `json:"means"`
+	Parts  []who.Part `json:"parts,omitempty"`
+	Label  string     `json:"label,omitempty"`
+	Hidden bool       `json:"hidden,omitempty"` // a row about the whole account says it
+	New    bool       `json:"new,omitempty"`
+}
+
+// direction is writing or reading.
+type direction int
+
+const (
+	writing direction = iota
+	reading
+)
+
+func (g *Group) lines() [2][]*Line { return [2][]*Line{writing: g.Writes, reading: g.Reads} }
+
+// encode returns JSON that cannot end the script element in which it stands.
+func (d *Data) encode() (string, error) {
+	var b strings.Builder
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false) // it would make six bytes of every ">"
+	err := enc.Encode(d)
+	return strings.ReplaceAll(b.String(), "<", `\u003c`), err
+}
+
+// IsPage reports whether a file begins as a report does.
+func IsPage(file []byte) bool { return bytes.Contains(file[:min(len(file), 512)], []byte(pageMark)) }
+
+// ErrNewer is in the error for a page whose data has a later version.
+var ErrNewer = errors.New("a newer cotalctl wrote this report")
+
+var errDamaged = errors.New("the data in this report is damaged")
+
+// Read returns the data of a page.
+func Read(page []byte) (*Data, error) {
+	if !IsPage(page) {
+		return nil, errors.New("this is not a page of cotalctl report")
+	}
+	_, rest, _ := bytes.Cut(page, []byte(dataStart))
+	text, rest, _ := bytes.Cut(rest, []byte("</script>"))
+	if !bytes.Contains(rest, []byte("</html>")) {
+		return nil, errors.New("this report is cut off")
+	}
+	d := &Data{}
+	err := json.Unmarshal(text, d) // fills in the schema even if other fields have changed their types
+	switch {
+	case d.Schema != Schema && strings.HasPrefix(d.Schema, schemaPrefix):
+		return nil, fmt.Errorf("%w: got %.40q, want %q", ErrNewer, d.Schema, Schema)
+	case err != nil || d.Schema != Schema || !d.valid():
+		return nil, errDamaged
+	}
+	for _, g := range d.Groups {
+		for _, m := range g.Members {
+			m.group = g
+		}
+	}
+	return d, nil
+}
+
+// valid reports whether every reference leads somewhere.
+func (d *Data) valid() bool {
+	outside := func(i, n int) bool { return i < 0 || i >= n }
+	badLine := func(l *Line) bool {
+		return l == nil || outside(l.Thing, len(d.Things)) || slices.ContainsFunc(l.Parts, func(p who.Part) bool { return len(p) == 0 })
+	}
+	badThing := func(t *Thing) bool { return t == nil || outside(t.Account, len(d.Accounts)) }
+	badGroup := func(g *Group) bool {
+		return g == nil || outside(g.Account, len(d.Accounts)) || slices.Contains(g.Members, nil) ||
+			slices.ContainsFunc(g.Writes, badLine) || slices.ContainsFunc(g.Reads, badLine)
+	}
+	return !d.Time.IsZero() && d.Groups != nil && !slices.ContainsFunc(d.Things, badThing) && !slices.ContainsFunc(d.Groups, badGroup)
+}

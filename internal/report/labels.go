@@ -1,0 +1,142 @@
+package report
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+)
+
+// itself are the means by which a user gets or sends messages without help.
+const itself = who.Direct | who.Selected
+
+// thingID identifies a thing, also in another report.
+type thingID struct{ account, kind, name string }
+
+func (d *Data) idOf(thing int) thingID {
+	t := d.Things[thing]
+	return thingID{d.Accounts[t.Account], t.Kind, t.Name}
+}
+
+// every is the row about the whole account that includes the thing.
+func (id thingID) every() thingID {
+	switch {
+	case id.name == "":
+		return id
+	case id.kind == who.Subject:
+		return thingID{id.account, who.EverySubject, ""}
+	}
+	return thingID{id.account, who.EveryStream, ""}
+}
+
+// reach is the lines of one group in one direction.
+type reach map[thingID]*Line
+
+func (d *Data) reachOf(lines []*Line) reach {
+	r := reach{}
+	for _, l := range lines {
+		r[d.idOf(l.Thing)] = l
+	}
+	return r
+}
+
+// of returns the line to a thing, which may be that to its whole account.
+func (r reach) of(id thingID) *Line {
+	if l := r[id]; l != nil {
+		return l
+	}
+	if l := r[id.every()]; l != nil {
+		return &Line{Means: l.Means}
+	}
+	return &Line{}
+}
+
+// label decides which lines the tables show, and what they say beside them.
+func (r *Report) label() {
+	for _, dir := range []direction{writing, reading} {
+		shown, reached := map[thingID]bool{}, map[thingID]int{}
+		for _, g := range r.Groups {
+			lines := g.lines()[dir]
+			r.labelLines(g, lines)
+			all := r.reachOf(lines)
+			for id, l := range all {
+				shown[id] = shown[id] || !l.Hidden
+				if l.Means == 0 {
+					reached[id]--
+				} else if id.name == "" || all[id.every()] == nil {
+					reached[id]++
+				}
+			}
+		}
+		for i, t := range r.Things {
+			id := r.idOf(i)
+			*[]*string{&t.WriteNote, &t.ReadNote}[dir] = r.note(t, dir, shown[id], reached[id]+reached[id.every()] > 0)
+		}
+	}
+}
+
+func (d *Data) labelLines(g *Group, lines []*Line) {
+	all, excepted := d.reachOf(lines), map[thingID]bool{}
+	for id, l := range all {
+		usual := all.of(id.every()).Means
+		whole := l.Means&who.Direct != 0 && l.Parts == nil
+		if usual&who.Direct != 0 && !whole || usual&^l.Means&(who.Deletes|who.Changes) != 0 || l.Means == 0 {
+			excepted[id.every()] = true
+		}
+	}
+	for id, l := range all {
+		means := l.Means
+		if id.name != "" {
+			usual := all.of(id.every()).Means
+			l.Hidden = means&^usual == 0
+			if !l.Hidden {
+				means &^= usual &^ itself
+			}
+		}
+		l.Label = labelOf(means, l.Parts, id.name == "", excepted[id])
+		l.Hidden = l.Hidden || g.Everything && id.account == d.Accounts[g.Account] || id.kind == who.EverySubject && l.Means&who.Direct == 0
+	}
+}
+
+func labelOf(means who.Means, parts []who.Part, wide, excepted bool) string {
+	var words []string
+	add := func(holds bool, word string) {
+		if holds {
+			words = append(words, word)
+		}
+	}
+	own := parts != nil && means&who.Selected == 0 && !slices.ContainsFunc(parts, func(p who.Part) bool { return !strings.Contains(p[0], "{") })
+	add(own, "own part")
+	add(!own && !wide && parts != nil, "part")
+	add(means&who.Selected != 0, "by a consumer")
+	add(means&who.Direct != 0 && parts == nil && means&(who.Deletes|who.Changes) != 0, "can write")
+	add(means&who.Deletes != 0, "can delete")
+	add(means&who.Changes != 0, "can change")
+	add(means&who.Copies != 0, "copies")
+	add(means&who.Overhears != 0, "overhears")
+	add(means&who.Elsewhere != 0, "if another server has it")
+	add(excepted, "with exceptions")
+	return strings.Join(words, " · ")
+}
+
+// note is what a cell says after its names, or in their place.
+func (d *Data) note(t *Thing, dir direction, shown, reached bool) string {
+	system := func(prefix string) bool { return t.Kind == who.Subject && strings.HasPrefix(t.Name, prefix) }
+	switch {
+	case t.Kind == who.CopyTarget && dir == reading:
+		return "copies of what they read, made by the server"
+	case t.Name == "":
+		return ""
+	case t.Subjects == nil && dir == writing:
+		return "not known: no file says what it keeps"
+	case system("$SYS.>"), system("$SYS.") && system("$SYS.REQ.") == (dir == reading):
+		return "the server"
+	case shown:
+		return ""
+	case d.Unsure || t.Subjects == nil: // a subscriber may see what goes into it
+		return "not known"
+	case reached:
+		return "only users in the first rows"
+	}
+	return "no user in these files"
+}

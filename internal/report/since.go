@@ -1,0 +1,145 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+)
+
+// changes is the part "Since the report of".
+type changes struct {
+	Date, Note string
+	More, Less folded[[]phrase]
+}
+
+// change is one thing that a user gained or lost.
+type change struct {
+	member *Member
+	says   string // see inflect
+	things []name
+}
+
+// What is said first, and what is said last.
+const (
+	nowEverything = "may now do everything"
+	newEverything = "[is|are] new, and may do everything"
+	isNew         = "[is|are] new"
+)
+
+// comparison is two reports.
+type comparison struct {
+	old, now   *Data
+	things     map[*Data]map[thingID]int
+	more, less []change
+}
+
+// compare finds what each user gained and lost, and marks the new lines of now.
+func compare(old, now *Data) *changes {
+	c := &comparison{old: old, now: now, things: map[*Data]map[thingID]int{old: {}, now: {}}}
+	for d, things := range c.things {
+		for i := range d.Things {
+			things[d.idOf(i)] = i
+		}
+	}
+	before, gone := c.match()
+	for _, m := range membersOf(now.Groups) {
+		c.user(before[m], m)
+	}
+	out := &changes{Date: old.Time.Format("2 January")}
+	out.More, out.Less = fold(c.sentences(c.more)), fold(append(c.sentences(c.less), c.gone(gone)...))
+	if old.Time.Year() != now.Time.Year() {
+		out.Date = old.Time.Format("2 January 2006")
+	}
+	if old.Title != now.Title {
+		out.Note = "That report was about “" + old.Title + "”. "
+	}
+	if old.Partial {
+		out.Note += "That report was a part, so what is new here may be older."
+	}
+	return out
+}
+
+// match pairs the users of an account by key, then by name.
+func (c *comparison) match() (before map[*Member]*Member, gone []*Member) {
+	before, gone = map[*Member]*Member{}, membersOf(c.old.Groups)
+	for _, mark := range []func(*Member) string{func(m *Member) string { return m.Key }, func(m *Member) string { return m.Name }} {
+		index, taken := map[[2]string]*Member{}, map[*Member]bool{}
+		for _, m := range gone {
+			index[[2]string{c.old.Accounts[m.group.Account], mark(m)}] = m
+		}
+		for _, m := range membersOf(c.now.Groups) {
+			if was := index[[2]string{c.now.Accounts[m.group.Account], mark(m)}]; was != nil && mark(m) != "" && before[m] == nil {
+				before[m], taken[was] = was, true
+			}
+		}
+		gone = those(gone, func(m *Member) bool { return !taken[m] })
+	}
+	return before, gone
+}
+
+// user compares one user. was is nil for a new one.
+func (c *comparison) user(was, m *Member) {
+	say := func(list *[]change, holds bool, says string) {
+		if holds {
+			*list = append(*list, change{member: m, says: says})
+		}
+	}
+	switch g := m.group; {
+	case g.Refused:
+		say(&c.less, was != nil && !was.group.Refused, "can no longer log in")
+		return
+	case was == nil:
+		say(&c.more, g.Everything, newEverything)
+		say(&c.more, !g.Everything, isNew)
+		return
+	case g.Everything && !was.group.Everything:
+		say(&c.more, true, nowEverything)
+	case was.group.Refused:
+		say(&c.more, true, "can log in again")
+	case g.Unknown || was.group.Unknown:
+		say(&c.more, !was.group.Unknown, "may have more: [its|their] rights are no longer known")
+		say(&c.more, !g.Unknown, "may have more: [its|their] rights were not known before")
+	default:
+		old, now := version{c.old, was}, version{c.now, m}
+		c.more = append(c.more, c.gains(old, now, m, "can now ")...)
+		if say(&c.less, was.group.Everything && !g.Everything, "may no longer do everything"); was.group.Everything == g.Everything {
+			c.less = append(c.less, c.gains(now, old, m, "can no longer ")...)
+		}
+	}
+	say(&c.more, was.Ends > 0 && m.Ends == never, "no longer [has|have] an end date")
+	say(&c.less, was.Ends == never && m.Ends > 0, "now [has|have] an end date")
+}
+
+// sentences says each change once, with all users who have it.
+func (c *comparison) sentences(list []change) [][]phrase {
+	sets := collect(list, func(ch change) string { return keyOf(ch.says, ch.things) })
+	rank := func(says string) int {
+		return slices.Index([]bool{strings.HasSuffix(says, "everything"), strings.Contains(says, "delete"), says != isNew, true}, true)
+	}
+	slices.SortStableFunc(sets, func(a, b []change) int { return cmp.Compare(rank(a[0].says), rank(b[0].says)) })
+	return each(sets, func(set []change) []phrase {
+		members := each(set, func(ch change) *Member { return ch.member })
+		things := listOf(set[0].things, "", func(n name) name { return n })
+		return []phrase{{Names: c.now.who(members)}, {" " + inflect(len(members), set[0].says), things}}
+	})
+}
+
+func (c *comparison) gone(members []*Member) [][]phrase {
+	members = those(members, func(m *Member) bool { return !m.group.Refused })
+	return each(collect(members, func(m *Member) bool { return m.group.Everything }), func(set []*Member) []phrase {
+		list, says := c.old.who(set), " [is|are] gone"
+		unlink := func(n name) name { n.Href = ""; return n }
+		list.First, list.Rest = each(list.First, unlink), each(list.Rest, unlink)
+		// Deleting the file of a JWT does not end it.
+		valid := slices.ContainsFunc(set, func(m *Member) bool { return m.Key != "" && (m.Ends == never || m.Ends > c.now.Time.Unix()) })
+		if c.now.Partial {
+			says = " [is|are] not in what could be read"
+		} else if valid {
+			says += " from the files, but can log in unless revoked"
+		}
+		if set[0].group.Everything {
+			says += "; [it|they] could do everything"
+		}
+		return []phrase{{Names: list}, {Text: inflect(len(set), says)}}
+	})
+}

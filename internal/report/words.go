@@ -1,0 +1,155 @@
+package report
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+)
+
+// How much the page shows at once. page/draw.js has the same numbers.
+const (
+	namesInCell  = 3  // or one more, if that is all
+	namesInPrint = 30 // also without scripts
+	rowsInTable  = 60
+	rowsInPart   = 600 // of all accounts together
+	itemsInList  = 6
+	itemsInPage  = 500 // of one list
+)
+
+// name is a user, group or thing as the page shows it.
+type name struct {
+	Text, Count, Label string
+	Href               string // "" for what no longer exists
+	New                bool
+}
+
+// names is a list of which the first are shown at once.
+type names struct {
+	First, Rest  []name
+	More, Beyond string // how many are not among First; how many are not among Rest either
+	Href         string // where all are listed, if anywhere
+}
+
+func listOf[T any](items []T, href string, show func(T) name) names {
+	if len(items) <= namesInCell+1 {
+		return names{First: each(items, show)}
+	}
+	all := each(items[:min(len(items), namesInPrint)], show)
+	list := names{First: all[:namesInCell], Rest: all[namesInCell:], More: number(len(items) - namesInCell), Href: href}
+	if len(items) > len(all) {
+		list.Beyond = number(len(items) - len(all))
+	}
+	return list
+}
+
+// phrase is a text followed by names. A sentence is several of them.
+type phrase struct {
+	Text  string
+	Names names
+}
+
+// folded is a list with the items that are shown on demand.
+type folded[T any] struct {
+	First, Rest  []T
+	More, Beyond string
+}
+
+func fold[T any](items []T) folded[T] {
+	first, kept := min(len(items), itemsInList), min(len(items), itemsInPage)
+	f := folded[T]{First: items[:first], Rest: items[first:kept], More: number(len(items) - first)}
+	if kept < len(items) {
+		f.Beyond = number(len(items) - kept)
+	}
+	return f
+}
+
+// href is the address of a choice. It is made of names, so it also works in the next report.
+func (d *Data) href(kind, name string, account int) string {
+	href := "#" + url.QueryEscape(kind) + "=" + url.QueryEscape(name)
+	if len(d.Accounts) > 1 {
+		href += "&account=" + url.QueryEscape(d.Accounts[account])
+	}
+	return href
+}
+
+func (d *Data) thingName(i int) name {
+	t := d.Things[i]
+	whole := map[string]string{who.CopyTarget: "any subject in ", who.EveryStream: "every stream in ", who.EverySubject: "every subject in "}
+	return name{Text: cmp.Or(t.Name, whole[t.Kind]+d.Accounts[t.Account]), Href: d.href(t.Kind, t.Name, t.Account)}
+}
+
+func (d *Data) groupName(g *Group) name { return d.membersName(g.Members) }
+
+// membersName names some members of one group.
+func (d *Data) membersName(members []*Member) name {
+	g := members[0].group
+	text, count := g.Name, g.Count
+	if len(members) < len(g.Members) {
+		text, count = nameOf(members)
+	}
+	n := name{Text: text, Href: d.href(choose(len(members), "user", "group"), members[0].Name, g.Account)}
+	if count > 0 {
+		n.Count = number(count)
+	}
+	return n
+}
+
+// who names users by their groups, the largest first.
+func (d *Data) who(members []*Member) names {
+	sets := collect(members, func(m *Member) *Group { return m.group })
+	slices.SortStableFunc(sets, func(a, b []*Member) int { return len(b) - len(a) })
+	return listOf(sets, "", func(set []*Member) name {
+		n := d.membersName(set)
+		if len(d.Accounts) > 1 {
+			n.Label = "in " + d.Accounts[set[0].group.Account]
+		}
+		return n
+	})
+}
+
+func membersOf(groups []*Group) []*Member {
+	return slices.Concat(each(groups, func(g *Group) []*Member { return g.Members })...)
+}
+
+func number(n int) string {
+	text := strconv.Itoa(n)
+	for i := len(text) - 3; i > 0; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+func count(n int, noun string) string { return number(n) + " " + choose(n, noun, noun+"s") }
+
+func choose(n int, one, many string) string {
+	if n == 1 {
+		return one
+	}
+	return many
+}
+
+// inflect resolves each [one|many] of a text of this package.
+func inflect(n int, text string) string {
+	before, rest, found := strings.Cut(text, "[")
+	if !found {
+		return text
+	}
+	forms, rest, _ := strings.Cut(rest, "]")
+	one, many, _ := strings.Cut(forms, "|")
+	return before + choose(n, one, many) + inflect(n, rest)
+}
+
+// sentence gives a message of the command line a capital and a full stop.
+func sentence(text string) string {
+	if text == "" {
+		return ""
+	}
+	if word, _, _ := strings.Cut(text, " "); word != "" && strings.Trim(word, "abcdefghijklmnopqrstuvwxyz") == "" {
+		text = strings.ToUpper(text[:1]) + text[1:]
+	}
+	return strings.TrimSuffix(text, ".") + "."
+}
