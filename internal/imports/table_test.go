@@ -146,6 +146,7 @@ var table = map[string]rule{
 			module + "/internal/trust": "the keys of fixtures are public: they come from labels, never from a directory"},
 		mayNotName: map[string]string{"net": whyPureIO, "net/http": whyPureIO},
 	},
+	"internal/learn/record": {mayNotName: pureIO},
 	"internal/greeting": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf,
 		"os/exec": "a connection starts nothing"}},
 	"internal/trust": {

@@ -1,0 +1,186 @@
+package record
+
+import (
+	"bytes"
+	"strconv"
+	"strings"
+)
+
+// HeadBytes is how much of a delivered payload the record looks at.
+const HeadBytes = 256
+
+// Conn takes the events of one connection. It keeps none of the byte slices that it is given.
+type Conn struct {
+	program *program
+	subs    map[string]*open // by subscription id
+}
+
+type open struct {
+	Subscription
+	delivered, limit int
+}
+
+// Message is a message that the server delivered.
+type Message struct {
+	Subject, SID, Reply string
+	Status              int    // of the header, such as 503; 0 without one
+	Head                []byte // the first bytes of the payload, after the headers
+	Cut                 bool   // the payload is longer than Head
+}
+
+// Pub records a publish. The body may be nil; it is read only if WantsBody(subject).
+func (c *Conn) Pub(subject, reply string, body []byte) {
+	p, r := c.program, c.program.record
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	settings := p.settings(subject, body) // first, because it learns the names of ephemeral consumers
+	op := p.publish(subject)
+	op.Body, op.Request = settings, reply != ""
+	if op.Request && op.Kind == Publish {
+		op.Inbox = inboxPrefix(reply)
+	}
+	if kept := p.add(op, reply); kept != nil && op.Request {
+		r.pending.put(p, reply, kept)
+	}
+}
+
+func (p *program) publish(subject string) Operation {
+	op := Operation{Kind: Publish, Example: subject}
+	if served, ok := p.record.received.get(p, subject); ok || namedInbox(subject) {
+		op.Kind, op.Served, op.Inbox = Reply, served, inboxPrefix(subject)
+	}
+	if op.Inbox != "" {
+		op.Subject = op.Inbox + ".>"
+	} else {
+		op.Subject, op.Folds = p.fold(subject)
+	}
+	return op
+}
+
+func (p *program) subscribe(subject, queue string) Operation {
+	op := Operation{Kind: Subscribe, Example: subject, Queue: queue}
+	if prefix := inboxPrefix(subject); prefix != "" && (namedInbox(subject) || p.inboxes[prefix]) {
+		op.Kind, op.Subject, op.Inbox = Inbox, prefix+".>", prefix
+	} else {
+		op.Subject, op.Folds = p.fold(subject)
+	}
+	return op
+}
+
+// Sub records a subscription.
+func (c *Conn) Sub(subject, queue, sid string) {
+	r := c.program.record
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	kept := c.program.add(c.program.subscribe(subject, queue), "")
+	switch {
+	case kept == nil || c.subs[sid] != nil: // the server, too, keeps the first subscription of an id
+		return
+	case r.subscribed > maxBytes:
+		r.markPartial("too many subscriptions were open at once; replies to the later ones were not recognised")
+		return
+	case c.subs == nil:
+		c.subs = map[string]*open{}
+	}
+	r.subscribed += len(sid) + overhead
+	c.subs[strings.Clone(sid)] = &open{Subscription: Subscription{kept.Subject, kept.Queue}}
+}
+
+// Unsub ends a subscription: at once, or when it has delivered limit messages in all.
+func (c *Conn) Unsub(sid string, limit int) {
+	c.program.record.mu.Lock()
+	defer c.program.record.mu.Unlock()
+	if s := c.subs[sid]; s != nil {
+		if s.limit = limit; s.delivered >= limit {
+			c.forget(sid)
+		}
+	}
+}
+
+func (c *Conn) forget(sid string) {
+	delete(c.subs, sid)
+	c.program.record.subscribed -= len(sid) + overhead
+}
+
+// Close frees the subscriptions of the connection.
+func (c *Conn) Close() {
+	c.program.record.mu.Lock()
+	defer c.program.record.mu.Unlock()
+	for sid := range c.subs {
+		c.forget(sid)
+	}
+}
+
+// Msg records a delivery: it may answer a request of the program, or be a request to it.
+func (c *Conn) Msg(m Message) {
+	p, r := c.program, c.program.record
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if op, ok := r.pending.get(p, m.Subject); ok {
+		p.answer(op, m)
+	}
+	var served Subscription
+	if s := c.subs[m.SID]; s != nil {
+		served = s.Subscription
+		if s.delivered++; s.delivered == s.limit {
+			c.forget(m.SID)
+		}
+	}
+	// The asker chooses the reply subject. One that points at the server's API must not hide the program's own calls.
+	if m.Reply != "" && m.Reply[0] != '$' {
+		r.received.put(p, m.Reply, served)
+	}
+}
+
+func (p *program) answer(op *Operation, m Message) {
+	const ack, failure = `{"stream":`, `{"error":`
+	head, answer := m.Head[:min(len(m.Head), HeadBytes)], Answered
+	switch {
+	case m.Status == 503:
+		answer = Nobody
+	case strings.HasPrefix(op.Subject, "$JS."):
+		p.apiAnswer(op, head)
+	case m.Cut && len(head) < len(ack) && strings.HasPrefix(ack, string(head)):
+		answer = Unknown
+	case bytes.HasPrefix(head, []byte(ack)) && (field(head, `"seq":`) != nil || m.Cut && len(head) < HeadBytes),
+		bytes.HasPrefix(head, []byte(failure)) && errCode(head) != 0 && field(head, `"stream":"`) != nil:
+		answer, op.ErrCode = Ack, errCode(head)
+		if op.Stream == "" {
+			op.Stream = string(field(head, `"stream":"`))
+		}
+	}
+	op.Answer = max(op.Answer, answer)
+}
+
+// field returns the simple value after name in the beginning of a JSON text, or nil.
+func field(head []byte, name string) []byte {
+	_, rest, _ := bytes.Cut(head, []byte(name))
+	if end := bytes.IndexAny(rest, `",}`); end > 0 {
+		return rest[:end]
+	}
+	return nil
+}
+
+func errCode(head []byte) int {
+	value := field(head, `"err_code":`)
+	if value == nil {
+		return 0
+	}
+	code, _ := strconv.Atoi(string(value))
+	return code
+}
+
+// Violation records that the server refused a Publish or a Subscribe. If the operation was not seen, it is added.
+func (c *Conn) Violation(kind Kind, subject, queue string) {
+	p := c.program
+	p.record.mu.Lock()
+	defer p.record.mu.Unlock()
+	var op Operation
+	if kind == Subscribe {
+		op = p.subscribe(subject, queue)
+	} else {
+		op = p.publish(subject)
+	}
+	op.Refused = 1
+	p.add(op, "")
+}

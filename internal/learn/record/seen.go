@@ -1,0 +1,116 @@
+// Package record holds what programs were seen to do on NATS. A relay or a log reader feeds it with protocol events. It keeps each
+// operation once, with a count, and replaces inboxes and ids by wildcards while reading, so its size is bounded. It keeps no
+// credential and no message payload.
+package record
+
+// Seen is a copy of a record at one moment.
+type Seen struct {
+	Programs []Program // ordered by name, then user
+	Partial  []string  // why operations may be missing; empty if none are
+}
+
+// Program is all connections with the same name and user.
+type Program struct {
+	Client
+	Connections int
+	Operations  []Operation // ordered by kind, then subject
+}
+
+// Client is what a connection says about itself.
+type Client struct {
+	Name string // the name in CONNECT
+	User string // a user name or public key; never a password, token or JWT
+	Lang string // the client library, such as "go" or "nats.js"; it does not tell programs apart
+}
+
+// Kind is the kind of an operation.
+type Kind uint8
+
+// The kinds of operations.
+const (
+	Publish   Kind = iota + 1 // includes requests, API calls, acknowledgements and flow control
+	Reply                     // a publish to the reply subject of a received message, or to an inbox
+	Subscribe                 // a subscription that is not an inbox
+	Inbox                     // a subscription to the program's own inbox
+)
+
+func (k Kind) String() string { return [...]string{"", "publish", "reply", "subscribe", "inbox"}[k] }
+
+// Answer says how a request was answered. If the answers differed, the greatest one is kept.
+type Answer uint8
+
+// The answers.
+const (
+	Unknown  Answer = iota // no reply subject, no answer seen, or too little of it
+	Nobody                 // status 503, no responders
+	Ack                    // a stream acknowledged the message
+	Answered               // any other answer
+)
+
+// Subscription is a subject with its queue group.
+type Subscription struct{ Subject, Queue string }
+
+// Operation is one thing that a program did, however often.
+type Operation struct {
+	Kind Kind
+	// Subject has "*" for each of Folds. An inbox is "PREFIX.>". Acknowledgements and flow control are "$JS.ACK.STREAM.CONSUMER.>"
+	// and "$JS.FC.STREAM.CONSUMER.>", whichever of its two forms the server uses.
+	Subject string
+	Queue   string
+	Folds   []Fold
+	Example string // the first concrete subject
+	Count   int
+
+	Request bool         // it had a reply subject
+	Inbox   string       // the inbox prefix of the reply subject, or of Subject for Reply and Inbox; empty if that is no inbox
+	Served  Subscription // for Reply: the subscription that brought the request, folded; empty if it was not seen
+	// Body is the JSON that creates or updates a stream or consumer, without free text. Of a consumer it has only "config" with
+	// durable_name, filter_subject, filter_subjects, ack_policy, deliver_subject, deliver_group and flow_control; subjects are folded.
+	Body string
+
+	Answer  Answer
+	Stream  string // the stream that acknowledged it
+	ErrCode int    // the JetStream error code of the last answer, or 0
+	Refused int    // how often the server reported a permissions violation
+}
+
+// Fold is a token that was replaced by "*".
+type Fold struct {
+	Token int // counted from 0
+	Was   Class
+}
+
+// Class says what a folded token was. It completes the sentence "* was ...".
+type Class string
+
+// The classes of tokens.
+const (
+	UUID      Class = "a UUID"
+	ULID      Class = "a ULID"
+	NUID      Class = "a random id"
+	Number    Class = "a number"
+	Date      Class = "a date"
+	Hex       Class = "a hexadecimal id"
+	Ephemeral Class = "the name of an ephemeral consumer"
+	// Many stands for all words after the first 256 in one place. Those first words have operations of their own.
+	Many Class = "one of many words"
+)
+
+// Event is one concrete operation, as the server judges it.
+type Event struct {
+	Client                Client // as in Program
+	Kind                  Kind
+	Subject, Queue, Reply string
+	Folded                string // Subject as in Operation; a key for grouping events
+	// Violation marks the server's report of a refusal. The operation had an event before, unless only violations are fed.
+	Violation bool
+}
+
+// Totals counts the connections and the distinct operations of all programs.
+func (s Seen) Totals() (connections, operations int) {
+	for _, p := range s.Programs {
+		connections += p.Connections
+		operations += len(p.Operations)
+	}
+	return connections, operations
+}
