@@ -163,3 +163,18 @@ func (c *firstLineConn) Read(p []byte) (int, error) {
 	}
 	return n, err
 }
+
+// Way reaches a server with these settings, without a client library.
+func (f TLS) Way() (greeting.Way, error) {
+	opts, err := f.Options()
+	if err != nil {
+		return greeting.Way{}, err
+	}
+	var o nats.Options
+	for _, set := range opts {
+		if err := set(&o); err != nil {
+			return greeting.Way{}, err
+		}
+	}
+	return wayOf(&o)
+}

@@ -201,6 +201,14 @@ func (c *heard) Read(p []byte) (int, error) {
 	return c.Conn.Read(p)
 }
 
+// CloseWrite ends the sending half of a TCP connection.
+func (c *heard) CloseWrite() error {
+	if tcp, ok := c.Conn.(*net.TCPConn); ok {
+		return tcp.CloseWrite()
+	}
+	return errors.ErrUnsupported
+}
+
 // Info is the part of a server's INFO that tells who it is.
 type Info struct {
 	ID      string `json:"server_id"`

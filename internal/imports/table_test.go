@@ -146,7 +146,10 @@ var table = map[string]rule{
 			module + "/internal/trust": "the keys of fixtures are public: they come from labels, never from a directory"},
 		mayNotName: map[string]string{"net": whyPureIO, "net/http": whyPureIO},
 	},
-	"internal/learn/record": {mayNotName: pureIO},
+	"internal/learn/record":  {mayNotName: pureIO},
+	"internal/learn/program": {},
+	"internal/learn/relay":   {may: []string{"internal/connect", "internal/exit", "internal/greeting", "internal/learn/record", jwt, nkeys}},
+	"internal/learn/sandbox": {may: []string{"internal/contract", "internal/learn/record", "internal/shape", natsGo, natsServer}},
 	"internal/greeting": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf,
 		"os/exec": "a connection starts nothing"}},
 	"internal/trust": {
@@ -388,7 +391,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-		"internal/login/loopback", "internal/login/service",
+		"internal/learn/sandbox", "internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

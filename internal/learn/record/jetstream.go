@@ -164,3 +164,15 @@ func encode(v any) string {
 	_ = e.Encode(v) // v was decoded from JSON
 	return strings.TrimSpace(text.String())
 }
+
+// Target returns the stream and the consumer that an API call names, or "" for either.
+func Target(subject string) (stream, consumer string) {
+	t := append(strings.Split(apiCall(subject), "."), "", "", "", "")
+	switch i, start := apiLayout(0, t[0], t[1]); {
+	case i > 0:
+		return t[i-1], t[i]
+	case start > 0:
+		return t[start-1], ""
+	}
+	return "", ""
+}
