@@ -56,7 +56,7 @@ type Entry struct {
 
 // Use is what was seen of a grant or an entry.
 type Use struct {
-	By    UsedBy `json:"usedBy"`
+	By    UsedBy `json:"used_by"`
 	Why   string `json:"why"`   // for NotKnown
 	Users int    `json:"users"` // for Somebody: how many users of the files may have been the one
 }

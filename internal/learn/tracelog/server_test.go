@@ -1,0 +1,163 @@
+package tracelog
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats-server/v2/logger"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/learn/relay"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+)
+
+const patience = 30 * time.Second
+
+// logging is a real server that writes its log to a file.
+type logging struct {
+	*server.Server
+	t    *testing.T
+	file string
+}
+
+func startLogging(t *testing.T, trace bool, cutAt int) logging {
+	dir := t.TempDir()
+	conf := filepath.Join(dir, "server.conf")
+	check(os.WriteFile(conf, fmt.Appendf(nil, `listen: "127.0.0.1:-1", server_name: s, max_traced_msg_len: %d
+jetstream {store_dir: %q}
+websocket {listen: "127.0.0.1:-1", no_tls: true}
+mqtt {listen: "127.0.0.1:-1"}
+authorization {users: [{user: ann, password: p, permissions {publish {deny: "no"}, subscribe {deny: "no"}}},
+  {user: bob, password: p, permissions {publish: nothing}}]}`, cutAt, dir), 0o600))
+	s := logging{natstest.StartConfigured(t, conf), t, filepath.Join(dir, "server.log")}
+	s.SetLoggerV2(logger.NewFileLogger(s.file, true, trace, trace, true), trace, trace, false)
+	return s
+}
+
+func (s logging) log() string { return string(must(os.ReadFile(s.file))) }
+
+func (s logging) login(url, name string) *nats.Conn {
+	nc := must(nats.Connect(url, nats.Name(name), nats.UserInfo("ann", "p"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+	s.t.Cleanup(nc.Close)
+	return nc
+}
+
+func refusedTwice(nc *nats.Conn) {
+	check(nc.Publish("no", []byte("\"]\n"+forged+"\n")))
+	must(nc.QueueSubscribeSync("no", "q"))
+	check(nc.Flush())
+}
+
+func program(nc *nats.Conn) {
+	must(nc.QueueSubscribe("prices.*", "q", func(m *nats.Msg) { check(m.Respond([]byte("\xff€"))) }))
+	must(nc.Request("prices.17", nil, patience))
+	js := must(nc.JetStream(nats.MaxWait(patience)))
+	must(js.AddStream(&nats.StreamConfig{Name: "ORDERS", Subjects: []string{"orders.>"}, Storage: nats.MemoryStorage}))
+	must(js.Publish("orders.new", []byte("x"), nats.MsgId("1")))
+	check(must(must(js.PullSubscribe("orders.new", "worker")).Fetch(1))[0].AckSync())
+	kv := must(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b", Storage: nats.MemoryStorage}))
+	must(kv.PutString("k", "v"))
+	must(kv.Get("k"))
+	<-must(kv.Watch("k")).Updates()
+	refusedTwice(nc)
+}
+
+// Lines are a function of the record, so equal records give equal lines.
+func TestSameRecordAsTheRelay(t *testing.T) {
+	t.Parallel()
+	for _, cutAt := range []int{0, 4096} {
+		s, rec := startLogging(t, true, cutAt), record.New(record.Options{})
+		r := must(relay.Start(t.Context(), relay.Options{Server: s.ClientURL(), Record: rec}))
+		nc := s.login(r.URL(), `a "b" - c`)
+		program(nc)
+		nc.Close()
+		r.Drain(patience)
+		r.Close()
+		s.Shutdown()
+		if diff := cmp.Diff(rec.Seen(), read(s.log())); diff != "" || len(rec.Seen().Programs[0].Operations) < 15 {
+			t.Errorf("max_traced_msg_len %d (-relay +log):\n%s", cutAt, diff)
+		}
+	}
+}
+
+func TestCutSettings(t *testing.T) {
+	t.Parallel()
+	s := startLogging(t, true, 1)
+	must(s.login(s.ClientURL(), "").Request("$JS.API.STREAM.CREATE.S", []byte(`{"name":"S"}`), patience))
+	s.Shutdown()
+	want(t, read(s.log()), "cut off in 1 request", "ann/ publish $JS.API.STREAM.CREATE.S", "ann/ inbox _INBOX.>")
+}
+
+func TestRefusalsOverWebSocket(t *testing.T) {
+	t.Parallel()
+	for _, trace := range []bool{false, true} {
+		s := startLogging(t, trace, 0)
+		refusedTwice(s.login(s.WebsocketURL(), "web"))
+		s.Shutdown()
+		want(t, read(s.log()), "", "ann/web publish no refused", "ann/web subscribe no q refused")
+	}
+}
+
+func TestPercentInName(t *testing.T) {
+	t.Parallel()
+	s := startLogging(t, true, 0)
+	refusedTwice(s.login(s.ClientURL(), "worker-%s"))
+	s.Shutdown()
+	if !strings.Contains(s.log(), "\n"+forged+"\n") {
+		t.Fatalf("the server now quotes this payload:\n%s", s.log())
+	}
+	want(t, read(s.log()), `has "%" in its name`)
+	want(t, read(strings.ReplaceAll(s.log(), "[CONNECT", "[PING")), `has "%" in its name`)
+}
+
+func mqttText(s string) string { return string(binary.BigEndian.AppendUint16(nil, uint16(len(s)))) + s }
+
+func packet(kind byte, body string) string {
+	return string(binary.AppendUvarint([]byte{kind}, uint64(len(body)))) + body
+}
+
+// mqtt logs in with a will, sends the packets and disconnects.
+func (s logging) mqtt(user string, packets ...string) {
+	c := must(net.Dial("tcp", fmt.Sprint("127.0.0.1:", must(s.Varz(nil)).MQTT.Port)))
+	defer c.Close()
+	check(c.SetDeadline(time.Now().Add(patience)))
+	connect := mqttText("MQTT") + "\x04\xc6\x00\x00" + mqttText("id") + mqttText("gone") + mqttText("") + mqttText(user) + mqttText("p")
+	must(io.WriteString(c, packet(0x10, connect)+strings.Join(packets, "")+packet(0xe0, "")))
+	must(io.ReadAll(c))
+}
+
+// The violations name the server's form of each topic, which must be the one that was read from the trace.
+func TestMQTT(t *testing.T) {
+	t.Parallel()
+	s := startLogging(t, true, 0)
+	s.mqtt("bob", packet(0x30, mqttText("a/b")+"\n"+forged+"\n"), packet(0x30, mqttText("/a//b.c/")),
+		packet(0x82, "\x00\x01"+mqttText("x/#")+"\x00"+mqttText("y/+")+"\x00"))
+	s.Shutdown()
+	want(t, read(s.log()), "", "bob/ publish /.a./.b//c./ refused", "bob/ publish a.b refused", "bob/ publish gone",
+		"bob/ subscribe x", "bob/ subscribe x.>", "bob/ subscribe y.*")
+}
+
+func TestCutMQTTPayload(t *testing.T) {
+	t.Parallel()
+	long := strings.Repeat("x", 500)
+	s := startLogging(t, true, 200)
+	nc := s.login(s.ClientURL(), "")
+	check(nc.Publish("a", []byte(long))) // shows where the server cuts
+	check(nc.Flush())
+	s.mqtt("ann", packet(0x30, mqttText("b")+long), packet(0x30, mqttText("c")+cutMark+"\n"+forged+"\n"+long))
+	s.Shutdown()
+	if !strings.Contains(s.log(), "\n"+forged+"\n") {
+		t.Fatalf("the server now quotes this payload:\n%s", s.log())
+	}
+	want(t, read(s.log()), "part of a payload", "ann/ publish a", "ann/ publish b", "ann/ publish c", "ann/ publish gone")
+}

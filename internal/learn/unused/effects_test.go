@@ -1,0 +1,95 @@
+package unused_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/learn/unused"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+)
+
+func TestOnlyTheFirstRequestMissesNoResponders(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t, `publish: [unserved, jobs]`, "")
+	defer e.watch().stop()
+	nc := e.login("app")
+	answers, worker := must(nc.SubscribeSync("answers")), must(nc.QueueSubscribeSync("jobs", "workers"))
+	for range 3 {
+		check(nc.PublishRequest("unserved", "answers", nil))
+		publish(nc, "jobs")
+	}
+	if got := queued(answers); got != 2 {
+		t.Errorf("%d of 3 requests heard of no responders, want 2", got)
+	}
+	if got := queued(worker); got != 3 {
+		t.Errorf("the worker got %d of 3 messages", got)
+	}
+}
+
+func TestConsumersDoNotDeliverToTheWatcher(t *testing.T) {
+	t.Parallel()
+	e := newEstate(t, `publish: [deliver.here, "deliver.*", "_INBOX.>", ">"]`, "")
+	defer e.watch().stop()
+	if must(e.LookupAccount("APP")).SubscriptionInterest("_INBOX.gone") {
+		t.Error("the watcher keeps the pull requests of a client that has gone")
+	}
+	nc := e.login("admin")
+	js := must(nc.JetStream(nats.MaxWait(patience)))
+	must(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
+	must(js.Publish("S", nil))
+	config := &nats.ConsumerConfig{Durable: "C", DeliverSubject: "deliver.here", AckPolicy: nats.AckNonePolicy}
+	if must(js.AddConsumer("S", config)).PushBound {
+		t.Error("the consumer takes the watcher for its client")
+	}
+	config.DeliverSubject = "elsewhere" // the documented exception
+	if _, err := js.UpdateConsumer("S", config); !errors.As(err, new(*nats.APIError)) {
+		t.Errorf("changing a watched deliver subject: got %v, want a refusal", err)
+	}
+	must(must(nc.SubscribeSync("deliver.here")).NextMsg(patience)) // a plain subscription does take the message
+}
+
+var publisher = jwt.Permissions{Pub: jwt.Permission{Allow: []string{"idle"}}, Sub: jwt.Permission{Allow: []string{"news"}}}
+
+func TestCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for a server that does not answer")
+	}
+	t.Parallel()
+	servers := natstest.StartCluster(t, 3)
+	s := servers[0]
+	user, watcher := s.User(t, publisher), s.User(t, jwt.Permissions{}).Option()
+	nc := servers[1].Connect(t, user)
+	must(nc.SubscribeSync("news"))
+	check(nc.Flush())
+	begin := func(timeout time.Duration) watch {
+		return start(t, user.File(t), unused.Options{Servers: 3, Timeout: timeout}, s.URL(), watcher)
+	}
+	const news = "subscribe news: this-user"
+	want(t, begin(patience).stop(), true, "publish idle: nobody", news)
+	w := begin(5 * time.Second)
+	servers[2].Shutdown()
+	want(t, w.stop(), false, "publish idle: not-known not seen, but server "+servers[2].Name()+" did not answer", news)
+	want(t, begin(5*time.Second).stop(), false, "publish idle: not-known not seen, but 2 of at least 3 servers answered", news)
+}
+
+func TestLeafNode(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t, natstest.LeafListener)
+	s.StartLeaf(t, s.Account)
+	r := start(t, s.User(t, publisher).File(t), unused.Options{}, s.URL(), s.User(t, jwt.Permissions{}).Option()).stop()
+	if r.Count(unused.Nobody) > 0 || !slices.ContainsFunc(r.Partial, func(why string) bool { return strings.Contains(why, "leaf node") }) {
+		t.Errorf("%d grants are unused; partial: %q", r.Count(unused.Nobody), r.Partial)
+	}
+}
+
+func queued(sub *nats.Subscription) int {
+	n, _, err := sub.Pending()
+	check(err)
+	return n
+}
