@@ -56,6 +56,7 @@ func TestExamples(t *testing.T) {
 		}
 		switch own {
 		case "cotalctl callout serve": // it does not end; TestCalloutServe runs it
+		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it

@@ -93,9 +93,11 @@ type tlsFlags struct {
 	TLSFirst bool   `name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
 }
 
-func (f tlsFlags) options() ([]nats.Option, error) {
-	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}.Options()
+func (f tlsFlags) tls() connect.TLS {
+	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
 }
+
+func (f tlsFlags) options() ([]nats.Option, error) { return f.tls().Options() }
 
 // serverFlags reach a broker that is not the directory's own.
 type serverFlags struct {

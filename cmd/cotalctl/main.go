@@ -57,6 +57,9 @@ type app struct {
 	rand   io.Reader
 	files  *source.Files   // that the command line names
 	given  map[string]bool // the flags of the command line, by name, and its arguments, as <name>
+
+	signals []os.Signal // that end ctx
+	release func()      // stops handling them
 }
 
 // env is what the app gives to work on a space.
@@ -98,6 +101,7 @@ type cli struct {
 	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
 	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Diff        diffCmd        `cmd:"" help:"Show what access is gained and lost between two versions."`
+	Learn       learnCmd       `cmd:"" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
 	WhoCan      whoCanCmd      `cmd:"" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users       usersCmd       `cmd:"" help:"List users with their expiry, what they write and read, and their gravest finding."`
 	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
@@ -133,22 +137,33 @@ func stopSignals(args []string) []os.Signal {
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 }
 
+// resume makes a new ctx, which the next signal ends. A command calls it to go on after a signal that ended only its watching.
+// A second signal ends the process at once, and so does the end of grace; files are written whole or not at all.
+func (a *app) resume() {
+	ctx, stop := signal.NotifyContext(context.Background(), a.signals...)
+	if a.release != nil {
+		a.release()
+	}
+	released := make(chan struct{})
+	context.AfterFunc(ctx, func() {
+		stop()
+		select {
+		case <-released:
+		case <-time.After(grace):
+			fmt.Fprintln(a.stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there")
+			os.Exit(exit.CodeFailed)
+		}
+	})
+	a.ctx, a.files.Context, a.release = ctx, ctx, func() { close(released); stop() }
+}
+
 // run parses args, runs the command and maps its error to an exit code.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(args)...)
-	defer stop()
-	// A second signal ends the process at once, and a command that does not come back after the first one is ended too: what it
-	// was writing is written whole or not at all.
-	defer context.AfterFunc(ctx, func() {
-		stop()
-		time.AfterFunc(grace, func() {
-			fmt.Fprintln(stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there")
-			os.Exit(exit.CodeFailed)
-		})
-	})()
 	result := &output{to: stdout}
-	a := &app{ctx: ctx, stdin: stdin, stdout: result, stderr: stderr, now: time.Now, rand: rand.Reader,
-		files: &source.Files{Context: ctx, Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
+	a := &app{signals: stopSignals(args), stdin: stdin, stdout: result, stderr: stderr, now: time.Now, rand: rand.Reader,
+		files: &source.Files{Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
+	a.resume()
+	defer func() { a.release() }()
 	exited := -1
 	parser, err := kong.New(&cli{},
 		kong.Name("cotalctl"),

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+type learnCmd struct {
+	Args    []string `arg:"" optional:"" name:"what" sep:"none" help:"After --, a program and its arguments. Otherwise a server's log, or with --unused credentials."`
+	Policy  string   `default:"policy.yaml" help:"Policy file to write, extend or check. Default: policy.yaml." placeholder:"FILE"`
+	Profile string   `help:"Profile that gets the lines. Default: the program's name." placeholder:"NAME"`
+	Set     []string `help:"Value of a placeholder in this run: with user=alice, the token alice becomes {user}." placeholder:"k=v" sep:"none"`
+	Server  string   `help:"Server URLs. Default: an embedded broker with the policy's streams and buckets." placeholder:"URL[,URL…]"`
+	Listen  string   `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
+	For     waitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
+	Check   bool     `help:"Write nothing; name each operation that the policy would refuse."`
+	Yes     bool     `short:"y" help:"Write the policy without asking."`
+	Unused  bool     `help:"Name the grants of the given credentials that are not used while learn watches."`
+	JSON    bool     `name:"json" help:"The same as -o json."`
+	outputFlag
+	tlsFlags
+}
+
+// Help is the example under the flags.
+func (learnCmd) Help() string {
+	return examples("cotalctl learn --yes -- ./billing", "cotalctl learn --check -- ./billing") +
+		"\n\nThe program must connect to $NATS_URL. Exit 1 if the result is partial, 3 if a question is open or --check finds a refusal."
+}
+
+func (c *learnCmd) Run(a *app, line *kong.Context) error {
+	const hint = "cotalctl learn -- PROGRAM, cotalctl learn --listen 127.0.0.1:4333, or cotalctl learn LOGFILE"
+	if c.JSON {
+		c.Output = "json"
+	}
+	var command []string
+	if i := slices.Index(line.Args, "--"); i >= 0 {
+		command = line.Args[i+1:]
+	}
+	switch {
+	case c.Unused && len(command) > 0:
+		return exit.Usage(errors.New("--unused watches a server and runs no program"), "name credentials without --")
+	case c.Unused:
+		return c.unused(a)
+	case len(command) > 0 && len(c.Args) > len(command):
+		return exit.Usage(fmt.Errorf("got the log %s and a program, want one of them", c.Args[0]), hint)
+	case len(command) == 0 && len(c.Args) > 0:
+		return c.readLog(a)
+	case len(command) == 0 && c.Listen == "":
+		return exit.Usage(errors.New("nothing to watch"), hint)
+	case c.Server == "" && c.tlsFlags != tlsFlags{}:
+		return exit.Usage(errors.New("the TLS flags need --server"), "the embedded broker has no TLS")
+	}
+	return c.watch(a, command)
+}

@@ -1,0 +1,6 @@
+package main
+
+import "errors"
+
+func (*learnCmd) unused(*app) error  { return errors.ErrUnsupported }
+func (*learnCmd) readLog(*app) error { return errors.ErrUnsupported }

@@ -1,0 +1,212 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/learn/program"
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/learn/relay"
+	"github.com/cotalctl/cotalctl/internal/learn/sandbox"
+	"github.com/cotalctl/cotalctl/internal/show"
+)
+
+// The steps of stopping a program. Together they are shorter than grace.
+const (
+	interruptTime = 2 * time.Second // to act on the terminal's Ctrl-C, before SIGTERM
+	terminateTime = 5 * time.Second // to act on SIGTERM, before it is killed
+	drainTime     = 3 * time.Second // for its connections to end
+)
+
+// watcher is one run of the relay.
+type watcher struct {
+	*learnCmd
+	a       *app
+	command []string // empty with --listen alone
+	record  *record.Record
+	relay   *relay.Relay
+}
+
+// watch records a program, or whatever connects to --listen, and then learns from it.
+func (c *learnCmd) watch(a *app, command []string) error {
+	name := c.Profile
+	if name == "" && len(command) > 0 {
+		name = strings.TrimSuffix(filepath.Base(command[0]), filepath.Ext(command[0]))
+	}
+	l, err := openLesson(a, lessonFlags{Policy: c.Policy, Profile: c.Profile, Set: c.Set, Yes: c.Yes, Check: c.Check, Again: c.again(command)})
+	if err != nil {
+		return err
+	}
+	w := &watcher{learnCmd: c, a: a, command: command, record: l.newRecord(name)}
+	if err := w.run(l.policy.Contract, name); err != nil {
+		return err
+	}
+	a.resume()
+	return l.finish(a, w.record, name)
+}
+
+// again returns the arguments that repeat the run, for hints. The program's own arguments may hold secrets and are left out.
+func (c *learnCmd) again(command []string) string {
+	var words []string
+	if c.Server != "" {
+		words = append(words, "--server", connect.Redacted(c.Server))
+	}
+	if c.Listen != "" {
+		words = append(words, "--listen", c.Listen)
+	}
+	if len(command) > 0 {
+		words = append(words, "--", show.Arg(command[0]))
+	}
+	if len(command) > 1 {
+		words = append(words, "…")
+	}
+	return strings.Join(words, " ")
+}
+
+func (w *watcher) note(text string) {
+	fmt.Fprintf(w.a.stderr, "cotalctl: %s\n", escaped(contract.Redact(text)))
+}
+
+func (w *watcher) run(policy *contract.Contract, profile string) (err error) {
+	signals := make(chan os.Signal, 4) // also keeps a second signal from leaving the program or the broker's files behind
+	signal.Notify(signals, w.a.signals...)
+	defer signal.Stop(signals)
+	o := relay.Options{Server: w.Server, Listen: w.Listen, TLS: w.tls(), Record: w.record, Note: w.note}
+	if w.Server == "" {
+		broker, err := sandbox.Start(w.a.ctx, policy, profile)
+		if err != nil {
+			return err
+		}
+		defer broker.Close()
+		for _, what := range broker.Skipped {
+			w.note("the embedded broker could not create " + what)
+		}
+		o.Server = broker.URL()
+	}
+	if w.relay, err = relay.Start(w.a.ctx, o); err != nil {
+		return err
+	}
+	w.announce()
+	began := w.a.now()
+	if len(w.command) > 0 {
+		err = w.runProgram(signals)
+	} else {
+		w.await(nil, signals)
+	}
+	w.relay.Close()
+	if err != nil {
+		return err
+	}
+	return w.summary(w.a.now().Sub(began))
+}
+
+func (w *watcher) announce() {
+	if w.TLSCert != "" {
+		w.note("warning: any process on this machine can use --tlscert through the relay while it runs")
+	}
+	if w.Server == "" && len(w.command) > 0 && os.Getenv("NATS_URL") != "" {
+		w.note(`the program gets an embedded broker; to use the server in NATS_URL, add --server "$NATS_URL"`)
+	}
+	if w.Listen != "" {
+		w.note(fmt.Sprintf("listening on %s for %s; Ctrl-C gives the result", w.relay.URL(),
+			cmp.Or(connect.Redacted(w.Server), "an embedded broker")))
+	}
+}
+
+// await waits for the end of the program, a signal or the end of --for.
+func (w *watcher) await(done <-chan struct{}, signals <-chan os.Signal) (ended bool, received os.Signal) {
+	var timeout <-chan time.Time
+	if w.For > 0 {
+		timeout = time.After(w.For.duration())
+	}
+	silence := time.After(10 * time.Second)
+	for {
+		select {
+		case <-done:
+			return true, nil
+		case received = <-signals:
+			return false, received
+		case <-timeout:
+			return false, nil
+		case <-silence:
+			if len(w.record.Seen().Programs) == 0 {
+				w.note("nothing has connected to " + w.relay.URL() + " yet; Ctrl-C ends the watch")
+			}
+		}
+	}
+}
+
+func (w *watcher) runProgram(signals <-chan os.Signal) error {
+	name := w.command[0]
+	p, err := program.Start(w.process())
+	if err != nil {
+		return exit.Failed(fmt.Errorf("cannot start the program: %w", err), "name an executable after --, such as ./billing")
+	}
+	ended, received := w.await(p.Done, signals)
+	if !ended {
+		var delay time.Duration
+		if received == os.Interrupt {
+			delay = interruptTime
+		}
+		if p.Stop(delay, terminateTime, signals) {
+			w.record.MarkPartial(name + " did not stop and was killed, so what it does at its end was not seen")
+		}
+	}
+	if open := w.relay.Drain(drainTime); open > 0 {
+		w.record.MarkPartial(fmt.Sprintf("%s ended with %s still open, perhaps by a child process; keep it in the foreground, or use --listen",
+			name, describe.Count(open, "connection")))
+	}
+	if failure := p.Failure(); failure != "" && ended && len(signals) == 0 {
+		w.record.MarkPartial(fmt.Sprintf("%s failed (%s)", name, failure))
+	}
+	return nil
+}
+
+func (w *watcher) process() *exec.Cmd {
+	cmd := exec.Command(w.command[0], w.command[1:]...)
+	cmd.Env = append(os.Environ(), "NATS_URL="+w.relay.LoginURL())
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = w.a.stdin, w.a.stdout, w.a.stderr
+	if w.json() {
+		cmd.Stdout = w.a.stderr
+	} else if f := fileOf(w.a.stdout); f != nil {
+		cmd.Stdout = f
+	}
+	return cmd
+}
+
+// summary says what was watched. It is an error if that gives nothing to learn or to check.
+func (w *watcher) summary(took time.Duration) error {
+	seen, what := w.record.Seen(), w.relay.URL()
+	if len(w.command) > 0 {
+		what = w.command[0]
+	}
+	connections, operations := seen.Totals()
+	fmt.Fprintf(w.a.stderr, "watched %s for %s: %s, %s\n", escaped(what), took.Round(100*time.Millisecond),
+		describe.Count(connections, "connection"), describe.Count(operations, "operation"))
+	if missing := sandbox.Missing(seen); w.Server == "" && len(missing) > 0 {
+		w.note("missing on the embedded broker: " + describe.Some(missing, 10))
+		w.note("hint: declare streams and buckets in " + w.Policy + ", or use --server with a server that has what the program needs")
+	}
+	because := func(text string) error {
+		return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
+	}
+	switch {
+	case connections == 0:
+		return exit.Failed(because("nothing connected to the relay"),
+			"the program must connect to $NATS_URL, without TLS; if its address is fixed, give that to --listen")
+	case operations == 0:
+		return exit.Failed(because("nothing was published or subscribed to"), "check that the program can log in, and let it do its work")
+	}
+	return nil
+}
