@@ -17,6 +17,7 @@ func TestMain(m *testing.M) {
 		os.Exit(code)
 	}
 	testscript.Main(lean{m}, map[string]func(){
+		"watched":  runWatched,
 		"cotalctl": func() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 		"limited":  func() { os.Exit(limited(os.Args[1:])) },
 		"asuser":   func() { os.Exit(asUser(os.Args[1:])) },

@@ -3,7 +3,7 @@
 // calls, a whole process that mints against one that only starts, and commands beside a hundred spaces against the same alone. It owns how the figures are made and how they are printed; it
 // judges nothing but the targets beside them, and its exit code does not depend on them, because a busy machine is no fault of the code.
 //
-// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N] [-callout N]
+// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-relay N] [-audit N] [-callout N]
 package main
 
 import (
@@ -23,6 +23,7 @@ type options struct {
 	out     string        // file to write, or ""
 	d       time.Duration // of the mints and small compiles, and again of the large compiles
 	spaces  int           // provisioned by each side
+	relay   int           // if not 0, measure only the relay of learn, with this many messages
 	audit   int           // if not 0, measure only the audit, with this many credentials
 	callout int           // if not 0, measure only the auth callout, with this many logins
 	few     bool          // a fleet of few credentials, and each command once: for tests
@@ -33,6 +34,7 @@ func main() {
 	flag.StringVar(&o.out, "o", "", "also write the report to this file")
 	flag.DurationVar(&o.d, "d", 20*time.Second, "how long to measure mints and small compiles, and again large compiles")
 	flag.IntVar(&o.spaces, "spaces", 60, "how many spaces each side provisions")
+	flag.IntVar(&o.relay, "relay", 0, "measure only the relay of learn, with this many messages")
 	flag.IntVar(&o.audit, "audit", 0, "measure only the audit, with this many credentials (the targets are for 10000)")
 	flag.IntVar(&o.callout, "callout", 0, "measure only the auth callout, with this many logins (the targets are for 100000)")
 	flag.Parse()
@@ -52,6 +54,9 @@ func main() {
 func run(ctx context.Context, o options, stdout io.Writer) error {
 	if o.d <= 0 || o.spaces <= 0 {
 		return fmt.Errorf("flags, got -d %s and -spaces %d, want more than nothing", o.d, o.spaces)
+	}
+	if o.relay != 0 {
+		return runRelay(ctx, o, stdout)
 	}
 	c, err := loadCase(caseFile)
 	if err != nil {

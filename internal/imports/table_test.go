@@ -348,6 +348,7 @@ var table = map[string]rule{
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
 	"internal/bench": {
 		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
+			"internal/learn/record", "internal/learn/relay", "internal/learn/sandbox",
 			"broker/callout", "internal/identity", "internal/identity/local", "internal/login", "internal/login/loader", "internal/login/loopback",
 			"internal/login/service", "golang.org/x/sync/errgroup",
 			"internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
