@@ -24,6 +24,9 @@ type learnCmd struct {
 	JSON    bool     `name:"json" help:"The same as -o json."`
 	outputFlag
 	tlsFlags
+
+	User  []string    `group:"With a log:" help:"Read only the connections of this user or client name; repeatable." placeholder:"NAME" sep:"none"`
+	Watch unusedFlags `group:"With --unused:" embed:""`
 }
 
 // Help is the example under the flags.
@@ -40,6 +43,9 @@ func (c *learnCmd) Run(a *app, line *kong.Context) error {
 	var command []string
 	if i := slices.Index(line.Args, "--"); i >= 0 {
 		command = line.Args[i+1:]
+	}
+	if err := c.refuseOtherModes(a, len(command) == 0 && len(c.Args) > 0); err != nil {
+		return err
 	}
 	switch {
 	case c.Unused && len(command) > 0:

@@ -264,6 +264,14 @@ var table = map[string]rule{
 			"internal/login/setup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/learn/tracelog": {
+		may:        []string{"internal/describe", "internal/learn/record", "internal/subject"},
+		mayNotName: pureIO,
+	},
+	"internal/learn/unused": {
+		may: []string{"internal/answer", "internal/answer/calls", "internal/answer/site", "internal/describe", "internal/exit", "internal/show",
+			"internal/subject", natsGo},
+	},
 	"internal/login/setup": {
 		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},
 	},
@@ -392,7 +400,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-		"internal/learn/sandbox", "internal/login/loopback", "internal/login/service",
+		"internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

@@ -57,6 +57,7 @@ func (c *conn) identify(l line, traced bool) bool {
 	case c.connected:
 		who.Name, who.Lang = c.client.Name, c.client.Lang
 	}
+	r.summary.addUser(who.User)
 	if len(r.only) > 0 && !slices.Contains(r.only, who.User) && !slices.Contains(r.only, who.Name) {
 		r.summary.Others++
 		return false

@@ -7,11 +7,14 @@ package tracelog
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"container/list"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
@@ -32,6 +35,27 @@ type Summary struct {
 	Others     int  // connections that the filter left out
 	CutAnswers bool // an answer was too short to tell an acknowledgement from a reply
 	MQTT       bool // an MQTT client was traced
+
+	users []string // the first few, including those that the filter left out
+}
+
+const maxUsers = 8
+
+func (s *Summary) addUser(name string) {
+	if name = cmp.Or(name, "(no name)"); len(s.users) <= maxUsers && !slices.Contains(s.users, name) {
+		s.users = append(s.users, short(name))
+	}
+}
+
+// SeveralUsers reports whether the logs have more than one user.
+func (s Summary) SeveralUsers() bool { return len(s.users) > 1 }
+
+// Users names the first users of the logs.
+func (s Summary) Users() string {
+	if len(s.users) > maxUsers {
+		return strings.Join(s.users[:maxUsers], ", ") + " and more"
+	}
+	return strings.Join(s.users, ", ")
 }
 
 // Reader reads logs, oldest first. Connections continue from one log to the next.

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/learn/tracelog"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+const logHint = "name a log of nats-server; to watch a program: cotalctl learn -- PROGRAM"
+
+// readLog learns from the logs of a server.
+func (c *learnCmd) readLog(a *app) error {
+	var again []string
+	for _, user := range c.User {
+		again = append(again, "--user", show.Arg(user))
+	}
+	for _, path := range c.Args {
+		again = append(again, show.Arg(path))
+	}
+	l, err := openLesson(a, lessonFlags{Policy: c.Policy, Profile: c.Profile, Set: c.Set, Yes: c.Yes, Check: c.Check, Again: strings.Join(again, " ")})
+	if err != nil {
+		return err
+	}
+	rec := l.newRecord(c.Profile)
+	reader := tracelog.NewReader(rec, c.User...)
+	for _, path := range c.Args {
+		if err := feedLog(a, reader, path); err != nil {
+			return exit.Failed(fmt.Errorf("read the log: %w", err), logHint)
+		}
+		if a.ctx.Err() != nil {
+			rec.MarkPartial("reading was interrupted")
+			break
+		}
+	}
+	summary := reader.Close()
+	seen := rec.Seen()
+	if err := c.refuseLog(summary, seen); err != nil {
+		return err
+	}
+	c.describeLog(a.stderr, summary, seen)
+	a.resume()
+	return l.finish(a, rec, c.Profile)
+}
+
+// feedLog reads through a pipe, so that Ctrl-C ends the wait for a log that is still being written.
+func feedLog(a *app, reader *tracelog.Reader, path string) error {
+	from, to := io.Pipe()
+	defer from.Close()
+	defer context.AfterFunc(a.ctx, func() { to.Close() })()
+	go func() { to.CloseWithError(copyLog(to, path, a.stdin)) }()
+	if path == source.StdinPath {
+		return reader.Read("stdin", from)
+	}
+	return reader.Read(show.Path(path), from)
+}
+
+func copyLog(to io.Writer, path string, from io.Reader) error {
+	if path != source.StdinPath {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		from = f
+	}
+	_, err := io.CopyBuffer(to, struct{ io.Reader }{from}, make([]byte, 256<<10)) // without WriteTo, which ignores the buffer
+	return err
+}
+
+// refuseLog fails if the logs give nothing to learn, or would join the rights of several users by accident.
+func (c *learnCmd) refuseLog(s tracelog.Summary, seen record.Seen) error {
+	because := func(text string) error {
+		return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
+	}
+	switch {
+	case s.Logged == 0:
+		return exit.Failed(because("found no log line of nats-server in "+describe.Count(s.Lines, "line")), logHint)
+	case s.Traced+s.Violations == 0 && s.Others > 0:
+		return exit.Failed(because("the log has no operation of "+strings.Join(c.User, " or ")), "its users: "+s.Users())
+	case s.Traced+s.Violations == 0:
+		return exit.Failed(because("the log has no traced operation and no permissions violation"),
+			"set trace: true in the server's configuration, reload it, and restart the program")
+	case c.Profile != "" && len(c.User) == 0 && s.SeveralUsers():
+		return exit.Usage(fmt.Errorf("--profile %s would stand for several users: %s", c.Profile, s.Users()), "choose among them with --user NAME")
+	}
+	return nil
+}
+
+func (c *learnCmd) describeLog(w io.Writer, s tracelog.Summary, seen record.Seen) {
+	connections, operations := seen.Totals()
+	fmt.Fprintf(w, "read %s: %s, %s\n", describe.Count(s.Lines, "line"), describe.Count(connections, "connection"),
+		describe.Count(operations, "operation"))
+	if s.Traced == 0 {
+		fmt.Fprintln(w, "cotalctl: note: the log has no trace, so it shows neither what was allowed nor what would follow a refusal")
+	}
+	if c.Check {
+		return
+	}
+	if s.CutAnswers {
+		fmt.Fprintln(w, "cotalctl: note: the log lacks the text of answers, so a publish to a stream may appear as a request")
+	}
+	if s.MQTT {
+		fmt.Fprintln(w, "cotalctl: note: the server logs the names of MQTT clients unescaped, so such a client can forge log lines")
+	}
+	if s.Violations > 0 {
+		fmt.Fprintln(w, "cotalctl: warning: the server refused these attempts, perhaps rightly; grant only those that you want:")
+		listRefused(w, seen)
+	}
+}
+
+func listRefused(w io.Writer, seen record.Seen) {
+	for _, p := range seen.Programs {
+		who := strings.TrimSpace(p.User + " " + p.Name)
+		if who != "" {
+			who += ": "
+		}
+		for _, op := range p.Operations {
+			if op.Refused > 0 {
+				what := strings.TrimSpace(fmt.Sprintln(op.Kind, op.Subject, op.Queue))
+				fmt.Fprintf(w, "  %s, %s\n", answer.Clean(who+what), describe.Count(op.Refused, "time"))
+			}
+		}
+	}
+}

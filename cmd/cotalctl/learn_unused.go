@@ -1,0 +1,104 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/learn/unused"
+)
+
+// unusedFlags are the flags of learn that only --unused takes.
+type unusedFlags struct {
+	Creds   string   `type:"path" help:"Credential to watch with. Default: the user in --server." placeholder:"FILE"`
+	Account string   `help:"For the users of a policy: its name for the watcher's account." placeholder:"NAME"`
+	Servers uint16   `help:"Servers that must answer. Default: what the server and the files imply." placeholder:"N"`
+	Timeout waitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
+	siteFlags
+}
+
+// refuseFlags fails if the command line has one of the flags.
+func refuseFlags(a *app, why string, flags ...string) error {
+	for _, flag := range flags {
+		if a.given[flag] {
+			return exit.Usage(fmt.Errorf("--%s %s", flag, why), "leave it out")
+		}
+	}
+	return nil
+}
+
+// refuseOtherModes fails for a flag that belongs to another way of running learn.
+func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
+	if c.Unused {
+		return refuseFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "user")
+	}
+	if err := refuseFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology"); err != nil {
+		return err
+	}
+	if log {
+		return refuseFlags(a, "does not apply to a log; a program follows --", "server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
+	}
+	return refuseFlags(a, "needs a log", "user")
+}
+
+func (c *learnCmd) unused(a *app) error {
+	const usage = "cotalctl learn --unused creds/ --for 24h --server URL --creds watcher.creds"
+	if c.Server == "" || c.For == 0 {
+		return exit.Usage(errors.New("--unused needs --server and --for"), usage)
+	}
+	s, err := c.Watch.open(a, c.Args...)
+	if err != nil {
+		return err
+	}
+	if len(s.Users) == 0 {
+		return exit.Usage(errors.New("found no users whose grants could be watched"), usage)
+	}
+	w, err := unused.Start(a.ctx, s, unused.Options{Account: c.Watch.Account, Servers: int(c.Watch.Servers), Now: a.now,
+		Timeout: c.Watch.Timeout.duration(), Dial: func(opts ...nats.Option) (*nats.Conn, error) { return c.dialWatcher(a, opts) }})
+	if err != nil {
+		return err
+	}
+	span := c.For.duration()
+	fmt.Fprintf(a.stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n", answer.Clean(w.Account()), unused.Span(span))
+	fmt.Fprintln(a.stderr, `cotalctl: note: the first request to a watched subject without a service times out, instead of "no responders"`)
+	report := w.Run(a.ctx, time.Tick(min(max(span/20, time.Second), 30*time.Second)), time.After(span))
+	if !c.json() {
+		report.Write(a.screen())
+	} else if err := writeJSON(a.stdout, report); err != nil {
+		return err
+	}
+	if report.Complete && report.Count(unused.Nobody) > 0 {
+		return exit.ErrFindings
+	}
+	return partialAnswer(report.Partial)
+}
+
+func (c *learnCmd) dialWatcher(a *app, more []nats.Option) (*nats.Conn, error) {
+	opts, err := c.options()
+	if err != nil {
+		return nil, err
+	}
+	if c.Watch.Creds != "" {
+		user, _, err := connect.File(c.Watch.Creds)
+		if err != nil {
+			return nil, err
+		}
+		opts = append(opts, user...)
+	}
+	timeout := c.Watch.Timeout.duration()
+	opts = append(append(opts, more...), nats.Timeout(timeout), connect.Reach(timeout))
+	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, opts...) })
+	what := "connect to " + connect.Redacted(c.Server)
+	switch {
+	case errors.Is(err, nats.ErrAuthorization):
+		return nil, exit.Failed(fmt.Errorf("%s: %w", what, err), "name a user of the account with --creds FILE, or in the URL")
+	case err != nil && a.ctx.Err() == nil:
+		return nil, connect.Explained(what, err)
+	}
+	return nc, err
+}
