@@ -1,0 +1,54 @@
+package edit
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// ErrChanged is returned if another program wrote the file after it was read.
+var ErrChanged = errors.New("the file changed after it was read")
+
+// Save replaces the file in one step if it still holds old; nil stands for no file. It keeps the mode and follows a symbolic link.
+func Save(path string, old, data []byte) error {
+	if target, err := filepath.EvalSymlinks(path); err == nil {
+		path = target
+	}
+	name := filepath.Join(filepath.Dir(path), fmt.Sprintf(".learn-%d-%.8x", os.Getpid(), sha256.Sum256(data)))
+	tmp, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+	if err != nil {
+		return errors.Unwrap(err)
+	}
+	defer os.Remove(name)
+	if err := errors.Join(fill(tmp, path, data), tmp.Close()); err != nil {
+		return err
+	}
+	now, err := os.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if !bytes.Equal(now, old) {
+		return ErrChanged
+	}
+	return os.Rename(name, path)
+}
+
+// fill gives the temporary file its data, and the mode of the file that it replaces.
+func fill(tmp *os.File, path string, data []byte) error {
+	if info, err := os.Lstat(path); err == nil {
+		if !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
+			return errors.New("it is not a writable regular file")
+		}
+		if err := tmp.Chmod(info.Mode().Perm()); err != nil {
+			return err
+		}
+	}
+	if _, err := tmp.Write(data); err != nil {
+		return err
+	}
+	return tmp.Sync()
+}
