@@ -94,6 +94,20 @@ func (c Call) Policy() []string {
 	return strings.Split(text, "\n")
 }
 
+// Line returns the policy line of the call itself, without those for the calls that a client makes before it. write turns each argument,
+// named as in Usage, into YAML. The key is empty if no operation of a policy grants the call.
+func (c Call) Line(write func(name, value string) string) (key, value string) {
+	text := strings.TrimSuffix(c.form().policy, "\ninspect: names")
+	key, value, _ = strings.Cut(text[strings.LastIndex(text, "\n")+1:], ": ")
+	var pairs []string
+	for name := range strings.FieldsSeq(c.form().args) {
+		if strings.Contains(value, name) {
+			pairs = append(pairs, name, write(name, *c.field(name)))
+		}
+	}
+	return key, strings.NewReplacer(pairs...).Replace(value)
+}
+
 // Config returns the lines that give the needs in a user's permissions block of a server configuration.
 func Config(needs []answer.Need) (lines []string) {
 	for _, dir := range subject.Dirs {

@@ -3,6 +3,7 @@ package calls
 import (
 	"regexp"
 	"strings"
+	"sync"
 )
 
 // senders gives the usual call behind a published subject. "~" is the API prefix; the first row that matches counts.
@@ -52,17 +53,23 @@ var senders = [][2]string{
 	{"$SRV.PING(.{SERVICE}(.*)?)?", "service ping"},
 }
 
-// Publishing returns the call that usually publishes the subject. For an ordinary subject that is "publish".
-func Publishing(subj string) Call {
+var senderExprs = sync.OnceValue(func() (all []*regexp.Regexp) {
 	syntax := strings.NewReplacer("~", `(?P<API>\$?JS\.(?:[^.]+\.)?API)\.`, ".", `\.`, "$", `\$`, "*", `[^.]+`, ">", `.+`,
 		"{KEY}", `(?P<KEY>.+)`, "{FILTER}", `(?P<FILTER>.+)`, "{", `(?P<`, "}", `>[^.]+)`)
 	for _, row := range senders {
-		re := regexp.MustCompile("^" + syntax.Replace(row[0]) + "$")
+		all = append(all, regexp.MustCompile("^"+syntax.Replace(row[0])+"$"))
+	}
+	return all
+})
+
+// Publishing returns the call that usually publishes the subject. For an ordinary subject that is "publish".
+func Publishing(subj string) Call {
+	for row, re := range senderExprs() {
 		match := re.FindStringSubmatch(subj)
 		if match == nil {
 			continue
 		}
-		c := Call{Op: row[1]}
+		c := Call{Op: senders[row][1]}
 		for i, name := range re.SubexpNames() {
 			if name == "API" {
 				c.API = match[i]

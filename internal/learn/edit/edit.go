@@ -20,7 +20,7 @@ var ErrLayout = errors.New("the layout of the file is not supported")
 // Change adds one value. Missing maps on the path are created, and a single value becomes a list.
 type Change struct {
 	Path    []string // keys from the top; they must need no quotes
-	Value   string   // YAML in flow style, on one line
+	Value   string   // YAML in flow style, on one line; if empty, only the comment is put above the key
 	Comment string
 	Replace bool // the key takes one value, which replaces the old one
 }
@@ -40,7 +40,10 @@ func Apply(data []byte, c Change) ([]byte, error) {
 	}
 	f := newFile(string(data), root.Content[0])
 	f.add(root.Content[0], c)
-	if yaml.Unmarshal([]byte(f.text), &after) != nil || !reflect.DeepEqual(after, expected(before, c.Path, value, c.Replace)) {
+	if c.Value != "" {
+		before = expected(before, c.Path, value, c.Replace)
+	}
+	if yaml.Unmarshal([]byte(f.text), &after) != nil || !reflect.DeepEqual(after, before) {
 		return nil, ErrLayout
 	}
 	return []byte(f.text), nil
@@ -74,6 +77,8 @@ func (f *file) add(m *yaml.Node, c Change) {
 		}
 		c.Path = c.Path[1:]
 		switch empty := value.Tag == "!!null" || isFlow(value) && len(value.Content) == 0; {
+		case c.Value == "" && len(c.Path) == 0:
+			f.above(key, c.Comment)
 		case empty && len(c.Path) > 0 && !isFlow(m):
 			f.below(value, f.block(key.Column-1+f.step, c))
 			f.splice(f.beforeBlanks(value), f.end(value), "")

@@ -1,0 +1,190 @@
+package learn
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/apply"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Limits of one run. Every attempt loads the whole policy.
+const (
+	maxAttempts  = 500
+	maxQuestions = 50
+)
+
+// Options configure Learn.
+type Options struct {
+	Name string // of a new policy; any text
+	Ask  func(Question) Answer
+}
+
+type learner struct {
+	Options
+	ctx         context.Context
+	old, policy *Policy
+	programs    []*program
+	answers     map[Question]Answer
+	failing     contract.Problems // the tests that the old policy fails
+	attempts    int
+	result      Result
+}
+
+// Learn returns the policy with the lines that the record needs. It writes no file.
+func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result, error) {
+	programs, err := j.programs(seen)
+	if err != nil {
+		return nil, err
+	}
+	l := &learner{Options: o, ctx: ctx, old: j.policy, policy: j.policy, programs: programs, answers: map[Question]Answer{}}
+	if l.old.Contract != nil {
+		l.failing = failures(l.old.Contract)
+	}
+	if err := l.addProfiles(); err != nil {
+		return nil, err
+	}
+	// The inbox is looked at twice: serve lines depend on the askers' inboxes, and a new placeholder changes a private one.
+	for _, step := range []func(*program){l.prepare, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox, l.addServices,
+		l.addRest, l.addInbox} {
+		for _, p := range programs {
+			if err := cmp.Or(ctx.Err(), l.refresh(p)); err != nil {
+				return nil, err
+			}
+			step(p)
+		}
+	}
+	return &l.result, cmp.Or(ctx.Err(), l.conclude())
+}
+
+// addProfiles declares the profiles that are new, without lines.
+func (l *learner) addProfiles() (err error) {
+	for _, p := range l.programs {
+		if l.policy.profile(p.Profile) != nil {
+			continue
+		}
+		if l.attempts++; l.attempts > maxAttempts/2 {
+			return &contract.Problem{What: fmt.Sprintf("the programs have more than %d different names", maxAttempts/2),
+				Hint: "watch fewer programs, or give them one profile with --profile"}
+		}
+		data := l.policy.Data
+		if l.policy.Contract == nil {
+			data = []byte("policy: " + strings.ToLower(strings.ReplaceAll(cmp.Or(Name(l.Name), "learned"), "_", "-")) + "\n")
+		}
+		if l.policy, err = l.changed(data, edit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
+			return &contract.Problem{Pos: contract.Pos{File: l.old.File},
+				What: "cannot add profile " + p.Profile + ": " + problems(err)[0].What,
+				Hint: "choose another name with --profile, or a new file with --policy"}
+		}
+	}
+	return nil
+}
+
+func (l *learner) prepare(p *program) {
+	for _, n := range p.needs {
+		n.recognise()
+		n.screen()
+	}
+}
+
+// refresh compiles the program's profile again, since the lines of other profiles can change it.
+func (l *learner) refresh(p *program) error {
+	perms, err := l.policy.permissions(p.Holder)
+	if err == nil {
+		p.perms = perms
+	}
+	return err
+}
+
+func (l *learner) changed(data []byte, changes ...edit.Change) (_ *Policy, err error) {
+	for _, c := range changes {
+		if data, err = edit.Apply(data, c); err != nil {
+			return nil, err
+		}
+	}
+	return Open(l.old.File, data)
+}
+
+// draft is the policy with one more line.
+type draft struct {
+	policy  *Policy
+	perms   *subject.Permissions
+	changes []edit.Change
+}
+
+// try loads, compiles and tests the policy with a line.
+func (l *learner) try(p *program, pr proposal) (d draft, err error) {
+	if l.attempts++; l.attempts > maxAttempts || l.ctx.Err() != nil {
+		return d, &contract.Problem{What: fmt.Sprintf("one run tries at most %d lines", maxAttempts),
+			Hint: "write wildcards for such subjects, or run learn again"}
+	}
+	if d.changes, err = l.declare(p, pr.store); err != nil {
+		return d, err
+	}
+	if !pr.declareOnly {
+		d.changes = append(d.changes, l.declareParams(p, pr.value)...)
+		d.changes = append(d.changes,
+			edit.Change{Path: []string{"profiles", p.Profile, pr.key}, Value: pr.value, Comment: pr.comment, Replace: pr.key == "inbox"})
+	}
+	if d.policy, err = l.changed(l.policy.Data, d.changes...); err != nil {
+		return d, err
+	}
+	if d.perms, err = d.policy.permissions(p.Holder); err != nil {
+		return d, err
+	}
+	for _, f := range failures(d.policy.Contract) {
+		test, _, _ := strings.Cut(f.What, ", but ")
+		if !slices.ContainsFunc(l.failing, func(old *contract.Problem) bool { return strings.HasPrefix(old.What+",", test+",") }) {
+			return d, &contract.Problem{What: f.What, Hint: "change the program, or the tests and users of the policy"}
+		}
+	}
+	return d, nil
+}
+
+func failures(c *contract.Contract) contract.Problems {
+	return append(problems(apply.CheckUsers(c)), problems(apply.RunTests(c))...)
+}
+
+// declareParams declares the new placeholders of a line whose values are not single tokens.
+func (l *learner) declareParams(p *program, line string) (changes []edit.Change) {
+	for _, name := range contract.SortedKeys(p.Values) {
+		value, kind := p.Values[name], "dotted"
+		if strings.Contains(value, ",") {
+			kind = "list"
+		}
+		if strings.ContainsAny(value, ".,") && strings.Contains(line, "{"+name+"}") && l.policy.profile(p.Profile).TypeOf(name) == nil {
+			changes = append(changes, edit.Change{Path: []string{"profiles", p.Profile, "params", name}, Value: kind})
+		}
+	}
+	return changes
+}
+
+// propose keeps a line if it admits a need that is still refused.
+func (l *learner) propose(p *program, pr proposal) (kept bool) {
+	missing := p.missing(pr.needs)
+	if missing == nil {
+		return false
+	}
+	d, err := l.try(p, pr)
+	if err != nil {
+		for _, n := range missing {
+			n.left = problems(err)[0]
+		}
+		if pr.store.name != "" {
+			p.blocked[pr.store.name] = problems(err)[0]
+		}
+		return false
+	}
+	if !pr.declareOnly && len(refusedBy(d.perms, missing)) == len(missing) {
+		return false
+	}
+	l.policy, p.perms = d.policy, d.perms
+	l.result.Changes = append(l.result.Changes, d.changes...)
+	return true
+}

@@ -1,0 +1,139 @@
+package learn
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Result is a policy with learned lines. It admits every recorded operation that is not in Left.
+type Result struct {
+	Data      []byte // the whole file
+	Changes   []edit.Change
+	Profiles  []Profile
+	Questions []Question // that got no answer
+	Left      []Refusal
+	Findings  []audit.Finding // errors and warnings of the audit that the old policy did not have
+	Notes     []string
+}
+
+// Profile compares the grants of a profile with what its programs used.
+type Profile struct {
+	Name                      string
+	New                       bool
+	Set                       []string // its placeholders, as NAME=VALUE
+	Grants, Unused, Wildcards int
+}
+
+// Added returns the new lines as YAML, under their sections and profiles.
+func (r *Result) Added() []string {
+	text := []byte("policy: added\n")
+	for _, c := range r.Changes {
+		text, _ = edit.Apply(text, c) // each was applied to the policy before
+	}
+	return strings.Split(strings.TrimSpace(string(text)), "\n")[1:]
+}
+
+// conclude judges every operation against the final text.
+func (l *learner) conclude() (err error) {
+	for _, q := range l.result.Questions {
+		c := edit.Change{Path: []string{"profiles", q.Profile}, Comment: "open question: " + q.Profile + " " + q.Text}
+		if !bytes.Contains(l.policy.Data, []byte(c.Comment)) {
+			if l.policy, err = l.changed(l.policy.Data, c); err != nil {
+				return err
+			}
+		}
+	}
+	for _, p := range l.programs {
+		if err := l.refresh(p); err != nil {
+			return err
+		}
+		for _, n := range p.missing(p.needs) {
+			r := p.refusal(l.policy, n)
+			why := cmp.Or(n.left, &contract.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
+			if r.Why, r.Hint = why.What, why.Hint; r.Denied {
+				r.Why, r.Hint = "the profile denies it", "cotalctl compile shows the deny and the row that it comes from"
+			}
+			l.result.Left = append(l.result.Left, r)
+		}
+		l.count(p)
+	}
+	if l.result.Data = l.policy.Data; l.policy == l.old {
+		return nil
+	}
+	return l.audit()
+}
+
+// count adds the figures of a profile, for the values of its first program.
+func (l *learner) count(first *program) {
+	if slices.ContainsFunc(l.result.Profiles, func(p Profile) bool { return p.Name == first.Profile }) {
+		return
+	}
+	all, sharing := &program{perms: first.perms}, 0
+	for _, p := range l.programs {
+		if p.Profile == first.Profile {
+			all.needs, sharing = append(all.needs, p.needs...), sharing+1
+		}
+	}
+	out := Profile{Name: first.Profile, New: l.old.profile(first.Profile) == nil, Unused: len(all.unused())}
+	if sharing > 1 && out.New {
+		l.result.Notes = append(l.result.Notes, fmt.Sprintf("%d programs share profile %s, so each gets the grants of all", sharing, out.Name))
+	}
+	for g := range first.perms.Allows(subject.Pub, subject.Sub) {
+		if out.Grants++; !g.Pattern.IsLiteral() {
+			out.Wildcards++
+		}
+	}
+	for _, name := range contract.SortedKeys(first.Values) {
+		if l.policy.profile(out.Name).TypeOf(name) != nil {
+			out.Set = append(out.Set, name+"="+first.Values[name])
+		}
+	}
+	l.result.Profiles = append(l.result.Profiles, out)
+}
+
+// unused returns the grants that no operation of the program matches.
+func (p *program) unused() (grants []subject.Grant) {
+	for g := range p.perms.Allows(subject.Pub, subject.Sub) {
+		used := func(n *need) bool {
+			return n.dir == g.Dir &&
+				(g.Pattern.Matches(n.Example) || n.exact && n.Folds != nil && subject.Covers(subject.Pattern(n.Subject), g.Pattern))
+		}
+		if !slices.ContainsFunc(p.needs, used) {
+			grants = append(grants, g)
+		}
+	}
+	return grants
+}
+
+// audit finds what the new lines add to the audit's findings. It fails if any profile does not compile.
+func (l *learner) audit() error {
+	known := map[string]bool{}
+	for _, p := range []*Policy{l.old, l.policy} {
+		if p.Contract == nil {
+			continue
+		}
+		report, err := audit.Contract(audit.Config{Contract: p.Contract, Space: p.Contract.Name})
+		if err != nil {
+			return err
+		}
+		if err := report.Failed().Err(); err != nil {
+			return err
+		}
+		for _, f := range report.Findings {
+			id := strings.Join([]string{f.Code, f.Subject, f.Entry, f.Message}, "\n")
+			if p != l.old && !known[id] && f.Severity != audit.Note && f.Counts() {
+				l.result.Findings = append(l.result.Findings, f)
+			}
+			known[id] = true
+		}
+	}
+	return nil
+}
