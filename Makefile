@@ -70,10 +70,12 @@ interop: build
 
 # Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
 # Then runs the JavaScript of docs/callout/clients.md, and its Python where nats-py is installed.
+# The ten programs of docs/learn/lines.md are learned and run again here too.
 JS := internal/clientcalls/testdata/js
 clients: $(JS)/node_modules
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 $(JS)/node_modules: $(JS)/package-lock.json

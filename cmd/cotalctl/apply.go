@@ -2,6 +2,8 @@ package main
 
 import (
 	"bufio"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -154,20 +156,27 @@ func askYes(a *app, question string, unseen []string) error {
 	}
 	printLines(a.stderr, unseen...)
 	fmt.Fprint(a.stderr, question+" [y/N] ")
-	answer := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(a.stdin).ReadString('\n') // no answer is a no
-		answer <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case <-a.ctx.Done():
-		return a.ctx.Err()
-	case word := <-answer:
-		if word != "y" && word != "yes" {
-			return no
-		}
+	if word, _ := readAnswer(a.ctx, bufio.NewReader(a.stdin)); word != "y" && word != "yes" { // no answer is a no
+		return cmp.Or(a.ctx.Err(), no)
 	}
 	return nil
+}
+
+// readAnswer reads one line, in lower case and without blanks around it.
+func readAnswer(ctx context.Context, from *bufio.Reader) (string, error) {
+	var line string
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		line, err = from.ReadString('\n')
+		done <- err
+	}()
+	select {
+	case <-ctx.Done():
+		return "", ctx.Err()
+	case err := <-done:
+		return strings.ToLower(strings.TrimSpace(line)), err
+	}
 }
 
 // canAnswer reports whether standard input is a terminal. The null device is a character device too.

@@ -44,16 +44,16 @@ func (c *learnCmd) watch(a *app, command []string) error {
 	if name == "" && len(command) > 0 {
 		name = strings.TrimSuffix(filepath.Base(command[0]), filepath.Ext(command[0]))
 	}
-	l, err := openLesson(a, lessonFlags{Policy: c.Policy, Profile: c.Profile, Set: c.Set, Yes: c.Yes, Check: c.Check, Again: c.again(command)})
+	l, err := c.openLesson(name, c.again(command))
 	if err != nil {
 		return err
 	}
 	w := &watcher{learnCmd: c, a: a, command: command, record: l.newRecord(name)}
-	if err := w.run(l.policy.Contract, name); err != nil {
+	if err := w.run(l.policy.Contract, l.holder.Profile); err != nil {
 		return err
 	}
 	a.resume()
-	return l.finish(a, w.record, name)
+	return l.finish(a, w.record.Seen())
 }
 
 // again returns the arguments that repeat the run, for hints. The program's own arguments may hold secrets and are left out.

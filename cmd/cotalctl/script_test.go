@@ -21,6 +21,7 @@ func TestMain(m *testing.M) {
 		"cotalctl": func() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) },
 		"limited":  func() { os.Exit(limited(os.Args[1:])) },
 		"asuser":   func() { os.Exit(asUser(os.Args[1:])) },
+		"sample":   runSample,
 	})
 }
 

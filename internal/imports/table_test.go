@@ -146,6 +146,9 @@ var table = map[string]rule{
 			module + "/internal/trust": "the keys of fixtures are public: they come from labels, never from a directory"},
 		mayNotName: map[string]string{"net": whyPureIO, "net/http": whyPureIO},
 	},
+	"internal/learn": {may: []string{"audit", "compile", "matrix", "internal/answer/calls", "internal/apply", "internal/contract",
+		"internal/describe", "internal/learn/edit", "internal/learn/record", "internal/subject"}, mayNotName: offline},
+	"internal/learn/edit":    {may: []string{yaml}},
 	"internal/learn/record":  {mayNotName: pureIO},
 	"internal/learn/program": {},
 	"internal/learn/relay":   {may: []string{"internal/connect", "internal/exit", "internal/greeting", "internal/learn/record", jwt, nkeys}},
@@ -392,7 +395,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-		"internal/learn/sandbox", "internal/login/loopback", "internal/login/service",
+		"internal/learn", "internal/learn/sandbox", "internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/learn/edit"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/subject"
 	"github.com/cotalctl/cotalctl/matrix"
@@ -33,6 +34,9 @@ func Open(file string, data []byte) (*Policy, error) {
 	}
 	return p, err
 }
+
+// Save replaces the file with data, unless it has changed since it was read.
+func (p *Policy) Save(data []byte) error { return edit.Save(p.File, p.Data, data) }
 
 func (p *Policy) profile(name string) *contract.Profile {
 	if p.Contract == nil || p.Contract.Profiles[name] == nil || p.Contract.Profiles[name].Builtin {

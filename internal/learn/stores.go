@@ -50,7 +50,7 @@ func (l *learner) declare(p *program, st store) ([]edit.Change, error) {
 		}
 	}
 	fields, known := settings(st, body)
-	change := edit.Change{Path: []string{st.section, st.name}}
+	change := edit.Change{Path: []string{st.section, st.name}, Before: "profiles"}
 	if domain != "" {
 		fields = []string{"manage: false", "domain: " + scalar(domain)}
 	} else if !known {

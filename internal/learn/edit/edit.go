@@ -22,7 +22,8 @@ type Change struct {
 	Path    []string // keys from the top; they must need no quotes
 	Value   string   // YAML in flow style, on one line; if empty, only the comment is put above the key
 	Comment string
-	Replace bool // the key takes one value, which replaces the old one
+	Before  string // a new top-level key goes before this one, where the layout allows it
+	Replace bool   // the key takes one value, which replaces the old one
 }
 
 // Apply returns the file with the change.
@@ -75,7 +76,7 @@ func (f *file) add(m *yaml.Node, c Change) {
 		if key.Value != c.Path[0] {
 			continue
 		}
-		c.Path = c.Path[1:]
+		c.Path, c.Before = c.Path[1:], ""
 		switch empty := value.Tag == "!!null" || isFlow(value) && len(value.Content) == 0; {
 		case c.Value == "" && len(c.Path) == 0:
 			f.above(key, c.Comment)
@@ -94,9 +95,15 @@ func (f *file) add(m *yaml.Node, c Change) {
 	}
 	if isFlow(m) {
 		f.appendFlow(m, c.Path[0]+": "+flow(c.Path[1:], c.Value), c.Comment)
-	} else {
-		f.below(m, f.block(m.Column-1, c))
+		return
 	}
+	last := m
+	for i := 2; i < len(m.Content); i += 2 {
+		if m.Content[i].Value == c.Before {
+			last = m.Content[i-1]
+		}
+	}
+	f.below(last, f.block(m.Column-1, c))
 }
 
 // addItem adds to the value of a key of the map m.

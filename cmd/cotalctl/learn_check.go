@@ -1,0 +1,85 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/learn"
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/show"
+)
+
+// check names every recorded operation that the policy would refuse.
+func (l *lesson) check(a *app, seen record.Seen) error {
+	refusals, err := l.judge.Check(seen)
+	if err != nil {
+		return err
+	}
+	if l.json() {
+		if err := writeJSON(a.stdout, l.document(&learn.Result{Left: refusals}, seen, false)); err != nil {
+			return err
+		}
+		return learnExit(seen, refusals != nil)
+	}
+	for _, r := range refusals {
+		printLines(a.stdout, refusalLine(r))
+	}
+	if slices.ContainsFunc(refusals, func(r learn.Refusal) bool { return !r.Denied }) {
+		printLines(a.stdout, "  hint: "+l.commandLine()+" adds the missing lines")
+	}
+	_, operations := seen.Totals()
+	fmt.Fprintf(a.stdout, "%d of %s would be refused%s\n", len(refusals), describe.Count(operations, "operation"), partialMark(seen))
+	return learnExit(seen, refusals != nil)
+}
+
+func refusalLine(r learn.Refusal) string {
+	if r.Pos.Line == 0 {
+		return fmt.Sprintf("%s: profile %s does not exist and would be refused: %s", r.Pos.File, r.Profile, r.Operation)
+	}
+	line := fmt.Sprintf("%s:%d: profile %s would be refused: %s", r.Pos.File, r.Pos.Line, r.Profile, r.Operation)
+	if r.Denied {
+		line += " (by a deny)"
+	}
+	return line
+}
+
+// commandLine repeats this run without --check.
+func (l *lesson) commandLine() string {
+	line := "cotalctl learn"
+	if l.Policy != "policy.yaml" {
+		line += " --policy " + show.Arg(l.Policy)
+	}
+	if l.Profile != "" {
+		line += " --profile " + l.Profile
+	}
+	return line + setArguments(l.Set) + " " + l.repeat
+}
+
+func setArguments(values []string) (text string) {
+	for _, value := range values {
+		text += " --set " + show.Arg(value)
+	}
+	return text
+}
+
+func partialMark(seen record.Seen) string {
+	if len(seen.Partial) > 0 {
+		return " (partial)"
+	}
+	return ""
+}
+
+// learnExit ends learn after its result was printed.
+func learnExit(seen record.Seen, findings bool) error {
+	switch {
+	case len(seen.Partial) > 0:
+		return exit.Failed(fmt.Errorf("the result is partial: %s", strings.Join(seen.Partial, "; ")),
+			"operations may be missing; run it again when the cause is removed")
+	case findings:
+		return exit.ErrFindings
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/learn"
+	"github.com/cotalctl/cotalctl/internal/learn/record"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// lesson is the policy side of one run of learn, whether the record comes from the relay or from a log.
+type lesson struct {
+	*learnCmd
+	repeat  string // the arguments that name what was watched, for hints
+	holder  learn.Holder
+	policy  *learn.Policy
+	judge   *learn.Judge
+	answers *bufio.Reader // nil if no questions are asked
+}
+
+// openLesson checks the flags and the policy before anything is watched. program is the name of the one program, or "".
+func (c *learnCmd) openLesson(program, repeat string) (*lesson, error) {
+	values, err := learn.ParseValues(c.Set)
+	switch {
+	case err != nil:
+		return nil, exit.Usage(err, "write --set user=alice")
+	case c.Profile != learn.Name(c.Profile):
+		return nil, exit.Usage(fmt.Errorf("--profile %q is not a valid name", c.Profile),
+			"write --profile "+cmp.Or(learn.Name(c.Profile), "app"))
+	case c.Check && len(c.Grant) > 0:
+		return nil, exit.Usage(errors.New("--check writes nothing, so --grant has no effect"), "remove one of them")
+	}
+	l := &lesson{learnCmd: c, repeat: repeat, holder: learn.Holder{Profile: cmp.Or(c.Profile, learn.Name(program)), Values: values}}
+	if err := l.load(); err != nil {
+		return nil, err
+	}
+	if c.Check && l.policy.Contract == nil {
+		return nil, exit.Failed(fmt.Errorf("there is no policy to check in %s", c.Policy), "name one with --policy, or leave out --check")
+	}
+	return l, nil
+}
+
+// load reads the policy, unless it is unchanged since the last call.
+func (l *lesson) load() error {
+	data, err := source.ReadFile(l.Policy)
+	if errors.Is(err, fs.ErrNotExist) {
+		_, err = os.Stat(filepath.Dir(l.Policy))
+	}
+	if err != nil {
+		return exit.Failed(fmt.Errorf("policy %s: %w", l.Policy, err), "--policy names a YAML file in a directory that exists")
+	}
+	if l.policy != nil && bytes.Equal(data, l.policy.Data) {
+		return nil
+	}
+	if l.policy, err = learn.Open(l.Policy, data); err == nil && l.policy.Contract != nil {
+		err = compiles(l.policy.Contract)
+	}
+	if err != nil {
+		return err
+	}
+	if l.judge, err = learn.NewJudge(l.policy, l.holder); err != nil {
+		return issue.BadInput(err)
+	}
+	return nil
+}
+
+// newRecord returns the record to fill. If program is set, all connections belong to it.
+func (l *lesson) newRecord(program string) *record.Record {
+	keep := contract.Sorted(l.holder.Values)
+	if c := l.policy.Contract; c != nil && l.holder.Profile == "" {
+		for _, u := range c.Users {
+			keep = append(keep, contract.Sorted(u.Values)...)
+		}
+	}
+	return record.New(record.Options{Program: program, Keep: keep, Observe: l.judge.Observe})
+}
+
+// finish checks the record against the policy, or adds the lines that it needs.
+func (l *lesson) finish(a *app, seen record.Seen) error {
+	if l.Check {
+		return l.check(a, seen)
+	}
+	if err := l.load(); err != nil { // it may have been edited during a long watch
+		return err
+	}
+	if !l.Yes && canAnswer(a.stdin) {
+		l.answers = bufio.NewReader(a.stdin)
+	}
+	name := strings.TrimSuffix(filepath.Base(l.Policy), filepath.Ext(l.Policy))
+	if name == "policy" {
+		name = l.holder.Profile
+	}
+	r, err := l.judge.Learn(a.ctx, seen, learn.Options{Name: name, Ask: func(q learn.Question) learn.Answer { return l.ask(a, q) }})
+	if err != nil {
+		return err
+	}
+	l.printResult(a, r, seen)
+	changed := !bytes.Equal(r.Data, l.policy.Data)
+	if changed {
+		if err := l.write(a, r); err != nil {
+			return err
+		}
+	}
+	if l.json() {
+		if err := writeJSON(a.stdout, l.document(r, seen, changed)); err != nil {
+			return err
+		}
+	} else if changed {
+		printLines(a.stdout, "wrote "+l.Policy, "next: "+l.nextStep(r))
+	}
+	return learnExit(seen, needsDecision(r))
+}
+
+func (l *lesson) write(a *app, r *learn.Result) error {
+	if l.answers != nil && l.prompt(a, "write it?", !dangerous(r)) != learn.Yes {
+		return cmp.Or(a.ctx.Err(), exit.Refused(errors.New("not confirmed; nothing was written"), "answer y, or add --yes"))
+	}
+	if err := l.policy.Save(r.Data); err != nil {
+		return exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(l.Policy), err),
+			"nothing was written; copy the lines above, or run it again")
+	}
+	return nil
+}
+
+func (l *lesson) ask(a *app, q learn.Question) learn.Answer {
+	switch {
+	case slices.Contains(l.Grant, q.Topic):
+		return learn.Yes
+	case l.answers == nil:
+		return learn.Unanswered
+	}
+	return l.prompt(a, q.Profile+" "+q.Text, false)
+}
+
+// prompt asks until the answer is yes, no or empty. The end of the input and Ctrl-C leave the question unanswered.
+func (l *lesson) prompt(a *app, question string, defaultYes bool) learn.Answer {
+	choices, fallback := " [y/N] ", "n"
+	if defaultYes {
+		choices, fallback = " [Y/n] ", "y"
+	}
+	for a.ctx.Err() == nil {
+		fmt.Fprint(a.stderr, escaped(question)+choices)
+		line, err := readAnswer(a.ctx, l.answers)
+		switch word := cmp.Or(line, fallback); {
+		case err != nil:
+			return learn.Unanswered
+		case word == "y" || word == "yes":
+			return learn.Yes
+		case word == "n" || word == "no":
+			return learn.No
+		}
+	}
+	return learn.Unanswered
+}
