@@ -20,7 +20,7 @@ type learnCmd struct {
 	For     waitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
 	Check   bool     `help:"Write nothing; name each operation that the policy would refuse."`
 	Yes     bool     `short:"y" help:"Write the policy without asking."`
-	Grant   []string `enum:"words,acks,create" help:"Answer yes to the questions about: words, acks, create." placeholder:"TOPIC"`
+	Grant   []string `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
 	Unused  bool     `help:"Name the grants of the given credentials that are not used while learn watches."`
 	JSON    bool     `name:"json" help:"The same as -o json."`
 	outputFlag

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/learn/tracelog"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -28,10 +31,11 @@ func (c *learnCmd) readLog(a *app) error {
 	for _, path := range c.Args {
 		again = append(again, show.Arg(path))
 	}
-	l, err := openLesson(a, lessonFlags{Policy: c.Policy, Profile: c.Profile, Set: c.Set, Yes: c.Yes, Check: c.Check, Again: strings.Join(again, " ")})
+	l, err := c.openLesson("", strings.Join(again, " "))
 	if err != nil {
 		return err
 	}
+	l.askRefused = !slices.Contains(c.Grant, learn.Refused)
 	rec := l.newRecord(c.Profile)
 	reader := tracelog.NewReader(rec, c.User...)
 	for _, path := range c.Args {
@@ -50,7 +54,7 @@ func (c *learnCmd) readLog(a *app) error {
 	}
 	c.describeLog(a.stderr, summary, seen)
 	a.resume()
-	return l.finish(a, rec, c.Profile)
+	return l.finish(a, seen)
 }
 
 // feedLog reads through a pipe, so that Ctrl-C ends the wait for a log that is still being written.
@@ -113,6 +117,7 @@ func (c *learnCmd) describeLog(w io.Writer, s tracelog.Summary, seen record.Seen
 	if s.MQTT {
 		fmt.Fprintln(w, "cotalctl: note: the server logs the names of MQTT clients unescaped, so such a client can forge log lines")
 	}
+	warnSharedNames(w, seen)
 	if s.Violations > 0 {
 		fmt.Fprintln(w, "cotalctl: warning: the server refused these attempts, perhaps rightly; grant only those that you want:")
 		listRefused(w, seen)
@@ -130,6 +135,20 @@ func listRefused(w io.Writer, seen record.Seen) {
 				what := strings.TrimSpace(fmt.Sprintln(op.Kind, op.Subject, op.Queue))
 				fmt.Fprintf(w, "  %s, %s\n", answer.Clean(who+what), describe.Count(op.Refused, "time"))
 			}
+		}
+	}
+}
+
+// warnSharedNames warns of users that may end up in one profile, because a client chooses its own name.
+func warnSharedNames(w io.Writer, seen record.Seen) {
+	users := map[string][]string{}
+	for _, p := range seen.Programs {
+		users[p.Name] = append(users[p.Name], p.User)
+	}
+	for _, name := range slices.Sorted(maps.Keys(users)) {
+		if name != "" && len(users[name]) > 1 {
+			fmt.Fprintf(w, "cotalctl: warning: the users %s have the same client name, %s, and may share a profile; --user separates them\n",
+				answer.Clean(describe.Some(users[name], 5)), answer.Clean(name))
 		}
 	}
 }

@@ -35,7 +35,7 @@ func refuseFlags(a *app, why string, flags ...string) error {
 // refuseOtherModes fails for a flag that belongs to another way of running learn.
 func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
 	if c.Unused {
-		return refuseFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "user")
+		return refuseFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
 	}
 	if err := refuseFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology"); err != nil {
 		return err

@@ -29,6 +29,8 @@ type lesson struct {
 	policy  *learn.Policy
 	judge   *learn.Judge
 	answers *bufio.Reader // nil if no questions are asked
+
+	askRefused bool // see learn.Options
 }
 
 // openLesson checks the flags and the policy before anything is watched. program is the name of the one program, or "".
@@ -103,7 +105,8 @@ func (l *lesson) finish(a *app, seen record.Seen) error {
 	if name == "policy" {
 		name = l.holder.Profile
 	}
-	r, err := l.judge.Learn(a.ctx, seen, learn.Options{Name: name, Ask: func(q learn.Question) learn.Answer { return l.ask(a, q) }})
+	r, err := l.judge.Learn(a.ctx, seen, learn.Options{Name: name, AskRefused: l.askRefused,
+		Ask: func(q learn.Question) learn.Answer { return l.ask(a, q) }})
 	if err != nil {
 		return err
 	}

@@ -24,6 +24,8 @@ const (
 type Options struct {
 	Name string // of a new policy; any text
 	Ask  func(Question) Answer
+	// AskRefused asks before granting what a server refused. A log has the attempts of every client, wanted or not.
+	AskRefused bool
 }
 
 type learner struct {
@@ -51,8 +53,8 @@ func (j *Judge) Learn(ctx context.Context, seen record.Seen, o Options) (*Result
 		return nil, err
 	}
 	// The inbox is looked at twice: serve lines depend on the askers' inboxes, and a new placeholder changes a private one.
-	for _, step := range []func(*program){l.prepare, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox, l.addServices,
-		l.addRest, l.addInbox} {
+	for _, step := range []func(*program){l.prepare, l.askRefused, l.askGrants, l.askWords, l.compareRuns, l.addCalls, l.addInbox,
+		l.addServices, l.addRest, l.addInbox} {
 		for _, p := range programs {
 			if err := cmp.Or(ctx.Err(), l.refresh(p)); err != nil {
 				return nil, err

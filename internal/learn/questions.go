@@ -13,9 +13,10 @@ import (
 
 // The topics of questions.
 const (
-	Words  = "words"
-	Acks   = "acks"
-	Create = "create"
+	Words   = "words"
+	Acks    = "acks"
+	Create  = "create"
+	Refused = "refused"
 )
 
 // Question is a choice between a narrow and a wide grant. Yes is the wide one.
