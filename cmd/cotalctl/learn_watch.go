@@ -29,8 +29,8 @@ const (
 	drainTime     = 3 * time.Second // for its connections to end
 )
 
-// watcher is one run of the relay.
-type watcher struct {
+// relayRun is one run of the relay.
+type relayRun struct {
 	*learnCmd
 	a       *app
 	command []string // empty with --listen alone
@@ -48,7 +48,7 @@ func (c *learnCmd) watch(a *app, command []string) error {
 	if err != nil {
 		return err
 	}
-	w := &watcher{learnCmd: c, a: a, command: command, record: l.newRecord(name)}
+	w := &relayRun{learnCmd: c, a: a, command: command, record: l.newRecord(name)}
 	if err := w.run(l.policy.Contract, l.holder.Profile); err != nil {
 		return err
 	}
@@ -74,11 +74,11 @@ func (c *learnCmd) again(command []string) string {
 	return strings.Join(words, " ")
 }
 
-func (w *watcher) note(text string) {
+func (w *relayRun) note(text string) {
 	fmt.Fprintf(w.a.stderr, "cotalctl: %s\n", escaped(contract.Redact(text)))
 }
 
-func (w *watcher) run(policy *contract.Contract, profile string) (err error) {
+func (w *relayRun) run(policy *contract.Contract, profile string) (err error) {
 	signals := make(chan os.Signal, 4) // also keeps a second signal from leaving the program or the broker's files behind
 	signal.Notify(signals, w.a.signals...)
 	defer signal.Stop(signals)
@@ -111,7 +111,7 @@ func (w *watcher) run(policy *contract.Contract, profile string) (err error) {
 	return w.summary(w.a.now().Sub(began))
 }
 
-func (w *watcher) announce() {
+func (w *relayRun) announce() {
 	if w.TLSCert != "" {
 		w.note("warning: any process on this machine can use --tlscert through the relay while it runs")
 	}
@@ -125,7 +125,7 @@ func (w *watcher) announce() {
 }
 
 // await waits for the end of the program, a signal or the end of --for.
-func (w *watcher) await(done <-chan struct{}, signals <-chan os.Signal) (ended bool, received os.Signal) {
+func (w *relayRun) await(done <-chan struct{}, signals <-chan os.Signal) (ended bool, received os.Signal) {
 	var timeout <-chan time.Time
 	if w.For > 0 {
 		timeout = time.After(w.For.duration())
@@ -147,7 +147,7 @@ func (w *watcher) await(done <-chan struct{}, signals <-chan os.Signal) (ended b
 	}
 }
 
-func (w *watcher) runProgram(signals <-chan os.Signal) error {
+func (w *relayRun) runProgram(signals <-chan os.Signal) error {
 	name := w.command[0]
 	p, err := program.Start(w.process())
 	if err != nil {
@@ -173,7 +173,7 @@ func (w *watcher) runProgram(signals <-chan os.Signal) error {
 	return nil
 }
 
-func (w *watcher) process() *exec.Cmd {
+func (w *relayRun) process() *exec.Cmd {
 	cmd := exec.Command(w.command[0], w.command[1:]...)
 	cmd.Env = append(os.Environ(), "NATS_URL="+w.relay.LoginURL())
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = w.a.stdin, w.a.stdout, w.a.stderr
@@ -186,7 +186,7 @@ func (w *watcher) process() *exec.Cmd {
 }
 
 // summary says what was watched. It is an error if that gives nothing to learn or to check.
-func (w *watcher) summary(took time.Duration) error {
+func (w *relayRun) summary(took time.Duration) error {
 	seen, what := w.record.Seen(), w.relay.URL()
 	if len(w.command) > 0 {
 		what = w.command[0]
