@@ -403,11 +403,8 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-<<<<<<< HEAD
 		"internal/learn", "internal/learn/sandbox", "internal/login/loopback", "internal/login/service",
-=======
 		"internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",
->>>>>>> logs
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
