@@ -85,13 +85,13 @@ func severed(t *testing.T, s *natstest.Server) string {
 			if err != nil {
 				return
 			}
-			go relay(client, s.Addr().String())
+			go forward(client, s.Addr().String())
 		}
 	}()
 	return "nats://" + l.Addr().String()
 }
 
-func relay(client net.Conn, address string) {
+func forward(client net.Conn, address string) {
 	defer client.Close()
 	server, err := net.Dial("tcp", address)
 	if err != nil {
