@@ -22,8 +22,8 @@ type unusedFlags struct {
 	siteFlags
 }
 
-// refuseFlags fails if the command line has one of the flags.
-func refuseFlags(a *app, why string, flags ...string) error {
+// refuseLearnFlags fails if the command line has one of the flags.
+func refuseLearnFlags(a *app, why string, flags ...string) error {
 	for _, flag := range flags {
 		if a.given[flag] {
 			return exit.Usage(fmt.Errorf("--%s %s", flag, why), "leave it out")
@@ -35,15 +35,15 @@ func refuseFlags(a *app, why string, flags ...string) error {
 // refuseOtherModes fails for a flag that belongs to another way of running learn.
 func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
 	if c.Unused {
-		return refuseFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
+		return refuseLearnFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
 	}
-	if err := refuseFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology"); err != nil {
+	if err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology"); err != nil {
 		return err
 	}
 	if log {
-		return refuseFlags(a, "does not apply to a log; a program follows --", "server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
+		return refuseLearnFlags(a, "does not apply to a log; a program follows --", "server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
 	}
-	return refuseFlags(a, "needs a log", "user")
+	return refuseLearnFlags(a, "needs a log", "user")
 }
 
 func (c *learnCmd) unused(a *app) error {
