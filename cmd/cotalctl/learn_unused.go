@@ -37,11 +37,13 @@ func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
 	if c.Unused {
 		return refuseLearnFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
 	}
-	if err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology"); err != nil {
+	err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology")
+	if err != nil {
 		return err
 	}
 	if log {
-		return refuseLearnFlags(a, "does not apply to a log; a program follows --", "server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
+		return refuseLearnFlags(a, "does not apply to a log; a program follows --",
+			"server", "listen", "for", "tlsca", "tlscert", "tlskey", "tlsfirst")
 	}
 	return refuseLearnFlags(a, "needs a log", "user")
 }
@@ -64,8 +66,11 @@ func (c *learnCmd) unused(a *app) error {
 		return err
 	}
 	span := c.For.duration()
-	fmt.Fprintf(a.stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n", answer.Clean(w.Account()), unused.Span(span))
+	fmt.Fprintf(a.stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n",
+		answer.Clean(w.Account()), unused.Span(span))
 	fmt.Fprintln(a.stderr, `cotalctl: note: the first request to a watched subject without a service times out, instead of "no responders"`)
+	fmt.Fprintln(a.stderr, "cotalctl: note: behind a gateway, or with an inbox not named _INBOX, a consumer whose client has gone "+
+		"may deliver to the watcher")
 	report := w.Run(a.ctx, time.Tick(min(max(span/20, time.Second), 30*time.Second)), time.After(span))
 	if !c.json() {
 		report.Write(a.screen())

@@ -273,7 +273,7 @@ var table = map[string]rule{
 	},
 	"internal/learn/unused": {
 		may: []string{"internal/answer", "internal/answer/calls", "internal/answer/site", "internal/describe", "internal/exit", "internal/show",
-			"internal/subject", natsGo},
+			"internal/subject", "compile", natsGo},
 	},
 	"internal/login/setup": {
 		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},

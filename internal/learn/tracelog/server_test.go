@@ -47,7 +47,8 @@ authorization {users: [{user: ann, password: p, permissions {publish {deny: "no"
 func (s logging) log() string { return string(must(os.ReadFile(s.file))) }
 
 func (s logging) login(url, name string) *nats.Conn {
-	nc := must(nats.Connect(url, nats.Name(name), nats.UserInfo("ann", "p"), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
+	nc := must(nats.Connect(url, nats.Name(name), nats.UserInfo("ann", "p"),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})))
 	s.t.Cleanup(nc.Close)
 	return nc
 }

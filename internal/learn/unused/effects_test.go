@@ -54,6 +54,30 @@ func TestConsumersDoNotDeliverToTheWatcher(t *testing.T) {
 	must(must(nc.SubscribeSync("deliver.here")).NextMsg(patience)) // a plain subscription does take the message
 }
 
+// The two documented cases in which a consumer does deliver to the watcher.
+func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a supercluster")
+	}
+	t.Parallel()
+	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})
+	east, west := clusters[0][0], clusters[1][0]
+	user, admin := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"push", "replies.>"}}}), east.User(t, jwt.Permissions{})
+	w := start(t, user.File(t), unused.Options{Servers: 4}, west.URL(), admin.Option())
+	nc := east.Connect(t, admin)
+	js := must(nc.JetStream(nats.MaxWait(patience)))
+	must(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))
+	must(js.Publish("S", nil))
+	for name, to := range map[string]string{"push": "push", "pull": ""} {
+		must(js.AddConsumer("S", &nats.ConsumerConfig{Durable: name, DeliverSubject: to, AckPolicy: nats.AckExplicitPolicy}))
+		natstest.Await(t, func() string {
+			check(nc.PublishRequest("$JS.API.CONSUMER.MSG.NEXT.S.pull", "replies.gone", nil))
+			return strings.Repeat("a delivery of "+name, 1-must(js.ConsumerInfo("S", name)).NumAckPending)
+		})
+	}
+	w.stop()
+}
+
 var publisher = jwt.Permissions{Pub: jwt.Permission{Allow: []string{"idle"}}, Sub: jwt.Permission{Allow: []string{"news"}}}
 
 func TestCluster(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -89,6 +90,8 @@ func (g *grants) add(e *entry) {
 	e.user.entries = append(e.user.entries, e)
 	switch login := e.user.login(); {
 	case e.blind != "":
+	case strings.Contains(string(e.Pattern), compile.PlaceholderKey):
+		e.blind = "it depends on the user's key, which only the credential has"
 	case e.Dir == subject.Pub:
 		g.publish.add(e)
 	case login == "":
