@@ -192,7 +192,7 @@ func (w *relayRun) summary(took time.Duration) error {
 		what = w.command[0]
 	}
 	connections, operations := seen.Totals()
-	fmt.Fprintf(w.a.stderr, "watched %s for %s: %s, %s\n", escaped(what), took.Round(100*time.Millisecond),
+	fmt.Fprintf(w.a.stderr, "watched %s for %s: %s, %s\n", escaped(what), took.Round(10*time.Millisecond),
 		describe.Count(connections, "connection"), describe.Count(operations, "operation"))
 	if missing := sandbox.Missing(seen); w.Server == "" && len(missing) > 0 {
 		w.note("missing on the embedded broker: " + describe.Some(missing, 10))
