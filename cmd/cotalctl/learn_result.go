@@ -39,7 +39,7 @@ func (l *lesson) printResult(a *app, r *learn.Result, seen record.Seen) {
 	}
 	printLeftOut(out, r.Left)
 	for _, q := range r.Questions {
-		printLines(out, "open question: "+q.Profile+" "+q.Text, "  taken as no; --grant "+q.Topic+" says yes")
+		printLines(out, q.String(), "  taken as no; --grant "+q.Topic+" says yes")
 	}
 	for _, note := range r.Notes {
 		printLines(out, "warning: "+note)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -72,7 +71,7 @@ func (l *lesson) load() error {
 		return err
 	}
 	if l.judge, err = learn.NewJudge(l.policy, l.holder); err != nil {
-		return issue.BadInput(err)
+		return exit.Usage(err, "")
 	}
 	return nil
 }

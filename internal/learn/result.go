@@ -41,15 +41,35 @@ func (r *Result) Added() []string {
 	return strings.Split(strings.TrimSpace(string(text)), "\n")[1:]
 }
 
-// conclude judges every operation against the final text.
-func (l *learner) conclude() (err error) {
-	for _, q := range l.result.Questions {
-		c := edit.Change{Path: []string{"profiles", q.Profile}, Comment: "open question: " + q.Profile + " " + q.Text}
-		if !bytes.Contains(l.policy.Data, []byte(c.Comment)) {
-			if l.policy, err = l.changed(l.policy.Data, c); err != nil {
-				return err
-			}
+func (q Question) String() string { return "open question: " + q.Profile + " " + q.Text }
+
+// noteQuestions leaves each open question as a comment above its profile, and removes the comments of those that were answered.
+func (l *learner) noteQuestions() error {
+	var data []byte
+	answered := map[string]bool{}
+	for q, answer := range l.answers {
+		answered["# "+q.String()] = answer != Unanswered
+	}
+	for line := range bytes.Lines(l.policy.Data) {
+		if !answered[string(bytes.TrimSpace(line))] {
+			data = append(data, line...)
 		}
+	}
+	var comments []edit.Change
+	for _, q := range l.result.Questions {
+		if !bytes.Contains(data, []byte(q.String())) {
+			comments = append(comments, edit.Change{Path: []string{"profiles", q.Profile}, Comment: q.String()})
+		}
+	}
+	var err error
+	l.policy, err = l.changed(data, comments...)
+	return err
+}
+
+// conclude judges every operation against the final text.
+func (l *learner) conclude() error {
+	if err := l.noteQuestions(); err != nil {
+		return err
 	}
 	for _, p := range l.programs {
 		if err := l.refresh(p); err != nil {
@@ -65,7 +85,7 @@ func (l *learner) conclude() (err error) {
 		}
 		l.count(p)
 	}
-	if l.result.Data = l.policy.Data; l.policy == l.old {
+	if l.result.Data = l.policy.Data; bytes.Equal(l.policy.Data, l.old.Data) {
 		return nil
 	}
 	return l.audit()
