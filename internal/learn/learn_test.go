@@ -142,6 +142,9 @@ func TestLearn(t *testing.T) {
 			`consume: {stream: S, consumer: "w__{user}", filter: "s.{user}"}`},
 		"consumer of another": {run{policy: shop + "  w: {consume: S}\n", steps: "pub $JS.API.CONSUMER.MSG.NEXT.S.w"},
 			"rows: {consume: {stream: S, name: w, verbs: [info, next, ack, ack-v2]}}"},
+		"account info": {run{steps: "pub $JS.API.INFO"}, "inspect: names"},
+		"no bound consumer around a deny": {run{policy: shop + "    deny: s.a\n  w: {consume: S}\n",
+			steps: "pub $JS.API.CONSUMER.MSG.NEXT.S.w"}, "-publish $JS.API.CONSUMER.MSG.NEXT.S.w"},
 		"two programs": {run{steps: "serve a _INBOX.r; as web; req a; sub _INBOX.r"}, "web.request: a; web.inbox: shared; serve: a"},
 		"listed user": {run{policy: shop + "    publish: a.{user}\nusers:\n  app: [alice]\n", steps: "as x app.alice; pub b.alice"},
 			`publish: "b.{user}"`},
@@ -197,7 +200,6 @@ func TestMeasuredCalls(t *testing.T) {
 		}
 		done = append(done, steps)
 		r := (run{steps: steps, answer: Yes}).learn(t)
-		t.Log("DBG", m.Call, "=>", summary(r))
 		if r.Left != nil {
 			t.Errorf("%s, %s: %+v", m.Client, m.Call, r.Left)
 		}
@@ -205,7 +207,7 @@ func TestMeasuredCalls(t *testing.T) {
 }
 
 func TestExamplesKeepTheirLines(t *testing.T) {
-	files, _ := filepath.Glob("../../examples/*/policy.yaml")
+	files, _ := filepath.Glob("../../examples/*.yaml")
 	if len(files) == 0 {
 		t.Fatal("no examples")
 	}

@@ -2,7 +2,6 @@ package learn
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -89,6 +88,8 @@ func (n *need) mainCall(watches []*need) (c calls.Call, comment string) {
 	}
 	if c.Key, c.Subject = openEnd(c.Key), openEnd(c.Subject); c.Key == ">" {
 		c = calls.New("kv watch", c.Bucket)
+	} else if c.Subject == ">" {
+		c.Subject = ""
 	}
 	return c, comment
 }
@@ -141,71 +142,4 @@ func merge(all []proposal) (merged []proposal) {
 		}
 	}
 	return merged
-}
-
-// addRest adds lines for the calls that the lines so far did not bring along. Each step grants some of what the next would.
-func (l *learner) addRest(p *program) {
-	for _, step := range []func(*program, *need){l.addBound, l.addInfo, l.addStoreInfo, l.addRow} {
-		for _, n := range p.open() {
-			if n.left = p.blocked[n.store().name]; n.left == nil { // rows must not get around a check of the policy
-				step(p, n)
-			}
-		}
-	}
-}
-
-// addBound grants a named consumer that the program used and did not create.
-func (l *learner) addBound(p *program, n *need) {
-	if !n.is("consume") || n.call.Consumer == "*" || n.store().name == "" || n.admittedBy(p.perms) {
-		return
-	}
-	pr := p.line(n, n.call, "add the consumer's filter, if it has one")
-	pr.value = withField(pr.value, "create: false")
-	if _, err := l.try(p, pr); err != nil { // another line describes this consumer, or it is one for each holder
-		pr.key, pr.comment = "rows", ""
-		pr.value = fmt.Sprintf("{consume: {stream: %s, name: %s, verbs: [info, next, ack, ack-v2]}}", scalar(n.call.Stream),
-			scalar(p.consumerName(n.call.Consumer)))
-	}
-	l.propose(p, pr)
-}
-
-func (l *learner) addInfo(p *program, n *need) {
-	if n.is("consumer info", "object info") && !n.isAPI("STREAM.INFO") {
-		l.propose(p, p.line(n, n.call, ""))
-	}
-}
-
-func (l *learner) addStoreInfo(p *program, n *need) {
-	if n.isAPI("STREAM.INFO") && n.store().name != "" {
-		l.propose(p, p.line(n, calls.New("stream info", n.store().name), ""))
-	}
-}
-
-// addRow grants a JetStream subject that no operation of a policy stands for.
-func (l *learner) addRow(p *program, n *need) {
-	if !n.isJetStream() || n.dir == subject.Sub && !strings.HasPrefix(n.Subject, "$JS.EVENT.") {
-		if n.Kind == record.Subscribe || n.is("publish") {
-			l.propose(p, p.line(n, n.call, n.foldComment()))
-		}
-		return
-	}
-	tokens := strings.Split(n.Subject, ".")
-	for i, token := range tokens {
-		if token == n.call.Consumer {
-			tokens[i] = p.consumerName(token)
-		} else if i >= n.dataStart() {
-			tokens[i] = p.Values.placeholders(token, ".")
-		}
-	}
-	if dots := strings.Count(n.Example, "."); n.isAck() && dots >= 10 { // the forms with domain and account
-		tokens = []string{"$JS.ACK.*.*", tokens[2], tokens[3], "*.*.*.*.>"}
-	} else if n.isFlow() && dots >= 6 {
-		tokens = slices.Insert(tokens, 2, "*.*")
-	}
-	key, text := n.dir.Verb(), strings.Join(tokens, ".")
-	if tail, ok := strings.CutPrefix(text, "$JS.API."); ok {
-		key, text = "api", openEnd(tail)
-	}
-	l.propose(p, proposal{key: "rows", value: "{" + key + ": " + scalar(text) + "}", comment: cmp.Or(n.comment, n.foldComment()),
-		needs: []*need{n}})
 }

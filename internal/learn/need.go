@@ -96,7 +96,8 @@ func (n *need) screen() {
 	case malformed != nil || !writable(n.Subject) || !writable(n.Served.Subject):
 		n.leave("a policy cannot hold a subject with braces, quotes, commas, keys, empty tokens or invisible characters",
 			"change the subject, or write a line with * for that token")
-	case n.dir == subject.Pub && !subject.Pattern(literal).IsLiteral() && !n.is("object ls", "object get"):
+	case n.dir == subject.Pub && !subject.Pattern(literal).IsLiteral() &&
+		!(n.is("object ls", "object get") && n.isAPI("CONSUMER.CREATE")):
 		n.leave("it publishes to a wildcard, and a line for that would grant every matching subject", "publish to a subject without * and >")
 	}
 }

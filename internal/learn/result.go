@@ -112,8 +112,13 @@ func (l *learner) count(first *program) {
 		}
 	}
 	for _, name := range contract.SortedKeys(first.Values) {
-		if l.policy.profile(out.Name).TypeOf(name) != nil {
-			out.Set = append(out.Set, name+"="+first.Values[name])
+		if l.policy.profile(out.Name).TypeOf(name) == nil {
+			continue
+		}
+		out.Set = append(out.Set, name+"="+first.Values[name])
+		if !out.New && l.old.profile(out.Name).TypeOf(name) == nil {
+			l.result.Notes = append(l.result.Notes, fmt.Sprintf("every holder of profile %s now needs a value for {%s}; the inbox prefix is %s",
+				out.Name, name, l.policy.profile(out.Name).Inbox.Source))
 		}
 	}
 	l.result.Profiles = append(l.result.Profiles, out)
