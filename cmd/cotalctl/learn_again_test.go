@@ -94,7 +94,8 @@ func anyIDs(operation string) string {
 	tokens := strings.Split(operation, ".")
 	for i, token := range tokens {
 		id, _, _ := strings.Cut(token, "_")
-		if tokens[i] = regexp.QuoteMeta(token); i > 0 && (record.Classify(id) != "" || len(id) == 22 || strings.Contains(tokens[0], "_INBOX")) {
+		tokens[i] = regexp.QuoteMeta(token)
+		if i > 0 && (record.Classify(id) != "" || len(id) == 22 || strings.Contains(tokens[0], "_INBOX")) {
 			tokens[i] = `[^.\s]+`
 		}
 	}

@@ -148,12 +148,14 @@ func TestLearn(t *testing.T) {
 		"two programs": {run{steps: "serve a _INBOX.r; as web; req a; sub _INBOX.r"}, "web.request: a; web.inbox: shared; serve: a"},
 		"listed user": {run{policy: shop + "    publish: a.{user}\nusers:\n  app: [alice]\n", steps: "as x app.alice; pub b.alice"},
 			`publish: "b.{user}"`},
-		"idle service":          {run{steps: "sub $SRV.INFO; sub $SRV.INFO.n; sub a q; sub b"}, "subscribe: b; serve: {subject: a, service: n}"},
-		"reply to no inbox":     {run{steps: "serve a orders." + nuid}, "serve: a; -publish orders." + nuid},
-		"own prefix":            {run{policy: shop + "    inbox: private\n", steps: "sub _INBOX_x." + nuid}, "inbox: _INBOX_x"},
-		"two prefixes":          {run{steps: "sub _INBOX_app.a; sub _INBOX.b"}, "-subscribe _INBOX.b"},
-		"deny":                  {run{policy: shop + "    publish: a.*\n    deny: a.2\n", steps: "pub a.1; pub a.2"}, "-publish a.2"},
-		"no rows around a deny": {run{policy: shop + "    deny: s.a\n", steps: "pub $JS.API.DIRECT.GET.S"}, "-publish $JS.API.DIRECT.GET.S"},
+		"idle service": {run{steps: "sub $SRV.INFO; sub $SRV.INFO.n; sub a q; sub b"},
+			"subscribe: b; serve: {subject: a, service: n}"},
+		"reply to no inbox": {run{steps: "serve a orders." + nuid}, "serve: a; -publish orders." + nuid},
+		"own prefix":        {run{policy: shop + "    inbox: private\n", steps: "sub _INBOX_x." + nuid}, "inbox: _INBOX_x"},
+		"two prefixes":      {run{steps: "sub _INBOX_app.a; sub _INBOX.b"}, "-subscribe _INBOX.b"},
+		"deny":              {run{policy: shop + "    publish: a.*\n    deny: a.2\n", steps: "pub a.1; pub a.2"}, "-publish a.2"},
+		"no rows around a deny": {run{policy: shop + "    deny: s.a\n", steps: "pub $JS.API.DIRECT.GET.S"},
+			"-publish $JS.API.DIRECT.GET.S"},
 		"a test forbids it": {run{policy: shop + "tests:\n  app: {cannot: publish a, can: publish b}\n", steps: "pub a; pub b"},
 			"publish: b; -publish a"},
 		"YAML stays text": {run{steps: `pub #a; pub &a; pub 1; pub a]:\; pub null`},
@@ -170,8 +172,10 @@ func TestLearn(t *testing.T) {
 }
 
 func TestSubjectsThatGetNoLine(t *testing.T) {
-	for _, step := range []string{"pub a.{user}", `pub a."b`, "pub a,b", "pub a.\x1b[2J", "pub a.\xff", "pub a\nadmin:", "pub a..b", "pub a.>",
-		"pub a.*", "pub $KV.b.>", "pub $JS.API.>", "pub $JS.API.STREAM.DELETE.*", "pub $JS.API.STREAM.INFO.a:b", "sub >",
+	for _, step := range []string{"pub a.{user}", `pub a."b`, "pub a,b", "pub a.\x1b[2J", "pub a.\xff", "pub a\nadmin:",
+		"pub a..b", "pub a.>",
+		"pub a.*", "pub $KV.b.>", "pub $JS.API.>", "pub $JS.API.STREAM.DELETE.*",
+		"pub $JS.API.STREAM.INFO.a:b", "sub >",
 		"pub $JS.API.CONSUMER.DELETE.S.*", "sub $JS.API.>", "sub $KV.b.>", "pub $SYS.REQ.SERVER.PING", "sub _INBOX_{user}.a"} {
 		r := run{policy: shop, steps: step, answer: Yes, values: Values{"user": "alice"}}.learn(t)
 		if string(r.Data) != shop || len(r.Left) != 1 {

@@ -98,7 +98,8 @@ func (n *need) screen() {
 			"change the subject, or write a line with * for that token")
 	case n.dir == subject.Pub && !subject.Pattern(literal).IsLiteral() &&
 		!(n.is("object ls", "object get") && n.isAPI("CONSUMER.CREATE")):
-		n.leave("it publishes to a wildcard, and a line for that would grant every matching subject", "publish to a subject without * and >")
+		n.leave("it publishes to a wildcard, and a line for that would grant every matching subject",
+			"publish to a subject without * and >")
 	}
 }
 

@@ -104,7 +104,8 @@ func (l *learner) count(first *program) {
 	}
 	out := Profile{Name: first.Profile, New: l.old.profile(first.Profile) == nil, Unused: len(all.unused())}
 	if sharing > 1 && out.New {
-		l.result.Notes = append(l.result.Notes, fmt.Sprintf("%d programs share profile %s, so each gets the grants of all", sharing, out.Name))
+		l.result.Notes = append(l.result.Notes,
+			fmt.Sprintf("%d programs share profile %s, so each gets the grants of all", sharing, out.Name))
 	}
 	for g := range first.perms.Allows(subject.Pub, subject.Sub) {
 		if out.Grants++; !g.Pattern.IsLiteral() {
@@ -117,8 +118,9 @@ func (l *learner) count(first *program) {
 		}
 		out.Set = append(out.Set, name+"="+first.Values[name])
 		if !out.New && l.old.profile(out.Name).TypeOf(name) == nil {
-			l.result.Notes = append(l.result.Notes, fmt.Sprintf("every holder of profile %s now needs a value for {%s}; the inbox prefix is %s",
-				out.Name, name, l.policy.profile(out.Name).Inbox.Source))
+			l.result.Notes = append(l.result.Notes,
+				fmt.Sprintf("every holder of profile %s now needs a value for {%s}; the inbox prefix is %s",
+					out.Name, name, l.policy.profile(out.Name).Inbox.Source))
 		}
 	}
 	l.result.Profiles = append(l.result.Profiles, out)
