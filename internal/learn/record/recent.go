@@ -18,7 +18,7 @@ type recentKey struct {
 
 func (r *recent[V]) put(p *program, name string, v V) {
 	if r.young == nil || r.bytes > generationBytes {
-		r.young, r.old, r.bytes = map[recentKey]V{}, r.young, 0
+		r.young, r.old, r.bytes = make(map[recentKey]V, len(r.young)), r.young, 0
 	}
 	before := len(r.young)
 	r.young[recentKey{p, strings.Clone(name)}] = v
