@@ -127,7 +127,8 @@ func TestBounded(t *testing.T) {
 	}
 	c.Close()
 	_, operations := r.Seen().Totals()
-	if pending := len(r.pending.young) + len(r.pending.old); operations != maxWords+2 || pending >= n || r.subscribed != 0 || r.partial != nil {
+	pending := len(r.pending.young) + len(r.pending.old)
+	if operations != maxWords+2 || pending >= n || r.subscribed != 0 || r.partial != nil {
 		t.Errorf("%d operations, %d pending, %d bytes of subscriptions, partial %q", operations, pending, r.subscribed, r.partial)
 	}
 	for i := range n {

@@ -58,7 +58,8 @@ func TestTraffic(t *testing.T) {
 	nc := dial(t, r, nats.Name("app"))
 	_, err := nc.QueueSubscribe("echo", "q", func(m *nats.Msg) { _ = m.RespondMsg(&nats.Msg{Header: m.Header, Data: m.Data}) })
 	must(t, err)
-	sent := &nats.Msg{Subject: "echo", Header: nats.Header{"A": {strings.Repeat("h", 100_000)}}, Data: bytes.Repeat([]byte("SUB x 1\r\n"), 1e5)}
+	sent := &nats.Msg{Subject: "echo", Header: nats.Header{"A": {strings.Repeat("h", 100_000)}},
+		Data: bytes.Repeat([]byte("SUB x 1\r\n"), 1e5)}
 	got, err := nc.RequestMsg(sent, patience)
 	must(t, err)
 	if !bytes.Equal(got.Data, sent.Data) || got.Header.Get("A") != sent.Header.Get("A") {
