@@ -53,8 +53,8 @@ const (
 )
 
 // Start connects and subscribes. Every publish after it returns is watched. The caller must call Run.
-func Start(ctx context.Context, s *site.Site, opts Options) (w *Watcher, err error) {
-	w = &Watcher{opts: opts, msgs: make(chan *nats.Msg, backlog), closed: make(chan struct{}), taps: map[*nats.Subscription]*tap{},
+func Start(ctx context.Context, s *site.Site, opts Options) (_ *Watcher, err error) {
+	w := &Watcher{opts: opts, msgs: make(chan *nats.Msg, backlog), closed: make(chan struct{}), taps: map[*nats.Subscription]*tap{},
 		partial: slices.Clone(s.Partial)}
 	w.nc, err = opts.Dial(nats.Name("cotalctl learn --unused "+uniqueToken()), nats.NoEcho(), nats.MaxReconnects(-1),
 		nats.ClosedHandler(func(*nats.Conn) { close(w.closed) }),
