@@ -77,7 +77,7 @@ func agree(t *testing.T, r *Report, seen map[access]int) {
 			}
 			ways := askWhoCan(r, thing, dir)
 			for _, m := range membersOf(d.Groups) {
-				line := d.reachOf(m.group.lines()[dir]).of(d.idOf(i))
+				line := d.reachOf(m.group.lines()[dir]).to(d.idOf(i), thing)
 				got, want := access{line.Means != 0, line.Means&(itself|who.Deletes|who.Changes) != 0}, accessOf(ways[m.Name], dir)
 				whole := slices.ContainsFunc(ways[m.Name], func(w who.Way) bool { return w.Only == "" })
 				overstated := line.Means&who.Direct != 0 && line.Parts == nil && !whole && len(ways[m.Name]) == 1

@@ -33,15 +33,27 @@ type concern struct {
 	stores []int
 }
 
-// decisions folds the errors and warnings by cause. Open doors come first, then who may do everything.
+// byRisk orders the causes of one severity. "" stands for all others.
+var byRisk = []string{"door", "A001 all", "A001", "A004", "A021", "A011", "A002", "A017", "A014", "", "A016", "A003", "A018"}
+
+// decisions folds the errors and warnings by cause, the gravest first.
 func (r *Report) decisions() []decision {
 	sets := collect(r.concerns(), concern.cause)
-	rank := func(c concern) int {
-		danger, all := c.Severity == audit.Error, c.Code == checks.AllowAll
-		return slices.Index([]bool{danger && checks.Lookup(c.Code).Door, danger && c.cause().variant == "all", danger && all, danger, all, true}, true)
-	}
-	slices.SortStableFunc(sets, func(a, b []concern) int { return rank(a[0]) - rank(b[0]) })
+	slices.SortStableFunc(sets, func(a, b []concern) int { return a[0].cause().rank() - b[0].cause().rank() })
 	return each(sets, r.decision)
+}
+
+func (k cause) rank() int {
+	rank := slices.IndexFunc(byRisk, func(key string) bool {
+		return key == k.code || key == k.code+" "+k.variant || key == "door" && checks.Lookup(k.code).Door
+	})
+	if rank < 0 {
+		rank = slices.Index(byRisk, "")
+	}
+	if k.severity != audit.Error {
+		rank += len(byRisk)
+	}
+	return rank
 }
 
 // concerns leaves out notes, consequences, and the findings about users who cannot log in any more.
@@ -143,7 +155,8 @@ func (r *Report) decision(set []concern) decision {
 		words = r.aboutEverything(members)
 	}
 	before, after, _ := strings.Cut(inflect(len(members), words.says), "%")
-	d.Says, d.Do = []phrase{{" " + before, listOf(stores, "", r.thingName)}, {Text: after}}, inflect(len(members), words.do)
+	where := listOf(stores, "", func(i int) name { return r.inAccount(r.thingName(i), r.Things[i].Account) })
+	d.Says, d.Do = []phrase{{" " + before, where}, {Text: after}}, inflect(len(members), words.do)
 	return d
 }
 
@@ -203,12 +216,13 @@ var plainWords = map[string]wording{
 	"A016 named": {"can act on the consumers by which others read %.", "Name the consumer that [it|each] uses."},
 	"A017":       {"can read whole streams.", "Name the part that [it|each] may read."},
 	"A017 named": {"can read all of %.", "Name the part that [it|each] may read."},
-	"A018":       {"can see names and settings in streams, though no messages that way.", "Keep secrets out of subjects and key names."},
+	"A018":       {"can see the subjects, key names and settings of streams.", "Keep secrets out of subjects and key names."},
 	"A021":       {"can change or delete streams or their consumers.", "Name the streams that [it|each] manages."},
 	"A021 named": {"can change or delete messages, settings or consumers of %.", "Give this right only while it is needed."},
 	"A024 named": {"can reach beyond [its|their] own part of % with message headers.", "Turn off the headers that are not needed there."},
 	"A024 roll-up": {"can empty all of %, unless roll-up is forbidden there.",
 		"Forbid roll-up on the bucket."},
 	"A033": {"can forge an answer to anybody.", "Let [it|each] answer only those who ask it."},
+	"A070": {"can have the server send messages where [it|they] may not write.", "Remove the right, or declare it in the policy or contract."},
 	"A072": {"can have the server copy stored messages to any subject.", "Keep what [it|they] must not write in another account."},
 }

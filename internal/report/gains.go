@@ -83,7 +83,8 @@ func (c *comparison) gainedLines(a, b version, dir direction) map[string][]name 
 }
 
 func (c *comparison) gainedMeans(a, b version, had, has reach, id thingID) who.Means {
-	was, is, t := had.of(id), has.of(id), b.Things[c.things[b.Data][id]]
+	t := b.Things[c.things[b.Data][id]]
+	was, is := had.to(id, t), has.to(id, t)
 	gained := is.Means &^ was.Means &^ who.Direct
 	if id.name != "" { // what holds for the whole account is said there
 		gained &^= has.of(id.every()).Means &^ had.of(id.every()).Means

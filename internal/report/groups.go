@@ -164,14 +164,10 @@ const andOthers = " and others"
 
 // nameOf names some users by what their names begin with, else lists them. The count is 0 if it lists them all.
 func nameOf(members []*Member) (name string, count int) {
-	const ends = separators + "0123456789"
 	first := members[0].Name
 	for n := len(first); n > 0 && len(members) > 1; n-- {
 		stem := first[:n]
-		other := func(m *Member) bool {
-			rest, ok := strings.CutPrefix(m.Name, stem)
-			return !ok || rest != "" && strings.IndexByte(ends, rest[0]) < 0 || rest != "" && isDigit(rest[0]) && isDigit(stem[n-1])
-		}
+		other := func(m *Member) bool { return !hasStem(m.Name, stem, len(members) > namesInCell) }
 		if strings.IndexByte(separators, stem[n-1]) < 0 && !slices.ContainsFunc(members, other) {
 			return shorten(stem, members), len(members)
 		}
@@ -180,6 +176,18 @@ func nameOf(members []*Member) (name string, count int) {
 		return first + andOthers, len(members)
 	}
 	return strings.Join(each(members, func(m *Member) string { return m.Name }), ", "), 0
+}
+
+// hasStem holds for "web" in web.alice, web7 and web-7. In web-admin it holds only among many names, since a few are better listed.
+func hasStem(name, stem string, many bool) bool {
+	rest, ok := strings.CutPrefix(name, stem)
+	switch {
+	case !ok || rest == "" || rest[0] == '.' || rest[0] == ' ':
+		return ok
+	case rest[0] == '-' || rest[0] == '_':
+		return many || len(rest) > 1 && isDigit(rest[1])
+	}
+	return isDigit(rest[0]) && !isDigit(stem[len(stem)-1])
 }
 
 // shorten makes "web" of the stem "web.u" of web.u1 and web.u2.

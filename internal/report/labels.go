@@ -51,6 +51,15 @@ func (r reach) of(id thingID) *Line {
 	return &Line{}
 }
 
+// to is like of. If no file says what a stream keeps, the denies of the account's line may apply to it.
+func (r reach) to(id thingID, t *Thing) *Line {
+	l := r.of(id)
+	if r[id] == nil && t.Subjects == nil {
+		l.Parts = r.of(id.every()).Parts
+	}
+	return l
+}
+
 // label decides which lines the tables show, and what they say beside them.
 func (r *Report) label() {
 	for _, dir := range []direction{writing, reading} {

@@ -35,6 +35,8 @@ func TestShop(t *testing.T) {
 	expect(t, []string{r.Headline}, "1 of 5 users may do everything.")
 	expect(t, textsOf(r, "since", "li"), "billing can now write INVOICES", "web.bob is new",
 		"old-laptop is gone from the files, but can log in unless revoked; it could do everything")
+	expect(t, textsOf(r, "decide", "code"), "A001", "A016", "A018", "A043")
+	expect(t, textsOf(r, "decide", "a"), "admin", "billing", "ORDERS", "billing")
 	expect(t, textsOf(r, "ends", "p"), "billing in 3 days. 3 more within 28 days. Never: admin.")
 	expect(t, textsOf(r, "things", "tr"),
 		"admin | everything in SHOP | admin",
@@ -57,6 +59,7 @@ func TestGroups(t *testing.T) {
 		{"the name of another", "alice=u.alice.> bob=u.alice.> eve=u.bob.>", "alice, bob 0; eve 0"},
 		{"the first token", "billing=billing.> orders=orders.>", "billing 0; orders 0"},
 		{"own buckets", "alice=$KV.alice.> bob=$KV.bob.>", "alice 0; bob 0"},
+		{"a common word", "eu-admin=x eu-ci=x", "eu-admin, eu-ci 0"},
 		{"no common name", "a=x b=x c=x d=x", "a and others 4"},
 		{"two groups of one name", "w.1=x w.2=x w.3=y w.4=y", "w.1 and others 2; w.3 and others 2"},
 	} {

@@ -102,13 +102,15 @@ func (d *Data) membersName(members []*Member) name {
 func (d *Data) who(members []*Member) names {
 	sets := collect(members, func(m *Member) *Group { return m.group })
 	slices.SortStableFunc(sets, func(a, b []*Member) int { return len(b) - len(a) })
-	return listOf(sets, "", func(set []*Member) name {
-		n := d.membersName(set)
-		if len(d.Accounts) > 1 {
-			n.Label = "in " + d.Accounts[set[0].group.Account]
-		}
-		return n
-	})
+	return listOf(sets, "", func(set []*Member) name { return d.inAccount(d.membersName(set), set[0].group.Account) })
+}
+
+// inAccount adds the account to a name if there are several.
+func (d *Data) inAccount(n name, account int) name {
+	if len(d.Accounts) > 1 {
+		n.Label = "in " + d.Accounts[account]
+	}
+	return n
 }
 
 func membersOf(groups []*Group) []*Member {

@@ -74,7 +74,7 @@ func (v *Survey) accessIn(a *area, op string, here []presence, named []int) []Ac
 		if v.Things[i].Kind == Subject {
 			usual = subjects
 		}
-		if got := v.ask(i, here); got.Means != usual.Means || got.Parts != nil {
+		if got := v.ask(i, here); got.Means != usual.Means || got.Parts != nil || usual.Parts != nil && v.Things[i].Subjects == nil {
 			list = append(list, got)
 		}
 	}

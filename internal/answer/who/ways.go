@@ -129,6 +129,7 @@ func (p *probe) reads(kind string, t *target) {
 			reached := within(t.parts, r.Filter)
 			switch {
 			case reached == nil:
+			case t.stream == unnamedStream && r.Filter != ">": // a filter does not fit every stream
 			case r.Consumer != "" && p.pinned(t, g, r.Consumer):
 			case !p.hears():
 				p.add(viaReply, "have its messages sent to another subject; they may subscribe to nothing themselves", g, "")

@@ -50,7 +50,7 @@ function edgesTo(i, dir) {
     const parts = thing.subjects ? undefined : line.parts;
     return { group, line: { thing: i, means: line.means, parts, label: line.label?.replace(/( · )?with exceptions$/, '') } };
   });
-  return [...inherited, ...own.filter(e => e.line.means)];
+  return [...own.filter(e => e.line.means), ...inherited];
 }
 
 /** @param {Group} group @param {Direction} dir @returns {Edge[]} */
