@@ -135,10 +135,10 @@ func (l *loader) residuals(n source.Node) {
 }
 
 func (l *loader) residual(f source.Field) *contract.Residual {
-	m := f.Value.Map("who", "can", "bound", "covers", "warn", "reaches", "deputy", "cite")
+	m := f.Value.Map("who", "can", "bound", "covers", "warn", "reaches", "deputy", "probe", "cite")
 	r := &contract.Residual{ID: f.Name, Pos: f.Key.Pos(), Who: m.Need("who").Text(), Can: m.Need("can").Text(),
 		Bound: m.Need("bound").Text(), Covers: checkCodes(m.Get("covers")), Warn: l.declaredTopologies(m.Get("warn")),
-		Deputy: deputyClasses(m.Get("deputy")), Cite: profiles.Cite(m.Get("cite"))}
+		Deputy: deputyClasses(m.Get("deputy")), Probe: probeActions(m.Get("probe")), Cite: profiles.Cite(m.Get("cite"))}
 	for _, item := range m.Get("reaches").Items() {
 		if t, ok := profiles.Template(item); ok {
 			r.Reaches = append(r.Reaches, t)
@@ -164,6 +164,15 @@ func deputyClasses(n source.Node) []string {
 		known[class] = true
 	}
 	return declaredList(n, known, "deputy class")
+}
+
+// probeActions reads what the probe does to show a residual.
+func probeActions(n source.Node) []string {
+	known := map[string]bool{}
+	for _, action := range contract.ProbeActions() {
+		known[action] = true
+	}
+	return declaredList(n, known, "probe action")
 }
 
 // choices reads the settings that a space makes when it is provisioned.

@@ -190,6 +190,7 @@ type Residual struct {
 	Warn            []string   // topologies in which the residual deserves a warning, and not only a note
 	Reaches         []Template // families: the residual is one of the entries that reach one of them; empty: of all that its rows give
 	Deputy          []string   // of [DeputyClasses]: what a holder can have the server store elsewhere, declared by the residual
+	Probe           []string   // of [ProbeActions]: what shows that the residual is possible
 	Cite            string
 }
 

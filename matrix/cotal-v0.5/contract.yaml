@@ -569,22 +569,26 @@ residuals:
     who: a publisher on a subject that a stream captures
     can: "learn the last message id of the stream, or the last sequence of any subject in it, from the Nats-Expected-Last headers"
     bound: "equality tests on ids and sequences, never content; no configuration closes it"
+    probe: [learn-id]
     cite: "§9 metadata bound"
   DEDUP-SQUAT:
     who: a publisher into a stream whose message ids are chosen by publishers
     can: "publish first under another's message id, so that the other's publish is answered as a duplicate and stores nothing"
     bound: "the duplicate window, and ids that the holder can predict; a client treats a duplicate with an unknown sequence as
       an error"
+    probe: [take-id]
     cite: "§8 message id"
   JUNK-TOKEN:
     who: a publisher whose grant has a wildcard in the subject
     can: "store messages whose token at that place is no routing token, such as a literal '*'"
     bound: "no consumer that is literal there receives them; parsers drop them (§3); they count against the stream's limits"
+    probe: [store-wildcard]
     cite: "§3 Subject layout"
   KV-BLIND:
     who: a writer of a KV key
     can: "overwrite or delete a row without its revision: the broker tells neither from a guarded write"
     bound: "the keys of the row; roll-up is off, so no write reaches another key"
+    probe: [overwrite]
     cite: "§13.9 direct and mediated rows"
   REDIRECT-STATUS:
     who: a holder of a bind on a pull consumer
@@ -675,31 +679,37 @@ residuals:
     reaches:                              # a channel that no grammar admits: what ">" alone reaches
       - "{P}.chat.*.*.-"
       - "$JS.API.CONSUMER.CREATE.{CHAT}.*.{P}.chat.*.*.-"
+    probe: [receive]
     cite: "§9 item 2"
   GOD-VIEW:
     who: observer (chat) and admin (chat, direct messages, anycast)
     can: "read the plaintext of the whole plane"
     bound: "the messaging plane, enumerated; no endpoint rail, no session; no application publish"
+    probe: [receive]
     cite: "App. B Admin; §9"
   ROLE-SHARED:
     who: a holder of a role
     can: "drain, refuse or acknowledge the anycast work of the whole role"
     bound: "one role; work belongs to the role by contract"
+    probe: [consumer.next, consumer.ack]
     cite: "§8 svc_<role>"
   REQUEST-UNTRUSTED:
     who: a caller of an endpoint
     can: "send any body to the command, and a reply subject that a careless responder would answer"
     bound: "the caller triple is pinned in the subject; the responder derives its reply from it and validates the target"
+    probe: [deliver]
     cite: "§13.2 Replies"
   REPLY-ADDRESS:
     who: an endpoint instance
     can: "answer any caller whose nonce it holds"
     bound: "nonces of requests that it received; attribution is pinned to its instance and epoch"
+    probe: [deliver]
     cite: "§13.2 Replies"
   REPLY-UNTRUSTED:
     who: a caller
     can: "be answered by any responder that holds its nonce, a stale one included"
     bound: "the responder's endpoint, instance and epoch stand in the subject; nobody else reads the rail"
+    probe: [receive]
     cite: "§13.2 Replies"
   INBOX-SHARED:
     who: whoever mints a second credential with the same connId
@@ -716,16 +726,19 @@ residuals:
     can: "name a target of any owner"
     bound: "the named commands; the endpoint checks the target against the current mapping"
     reaches: ["{P}.ep.one.*.*.any.>", "{P}.ep.all.*.*.any.>", "{P}.ep.inst.*.*.*.any.>", "{P}.epj.*.*.any.>"]
+    probe: [deliver]
     cite: "§13.2 any"
   HANDOFF-FORGE:
     who: delivery
     can: "hand any bytes to any member as a durable copy, or withhold them"
     bound: "copies carry the original message, whose sender the client checks; it is the trusted reader"
+    probe: [store]
     cite: "§8 Durable backstop"
   ACL-FORGE:
     who: provisioner
     can: "rewrite the read ACL that durable copies are authorized against, of every principal"
     bound: "five minutes; the broker's own subscribe grants do not follow the record"
+    probe: [overwrite]
     cite: "§9 items 5 and 6"
   STREAM-BODY:
     who: provisioner
@@ -760,6 +773,7 @@ residuals:
     who: provisioner
     can: "create the named durable with a delivery subject: the subject of the request does not confine its body"
     bound: "five minutes, literal names and filters; whoever binds re-reads the configuration"
+    probe: [stored]
     cite: "§13.9 Reader/pool/effects consumer provisioning"
   PURGE-BODY:
     who: purger
@@ -772,21 +786,25 @@ residuals:
     can: "destroy the messaging plane of the space"
     bound: "named streams and buckets of this plane; five minutes; never facts, records or the auth store"
     covers: [A021]
+    probe: [stream.delete]
     cite: "App. B teardown"
   CHANNEL-CONFIG:
     who: a writer of the channel registry
     can: "change the delivery class and replay of every channel, the default included"
     bound: "the registry: display and delivery settings, never a read or post ACL"
+    probe: [overwrite]
     cite: "§7 Channels"
   DISPLAY-FORGE:
     who: membership-rw
     can: "show a wrong membership to observers"
     bound: "display only: no delivery or authorization reads it"
+    probe: [overwrite]
     cite: "§8 Derived channel-membership feed"
   CONNZ-VIEW:
     who: membership-observer
     can: "see every connection and subscription of its account, or of every account where it was minted with the directory, reply inboxes and nonces in flight included"
     bound: "it can subscribe none of them"
+    probe: [server-state]
     cite: "§8 Derived channel-membership feed"
   KICK-ANY:
     who: connection-evictor
@@ -798,6 +816,7 @@ residuals:
     can: "read the state of every server and account of the broker: connections, streams, account claims"
     bound: "reads: every request that changes something is refused; what an answer does where it is sent is REDIRECT-SYS and
       CLAIMS-SPREAD"
+    probe: [server-state]
     cite: "§13.12 operator assertion"
   CLAIMS-SPREAD:
     who: a holder of CLAIMS.LOOKUP
@@ -812,89 +831,106 @@ residuals:
     can: "append any body below its own pinned prefix, in any number"
     bound: "its consumer parses each message closed and takes identity and epoch from the subject; a poison message becomes a
       quarantine fact or is dropped"
+    probe: [store]
     cite: "§13.4; §13.9 Journal submission append"
   EVENT-READ:
     who: a subscriber of an endpoint's events
     can: "read every instance's events of the granted subtree, stale ones included"
     bound: "the named cluster's events, or its own goals; its own subscription, never a subject that it chooses"
+    probe: [receive]
     cite: "§13.9 Live event progress"
   EVENT-FORGE:
     who: an endpoint instance
     can: "publish events and progress that did not happen, of any caller's goal"
     bound: "its own endpoint, instance and epoch; events drive no effect"
+    probe: [store]
     cite: "§13.4 Events are not facts"
   EFFECT-ONCE:
     who: an instance of an endpoint
     can: "acknowledge an accepted decision without effecting it, or refuse it for ever, for the whole class"
     bound: "decisions of its own endpoint; the missing terminal stays visible"
+    probe: [consumer.ack]
     cite: "§13.9 Accepted-fact consume"
   POOL-DRAIN:
     who: the endpoint that owns a pool
     can: "acknowledge items that are not settled, so that accepted work vanishes from the pool"
     bound: "its own pools; an acceptance without terminal and without item is re-enqueued"
+    probe: [consumer.ack]
     cite: "§13.5 claim; §13.9 Work-pool consume"
   DECIDE-ANY:
     who: canonicalizer
     can: "accept, reject or quarantine any submission, or invent one, and bind any goal"
     bound: "one endpoint; facts are create-only at the broker"
+    probe: [store]
     cite: "§13.9 Canonical decisions"
   ENQUEUE-ANY:
     who: canonicalizer
     can: "put work into its endpoint's pools that no acceptance stands behind"
     bound: "one endpoint; workers compare the item with its acceptance"
+    probe: [store]
     cite: "§13.9 Work-pool enqueue"
   COMMIT-ANY:
     who: an endpoint's commit principal
     can: "record any result, effect, receipt, work terminal or resume of its endpoint, and rewrite its goal, checkpoint, lease and
       name records"
     bound: "one endpoint; never a decision; facts are create-only at the broker"
+    probe: [store, overwrite]
     cite: "§13.9 Result facts, Claim / action / checkpoint commits"
   FORGE-ACCEPT:
     who: admission-mediator
     can: "publish an acceptance, where its function is to reject: the broker cannot tell the two payloads apart"
     bound: "one endpoint; the trust that its canonicalizer has"
+    probe: [store]
     cite: "§13.9 Acceptance obligation (D32)"
   OBLIG-REWRITE:
     who: admission-mediator
     can: "overwrite an obligation with a valid terminal value, hiding cleanup debt, or mark it deleted"
     bound: "rows of its endpoint; a deletion marker is refused as corruption"
+    probe: [overwrite]
     cite: "§13.9 Acceptance obligation (D32)"
   ARTIFACT-SQUAT:
     who: contract-publisher
     can: "publish bytes under a digest that is not theirs, for ever"
     bound: "readers compare the digest; an artifact once published cannot be replaced"
+    probe: [store]
     cite: "§13.7 Content addressing; §13.9 Contract-artifact publication"
   RECORD-FORGE:
     who: the record writer of a kind
     can: "write any spec or status of its kind, of every endpoint"
     bound: "one kind; never a head; readers parse each row closed"
+    probe: [overwrite]
     cite: "§13.9 Record writer"
   TIMER-FORGE:
     who: timer-writer
     can: "arm any timer of the space, target another's fire subject, copy another subject's payload, or purge a schedule"
     bound: "the timer stream; a handler acts only on its own generation, deadline and sibling origin"
     covers: [A024]
+    probe: [schedule]
     cite: "§13.9 Timer request consume; §13.12"
   FIRE-REPLAY:
     who: an endpoint instance
     can: "acknowledge or refuse the fires of its own timers"
     bound: "its own instance; the reconciler arms again"
+    probe: [consumer.ack]
     cite: "§13.6 Awaitable checkpoint"
   READER-ALL:
     who: read-mediator
     can: "read every caller's decisions, results, events and records that it has a durable for, and answer any caller whose nonce
       it holds"
     bound: "literal durables, filtered; never a kind that decides; it writes nothing"
+    probe: [consumer.next]
     cite: "§13.9 Mediated reads"
   READER-DELETE:
     who: provisioner
     can: "delete the reader, pool and effects durables that it was minted for: their cursors are lost"
     bound: "literal names; stored facts are not touched"
+    probe: [consumer.delete]
     cite: "§13.9 Reader/pool/effects consumer provisioning; §13.12 CONSUMER.DELETE"
   LEDGER-WRITE:
     who: auth
     can: "reopen a gate, forge or hide a credential or session row"
     bound: "the auth store; it holds no signing key of another account and no deletion of messages"
+    probe: [overwrite]
     cite: "§13.1 Credential ledger (D32)"
   EVICT-CALL:
     who: auth, and the manager's supervisor
@@ -905,12 +941,14 @@ residuals:
     who: auth-barrier
     can: "claim the authority plane from a live holder"
     bound: "one row; the holder re-reads it around every scan and stops"
+    probe: [overwrite]
     cite: "§13.13"
   SEALED-SCAN:
     who: a sealed scanner
     can: "create a durable push consumer that exports its whole subtree and outlives it: the request's subject does not confine
       its body"
     bound: "its credential never leaves the process's memory; one stream, one literal name"
+    probe: [stored]
     cite: "§13.9 Auth-ledger enumeration, Obligation enumeration"
   ALIAS-GATE:
     who: a predecessor of a serving instance, under the same principal
@@ -921,41 +959,49 @@ residuals:
     who: retirement-requester
     can: "ask that its one target be retired"
     bound: "one literal target triple; five minutes; the listener checks the caller's own gate"
+    probe: [deliver]
     cite: "§13.9 Retirement requester"
   HEAD-REWRITE:
     who: lifecycle-minter
     can: "move the alias's mapping back, or mark a head deleted: the broker tells neither from a guarded write"
     bound: "one alias and uid; five minutes; a marker is refused as corruption"
+    probe: [overwrite]
     cite: "§13.1; §13.7 lifecycle head"
   GOVERN-REWRITE:
     who: registration
     can: "change the endpoint's governed bindings and policy selector, register a false service, or delete the policy in force"
     bound: "one endpoint; policies certify themselves, so that a lost one stops admission"
+    probe: [overwrite]
     cite: "§13.9 Governance head"
   ANCHOR-FORGE:
     who: space-operator
     can: "register any signing key as a trust anchor, or bring a revoked one back"
     bound: "five minutes"
+    probe: [overwrite]
     cite: "§13.9 Writer table; §13.10"
   HANDLE-FORGE:
     who: handle-writer
     can: "un-revoke a handle, or publish a handle that nobody signed"
     bound: "the signature is the authority of the content; revocation also stands in the source gate"
+    probe: [overwrite]
     cite: "§13.9 Writer table; §13.1 Source gates"
   ACK-SUPPRESS:
     who: retirement-cleaner
     can: "acknowledge items without a terminal, in every pool of the operation"
     bound: "the operation's discovered pools; it writes nothing; evicted before a frontier closes"
+    probe: [consumer.ack]
     cite: "§13.9 Terminal pool cleanup (D32)"
   SETTLE-FORGE:
     who: retirement-executor
     can: "forge a lease settlement or a work terminal in every pool of the operation"
     bound: "the operation's discovered pools; evicted before a frontier closes; no decision, no queue write"
+    probe: [store, overwrite]
     cite: "§13.9 Retirement settlement (D32)"
   ONE-SUBJECT:
     who: a drain repair principal
     can: "write any bytes to its one subject, and a deletion marker where that is a record"
     bound: "one literal subject of a closed class; five minutes"
+    probe: [store, overwrite]
     cite: "§13.9 Drain commit applier, route reconciler, effects canceller"
   KILL-LIVE:
     who: a holder of an unexpired drain repair credential
@@ -966,11 +1012,13 @@ residuals:
     who: run-driver
     can: "append any step to its run's journal"
     bound: "one run; a superseded driver loses the sequence fence, if its successor keeps it"
+    probe: [store]
     cite: "§14.4; §14.6"
   RUN-FORGE:
     who: run-records
     can: "rewrite or delete any run, answer, notice or migration of its endpoint"
     bound: "one endpoint; the journal is not touched"
+    probe: [overwrite]
     cite: "§14.6; §13.7"
   PURGE-JOURNALS:
     who: run-purger
@@ -982,6 +1030,7 @@ residuals:
     who: a party of a session
     can: "send any frames to the other party"
     bound: "one session and epoch, core only; the window is bounded"
+    probe: [deliver]
     cite: "§13.6 Session"
   CALLOUT-ANY:
     who: callout
