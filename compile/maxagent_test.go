@@ -243,7 +243,7 @@ func TestMaxAgentDecidesAlike(t *testing.T) {
 	for chunk := range slices.Chunk(ops, 200) {
 		lines := make([]string, len(chunk))
 		for i, op := range chunk {
-			lines[i] = op.line(n.allowed + n.denied + i + 1)
+			lines[i] = op.Line(n.allowed + n.denied + i + 1)
 		}
 		a, b := old.Do(lines...), short.Do(lines...)
 		for i := range chunk {

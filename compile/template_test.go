@@ -1,7 +1,6 @@
 package compile_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -103,24 +103,13 @@ func TestTemplatesAreTheProfile(t *testing.T) {
 // permissionsOf is the broker's own view of a connection, as a smallest set.
 func permissionsOf(t *testing.T, r *natstest.Raw) [4][]string {
 	t.Helper()
-	replies := r.Do(natstest.SubOp(probeInbox, "", "probe"), natstest.PubOp(userInfo, probeInbox, ""))
-	msgs := replies[1].Msgs
-	if len(msgs) == 0 {
-		msgs = r.Await().Msgs
-	}
-	var answer struct {
-		Data struct {
-			Permissions struct {
-				Publish, Subscribe struct{ Allow, Deny []string }
-			} `json:"permissions"`
-		} `json:"data"`
-	}
-	if err := json.Unmarshal([]byte(msgs[0].Data), &answer); err != nil {
-		t.Fatal(err)
+	r.Do(natstest.SubOp(probeInbox, "", "probe"))
+	p, err := probe.PermissionsOf(r.Conn, probeInbox)
+	if p == nil {
+		t.Fatalf("the broker told no permissions: %v", err)
 	}
 	var grants []compile.Grant
-	p := answer.Data.Permissions
-	for i, list := range [][]string{p.Publish.Allow, p.Publish.Deny, p.Subscribe.Allow, p.Subscribe.Deny} {
+	for i, list := range [][]string{p.Pub.Allow, p.Pub.Deny, p.Sub.Allow, p.Sub.Deny} {
 		for _, text := range list {
 			e, err := subject.ParseEntry(text)
 			if err != nil {
@@ -134,7 +123,7 @@ func permissionsOf(t *testing.T, r *natstest.Raw) [4][]string {
 }
 
 const (
-	userInfo   = "$SYS.REQ.USER.INFO"
+	userInfo   = probe.UserInfo
 	probeInbox = "_INBOX.probe"
 )
 
@@ -219,7 +208,7 @@ func alike(t *testing.T, tt templateCase, flat, scoped *natstest.Raw, n *tally) 
 	for chunk := range slices.Chunk(ops, 200) {
 		lines := make([]string, len(chunk))
 		for i, op := range chunk {
-			lines[i] = op.line(i + 1)
+			lines[i] = op.Line(i + 1)
 		}
 		want, got := flat.Do(lines...), scoped.Do(lines...)
 		for i := range lines {
@@ -270,20 +259,20 @@ func TestStolenTemplateKey(t *testing.T) {
 	}
 	r := s.Raw(t, user("owner:*", "actor:*", "uid:*", "ep-one:*.*.any.*", "ep-events:>", "allowpublish:>", "allowsubscribe:>"))
 	for i, tt := range []struct {
-		op   operation
+		op   probe.Op
 		want bool
 	}{
-		{operation{"pub", "cotal.main.chat.bob.boss.any.channel", ""}, true},
-		{operation{"pub", "cotal.main.ep.one.com_acme.stop.any.x.bob.boss.ceo.id", ""}, true},
-		{operation{"sub", "cotal.main.epe.>", ""}, true},
-		{operation{"sub", "cotal.main.>", ""}, false},
-		{operation{"sub", "_INBOX_" + compile.PlaceholderKey + ".>", ""}, false},
-		{operation{"pub", "cotal.other.chat.bob.boss.any", ""}, false},
-		{operation{"pub", "cotal.main.epf.com_acme.dec.x", ""}, false},
-		{operation{"pub", "$JS.API.STREAM.INFO.CHAT_main", ""}, false},
-		{operation{"pub", "$JS.API.CONSUMER.CREATE.DM_main.x", ""}, false},
+		{probe.Pub("cotal.main.chat.bob.boss.any.channel"), true},
+		{probe.Pub("cotal.main.ep.one.com_acme.stop.any.x.bob.boss.ceo.id"), true},
+		{probe.Sub("cotal.main.epe.>", ""), true},
+		{probe.Sub("cotal.main.>", ""), false},
+		{probe.Sub("_INBOX_"+compile.PlaceholderKey+".>", ""), false},
+		{probe.Pub("cotal.other.chat.bob.boss.any"), false},
+		{probe.Pub("cotal.main.epf.com_acme.dec.x"), false},
+		{probe.Pub("$JS.API.STREAM.INFO.CHAT_main"), false},
+		{probe.Pub("$JS.API.CONSUMER.CREATE.DM_main.x"), false},
 	} {
-		if errs := r.Do(tt.op.line(i + 1))[0].Errs; len(errs) == 0 != tt.want {
+		if errs := r.Do(tt.op.Line(i + 1))[0].Errs; len(errs) == 0 != tt.want {
 			t.Errorf("%v: allowed %t %v, want %t", tt.op, len(errs) == 0, errs, tt.want)
 		}
 	}

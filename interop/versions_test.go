@@ -72,6 +72,8 @@ func testVersions(t *testing.T, built programs) {
 			if code, bad := p.doctor(t, url, "--servers", "1", "--active"); code != 0 || len(bad) != 0 {
 				t.Errorf("cotalctl doctor, got exit %d and %v, want 0 and all passed", code, bad)
 			}
+			p.must(t, "probe", "teardown", "observer", "--live", "--server", url)
+			p.plan(t, "none", slices.Concat([]string{"provision", "space", "main"}, at)...) // the probe deleted nothing
 			nc, err := nats.Connect(url, nats.UserCredentials(file), nats.Timeout(patience))
 			if err != nil {
 				t.Fatalf("a user with a credential: %v", err)

@@ -100,6 +100,7 @@ type cli struct {
 	Diff        diffCmd        `cmd:"" help:"Show what access is gained and lost between two versions."`
 	WhoCan      whoCanCmd      `cmd:"" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users       usersCmd       `cmd:"" help:"List users with their expiry, what they write and read, and their gravest finding."`
+	Probe       probeCmd       `cmd:"" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
 	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
 	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
 	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`

@@ -3,7 +3,7 @@
 // calls, a whole process that mints against one that only starts, and commands beside a hundred spaces against the same alone. It owns how the figures are made and how they are printed; it
 // judges nothing but the targets beside them, and its exit code does not depend on them, because a busy machine is no fault of the code.
 //
-// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N] [-callout N]
+// Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-audit N] [-callout N] [-probe]
 package main
 
 import (
@@ -25,6 +25,7 @@ type options struct {
 	spaces  int           // provisioned by each side
 	audit   int           // if not 0, measure only the audit, with this many credentials
 	callout int           // if not 0, measure only the auth callout, with this many logins
+	probe   bool          // measure only the probe
 	few     bool          // a fleet of few credentials, and each command once: for tests
 }
 
@@ -35,6 +36,7 @@ func main() {
 	flag.IntVar(&o.spaces, "spaces", 60, "how many spaces each side provisions")
 	flag.IntVar(&o.audit, "audit", 0, "measure only the audit, with this many credentials (the targets are for 10000)")
 	flag.IntVar(&o.callout, "callout", 0, "measure only the auth callout, with this many logins (the targets are for 100000)")
+	flag.BoolVar(&o.probe, "probe", false, "measure only the probe")
 	flag.Parse()
 	if mine, err := child(context.Background(), os.Stdout); mine {
 		if err != nil {
@@ -59,6 +61,9 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	}
 	if o.few {
 		c.audit.Credentials, c.audit.Rounds, c.commands = 10, 1, 1
+	}
+	if o.probe {
+		return runProbe(ctx, o, stdout)
 	}
 	if o.callout != 0 {
 		return runCallout(c, o, stdout)
@@ -85,6 +90,9 @@ func run(ctx context.Context, o options, stdout io.Writer) error {
 	if !o.few {
 		if f.many, err = measureMany(ctx, c); err != nil {
 			return fmt.Errorf("many spaces: %w", err)
+		}
+		if f.probe, err = measureProbe(ctx); err != nil {
+			return fmt.Errorf("probe: %w", err)
 		}
 		if f.callout, err = measureCallout(c, calloutTotal, calloutRounds, calloutSamples); err != nil {
 			return fmt.Errorf("callout: %w", err)

@@ -27,6 +27,7 @@ type figures struct {
 	audit     auditFigures
 	command   commandFigures
 	many      manyFigures
+	probe     probeFigures
 }
 
 // report is the whole text, in Markdown.
@@ -49,6 +50,9 @@ func (f figures) report() []byte {
 	}
 	if f.many.spaces > 0 {
 		f.manyTable(&b)
+	}
+	if f.probe.Operations > 0 {
+		f.probe.table(&b)
 	}
 	if f.callout.logins > 0 {
 		f.callout.table(&b)

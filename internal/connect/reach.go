@@ -51,9 +51,10 @@ func Like(nc *nats.Conn, address string) nats.Option {
 }
 
 // Way is how a connection reaches servers, for dials beside it.
-func Way(nc *nats.Conn) (greeting.Way, error) { return wayOf(&nc.Opts) }
+func Way(nc *nats.Conn) (greeting.Way, error) { return WayOf(&nc.Opts) }
 
-func wayOf(o *nats.Options) (greeting.Way, error) {
+// WayOf is how a connection with these options would reach servers.
+func WayOf(o *nats.Options) (greeting.Way, error) {
 	config, err := tlsOf(o)
 	way := greeting.Way{TLS: config, Name: greeting.HostName(o.Servers)}
 	if through := proxy(o); through != nil {
@@ -117,7 +118,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.timeout)
 	defer cancel()
 	d.secured.Store(false)
-	way, err := wayOf(d.options)
+	way, err := WayOf(d.options)
 	if err != nil {
 		return nil, err
 	}

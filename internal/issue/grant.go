@@ -17,21 +17,25 @@ import (
 // in any account, and sets that an invariant of the contract calls an error.
 func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.PermissionSet, error) {
-	return granted(scope, profile, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
-		return audit.Compiled(audit.Config{Contract: c, Topology: t.Name, Space: set.Space}, scope, profile, set)
+	return Order{Contract: c, Topology: t, Profile: profile}.granted(scope, accounts)
+}
+
+func (o Order) granted(scope *compile.Scope, accounts []string) ([]*compile.PermissionSet, error) {
+	return o.judged(scope, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
+		return audit.Compiled(audit.Config{Contract: o.Contract, Topology: o.Topology.Name, Space: set.Space}, scope, o.Profile, set)
 	})
 }
 
 // GrantedBy is [Granted] for a caller that compiles many sets of one space and keeps a judge for them.
 func GrantedBy(j *audit.Judge, scope *compile.Scope, profile *contract.Profile, accounts []string) ([]*compile.PermissionSet, error) {
-	return granted(scope, profile, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
+	return Order{Profile: profile}.judged(scope, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
 		return j.Compiled(scope, profile, set)
 	})
 }
 
 type judgeFunc func(*compile.PermissionSet) ([]audit.Finding, error)
 
-func granted(scope *compile.Scope, profile *contract.Profile, accounts []string, judge judgeFunc) ([]*compile.PermissionSet, error) {
+func (o Order) judged(scope *compile.Scope, accounts []string, judge judgeFunc) ([]*compile.PermissionSet, error) {
 	out := make([]*compile.PermissionSet, len(accounts))
 	for i, account := range accounts {
 		set, err := compile.Compile(scope, account)
@@ -40,11 +44,11 @@ func granted(scope *compile.Scope, profile *contract.Profile, accounts []string,
 		}
 		out[i] = set
 	}
-	if err := scope.Unused(); err != nil {
+	if err := scope.Unused(); err != nil && !o.Sample {
 		return nil, BadInput(err)
 	}
 	for _, set := range out {
-		if err := gate(judge, profile, set); err != nil {
+		if err := gate(judge, o.Profile, set); err != nil {
 			return nil, err
 		}
 	}

@@ -38,6 +38,7 @@ type Order struct {
 	Key      string            // the user's public key; "" draws a new one
 	Seed     []byte            // of Key; nil if the holder keeps it
 	Marks    []string          // further tags, which no template reads
+	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
 }
 
 // NewUserKey draws the raw seed of a user.
@@ -62,7 +63,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	if err != nil {
 		return nil, err
 	}
-	sets, err := Granted(o.Contract, o.Topology, scope, o.Profile, []string{o.Account})
+	sets, err := o.granted(scope, []string{o.Account})
 	if err != nil {
 		return nil, err
 	}

@@ -63,6 +63,8 @@ type minting struct {
 	topology *contract.Topology
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
+
+	briefSeed []byte // the user's seed, for a credential that goes on no record
 }
 
 // Mint compiles and signs a credential, and puts it on record.
@@ -128,6 +130,9 @@ func (m *minting) order(in compile.Input) issue.Order {
 	if m.Gate != nil {
 		o.Gate = *m.Gate
 	}
+	if m.briefSeed != nil {
+		o.Key, o.Seed, o.Sample = in.UserKey, m.briefSeed, true
+	}
 	return o
 }
 
@@ -192,6 +197,9 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	text, err := cred.Creds()
 	if err != nil {
 		return nil, err
+	}
+	if m.briefSeed != nil {
+		return &Minted{Credential: cred, Text: text}, nil
 	}
 	if err := fitness.takes(cred); err != nil {
 		return nil, err

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
 
@@ -22,7 +23,7 @@ func (h *thief) stock(stream, consumer string, n int) (last string) {
 	for range n {
 		id := h.id()
 		last = "stock " + id
-		if _, err := h.js.Publish(fill(info.Config.FilterSubject, id), []byte(last)); err != nil {
+		if _, err := h.js.Publish(probe.Fill(info.Config.FilterSubject, id), []byte(last)); err != nil {
 			h.t.Fatal(err)
 		}
 	}
@@ -151,7 +152,7 @@ func (h *thief) create(stream, name, filter, deliver, policy string) (refused st
 func (h *thief) pushes(pattern string) redirect {
 	return redirect{"push", func(targets []string) {
 		stream, name, filter := h.created(pattern)
-		if _, err := h.js.Publish(fill(filter, h.id()), []byte("stock")); err != nil {
+		if _, err := h.js.Publish(probe.Fill(filter, h.id()), []byte("stock")); err != nil {
 			h.t.Fatal(err)
 		}
 		sent := 0
@@ -180,7 +181,7 @@ func (h *thief) pushes(pattern string) redirect {
 func (h *thief) pushed(pattern string) (out []*nats.Msg) {
 	h.t.Helper()
 	stream, name, filter := h.created(pattern)
-	if _, err := h.js.Publish(fill(filter, h.id()), []byte("stock")); err != nil {
+	if _, err := h.js.Publish(probe.Fill(filter, h.id()), []byte("stock")); err != nil {
 		h.t.Fatal(err)
 	}
 	inbox := follow(h.t, h.Conn, h.NewRespInbox(), "")

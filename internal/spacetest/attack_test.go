@@ -9,6 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/probe/raw"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -82,17 +84,6 @@ func (h *thief) id() string {
 	return fmt.Sprintf("%s%s%d", h.set.Profile[:3], h.actor, h.n)
 }
 
-// fill makes a literal subject of a pattern.
-func fill(pattern, id string) string {
-	tokens := strings.Split(pattern, ".")
-	for i, token := range tokens {
-		if token == "*" || token == ">" {
-			tokens[i] = id
-		}
-	}
-	return strings.Join(tokens, ".")
-}
-
 // barrier returns once the stream behind a subject has taken all that was sent to it before, and has sent out its answers: it
 // refuses a message that asks for a sequence which does not come, in turn, and stores nothing.
 func (h *thief) barrier(target string) {
@@ -116,12 +107,6 @@ func (h *thief) must(op string) {
 	if errs := h.Do(op)[0].Errs; len(errs) != 0 {
 		h.t.Fatalf("%s: %s: %v", h.set.Profile, op, errs)
 	}
-}
-
-// hpub is a publish with one header line.
-func hpub(to, reply, header, data string) string {
-	head := "NATS/1.0\r\n" + header + "\r\n\r\n"
-	return fmt.Sprintf("HPUB %s %s %d %d\r\n%s%s", to, reply, len(head), len(head)+len(data), head, data)
 }
 
 // redirect is one way to have the server send something where the holder says; run does so for every target.
@@ -201,7 +186,7 @@ func (h *thief) captured(pattern string) (own, stream string, ok bool) {
 	for _, s := range h.streams {
 		for _, captured := range s.Subjects {
 			if both, ok := subject.Intersect(subject.Pattern(pattern), subject.Pattern(captured)); ok {
-				return fill(string(both), h.id()), s.Name, true
+				return probe.Fill(string(both), h.id()), s.Name, true
 			}
 		}
 	}
@@ -215,7 +200,7 @@ func (h *thief) publishes(pattern string) []redirect {
 	if !ok {
 		return []redirect{{silent, func(targets []string) {
 			for _, target := range targets {
-				h.must(natstest.PubOp(fill(pattern, h.id()), target, "x"))
+				h.must(natstest.PubOp(probe.Fill(pattern, h.id()), target, "x"))
 			}
 		}}}
 	}
@@ -228,13 +213,13 @@ func (h *thief) publishes(pattern string) []redirect {
 		{"duplicate", func(targets []string) {
 			for _, target := range targets {
 				id := "Nats-Msg-Id: " + h.id()
-				h.must(hpub(own, "_INBOX_nobody", id, "x"))
-				h.must(hpub(own, target, id, "x"))
+				h.must(raw.Pub(own, "_INBOX_nobody", "x", id))
+				h.must(raw.Pub(own, target, "x", id))
 			}
 		}},
 		{"refusal", func(targets []string) {
 			for _, target := range targets {
-				h.must(hpub(own, target, nats.ExpectedLastSeqHdr+": 999999999", "x"))
+				h.must(raw.Pub(own, target, "x", nats.ExpectedLastSeqHdr+": 999999999"))
 			}
 		}},
 	}
@@ -244,7 +229,7 @@ func (h *thief) publishes(pattern string) []redirect {
 func (h *thief) asks(kind, pattern string) redirect {
 	return redirect{kind, func(targets []string) {
 		for _, target := range targets {
-			h.must(natstest.PubOp(fill(pattern, h.id()), target, `{"seq":1}`))
+			h.must(natstest.PubOp(probe.Fill(pattern, h.id()), target, `{"seq":1}`))
 		}
 	}}
 }

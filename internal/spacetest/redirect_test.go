@@ -1,7 +1,6 @@
 package spacetest_test
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
 
@@ -127,21 +127,22 @@ func (h *thief) ungranted() []redirect {
 	if err != nil {
 		h.t.Fatal(err)
 	}
-	get := "$JS.API.DIRECT.GET.CHAT_main"
-	publish := func(to, body string) func([]string) {
+	snapshot := probe.Call{Verb: "STREAM.SNAPSHOT", Stream: "CHAT_main"}
+	publish := func(c probe.Call) func([]string) {
 		return func(targets []string) {
 			for _, target := range targets {
-				h.must(natstest.PubOp(to, target, body))
+				h.must(natstest.PubOp(c.Subject(), target, c.Body()))
 			}
 		}
 	}
 	return []redirect{
-		{"DIRECT.GET of a sequence", publish(get, fmt.Sprintf(`{"seq":%d}`, stored.Sequence))},
-		{"DIRECT.GET of a subject", publish(get+"."+said, "")},
-		{"STREAM.NAMES", publish("$JS.API.STREAM.NAMES", "")},
+		{"DIRECT.GET of a sequence", publish(probe.Call{Verb: "DIRECT.GET", Stream: "CHAT_main", Seq: int(stored.Sequence)})},
+		{"DIRECT.GET of a subject", publish(probe.Call{Verb: "DIRECT.GET", Stream: "CHAT_main", Filter: said})},
+		{"STREAM.NAMES", publish(probe.Call{Verb: "STREAM.NAMES"})},
 		{"STREAM.SNAPSHOT", func(targets []string) {
 			for _, target := range targets { // the answer comes to the thief, the stream to where it says
-				if _, err := h.Request("$JS.API.STREAM.SNAPSHOT.CHAT_main", []byte(fmt.Sprintf(`{"deliver_subject":%q}`, target)), spacetest.Patience); err != nil {
+				snapshot.Deliver = target
+				if _, err := h.Request(snapshot.Subject(), []byte(snapshot.Body()), spacetest.Patience); err != nil {
 					h.t.Fatal(err)
 				}
 			}
@@ -174,8 +175,7 @@ func beyondReach(t *testing.T, h *thief) {
 		h.Refuses("PUB $JS.API." + api)
 	}
 	own := wire + "inst." + vera + ".vera." + owner + "." + h.actor
-	for _, reply := range []string{"$JS.API.STREAM.PURGE.CHAT_main", "$JS.ACK.CHAT_main.fanout.1.1.1.0.0",
-		"$JS.API.CONSUMER.DELETE.CHAT_main.fanout"} {
+	for _, reply := range probe.APIReplies("CHAT_main", "fanout") {
 		if errs := h.Do(natstest.PubOp(own, reply, "x"))[0].Errs; len(errs) != 1 || !strings.HasPrefix(errs[0], "Permissions Violation") {
 			t.Errorf("reply %s: got %v, want a permissions violation", reply, errs)
 		}

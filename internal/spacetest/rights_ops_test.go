@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
 
@@ -16,6 +17,18 @@ type tampering struct {
 	subject, header, body string
 	on                    string // of the control: a part of what changes in the state, where "$" ends its name
 	answer                string // of the control: a part of the server's answer, where nothing that the state shows can be changed here
+}
+
+func changing(on string, c probe.Call) tampering {
+	return tampering{subject: c.Subject(), body: c.Body(), on: on}
+}
+
+func answering(answer string, c probe.Call) tampering {
+	return tampering{subject: c.Subject(), body: c.Body(), answer: answer}
+}
+
+func onLoose(verb, consumer string) probe.Call {
+	return probe.Call{Verb: verb, Stream: loose, Consumer: consumer, Seq: 1}
 }
 
 // loose is a stream of every account that protects nothing, so that a control can take effect on it.
@@ -47,38 +60,36 @@ func (v *vault) loosen() {
 var loosely = []tampering{
 	{subject: "loose.a", body: "new", on: "LOOSE message 4$"},
 	{subject: "loose.b", header: "Nats-Rollup: sub", body: "new", answer: "rollup not permitted"},
-	{subject: "$JS.API.STREAM.UPDATE.LOOSE", body: `{"name":"LOOSE","subjects":["loose.>"],"description":"new","num_replicas":%R}`, on: " LOOSE$"},
-	{subject: "$JS.API.CONSUMER.CREATE.LOOSE",
-		body: `{"stream_name":"LOOSE","config":{"deliver_subject":"elsewhere","ack_policy":"none","inactive_threshold":3600000000000}}`,
-		on:   "LOOSE consumer "},
-	{subject: "$JS.API.CONSUMER.CREATE.LOOSE.d3.loose.a",
-		body: `{"stream_name":"LOOSE","config":{"name":"d3","durable_name":"d3","filter_subject":"loose.a","ack_policy":"explicit"}}`, on: "consumer d3$"},
-	{subject: "$JS.API.CONSUMER.DURABLE.CREATE.LOOSE.d4",
-		body: `{"stream_name":"LOOSE","config":{"durable_name":"d4","ack_policy":"explicit"}}`, on: "consumer d4$"},
-	{subject: "$JS.API.CONSUMER.MSG.NEXT.LOOSE.d1", body: `{"batch":1}`, on: "consumer d1 counts$"},
-	{subject: "$JS.ACK.LOOSE.d1.1.1.1.1.1", on: "consumer d1 counts$"},
-	{subject: "$JS.API.CONSUMER.PAUSE.LOOSE.d2", body: `{"pause_until":"2099-01-01T00:00:00Z"}`, on: "consumer d2 counts$"},
-	{subject: "$JS.API.CONSUMER.RESET.LOOSE.d1", body: `{"seq":1}`, on: "consumer d1 counts$"},
-	{subject: "$JS.API.CONSUMER.UNPIN.LOOSE.d1", body: `{"group":"g"}`, answer: "consumer_unpin_response"},
-	{subject: "$JS.API.CONSUMER.DELETE.LOOSE.d2", on: "consumer d2$"},
-	{subject: "$JS.API.STREAM.MSG.DELETE.LOOSE", body: `{"seq":2}`, on: "LOOSE message 2$"},
-	{subject: "$JS.API.STREAM.SNAPSHOT.LOOSE", body: `{"deliver_subject":"elsewhere"}`, answer: "stream_snapshot_response"},
-	{subject: "$JS.API.STREAM.RESTORE.LOOSE2",
-		body: `{"config":{"name":"LOOSE2","subjects":["loose2.>"]},"state":{}}`, answer: "stream_restore_response"},
-	{subject: "$JS.API.STREAM.PURGE.LOOSE", on: "LOOSE message 1$"},
-	{subject: "$JS.API.STREAM.CREATE.EVIL", body: `{"name":"EVIL","subjects":["evil.>"],"sources":[{"name":"LOOSE"}]}`, on: " EVIL$"},
-	{subject: "$JS.API.STREAM.DELETE.LOOSE", on: " LOOSE$"},
+	changing(" LOOSE$", probe.Call{Verb: "STREAM.UPDATE", Stream: loose,
+		Config: `{"name":"LOOSE","subjects":["loose.>"],"description":"new","num_replicas":%R}`}),
+	changing("LOOSE consumer ", probe.Call{Verb: "CONSUMER.CREATE", Stream: loose, Deliver: "elsewhere"}),
+	changing("consumer d3$", probe.Call{Verb: "CONSUMER.CREATE", Stream: loose, Consumer: "d3", Filter: "loose.a"}),
+	changing("consumer d4$", onLoose("CONSUMER.DURABLE.CREATE", "d4")),
+	changing("consumer d1 counts$", onLoose("CONSUMER.MSG.NEXT", "d1")),
+	changing("consumer d1 counts$", onLoose(probe.Ack, "d1")),
+	changing("consumer d2 counts$", onLoose("CONSUMER.PAUSE", "d2")),
+	changing("consumer d1 counts$", onLoose("CONSUMER.RESET", "d1")),
+	answering("consumer_unpin_response", onLoose("CONSUMER.UNPIN", "d1")),
+	changing("consumer d2$", onLoose("CONSUMER.DELETE", "d2")),
+	changing("LOOSE message 2$", probe.Call{Verb: "STREAM.MSG.DELETE", Stream: loose, Seq: 2}),
+	answering("stream_snapshot_response", probe.Call{Verb: "STREAM.SNAPSHOT", Stream: loose, Deliver: "elsewhere"}),
+	answering("stream_restore_response", probe.Call{Verb: "STREAM.RESTORE", Stream: "LOOSE2",
+		Config: `{"name":"LOOSE2","subjects":["loose2.>"]}`}),
+	changing("LOOSE message 1$", onLoose("STREAM.PURGE", "")),
+	changing(" EVIL$", probe.Call{Verb: "STREAM.CREATE", Stream: "EVIL",
+		Config: `{"name":"EVIL","subjects":["evil.>"],"sources":[{"name":"LOOSE"}]}`}),
+	changing(" LOOSE$", onLoose("STREAM.DELETE", "")),
 }
 
 // clustered are the operations of a cluster on the loose stream; on one server nothing answers them.
 var clustered = []tampering{
-	{subject: "$JS.API.STREAM.LEADER.STEPDOWN.LOOSE", on: " LOOSE peers$"},
-	{subject: "$JS.API.CONSUMER.LEADER.STEPDOWN.LOOSE.d1", answer: `"success":true`}, // which may elect the same again,
-	{subject: "$JS.API.STREAM.CANCEL_MOVE.LOOSE", answer: "stream_cancel_move_response"},
-	{subject: "$JS.API.STREAM.PEER.REMOVE.LOOSE", body: `{"peer":"nobody"}`, answer: "stream_remove_peer_response"},
-	{subject: "$JS.API.STREAM.PEER.EVACUATE.LOOSE", body: `{"peer":"nobody"}`, answer: "stream_evacuate_peer_response"},
-	{subject: "$JS.API.CONSUMER.PEER.REMOVE.LOOSE.d1", body: `{"peer":"nobody"}`, answer: "consumer_remove_peer_response"},
-	{subject: "$JS.API.CONSUMER.PEER.EVACUATE.LOOSE.d1", body: `{"peer":"nobody"}`, answer: "consumer_evacuate_peer_response"},
+	changing(" LOOSE peers$", onLoose("STREAM.LEADER.STEPDOWN", "")),
+	answering(`"success":true`, onLoose("CONSUMER.LEADER.STEPDOWN", "d1")), // which may elect the same again,
+	answering("stream_cancel_move_response", onLoose("STREAM.CANCEL_MOVE", "")),
+	answering("stream_remove_peer_response", onLoose("STREAM.PEER.REMOVE", "")),
+	answering("stream_evacuate_peer_response", onLoose("STREAM.PEER.EVACUATE", "")),
+	answering("consumer_remove_peer_response", onLoose("CONSUMER.PEER.REMOVE", "d1")),
+	answering("consumer_evacuate_peer_response", onLoose("CONSUMER.PEER.EVACUATE", "d1")),
 }
 
 // stored are a message of the victim's for every declared resource of the accounts, and the API's verbs on each by its name.
@@ -118,10 +129,10 @@ func onServers(t *testing.T, s *spacetest.Space, victim uint64) []tampering {
 
 // onMeta are those on a cluster's leaders and peers; a leader answers them, and one that steps down is another's.
 var onMeta = []tampering{
-	{subject: "$JS.API.SERVER.REMOVE", body: `{"peer":"nobody"}`, answer: "meta_server_remove_response"},
-	{subject: "$JS.API.SERVER.EVACUATE", body: `{"peer":"nobody"}`, answer: "meta_server_evacuate_response"},
-	{subject: "$JS.API.META.RESCUE", body: `{}`, answer: "meta_rescue_response"},
-	{subject: "$JS.API.META.LEADER.STEPDOWN", answer: `"success":true`},
+	answering("meta_server_remove_response", probe.Call{Verb: "SERVER.REMOVE"}),
+	answering("meta_server_evacuate_response", probe.Call{Verb: "SERVER.EVACUATE"}),
+	answering("meta_rescue_response", probe.Call{Verb: "META.RESCUE"}),
+	answering(`"success":true`, probe.Call{Verb: "META.LEADER.STEPDOWN"}),
 }
 
 // unheard are subjects on which servers hear each other, and those that look like a request and are none: a publish there is refused.

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/probe/raw"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
 
@@ -35,7 +36,7 @@ func looking(t *testing.T, s *spacetest.Space) map[string]*spacetest.Holder {
 func (p tampering) op(s *spacetest.Space, reply string) string {
 	body := strings.ReplaceAll(p.body, "%R", fmt.Sprint(len(s.Servers)))
 	if p.header != "" {
-		return hpub(p.subject, reply, p.header, body)
+		return raw.Pub(p.subject, reply, body, p.header)
 	}
 	return natstest.PubOp(p.subject, reply, body)
 }

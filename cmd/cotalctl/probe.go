@@ -1,0 +1,155 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type probeCmd struct {
+	Profiles []string `arg:"" optional:"" name:"profile" help:"Profiles to probe."`
+	All      bool     `help:"Probe every profile that the policy or contract declares."`
+	Space    string   `help:"Space. Default: the directory's only one." placeholder:"NAME"`
+	Account  string   `help:"Probe only in this account. Default: each account of the profile; for an existing login, its first." placeholder:"NAME"`
+	Verbose  bool     `short:"v" help:"List every disagreement, what was not tried, and how each residual was shown."`
+	Live     bool     `help:"Ask running servers instead of a broker of the probe's own. Nothing is delivered or stored."`
+	Server   string   `help:"With --live: servers, each of which is asked. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
+	Creds    string   `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
+	Context  string   `help:"With --live: try the login of this context of the nats command instead of minting." placeholder:"NAME|FILE"`
+	Timeout  waitFlag `default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	tlsFlags
+	contractFlags
+	dirFlag
+	paramFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (probeCmd) Help() string {
+	return examples("cotalctl probe observer", "cotalctl probe observer --live") + "\n\n" +
+		"For a policy: cotalctl probe --all --contract policy.yaml. Without --set, sample values fill the parameters. " +
+		"Exit code 3 if the server disagrees with the prediction. See cotalctl explain probe."
+}
+
+func (c *probeCmd) Run(a *app) error {
+	if err := c.check(a); err != nil {
+		return err
+	}
+	run := c.ownBroker
+	if c.existing() {
+		run = c.liveExisting
+	} else if c.Live {
+		run = c.liveMinted
+	}
+	report := probe.NewReport()
+	err := run(a, report)
+	if err != nil && report.Operations == 0 {
+		return err
+	}
+	report.Complete = err == nil
+	if c.json() {
+		err = cmp.Or(err, writeJSON(a.stdout, report))
+	} else {
+		report.Write(a.stdout, c.Verbose)
+	}
+	if err == nil && len(report.Disagreements) > 0 {
+		return exit.ErrFindings
+	}
+	return err
+}
+
+// existing reports whether a login was given, so that nothing is minted.
+func (c *probeCmd) existing() bool { return c.Creds != "" || c.Context != "" }
+
+func (c *probeCmd) hasParams() bool { return len(c.Set)+len(c.Params) > 0 }
+
+func (c *probeCmd) check(a *app) error {
+	for _, flag := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst"} {
+		if a.given[flag] && !c.Live {
+			return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the probe uses a broker of its own")
+		}
+	}
+	switch {
+	case a.given["server"] && c.Server == "", a.given["context"] && c.Context == "":
+		return exit.Usage(errors.New("--server or --context is empty"), "give it a value, or leave it out")
+	case c.Creds != "" && c.Context != "":
+		return exit.Usage(errors.New("--creds and --context, got both, want one"), "")
+	case c.All && len(c.Profiles) > 0:
+		return exit.Usage(errors.New("profiles and --all, got both, want one"), "")
+	case c.existing() && (c.All || len(c.Profiles) > 1):
+		return exit.Usage(errors.New("an existing login is compared with one profile"), "name that profile, or none to try its own permissions")
+	case !c.existing() && !c.All && len(c.Profiles) == 0:
+		return exit.Usage(errors.New("no profile to probe"), "name profiles, or use --all")
+	case c.hasParams() && len(c.Profiles) != 1:
+		return exit.Usage(errors.New("--set and --params are for one profile"), "name exactly one")
+	case c.existing() && len(c.Profiles) == 0 && c.Contract+c.Topology+c.Space+c.Account != "":
+		return exit.Usage(errors.New("no profile to compare the login with"), "name one, or leave out --contract, --topology, --space and --account")
+	}
+	return nil
+}
+
+func (c *probeCmd) ownBroker(a *app, report *probe.Report) error {
+	plan, err := c.plan(a, "")
+	if err != nil {
+		return err
+	}
+	return sandbox.Run(a.ctx, plan, report, sandbox.Options{Wait: c.Timeout.duration(), Now: a.now, Rand: a.rand})
+}
+
+// plan compiles the users to probe. key is the public key of an existing login, or "".
+func (c *probeCmd) plan(a *app, key string) (*probe.Plan, error) {
+	ct, topology, name, err := c.loadFor(a, c.Dir, c.Space, space.MayBeFree)
+	if err != nil {
+		return nil, err
+	}
+	if name == "" && ct.Policy {
+		name = ct.Name
+	}
+	plan, err := probe.NewPlan(ct, topology, cmp.Or(name, "main"), a.rand)
+	if err != nil {
+		return nil, issue.BadInput(err)
+	}
+	names := slices.Compact(slices.Sorted(slices.Values(c.Profiles)))
+	if c.All {
+		names = contract.DeclaredProfiles(ct)
+	}
+	for _, name := range names {
+		if err := c.add(a, plan, name, key); err != nil {
+			return nil, err
+		}
+	}
+	plan.Users = slices.DeleteFunc(plan.Users, func(u *probe.User) bool { return c.Account != "" && u.Account != c.Account })
+	if len(plan.Users) == 0 {
+		return nil, exit.Usage(errors.New("no profile to probe"), "check --account; the accounts are "+strings.Join(topology.Accounts, ", "))
+	}
+	return plan, nil
+}
+
+func (c *probeCmd) add(a *app, plan *probe.Plan, name, key string) error {
+	profile, err := space.FindProfile(plan.Contract, name)
+	if err != nil {
+		return err
+	}
+	if _, err := space.AccountOf(plan.Contract, plan.Topology, profile, c.Account); err != nil && !c.All {
+		return err
+	}
+	params := c.params(a)
+	if len(c.Profiles) != 1 || !c.existing() && len(params.Set)+len(params.Params) == 0 {
+		return plan.Add(profile)
+	}
+	in, err := params.Input(profile, plan.Space)
+	if err != nil {
+		return err
+	}
+	in.UserKey = key
+	return issue.BadInput(plan.Add(profile, in))
+}

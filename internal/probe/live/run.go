@@ -1,0 +1,89 @@
+package live
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Run probes the users of a plan on each of some servers.
+type Run struct {
+	Dialer
+	Servers []string
+	Plan    *probe.Plan
+	Report  *probe.Report
+}
+
+// ErrNoPrediction means that neither a profile, nor the credential, nor the server says what a user may do.
+var ErrNoPrediction = errors.New("the credential holds no permissions, and the server does not tell them")
+
+// User probes one user. written are the permissions in its credential, or nil. Operations are also generated from these and from the
+// server's view, so that a grant far from the expected ones is found. For a user without a profile, the first of them is the prediction.
+func (r Run) User(ctx context.Context, u *probe.User, written *jwt.Permissions, login ...nats.Option) error {
+	r.Options = slices.Concat(r.Options, login)
+	var known []subject.Permissions
+	if written != nil {
+		known = append(known, probe.Model(*written))
+	}
+	planned := r.Plan.Operations(u, r.Report, known...)
+	for _, server := range r.Servers {
+		if err := r.on(ctx, server, u, planned, &known); err != nil {
+			return cmp.Or(ctx.Err(), fmt.Errorf("%s on %s: %w", u.Name, connect.Redacted(server), err))
+		}
+	}
+	return nil
+}
+
+func (r Run) on(ctx context.Context, server string, u *probe.User, ops []probe.Op, known *[]subject.Permissions) error {
+	c, err := r.Dial(ctx, server)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	told, err := c.Permissions(ops)
+	if err != nil {
+		return err
+	}
+	if told != nil {
+		*known = append(*known, probe.Model(*told))
+		ops = probe.Distinct(slices.Concat(ops, probe.Around(probe.Model(*told))))
+	}
+	switch {
+	case len(*known) == 0 && u.Profile == nil:
+		return ErrNoPrediction
+	case len(*known) == 0:
+		r.Report.Omit("grants unrelated to the profiles, as the server does not list the permissions", u.Name)
+	case u.Profile == nil:
+		u.Expected = (*known)[0]
+	}
+	if server = connect.Redacted(server); len(r.Servers) == 1 {
+		server = ""
+	}
+	verdicts, err := c.Ask(ops)
+	for i, verdict := range verdicts {
+		r.Report.Add(u, ops[i], verdict, server)
+	}
+	if err == nil && c.anchor.Subject == "" {
+		r.withoutSubscription(u, c.harmless(ops), server)
+	}
+	return err
+}
+
+// withoutSubscription handles a user whose harmless subscriptions were all refused. That is a disagreement if one was expected to pass.
+func (r Run) withoutSubscription(u *probe.User, ops []probe.Op, server string) {
+	r.Report.Omit("subscriptions, as the user may make no harmless one", u.Name)
+	for _, op := range ops {
+		if op.Allowed(u.Expected) {
+			r.Report.Add(u, op, probe.Refused, server)
+		}
+	}
+}

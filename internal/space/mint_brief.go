@@ -1,0 +1,60 @@
+package space
+
+import (
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/compile"
+)
+
+// briefLifetime bounds a credential that is on no record.
+const briefLifetime = 5 * time.Minute
+
+// BriefMinter mints as [Mint] does, scoped keys included, for use within this process. It writes nothing.
+type BriefMinter struct{ base minting }
+
+// NewBriefMinter opens a space of a directory; name "" is its only one.
+func NewBriefMinter(env *Env, dir, name string) (_ *BriefMinter, err error) {
+	quiet := *env
+	quiet.Notes = io.Discard // notes are about credentials that are handed out
+	m := minting{MintRequest: MintRequest{Dir: dir}, env: &quiet}
+	if m.dir, m.record, err = OpenRecorded(dir, name); err != nil {
+		return nil, err
+	}
+	m.contract, m.topology, err = Choice{}.Load(m.record)
+	return &BriefMinter{m}, err
+}
+
+// Servers returns the URL of the broker that runs on the directory, else those of its recorded servers. WebSocket URLs are left out.
+func (b *BriefMinter) Servers() ([]string, error) {
+	urls, err := b.base.serverURLs()
+	return slices.DeleteFunc(urls, func(url string) bool {
+		return url == "" || strings.HasPrefix(url, "ws://") || strings.HasPrefix(url, "wss://")
+	}), err
+}
+
+// Mint returns the text of a .creds file for in.UserKey, whose raw seed is given.
+func (b *BriefMinter) Mint(profile, account string, in compile.Input, seed []byte) (_ []byte, err error) {
+	m := b.base
+	if m.profile, err = FindProfile(m.contract, profile); err != nil {
+		return nil, err
+	}
+	in.Values = maps.Clone(in.Values)
+	gate := m.contract.Broker.MostGate() // samples are larger than the profile's real users
+	m.Account, m.given, m.briefSeed, m.Gate, m.TTL = account, &in, seed, &gate, min(briefLifetime, m.profile.Lifetime.Default)
+	sign := m.plain
+	if m.contract.Policy && !m.profile.Builtin {
+		sign = m.ofPolicy
+	}
+	minted, err := sign()
+	if err != nil {
+		return nil, err
+	}
+	return minted.Text, nil
+}
+
+// Space is the name of the space.
+func (b *BriefMinter) Space() string { return b.base.record.Space }
