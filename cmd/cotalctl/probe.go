@@ -19,10 +19,10 @@ type probeCmd struct {
 	Profiles []string `arg:"" optional:"" name:"profile" help:"Profiles to probe."`
 	All      bool     `help:"Probe every profile that the policy or contract declares."`
 	Space    string   `help:"Space. Default: the directory's only one." placeholder:"NAME"`
-	Account  string   `help:"Probe only in this account. Default: each account of the profile; for an existing login, its first." placeholder:"NAME"`
+	Account  string   `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
 	Verbose  bool     `short:"v" help:"List every disagreement, what was not tried, and how each residual was shown."`
 	Live     bool     `help:"Ask running servers instead of a broker of the probe's own. Nothing is delivered or stored."`
-	Server   string   `help:"With --live: servers, each of which is asked. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
+	Server   string   `help:"With --live: the servers to ask. Default: the directory's or the context's." placeholder:"URL[,URL…]"`
 	Creds    string   `type:"path" help:"With --live: try this .creds file or nkey seed instead of minting." placeholder:"FILE"`
 	Context  string   `help:"With --live: try the login of this context of the nats command instead of minting." placeholder:"NAME|FILE"`
 	Timeout  waitFlag `default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
@@ -92,7 +92,8 @@ func (c *probeCmd) check(a *app) error {
 	case c.hasParams() && len(c.Profiles) != 1:
 		return exit.Usage(errors.New("--set and --params are for one profile"), "name exactly one")
 	case c.existing() && len(c.Profiles) == 0 && c.Contract+c.Topology+c.Space+c.Account != "":
-		return exit.Usage(errors.New("no profile to compare the login with"), "name one, or leave out --contract, --topology, --space and --account")
+		return exit.Usage(errors.New("no profile to compare the login with"),
+			"name one, or leave out --contract, --topology, --space and --account")
 	}
 	return nil
 }

@@ -45,7 +45,8 @@ func (c *probeCmd) liveRun(a *app, plan *probe.Plan, report *probe.Report, serve
 func (c *probeCmd) liveMinted(a *app, report *probe.Report) error {
 	minter, err := space.NewBriefMinter(a.env(), c.Dir, c.Space)
 	if errors.Is(err, trust.ErrNotMade) {
-		return exit.Failed(fmt.Errorf("there is no space directory %s to mint from", show.Path(c.Dir)), "try an existing credential with --creds FILE")
+		return exit.Failed(fmt.Errorf("there is no space directory %s to mint from", show.Path(c.Dir)),
+			"try an existing credential with --creds FILE")
 	} else if err != nil {
 		return err
 	}

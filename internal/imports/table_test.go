@@ -146,6 +146,13 @@ var table = map[string]rule{
 			module + "/internal/trust": "the keys of fixtures are public: they come from labels, never from a directory"},
 		mayNotName: map[string]string{"net": whyPureIO, "net/http": whyPureIO},
 	},
+	"internal/learn": {may: []string{"audit", "compile", "matrix", "internal/answer/calls", "internal/apply", "internal/contract",
+		"internal/describe", "internal/learn/edit", "internal/learn/record", "internal/subject"}, mayNotName: offline},
+	"internal/learn/edit":    {may: []string{yaml}},
+	"internal/learn/record":  {mayNotName: pureIO},
+	"internal/learn/program": {},
+	"internal/learn/relay":   {may: []string{"internal/connect", "internal/exit", "internal/greeting", "internal/learn/record", jwt, nkeys}},
+	"internal/learn/sandbox": {may: []string{"internal/contract", "internal/learn/record", "internal/shape", natsGo, natsServer}},
 	"internal/greeting": {never: map[string]string{yaml: whyLeaf, jwt: whyLeaf, natsServer: whyLeaf, natsGo: whyLeaf, opa: whyLeaf,
 		"os/exec": "a connection starts nothing"}},
 	"internal/trust": {
@@ -260,6 +267,14 @@ var table = map[string]rule{
 			"internal/login/setup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/learn/tracelog": {
+		may:        []string{"internal/describe", "internal/learn/record", "internal/subject"},
+		mayNotName: pureIO,
+	},
+	"internal/learn/unused": {
+		may: []string{"internal/answer", "internal/answer/calls", "internal/answer/site", "internal/describe", "internal/exit", "internal/show",
+			"internal/subject", "compile", natsGo},
+	},
 	"internal/login/setup": {
 		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},
 	},
@@ -344,6 +359,7 @@ var table = map[string]rule{
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
 	"internal/bench": {
 		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
+			"internal/learn/record", "internal/learn/relay", "internal/learn/sandbox",
 			"broker/callout", "internal/identity", "internal/identity/local", "internal/login", "internal/login/loader", "internal/login/loopback",
 			"internal/login/service", "golang.org/x/sync/errgroup",
 			"internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
@@ -393,7 +409,7 @@ var everywhere = []struct {
 	{natsServer, whyNoServer, []string{
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
-		"internal/login/loopback", "internal/login/service",
+		"internal/learn", "internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",

@@ -48,7 +48,8 @@ func (o Op) Line(id int) string {
 	return raw.Sub(o.Subject, o.Queue, strconv.Itoa(id))
 }
 
-// Allowed predicts whether a server admits the operation. Permissions do not apply to a reply subject, but the server refuses one below $JS.
+// Allowed predicts whether a server admits the operation. Permissions do not apply to a reply subject,
+// but the server refuses one below $JS.
 func (o Op) Allowed(may subject.Permissions) bool {
 	if o.Dir == subject.Pub {
 		return may.CanPublish(o.Subject).Allowed && !strings.HasPrefix(o.Reply, "$JS.")

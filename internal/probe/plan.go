@@ -124,8 +124,8 @@ func (p *Plan) Add(profile *contract.Profile, inputs ...compile.Input) error {
 	return nil
 }
 
-// Operations returns what to try with a user, each once: all around its own entries and around those of the other sets, and the subjects of
-// other users and streams, unless the report has these from another sample of the profile.
+// Operations returns what to try with a user, each once: all around its own entries and around those of the other sets, and the
+// subjects of other users and streams, unless the report has these from another sample of the profile.
 func (p *Plan) Operations(u *User, r *Report, others ...subject.Permissions) []Op {
 	ops := Around(u.Expected)
 	for _, may := range others {
@@ -147,7 +147,9 @@ func (p *Plan) Redirects(u *User) (ops []Op) {
 	var replies []string
 	stream := anyName
 	for _, bucket := range []bool{true, false} {
-		at := slices.IndexFunc(p.Stores, func(s *deputy.Store) bool { return s.Account == u.Account && s.Bucket == bucket && len(s.Captures) > 0 })
+		at := slices.IndexFunc(p.Stores, func(s *deputy.Store) bool {
+			return s.Account == u.Account && s.Bucket == bucket && len(s.Captures) > 0
+		})
 		if at >= 0 {
 			replies, stream = append(replies, p.Stores[at].Captures[0].Witness()), p.Stores[at].Stream
 		}
