@@ -177,5 +177,5 @@ func (f TLS) Way() (greeting.Way, error) {
 			return greeting.Way{}, err
 		}
 	}
-	return wayOf(&o)
+	return WayOf(&o)
 }
