@@ -1,6 +1,7 @@
 package spacetest_test
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -48,7 +49,7 @@ func (v *vault) stream(out state, account string, js nats.JetStreamContext, info
 		out[name+" peers"] = leader(info.Cluster)
 	}
 	for seq := max(1, info.State.FirstSeq); seq <= info.State.LastSeq; seq++ {
-		msg, err := js.GetMsg(info.Config.Name, seq)
+		msg, err := storedMessage(js, info.Config.Name, seq)
 		if errors.Is(err, nats.ErrMsgNotFound) {
 			continue
 		}
@@ -58,6 +59,16 @@ func (v *vault) stream(out state, account string, js nats.JetStreamContext, info
 		out[fmt.Sprintf("%s message %d", name, seq)] = fmt.Sprintf("%s %v %q", msg.Subject, msg.Header, msg.Data)
 	}
 	v.consumers(out, name, account, info.Config.Name)
+}
+
+// storedMessage asks again after a timeout: a stream that is changing its leader may drop the request.
+func storedMessage(js nats.JetStreamContext, stream string, seq uint64) (*nats.RawStreamMsg, error) {
+	for start := time.Now(); ; {
+		msg, err := js.GetMsg(stream, seq, nats.MaxWait(2*time.Second))
+		if !errors.Is(err, context.DeadlineExceeded) || time.Since(start) > spacetest.Patience {
+			return msg, err
+		}
+	}
 }
 
 // listed is the API's own list: the client's type does not know of a pause.
