@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -52,6 +53,9 @@ func (c *probeCmd) Run(a *app) error {
 	}
 	report := probe.NewReport()
 	err := run(a, report)
+	if errors.Is(err, context.Canceled) { // the usual hint says that a second run continues the first
+		err = exit.Failed(errors.New("interrupted"), "nothing was changed")
+	}
 	if err != nil && report.Operations == 0 {
 		return err
 	}
