@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
@@ -51,6 +52,12 @@ func (v *vault) loosen() {
 			if _, err := js.AddConsumer(loose, &nats.ConsumerConfig{Durable: durable, AckPolicy: nats.AckExplicitPolicy}); err != nil {
 				v.t.Fatal(err)
 			}
+			natstest.Await(v.t, func() string { // the consumer's leader may be a replica that lags
+				if info, err := js.ConsumerInfo(loose, durable); err != nil || info.NumPending != 3 {
+					return "three pending messages of " + durable
+				}
+				return ""
+			})
 		}
 	}
 }
