@@ -173,7 +173,9 @@ var table = map[string]rule{
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
-	"internal/deputy":       {may: []string{"compile", "internal/contract", "internal/subject"}, never: noEngine, mayNotName: pureIO},
+	"internal/deputy": {
+		may: []string{"compile", "internal/contract", "internal/describe", "internal/subject"}, never: noEngine, mayNotName: pureIO,
+	},
 	"internal/answer/pasted": {
 		may:   []string{"internal/answer", "internal/answer/calls", "internal/subject", yaml},
 		never: noEngine, mayNotName: offline,
@@ -205,6 +207,11 @@ var table = map[string]rule{
 	"internal/answer/site": {
 		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
 			"internal/inventory", "internal/source", "internal/subject"},
+		never: noEngine, mayNotName: offline,
+	},
+	"internal/report": {
+		may: []string{"audit", "internal/answer", "internal/answer/diff", "internal/answer/site", "internal/answer/who", "internal/checks",
+			"internal/contract", "internal/subject"},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/who": {
@@ -413,7 +420,11 @@ var everywhere = []struct {
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
+<<<<<<< HEAD
 		"internal/page", "internal/probe/sandbox", "internal/space", "internal/spacetest",
+=======
+		"internal/page", "internal/report", "internal/space", "internal/spacetest",
+>>>>>>> report
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
