@@ -394,7 +394,13 @@ var table = map[string]rule{
 		may:   []string{"internal/conformance", "internal/contract", "matrix"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA, "os/exec": "it reads the tree and writes one page"},
 	},
-	"internal/natstest": {may: []string{"internal/contract", "internal/trust", "internal/embedded", jwt, nkeys, natsGo, natsServer}, test: true},
+	"internal/probe/raw": {},
+	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
+		"internal/subject", jwt}},
+	"internal/probe/live": {may: []string{"internal/connect", "internal/probe", "internal/probe/raw", "internal/subject", jwt, natsGo}},
+	"internal/probe/sandbox": {may: []string{"compile", "internal/apply/jwtplan", "internal/contract", "internal/deputy", "internal/issue",
+		"internal/mint", "internal/probe", "internal/probe/raw", "internal/shape", "internal/subject", jwt, nkeys, natsServer}},
+	"internal/natstest": {may: []string{"internal/contract", "internal/probe/raw", "internal/trust", "internal/embedded", jwt, nkeys, natsGo, natsServer}, test: true},
 	"internal/spacetest": {may: []string{"compile", "internal/contract", "internal/mint", "internal/natstest", "internal/provision", jwt, nkeys, natsGo},
 		test: true},
 	"internal/imports": {test: true},
@@ -414,7 +420,11 @@ var everywhere = []struct {
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
+<<<<<<< HEAD
+		"internal/page", "internal/probe/sandbox", "internal/space", "internal/spacetest",
+=======
 		"internal/page", "internal/report", "internal/space", "internal/spacetest",
+>>>>>>> report
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
