@@ -18,7 +18,8 @@ profiles: {idle: {subscribe: idle}}
 
 // randomUsers writes users of a configuration. NAME in an entry is the user's own.
 func randomUsers(r *rand.Rand, prefix string, n int) string {
-	plain := strings.Fields("> * *.x a.> a.* a.x a.NAME.> b.x b.> b.y.z c.d c.NAME old.x new.* far.> get.* $KV.> $KV.k.NAME.> $KV.NAME.> _INBOX.>")
+	plain := strings.Fields(`> * *.x a.> a.* a.x a.NAME.> b.x b.> b.y.z c.d c.NAME old.x new.* far.> get.* $KV.> $KV.k.NAME.> $KV.NAME.>
+		_INBOX.>`)
 	api := strings.Fields(`$JS.> $JS.API.> $JS.hub.API.> $JS.hub.API.$KV.k.x $JS.ACK.> $JS.ACK.A.> $JS.API.STREAM.*.B $JS.API.STREAM.PURGE.*
 		$JS.API.STREAM.CREATE.U $JS.API.STREAM.MSG.GET.* $JS.API.STREAM.MSG.GET.M $JS.API.DIRECT.GET.KV_k.$KV.k.NAME.> $O.files.>
 		$JS.API.CONSUMER.CREATE.*.*.a.x $JS.API.CONSUMER.CREATE.A.> $JS.API.CONSUMER.MSG.NEXT.U.c $JS.API.CONSUMER.*.B.>`)

@@ -114,7 +114,8 @@ func labelOf(means who.Means, parts []who.Part, wide, excepted bool) string {
 			words = append(words, word)
 		}
 	}
-	own := parts != nil && means&who.Selected == 0 && !slices.ContainsFunc(parts, func(p who.Part) bool { return !strings.Contains(p[0], "{") })
+	shared := func(p who.Part) bool { return !strings.Contains(p[0], "{") }
+	own := parts != nil && means&who.Selected == 0 && !slices.ContainsFunc(parts, shared)
 	add(own, "own part")
 	add(!own && !wide && parts != nil, "part")
 	add(means&who.Selected != 0, "by a consumer")
