@@ -15,10 +15,11 @@ import (
 
 // unusedFlags are the flags of learn that only --unused takes.
 type unusedFlags struct {
-	Creds   string   `type:"path" help:"Credential to watch with. Default: the user in --server." placeholder:"FILE"`
-	Account string   `help:"For the users of a policy: its name for the watcher's account." placeholder:"NAME"`
-	Servers uint16   `help:"Servers that must answer. Default: what the server and the files imply." placeholder:"N"`
-	Timeout waitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
+	Creds      string   `type:"path" help:"Credential to watch with. Default: the user in --server." placeholder:"FILE"`
+	Account    string   `help:"For the users of a policy: its name for the watcher's account." placeholder:"NAME"`
+	Servers    uint16   `help:"Servers that must answer. Default: what the server and the files imply." placeholder:"N"`
+	Timeout    waitFlag `default:"5s" help:"Longest wait for a server. Default: 5s." placeholder:"DURATION"`
+	AcceptLoss bool     `help:"Also watch where a consumer may deliver to the watcher, which can lose that message."`
 	siteFlags
 }
 
@@ -37,7 +38,8 @@ func (c *learnCmd) refuseOtherModes(a *app, log bool) error {
 	if c.Unused {
 		return refuseLearnFlags(a, "does not apply to --unused", "policy", "profile", "set", "listen", "check", "yes", "grant", "user")
 	}
-	err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology")
+	err := refuseLearnFlags(a, "needs --unused", "creds", "account", "servers", "timeout", "space", "dir", "contract", "topology",
+		"accept-loss")
 	if err != nil {
 		return err
 	}
@@ -61,7 +63,8 @@ func (c *learnCmd) unused(a *app) error {
 		return exit.Usage(errors.New("found no users whose grants could be watched"), usage)
 	}
 	w, err := unused.Start(a.ctx, s, unused.Options{Account: c.Watch.Account, Servers: int(c.Watch.Servers), Now: a.now,
-		Timeout: c.Watch.Timeout.duration(), Dial: func(opts ...nats.Option) (*nats.Conn, error) { return c.dialWatcher(a, opts) }})
+		AcceptLoss: c.Watch.AcceptLoss,
+		Timeout:    c.Watch.Timeout.duration(), Dial: func(opts ...nats.Option) (*nats.Conn, error) { return c.dialWatcher(a, opts) }})
 	if err != nil {
 		return err
 	}
@@ -69,8 +72,8 @@ func (c *learnCmd) unused(a *app) error {
 	fmt.Fprintf(a.stderr, "cotalctl: watching account %s for %s; Ctrl-C gives the result so far\n",
 		answer.Clean(w.Account()), unused.Span(span))
 	fmt.Fprintln(a.stderr, `cotalctl: note: the first request to a watched subject without a service times out, instead of "no responders"`)
-	fmt.Fprintln(a.stderr, "cotalctl: note: behind a gateway, or with an inbox not named _INBOX, a consumer whose client has gone "+
-		"may deliver to the watcher")
+	fmt.Fprintln(a.stderr, "cotalctl: note: a pull consumer may deliver to the watcher if its client has gone "+
+		"and used a custom inbox prefix that the files do not show")
 	report := w.Run(a.ctx, time.Tick(min(max(span/20, time.Second), 30*time.Second)), time.After(span))
 	if !c.json() {
 		report.Write(a.screen())

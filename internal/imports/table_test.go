@@ -268,12 +268,12 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/learn/tracelog": {
-		may:        []string{"internal/describe", "internal/learn/record", "internal/subject"},
+		may:        []string{"internal/describe", "internal/learn/record", "internal/subject", textM},
 		mayNotName: pureIO,
 	},
 	"internal/learn/unused": {
 		may: []string{"internal/answer", "internal/answer/calls", "internal/answer/site", "internal/describe", "internal/exit", "internal/show",
-			"internal/subject", "compile", natsGo},
+			"internal/holder", "internal/subject", "compile", natsGo},
 	},
 	"internal/login/setup": {
 		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},

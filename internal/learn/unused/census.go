@@ -1,6 +1,7 @@
 package unused
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -27,6 +28,7 @@ type census struct {
 	answers  *nats.Subscription // nil if the watcher may not ask
 	servers  map[string]*member // by id, which changes at a restart
 	expected int
+	cluster  string // the first name of a cluster that was seen
 	polls    int
 	request  int // the number of the last request, which is the last token of its reply subject
 	total    int // the most connections that a server counted in its answer to that request
@@ -41,7 +43,7 @@ type member struct {
 }
 
 type connzAnswer struct {
-	Server struct{ ID, Name string }
+	Server struct{ ID, Name, Cluster string }
 	Data   *struct {
 		Now         time.Time
 		Total       int
@@ -57,11 +59,14 @@ type connzAnswer struct {
 // readClusters finds how many servers there are at least, and whether their routes hide subjects.
 func (w *Watcher) readClusters(s *site.Site) {
 	c := &w.census
-	if w.nc.ConnectedClusterName() != "" {
+	if c.cluster = w.nc.ConnectedClusterName(); c.cluster != "" {
 		c.expected = 2
 	}
 	if s.Estate != nil {
 		for _, server := range s.Estate.Servers {
+			if server.Conf.Root.Get("gateway") != nil {
+				w.stopTaps(gateways)
+			}
 			cluster := server.Conf.Root.Get("cluster")
 			c.expected = max(c.expected, len(cluster.Get("routes").Items()))
 			if cluster.Get("permissions") != nil || cluster.Get("authorization", "permissions") != nil {
@@ -137,6 +142,9 @@ func (w *Watcher) answered(m *nats.Msg) {
 		return // the server then counts as silent
 	}
 	c := &w.census
+	if c.cluster = cmp.Or(c.cluster, a.Server.Cluster); a.Server.Cluster != "" && a.Server.Cluster != c.cluster {
+		w.stopTaps(gateways)
+	}
 	s := c.servers[a.Server.ID]
 	if s == nil {
 		s = &member{name: a.Server.Name, since: a.Data.Now}
@@ -151,6 +159,7 @@ func (w *Watcher) answered(m *nats.Msg) {
 		case conn.Name == w.nc.Opts.Name, conn.Stop != nil && conn.Stop.Before(s.since):
 		case conn.Kind == "Leafnode":
 			w.gap("a leaf node is connected, which may hide messages")
+			w.stopTaps(perhapsGateways)
 		default:
 			for _, sub := range conn.Subs {
 				w.grants.subscribed(conn.User, sub.Subject, sub.Qgroup)

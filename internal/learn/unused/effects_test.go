@@ -54,7 +54,24 @@ func TestConsumersDoNotDeliverToTheWatcher(t *testing.T) {
 	must(must(nc.SubscribeSync("deliver.here")).NextMsg(patience)) // a plain subscription does take the message
 }
 
-// The two documented cases in which a consumer does deliver to the watcher.
+func TestCustomInboxIsNotWatched(t *testing.T) {
+	t.Parallel()
+	for app, watched := range map[string]bool{
+		`publish: "replies.>", subscribe: "replies.app.>"`:                              true,
+		`publish: ["replies.>", "$JS.API.>"], subscribe: ["replies.app.>", "_INBOX.>"]`: true,
+		`publish: ["replies.>", "$JS.API.>"], subscribe: "replies.app.>"`:               false,
+		`publish: "replies.>", subscribe: "replies.app._INBOX.>"`:                       false,
+	} {
+		e := newEstate(t, app, "")
+		w := e.watch()
+		got := must(e.LookupAccount("APP")).SubscriptionInterest("replies.app.gone")
+		if w.stop(); got != watched {
+			t.Errorf("%s: watched is %v, want %v", app, got, watched)
+		}
+	}
+}
+
+// In a supercluster, consumers deliver to the watcher only with AcceptLoss.
 func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a supercluster")
@@ -63,7 +80,15 @@ func TestConsumersThatDeliverToTheWatcher(t *testing.T) {
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}})
 	east, west := clusters[0][0], clusters[1][0]
 	user, admin := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"push", "replies.>"}}}), east.User(t, jwt.Permissions{})
-	w := start(t, user.File(t), unused.Options{Servers: 4}, west.URL(), admin.Option())
+	noCensus := east.User(t, jwt.Permissions{Pub: jwt.Permission{Allow: []string{"$SYS.REQ.USER.INFO"}}})
+	for _, login := range []nats.Option{admin.Option(), noCensus.Option()} {
+		w := start(t, user.File(t), unused.Options{Servers: 4}, west.URL(), login)
+		subscriptions := w.nc.NumSubscriptions() // two are for answers
+		if r := w.stop(); subscriptions > 2 || r.Complete || !strings.Contains(r.Grants[0].Why, "gateways") {
+			t.Errorf("%d subscriptions; first grant: %+v; partial: %q", subscriptions, r.Grants[0], r.Partial)
+		}
+	}
+	w := start(t, user.File(t), unused.Options{Servers: 4, AcceptLoss: true}, west.URL(), admin.Option())
 	nc := east.Connect(t, admin)
 	js := must(nc.JetStream(nats.MaxWait(patience)))
 	must(js.AddStream(&nats.StreamConfig{Name: "S", Storage: nats.MemoryStorage}))

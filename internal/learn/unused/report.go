@@ -84,7 +84,7 @@ func (w *Watcher) report(watched time.Duration) *Report {
 	for _, u := range w.grants.users {
 		for _, g := range w.grantsOf(u, words) {
 			r.Grants = append(r.Grants, g)
-			if g.By == NotKnown && slices.Contains([]string{u.unwatched, notAllowed, crowded}, g.Why) {
+			if g.By == NotKnown && slices.Contains([]string{u.unwatched, notAllowed, crowded, w.unsafe}, g.Why) {
 				if missing[g.Why]++; missing[g.Why] == 1 {
 					reasons = append(reasons, g.Why)
 				}

@@ -61,7 +61,10 @@ func (w *Watcher) subscribe() error {
 	group := "cotalctl-" + uniqueToken() + "-"
 	for i, p := range w.grants.publish.patterns {
 		t := &tap{subject.Entry{Pattern: p, Queue: group + strconv.Itoa(i)}, 1}
-		why := unwatchable(p, w.inbox)
+		why := cmp.Or(unwatchable(p, w.inbox), w.unsafe)
+		if why == "" && w.coversInbox(p) {
+			why = customInbox
+		}
 		if why == "" && !w.self.may.CanSubscribe(string(p), t.Queue).Allowed {
 			why = notAllowed
 		}

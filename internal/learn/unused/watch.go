@@ -7,7 +7,6 @@ package unused
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -26,6 +25,8 @@ type Options struct {
 	Servers int                                      // how many servers must answer; 0 takes what the files imply
 	Timeout time.Duration                            // the longest wait for an answer
 	Now     func() time.Time
+	// AcceptLoss also watches behind gateways and on custom inboxes, where a consumer may deliver to the watcher.
+	AcceptLoss bool
 }
 
 // Watcher is a running watch. Its methods must be called from one goroutine.
@@ -42,6 +43,9 @@ type Watcher struct {
 	taps    map[*nats.Subscription]*tap
 	census  census
 	partial []string
+
+	inboxes table  // where the files show that clients may receive pulled messages
+	unsafe  string // why no publish is watched
 
 	mu   sync.Mutex // for gaps, which the connection's callbacks add to
 	gaps []string   // reasons why any publish may have been missed
@@ -81,8 +85,10 @@ func (w *Watcher) start(ctx context.Context, s *site.Site) (err error) {
 	}
 	w.grants, w.inbox = newGrants(s, w.inAccount), w.nc.NewInbox()
 	w.readClusters(s)
-	if err = errors.Join(w.startCensus(), w.subscribe()); err == nil {
-		err = cmp.Or(w.nc.FlushTimeout(w.opts.Timeout), w.nc.LastError())
+	w.findInboxes(s)
+	if err = w.startCensus(); err == nil {
+		w.findGateways()
+		err = cmp.Or(w.subscribe(), w.nc.FlushTimeout(w.opts.Timeout), w.nc.LastError())
 	}
 	if err != nil {
 		return exit.Failed(fmt.Errorf("cannot subscribe to the granted subjects: %w", err),
