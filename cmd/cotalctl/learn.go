@@ -22,7 +22,6 @@ type learnCmd struct {
 	Yes     bool     `short:"y" help:"Write the policy without asking."`
 	Grant   []string `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
 	Unused  bool     `help:"Name the grants of the given credentials that are not used while learn watches."`
-	JSON    bool     `name:"json" help:"The same as -o json."`
 	outputFlag
 	tlsFlags
 
@@ -38,9 +37,6 @@ func (learnCmd) Help() string {
 
 func (c *learnCmd) Run(a *app, line *kong.Context) error {
 	const hint = "cotalctl learn -- PROGRAM, cotalctl learn --listen 127.0.0.1:4333, or cotalctl learn LOGFILE"
-	if c.JSON {
-		c.Output = "json"
-	}
 	var command []string
 	if i := slices.Index(line.Args, "--"); i >= 0 {
 		command = line.Args[i+1:]
@@ -49,6 +45,10 @@ func (c *learnCmd) Run(a *app, line *kong.Context) error {
 		return err
 	}
 	switch {
+	case c.Policy == "" || c.Policy == "-":
+		return exit.Usage(fmt.Errorf("--policy, got %q, want a file", c.Policy), "leave it out for policy.yaml")
+	case c.Server == "" && a.given["server"]:
+		return exit.Usage(errors.New("--server is empty"), "give it a URL; is a shell variable not set?")
 	case c.Unused && len(command) > 0:
 		return exit.Usage(errors.New("--unused watches a server and runs no program"), "name credentials without --")
 	case c.Unused:

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
@@ -50,6 +51,15 @@ func (l *lesson) printResult(a *app, r *learn.Result, seen record.Seen) {
 	}
 }
 
+// noteUnusedValues warns of a --set that may be mistyped: the intended token then stays as it is, or becomes *.
+func (l *lesson) noteUnusedValues(r *learn.Result) {
+	for _, name := range contract.SortedKeys(l.holder.Values) {
+		if !bytes.Contains(r.Data, []byte("{"+name+"}")) {
+			r.Notes = append(r.Notes, fmt.Sprintf("--set %s had no effect: no new line contains its value", name))
+		}
+	}
+}
+
 // printLeftOut prints the operations that got no line, grouped by the reason.
 func printLeftOut(out io.Writer, left []learn.Refusal) {
 	var reasons []learn.Refusal
@@ -75,11 +85,13 @@ func dangerous(r *learn.Result) bool {
 
 func needsDecision(r *learn.Result) bool { return dangerous(r) || r.Left != nil || r.Questions != nil }
 
-func (l *lesson) nextStep(r *learn.Result) string {
+func (l *lesson) nextStep(r *learn.Result, seen record.Seen) string {
 	file := show.Arg(l.Policy)
 	switch {
 	case dangerous(r):
 		return "cotalctl audit --contract " + file + "; apply refuses the policy until the dangerous lines are removed or waived"
+	case len(seen.Partial) > 0:
+		return "run learn again before you apply " + file + ", because lines may be missing"
 	case needsDecision(r):
 		return "decide what is open above, then cotalctl apply " + file
 	}

@@ -163,9 +163,12 @@ func (w *relayRun) runProgram(signals <-chan os.Signal) error {
 			w.record.MarkPartial(name + " did not stop and was killed, so what it does at its end was not seen")
 		}
 	}
+	leftChild := ended && p.LeftChild(drainTime)
 	if open := w.relay.Drain(drainTime); open > 0 {
 		w.record.MarkPartial(fmt.Sprintf("%s ended with %s still open, perhaps by a child process; keep it in the foreground, or use --listen",
 			name, describe.Count(open, "connection")))
+	} else if leftChild {
+		w.record.MarkPartial(name + " left a process running, which was not watched to its end; keep it in the foreground, or use --listen")
 	}
 	if failure := p.Failure(); failure != "" && ended && len(signals) == 0 {
 		w.record.MarkPartial(fmt.Sprintf("%s failed (%s)", name, failure))

@@ -51,6 +51,12 @@ func (c *learnCmd) openLesson(program, repeat string) (*lesson, error) {
 	if c.Check && l.policy.Contract == nil {
 		return nil, exit.Failed(fmt.Errorf("there is no policy to check in %s", c.Policy), "name one with --policy, or leave out --check")
 	}
+	if !c.Check {
+		if err := l.policy.Writable(); err != nil {
+			return nil, exit.Failed(fmt.Errorf("cannot write %s: %w", show.Path(c.Policy), err),
+				"change that, name another file with --policy, or use --check")
+		}
+	}
 	return l, nil
 }
 
@@ -78,6 +84,19 @@ func (l *lesson) load() error {
 	return nil
 }
 
+// reload takes over an edit made during the watch. If the file is now broken or gone, the lesson keeps the policy that it began with.
+func (l *lesson) reload() error {
+	next := *l
+	if err := next.load(); err != nil {
+		return err
+	}
+	if next.policy.Contract == nil && l.policy.Contract != nil {
+		return exit.Failed(fmt.Errorf("%s was removed or emptied while learn ran", show.Path(l.Policy)), "restore it")
+	}
+	*l = next
+	return nil
+}
+
 // newRecord returns the record to fill. If program is set, all connections belong to it.
 func (l *lesson) newRecord(program string) *record.Record {
 	keep := contract.Sorted(l.holder.Values)
@@ -94,9 +113,7 @@ func (l *lesson) finish(a *app, seen record.Seen) error {
 	if l.Check {
 		return l.check(a, seen)
 	}
-	if err := l.load(); err != nil { // it may have been edited during a long watch
-		return err
-	}
+	broken := l.reload()
 	if !l.Yes && canAnswer(a.stdin) {
 		l.answers = bufio.NewReader(a.stdin)
 	}
@@ -109,7 +126,12 @@ func (l *lesson) finish(a *app, seen record.Seen) error {
 	if err != nil {
 		return err
 	}
+	l.noteUnusedValues(r)
 	l.printResult(a, r, seen)
+	if broken != nil {
+		printLines(a.stderr, "cotalctl: nothing was written; the result above is for "+l.Policy+" as it was at the start")
+		return broken
+	}
 	changed := !bytes.Equal(r.Data, l.policy.Data)
 	if changed {
 		if err := l.write(a, r); err != nil {
@@ -121,7 +143,7 @@ func (l *lesson) finish(a *app, seen record.Seen) error {
 			return err
 		}
 	} else if changed {
-		printLines(a.stdout, "wrote "+l.Policy, "next: "+l.nextStep(r))
+		printLines(a.stdout, "wrote "+l.Policy, "next: "+l.nextStep(r, seen))
 	}
 	return learnExit(seen, needsDecision(r))
 }

@@ -77,7 +77,7 @@ func (l *learner) addProfiles() (err error) {
 		}
 		data := l.policy.Data
 		if l.policy.Contract == nil {
-			data = []byte("policy: " + strings.ToLower(strings.ReplaceAll(cmp.Or(Name(l.Name), "learned"), "_", "-")) + "\n")
+			data = l.newPolicy(string(data))
 		}
 		if l.policy, err = l.changed(data, edit.Change{Path: []string{"profiles", p.Profile}, Value: "{}"}); err != nil {
 			return &contract.Problem{Pos: contract.Pos{File: l.old.File},
@@ -86,6 +86,18 @@ func (l *learner) addProfiles() (err error) {
 		}
 	}
 	return nil
+}
+
+// newPolicy begins a policy below the comments that the file may have.
+func (l *learner) newPolicy(comments string) []byte {
+	newline := "\n"
+	if strings.Contains(comments, "\r\n") {
+		newline = "\r\n"
+	}
+	if comments = strings.TrimSpace(comments); comments != "" {
+		comments += newline
+	}
+	return []byte(comments + "policy: " + strings.ToLower(strings.ReplaceAll(cmp.Or(Name(l.Name), "learned"), "_", "-")) + newline)
 }
 
 func (l *learner) prepare(p *program) {

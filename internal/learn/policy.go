@@ -25,15 +25,21 @@ type Policy struct {
 	Contract *contract.Contract // nil if the file is empty or does not exist
 }
 
-// Open loads the text of a policy, which may be empty.
+// Open loads the text of a policy, which may be empty or hold only comments.
 func Open(file string, data []byte) (*Policy, error) {
 	p := &Policy{File: file, Data: data}
 	var err error
-	if strings.TrimSpace(string(data)) != "" {
-		p.Contract, err = matrix.ParsePolicy(file, data)
+	for line := range strings.FieldsFuncSeq(strings.TrimPrefix(string(data), "\ufeff"), func(r rune) bool { return r == '\r' || r == '\n' }) {
+		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
+			p.Contract, err = matrix.ParsePolicy(file, data)
+			break
+		}
 	}
 	return p, err
 }
+
+// Writable reports why Save would fail.
+func (p *Policy) Writable() error { return edit.Writable(p.File, p.Data) }
 
 // Save replaces the file with data, unless it has changed since it was read.
 func (p *Policy) Save(data []byte) error { return edit.Save(p.File, p.Data, data) }

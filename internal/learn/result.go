@@ -78,7 +78,8 @@ func (l *learner) conclude() error {
 		for _, n := range p.missing(p.needs) {
 			r := p.refusal(l.policy, n)
 			why := cmp.Or(n.left, &contract.Problem{What: "no line of a policy grants it", Hint: "write it below rows: in the profile"})
-			if r.Why, r.Hint = why.What, why.Hint; r.Denied {
+			text := contract.Problem{What: why.What, Got: why.Got, Want: why.Want}
+			if r.Why, r.Hint = text.Error(), why.Hint; r.Denied {
 				r.Why, r.Hint = "the profile denies it", "cotalctl compile shows the deny and the row that it comes from"
 			}
 			l.result.Left = append(l.result.Left, r)

@@ -77,7 +77,7 @@ func writable(text string) bool {
 }
 
 func isKeyword(text string) bool {
-	return slices.Contains([]string{"true", "false", "null"}, strings.ToLower(text))
+	return slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(text))
 }
 
 // scalar writes a text so that YAML reads it as that text, in block and in flow style.

@@ -82,3 +82,12 @@ func TestSave(t *testing.T) {
 		t.Errorf("got %q with mode %v among %v", data, info.Mode(), files)
 	}
 }
+
+func TestWritable(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	for text, want := range map[string]bool{"": true, "a: 1\r\n": true, "a: 1\r": false, "\xff\xfea\x00": false, `{"a": 1}`: false} {
+		if err := Writable(file, []byte(text)); (err == nil) != want {
+			t.Errorf("%q: got %v, want writable %v", text, err, want)
+		}
+	}
+}

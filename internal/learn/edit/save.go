@@ -2,19 +2,50 @@ package edit
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"unicode/utf8"
 )
 
 // ErrChanged is returned if another program wrote the file after it was read.
 var ErrChanged = errors.New("the file changed after it was read")
 
-// Save replaces the file in one step if it still holds old; nil stands for no file. It keeps the mode and follows a symbolic link.
+// Save replaces the file in one step if it still holds old; nil stands for no file. It keeps mode and owner, and follows a symbolic link.
 func Save(path string, old, data []byte) error {
+	return stage(path, data, func(staged, path string) error {
+		defer lock(filepath.Dir(path))()
+		now, err := os.ReadFile(path)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		if !bytes.Equal(now, old) {
+			return ErrChanged
+		}
+		return os.Rename(staged, path)
+	})
+}
+
+// Writable reports why the file, which holds data, could not be extended and saved.
+func Writable(path string, data []byte) error {
+	switch {
+	case !utf8.Valid(data):
+		return errors.New("it is not UTF-8")
+	case bytes.Count(data, []byte("\r")) != bytes.Count(data, []byte("\r\n")):
+		return errors.New("it has lines that end in CR, want LF or CRLF")
+	case json.Valid(data):
+		return errors.New("it is JSON, and the new lines are YAML")
+	}
+	return stage(path, data, func(string, string) error { return nil })
+}
+
+// stage writes data beside the file, and calls use with both paths.
+func stage(path string, data []byte, use func(staged, path string) error) error {
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target
 	}
@@ -27,23 +58,16 @@ func Save(path string, old, data []byte) error {
 	if err := errors.Join(fill(tmp, path, data), tmp.Close()); err != nil {
 		return err
 	}
-	now, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	if !bytes.Equal(now, old) {
-		return ErrChanged
-	}
-	return os.Rename(name, path)
+	return use(name, path)
 }
 
-// fill gives the temporary file its data, and the mode of the file that it replaces.
+// fill gives the temporary file its data, and the mode and owner of the file that it replaces.
 func fill(tmp *os.File, path string, data []byte) error {
 	if info, err := os.Lstat(path); err == nil {
 		if !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
 			return errors.New("it is not a writable regular file")
 		}
-		if err := tmp.Chmod(info.Mode().Perm()); err != nil {
+		if err := cmp.Or(keepOwner(tmp, info), tmp.Chmod(info.Mode().Perm())); err != nil {
 			return err
 		}
 	}

@@ -4,6 +4,7 @@ package program
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -15,14 +16,29 @@ import (
 
 // Program is a started process.
 type Program struct {
-	Done <-chan struct{} // closed when it has ended
-	cmd  *exec.Cmd
+	Done    <-chan struct{} // closed when it has ended
+	cmd     *exec.Cmd
+	allDone chan struct{} // closed when its descendants have ended too
 }
 
 // Start starts cmd. When cmd ends, a terminal on its standard input gets its settings back.
 func Start(cmd *exec.Cmd) (*Program, error) {
 	settings := stty(cmd, "-g")
 	cmd.WaitDelay = time.Second // a child may keep its pipes open
+	allDone := make(chan struct{})
+	r, w, err := os.Pipe() // descendants inherit w, so r ends with the last of them
+	if err != nil {
+		return nil, err
+	}
+	defer w.Close()
+	if canPassFile() {
+		cmd.ExtraFiles = []*os.File{w}
+	}
+	go func() {
+		defer close(allDone)
+		defer r.Close()
+		_, _ = io.Copy(io.Discard, r)
+	}()
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -34,7 +50,17 @@ func Start(cmd *exec.Cmd) (*Program, error) {
 			stty(cmd, settings)
 		}
 	}()
-	return &Program{Done: done, cmd: cmd}, nil
+	return &Program{Done: done, cmd: cmd, allDone: allDone}, nil
+}
+
+// LeftChild reports whether a descendant still runs after the time d. It misses one that lacks the pipe of Start.
+func (p *Program) LeftChild(d time.Duration) bool {
+	select {
+	case <-p.allDone:
+		return false
+	case <-time.After(d):
+		return true
+	}
 }
 
 // stty runs that command on the standard input of cmd. It returns "" if there is no terminal or no stty.

@@ -16,6 +16,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 )
@@ -107,6 +109,9 @@ func (r *Reader) Read(name string, from io.Reader) error {
 			return err
 		}
 		in = bufio.NewReaderSize(unzipped, maxLine)
+	}
+	if mark, _ := in.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" { // as PowerShell redirects output
+		in = bufio.NewReaderSize(unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder().Reader(in), maxLine)
 	}
 	if err = r.readLines(in); err != nil && r.number > 0 {
 		r.record.MarkPartial(fmt.Sprintf("%s: reading stopped: %v", r.position(), err))

@@ -182,3 +182,8 @@ func BenchmarkRead(b *testing.B) {
 		read(log.String())
 	}
 }
+
+func TestUTF16(t *testing.T) {
+	log := login + ann + "<<- [SUB a 1]\r\n"
+	want(t, read("\xff\xfe"+strings.Join(strings.Split(log, ""), "\x00")+"\x00"), "", "ann/app subscribe a")
+}
