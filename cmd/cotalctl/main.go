@@ -104,11 +104,8 @@ type cli struct {
 	Learn       learnCmd       `cmd:"" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
 	WhoCan      whoCanCmd      `cmd:"" help:"List who can publish or subscribe to a subject, or read or write a stream or bucket."`
 	Users       usersCmd       `cmd:"" help:"List users with their expiry, what they write and read, and their gravest finding."`
-<<<<<<< HEAD
 	Probe       probeCmd       `cmd:"" help:"Try what profiles may and may not do on a real broker, and compare with the prediction."`
-=======
 	Report      reportCmd      `cmd:"" help:"Write one HTML page that shows who may do what, for people who use no terminal."`
->>>>>>> report
 	Doctor      doctorCmd      `cmd:"" help:"Check that running servers are fit for a policy or contract."`
 	Fixtures    fixturesCmd    `cmd:"" help:"Rebuild the byte-reproducible credentials of a contract, and compare or write them."`
 	Matrix      matrixCmd      `cmd:"" help:"Check a policy or contract, or show its rows."`

@@ -420,11 +420,7 @@ var everywhere = []struct {
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
-<<<<<<< HEAD
-		"internal/page", "internal/probe/sandbox", "internal/space", "internal/spacetest",
-=======
-		"internal/page", "internal/report", "internal/space", "internal/spacetest",
->>>>>>> report
+		"internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
