@@ -275,12 +275,12 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/learn/tracelog": {
-		may:        []string{"internal/describe", "internal/learn/record", "internal/subject"},
+		may:        []string{"internal/describe", "internal/learn/record", "internal/subject", textM},
 		mayNotName: pureIO,
 	},
 	"internal/learn/unused": {
 		may: []string{"internal/answer", "internal/answer/calls", "internal/answer/site", "internal/describe", "internal/exit", "internal/show",
-			"internal/subject", "compile", natsGo},
+			"internal/holder", "internal/subject", "compile", natsGo},
 	},
 	"internal/login/setup": {
 		may: []string{"internal/apply/target", "internal/contract", "internal/exit", "internal/login/keys", "internal/trust", jwt, nkeys, natsGo},
@@ -420,11 +420,7 @@ var everywhere = []struct {
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
-<<<<<<< HEAD
-		"internal/page", "internal/probe/sandbox", "internal/space", "internal/spacetest",
-=======
-		"internal/page", "internal/report", "internal/space", "internal/spacetest",
->>>>>>> report
+		"internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
