@@ -93,6 +93,9 @@ type Null struct{}
 
 func (Null) String() string { return "null" }
 
+// Tag is the name of the tag that says which contract a credential was minted from.
+const Tag = "contract"
+
 // DefaultUserKey is the default of a parameter that is the credential's own public user key.
 const DefaultUserKey = "user-key"
 

@@ -80,7 +80,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 		return nil, err
 	}
 	r.Tags = append(r.Tags, o.Marks...)
-	cred, err := issuer.Mint(r)
+	cred, err := o.mintTagged(issuer, r)
 	if err != nil {
 		return nil, o.cheaper(err, issuer, r)
 	}

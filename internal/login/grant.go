@@ -50,6 +50,9 @@ func (r *Rules) grant(rule *Rule, in compile.Input) (Grant, error) {
 	if g.Set, err = r.gatedSet(rule, scope); err == nil {
 		err = g.complete(scope)
 	}
+	if err == nil {
+		err = g.measure(r.Contract)
+	}
 	if err != nil {
 		return Grant{}, rule.refuse(NotGranted, err)
 	}
@@ -75,7 +78,7 @@ func (r *Rules) gatedSet(rule *Rule, scope *compile.Scope) (_ *compile.Permissio
 	return sets[0], nil
 }
 
-// complete adds the tags, name, inbox and size.
+// complete adds the tags, name and inbox.
 func (g *Grant) complete(scope *compile.Scope) (err error) {
 	if g.Tags, err = scope.Tags(); err != nil {
 		return err
@@ -94,8 +97,18 @@ func (g *Grant) complete(scope *compile.Scope) (err error) {
 		return &contract.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
 			Hint: "use a random id; if the contract puts it into other subjects or tags, fill it from a claim under params"}
 	}
+	return nil
+}
+
+// measure sets the size, and adds the contract's tag if the gate leaves room for it.
+func (g *Grant) measure(c *contract.Contract) (err error) {
 	named := *g.Profile
 	named.Name = g.Name // Size counts the profile's name as the user's
+	tagged := issue.Order{Contract: c, Profile: g.Profile}.WithContractTag(g.Tags)
+	if g.JWTBytes, err = mint.Size(g.Set, &named, tagged); err == nil && g.JWTBytes <= g.Gate {
+		g.Tags = tagged
+		return nil
+	}
 	g.JWTBytes, err = mint.Size(g.Set, &named, g.Tags)
 	return err
 }

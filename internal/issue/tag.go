@@ -1,0 +1,34 @@
+package issue
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/mint"
+)
+
+// WithContractTag returns the tags with the one that names the contract. It adds none for a policy, or if the profile or the template
+// has its own use for that name: the broker would put the contract's name into subjects.
+func (o Order) WithContractTag(tags []string) []string {
+	taken := func(name string) bool { return strings.EqualFold(name, contract.Tag) }
+	if o.Contract.Policy || slices.ContainsFunc(o.Profile.Tags, taken) ||
+		slices.ContainsFunc(o.Profile.Params, func(p *contract.Param) bool { return taken(p.Name) }) ||
+		o.Template != nil && slices.ContainsFunc(o.Template.Tags, func(t *compile.Tag) bool { return taken(t.Name) }) {
+		return tags
+	}
+	return append(slices.Clip(tags), contract.Tag+":"+o.Contract.Name)
+}
+
+// mintTagged mints with the contract's tag, or without it if the size gate leaves no room for it.
+func (o Order) mintTagged(issuer *mint.Issuer, r mint.Request) (*mint.Credential, error) {
+	tagged := r
+	tagged.Tags = o.WithContractTag(r.Tags)
+	cred, err := issuer.Mint(tagged)
+	if errors.As(err, new(*mint.GateError)) {
+		return issuer.Mint(r)
+	}
+	return cred, err
+}
