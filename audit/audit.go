@@ -16,17 +16,20 @@ package audit
 
 import (
 	"io"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // Config says what an audit judges by.
 type Config struct {
 	Contract *contract.Contract // nil: generic checks only
-	// Unnamed says that Contract is only a default: [Paths] drops it if nothing that it reads is of that contract.
+	// Unnamed says that Contract is only a default: [Paths] drops it if nothing that it reads is of that contract, and takes
+	// another embedded one if the credentials state that.
 	Unnamed  bool
 	Topology string    // of the contract; "" is its default
 	Space    string    // that the contract itself is compiled for; "" makes one up
@@ -55,18 +58,35 @@ func Paths(cfg Config, paths []string) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c := cfg.Contract; cfg.Unnamed && c != nil {
-		evidence := contract.Redact(r.Contract.Evidence(estate))
-		why := "judged by contract " + c.Name + ": " + clean(evidence) + "; --contract none judges without one"
-		if evidence == "" {
-			why, cfg.Contract = "judged without a contract: nothing here states a profile of "+c.Name+"; --contract NAME judges by one", nil
-			if r, err = newRun(cfg); err != nil {
-				return nil, err
-			}
+	if cfg.Unnamed && cfg.Contract != nil {
+		if r, err = r.chooseContract(estate); err != nil {
+			return nil, err
 		}
-		r.report.why = why
 	}
 	return r.estate(estate)
+}
+
+// chooseContract returns the run for files whose contract nobody named: by the one that they state, by the default, or by none.
+func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
+	cfg, name := r.cfg, r.Contract.Name
+	evidence := contract.Redact(r.Contract.Evidence(estate))
+	if stated := holder.StatedContract(estate); stated != name && slices.Contains(matrix.EmbeddedNames(), stated) {
+		name, evidence, cfg.Topology = stated, "the credentials state it", ""
+		if cfg.Contract, err = matrix.Embedded(stated); err != nil {
+			return nil, err
+		}
+	}
+	why := "judged by contract " + name + ": " + clean(evidence) + "; --contract none judges without one"
+	if evidence == "" {
+		why, cfg.Contract = "judged without a contract: nothing here states a profile of "+name+"; --contract NAME judges by one", nil
+	}
+	if cfg.Contract != r.cfg.Contract {
+		if r, err = newRun(cfg); err != nil {
+			return nil, err
+		}
+	}
+	r.report.why = why
+	return r, nil
 }
 
 // Bytes is [Paths] for the content of one file. name stands for it in findings and errors.

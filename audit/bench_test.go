@@ -37,7 +37,7 @@ func rulers(b *testing.B) []struct {
 
 // BenchmarkShipped audits the shipped contract in each topology.
 func BenchmarkShipped(b *testing.B) {
-	c, err := matrix.Embedded(matrix.EmbeddedNames()[0])
+	c, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -114,7 +114,12 @@ func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
 	}
 	var tags []string
 	for name, value := range u.Tags {
-		param := func(p *contract.Param) bool { return p.Name == name && p.Default != contract.DefaultUserKey }
+		if name == contract.Tag && contract.EndsInTag(u.JWT.Tags) {
+			continue
+		}
+		param := func(p *contract.Param) bool {
+			return p.Name == name && (p.IsUserKey || p.Default != contract.DefaultUserKey)
+		}
 		if profile == nil || name == holder.ProfileTag || name == compile.SpaceParam || slices.ContainsFunc(profile.Params, param) {
 			tags = append(tags, name+":"+value)
 		}

@@ -100,7 +100,7 @@ func (f *Finding) line() string {
 	}
 	switch {
 	case f.Waived != nil:
-		out += "; waived until " + f.Waived.Until + ": " + f.Waived.Reason
+		out += "; waived " + f.Waived.term() + ": " + f.Waived.Reason
 	case f.Baselined:
 		out += "; known to the baseline"
 	}

@@ -265,7 +265,7 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 	out.Locations = []sarifLocation{at}
 	if f.Waived != nil {
 		out.Suppressions = append(out.Suppressions,
-			sarifSuppression{"inSource", "accepted", clean(f.Waived.Reason) + " (until " + f.Waived.Until + ")"})
+			sarifSuppression{"inSource", "accepted", clean(f.Waived.Reason) + " (" + f.Waived.term() + ")"})
 	}
 	if f.Baselined {
 		out.Suppressions = append(out.Suppressions, sarifSuppression{"external", "accepted", "known to the baseline"})

@@ -213,7 +213,7 @@ func (t *textWriter) finding(f *Finding) {
 	fields := [][2]string{{"entry", f.Entry}, {"witness", f.Witness}, {"rows", strings.Join(f.Rows, ", ")}, {"at", f.at()}, {"cite", f.Cite},
 		{"also", strings.Join(f.Also, ", ")}}
 	if f.Waived != nil {
-		fields = [][2]string{{"entry", f.Entry}, {"at", f.at()}, {"waived", f.Waived.Reason + " (until " + f.Waived.Until + ")"}}
+		fields = [][2]string{{"entry", f.Entry}, {"at", f.at()}, {"waived", f.Waived.Reason + " (" + f.Waived.term() + ")"}}
 	}
 	for _, field := range fields {
 		if field[1] != "" {

@@ -16,6 +16,17 @@ type waiver struct {
 	used bool
 }
 
+// never is the end of a waiver that has none. It sorts after every date.
+const never = "never"
+
+// term says how long a waiver holds.
+func (w *Waiver) term() string {
+	if w.Until == never {
+		return "permanently"
+	}
+	return "until " + w.Until
+}
+
 func waiversOf(c *contract.Contract) []*waiver {
 	var out []*waiver
 	for _, row := range c.Rows {
@@ -52,7 +63,11 @@ func (r *Report) Waive(cfg Config) {
 				continue
 			}
 			w.used = true
-			if until := w.Until.Format(time.DateOnly); !w.Expired(cfg.Now) && (f.Waived == nil || f.Waived.Until < until) {
+			until := w.Until.Format(time.DateOnly)
+			if w.Forever {
+				until = never
+			}
+			if !w.Expired(cfg.Now) && (f.Waived == nil || f.Waived.Until < until) {
 				f.Waived = &Waiver{Reason: w.Reason, Until: until}
 			}
 		}

@@ -111,6 +111,10 @@ func (b *binder) param(p *contract.Param, given any, path string) *value {
 	if given == nil {
 		given = b.fallback(p)
 	}
+	if p.IsUserKey && b.input.UserKey != "" && given != b.input.UserKey {
+		b.fail(path, "is not the credential's own key", show(given), "", "leave it out; to renew a user, give its key: cotalctl mint --key FILE")
+		return nil
+	}
 	if given != nil {
 		return b.value(p.Type, given, path)
 	}

@@ -51,6 +51,10 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 	if err != nil {
 		return nil, err
 	}
+	if name := contract.KeyParam(profile); name != "" && fixed.Values[name] != nil {
+		return nil, contract.Problems{{Pos: fixed.Pos[name], What: "parameter " + name + " is each user's own key: a template cannot fix it",
+			Hint: "leave it out"}}
+	}
 	t := &templater{c: c, topology: topology, profile: profile, tags: newTags(c, topology, profile, fixed)}
 	if t.s, err = t.scope(fixed); err != nil {
 		return nil, err

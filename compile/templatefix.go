@@ -27,6 +27,7 @@ func Fixed(p *contract.Profile, values map[string]any, fix Fix) Input {
 			out[name] = v
 		}
 	}
+	delete(out, contract.KeyParam(p))
 	if fix == FixAll {
 		fixAbsent(p, out)
 	}

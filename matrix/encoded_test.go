@@ -104,7 +104,7 @@ func TestChecksum(t *testing.T) {
 
 // TestEmbeddedIsTheCallers: callers load at the same time, and what one does to its contract reaches no other.
 func TestEmbeddedIsTheCallers(t *testing.T) {
-	name := EmbeddedNames()[0]
+	name := "cotal-v0.5"
 	var all sync.WaitGroup
 	for range 4 {
 		all.Go(func() {

@@ -97,7 +97,7 @@ func TestSeveralInvariantFiles(t *testing.T) {
 	const rule = `- {code: %s, kind: never, family: "other.>", severity: error, cite: "§1"}` + "\n"
 	for name, scaffold := range map[string]func(string) error{
 		"contract": matrix.Scaffold,
-		"overlay":  func(dir string) error { return matrix.ScaffoldOverlay(dir, matrix.EmbeddedNames()[0]) },
+		"overlay":  func(dir string) error { return matrix.ScaffoldOverlay(dir, matrix.OverlayNames()[0]) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -73,6 +73,9 @@ func (l *loader) fields(entries []source.Field) []*contract.Param {
 			continue
 		}
 		out = append(out, l.types.Param(f.Name, f.Value))
+		if out[len(out)-1].IsUserKey {
+			f.Key.Fail("a field cannot be the user's key", "", "", "make it a parameter of the profile")
+		}
 	}
 	return out
 }

@@ -3,6 +3,7 @@ package matrix
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -62,7 +63,11 @@ func TestScaffoldLeavesNothingOnError(t *testing.T) {
 // The overlay that init writes is valid for its base, by the schema too, and adds something in every section.
 func TestScaffoldOverlay(t *testing.T) {
 	names := OverlayNames()
-	if diff := cmp.Diff(EmbeddedNames(), names); diff != "" {
+	current := slices.DeleteFunc(EmbeddedNames(), func(name string) bool {
+		c, err := Embedded(name)
+		return err == nil && c.Document.SupersededBy != ""
+	})
+	if diff := cmp.Diff(current, names); diff != "" {
 		t.Errorf("overlays (-embedded contracts +overlays):\n%s", diff)
 	}
 	for _, base := range names {

@@ -28,7 +28,8 @@ func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 			continue
 		}
 		w := &contract.Waiver{Pos: item.Pos(), Code: matching(m.Need("code"), waivedCode, `the code of a finding, such as "A014"`),
-			Reason: m.Need("reason").Text(), Until: m.Need("until").Date()}
+			Reason: m.Need("reason").Text()}
+		l.waiverEnd(w, m.Need("until"))
 		if top {
 			w.About = l.waivedAbout(m.Need("about"))
 		}
@@ -40,6 +41,15 @@ func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 		out = append(out, w)
 	}
 	return out
+}
+
+// waiverEnd reads the last day. Only a superseded contract, which will not be mended, may say "never".
+func (l *loader) waiverEnd(w *contract.Waiver, n source.Node) {
+	if w.Forever = n.Reporting(&source.Report{}).Text() == "never"; !w.Forever { // a date is no text, which is no error here
+		w.Until = n.Date()
+	} else if l.overlay || l.c.Document.SupersededBy == "" {
+		n.Fail("until", `"never"`, "a date", "only a contract with superseded-by in its document may waive without an end")
+	}
 }
 
 // waivedAbout reads the name of a profile or a resource. An overlay waives nothing of its base.

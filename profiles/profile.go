@@ -81,6 +81,7 @@ func profile(f source.Field, scope *Scope) Decl {
 	for _, e := range m.Get("params").Fields() {
 		if claim(names, e) {
 			p.Params = append(p.Params, scope.Param(e.Name, e.Value))
+			checkUserKey(p, e)
 		}
 	}
 	if scope.ConnID != nil && !names[ConnID] {

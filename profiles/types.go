@@ -79,12 +79,13 @@ func (s *Scope) form(p *contract.Param, form string, n source.Node) {
 			p.Default = d.OneOf(p.Type.Enum...)
 		}
 	case "grammar":
-		m = n.Map("grammar", "default", "from", "optional", "also")
+		m = n.Map("grammar", "default", "from", "optional", "also", "is")
 		p.Type = &contract.Type{Kind: contract.TypeScalar, Grammar: s.grammarNamed(m.Get("grammar"))}
 		if p.Type.Grammar == nil {
 			p.Type = &contract.Type{}
 		}
 		scalarExtras(p, m)
+		userKey(p, m)
 	case "token", "dotted":
 		m = n.Map("token", "dotted", "max", "wildcards", "as-token", "hint", "default", "from", "optional", "also")
 		p.Type = &contract.Type{Kind: contract.TypeScalar, Grammar: grammar("", m)}

@@ -46,7 +46,7 @@ func TestInputSchema(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	contract, err := matrix.Embedded(matrix.EmbeddedNames()[0])
+	contract, err := matrix.Embedded("cotal-v0.5")
 	if err != nil {
 		t.Fatal(err)
 	}

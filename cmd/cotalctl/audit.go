@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type auditCmd struct {
@@ -72,7 +73,7 @@ func (c *auditCmd) judge(a *app, cfg audit.Config) error {
 	var known *audit.Baseline
 	var err error
 	if c.Known != "" {
-		if known, err = audit.ReadBaseline(c.Known, audit.AllRules(cfg.Contract, cfg.Rules)...); err != nil { // before anything long is begun
+		if known, err = c.readBaseline(cfg); err != nil { // before anything long is begun
 			return err
 		}
 	}
@@ -109,6 +110,21 @@ func (c *auditCmd) judge(a *app, cfg audit.Config) error {
 		return exit.ErrFindings
 	}
 	return nil
+}
+
+// readBaseline accepts the codes of every contract that the audit may choose.
+func (c *auditCmd) readBaseline(cfg audit.Config) (*audit.Baseline, error) {
+	rules := audit.AllRules(cfg.Contract, cfg.Rules)
+	for _, name := range matrix.EmbeddedNames() {
+		if cfg.Unnamed && name != cfg.Contract.Name {
+			other, err := matrix.Embedded(name)
+			if err != nil {
+				return nil, err
+			}
+			rules = append(rules, audit.Rules(other)...)
+		}
+	}
+	return audit.ReadBaseline(c.Known, rules...)
 }
 
 // show prints the report, with what a baseline knows, or is now written to know, apart.

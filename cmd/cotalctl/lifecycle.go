@@ -39,11 +39,7 @@ func (deprovisionPrincipalCmd) Help() string {
 }
 
 func (c *deprovisionPrincipalCmd) Run(a *app) error {
-	err := c.deprovision(a, space.Principal)
-	if err == nil && !c.Plan {
-		fmt.Fprintln(a.stderr, "cotalctl: note: credentials minted for it stay valid until they expire, and its identity cannot be provisioned again")
-	}
-	return err
+	return c.deprovision(a, space.Principal)
 }
 
 type provisionEndpointCmd struct {
@@ -109,7 +105,15 @@ func (c holderFlags) deprovision(a *app, lifecycle string) error {
 	}
 	defer s.Close()
 	change, err := s.RemoveHolder(lifecycle, c.params(a))
-	return c.finish(a, change, err)
+	if err = c.finish(a, change, err); err != nil || c.Plan || lifecycle != space.Principal {
+		return err
+	}
+	note := "credentials minted for it stay valid until they expire"
+	if s.KeepsRecords(lifecycle) {
+		note += ", and its identity cannot be provisioned again"
+	}
+	fmt.Fprintln(a.stderr, "cotalctl: note: "+note)
+	return nil
 }
 
 func (c holderFlags) open(a *app, fit *space.FitRequest) (*space.Space, error) {

@@ -24,6 +24,7 @@ type mintCmd struct {
 	Space   string       `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
 	Account string       `help:"Account of the topology. Default: the profile's own." placeholder:"NAME"`
 	Scoped  string       `help:"Scoped signing key to mint with: the credential carries tags alone, and connId is its own key. Default for a policy: the profile's." placeholder:"NAME"`
+	Key     string       `help:"Keep the user key in this .creds or seed file. Default: a new key." placeholder:"FILE"`
 	TTL     lifetimeFlag `help:"Lifetime, such as 10m, 12h or 30d. Default: the profile's." placeholder:"DURATION"`
 	Gate    int          `help:"Bound of the user JWT in bytes; it must be tighter than what the contract's max_control_line carries. Default: the profile's." placeholder:"BYTES"`
 	Server  string       `help:"Server URLs: the doctor looks first whether they are fit. Default: nobody is asked." placeholder:"URL[,URL…]"`
@@ -48,6 +49,9 @@ func (c *mintCmd) Run(a *app) error {
 	if err := c.checkServer(a); err != nil {
 		return err
 	}
+	if a.given["key"] && c.Key == "" {
+		return exit.Usage(errors.New("--key, got nothing, want a file"), "leave it out to mint a new user")
+	}
 	if err := checkTarget(c.Out); err != nil {
 		return err
 	}
@@ -58,8 +62,9 @@ func (c *mintCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, Params: c.params(a),
-		TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.duration(), Options: opts, Fit: c.fitFlags.before(a, "", c.Timeout)}
+	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
+		Params: c.params(a), TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.duration(), Options: opts,
+		Fit: c.fitFlags.before(a, "", c.Timeout)}
 	if a.given["gate"] {
 		r.Gate = &c.Gate
 	}

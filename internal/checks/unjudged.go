@@ -77,6 +77,10 @@ func doubts(ctx *Context, u *inventory.User) (hits []Hit) {
 			}
 		}
 	}
+	if other := ctx.Contract.OtherContract(u); other != "" {
+		hits = append(hits, Hit{Says: fmt.Sprintf("was minted from contract %q, is judged by %s", other, ctx.Contract.Name),
+			Fix: "audit the credentials of each contract apart, with --contract"})
+	}
 	for _, name := range tags {
 		if slices.Contains(u.DoubledTags, name) {
 			hits = append(hits, Hit{Says: fmt.Sprintf("the tag %q has two values: both are ignored", name),

@@ -93,6 +93,7 @@ const (
 // Document names the specification that a contract implements.
 type Document struct {
 	Title, Version, Date string
+	SupersededBy         string // the contract that replaces this one, or ""
 }
 
 // Broker is the version floor of a contract.
@@ -196,15 +197,18 @@ type Residual struct {
 
 // Waiver accepts the findings of one code for a while: those of the row that it stands beside, or those about a profile or resource.
 type Waiver struct {
-	Pos    Pos
-	Code   string
-	About  string // a profile or resource; "" beside a row
-	Reason string
-	Until  time.Time // the last day, at its beginning in UTC
+	Pos     Pos
+	Code    string
+	About   string // a profile or resource; "" beside a row
+	Reason  string
+	Until   time.Time // the last day, at its beginning in UTC
+	Forever bool      // it has no last day
 }
 
 // Expired reports whether the last day is over.
-func (w *Waiver) Expired(now time.Time) bool { return !now.Before(w.Until.AddDate(0, 0, 1)) }
+func (w *Waiver) Expired(now time.Time) bool {
+	return !w.Forever && !now.Before(w.Until.AddDate(0, 0, 1))
+}
 
 // Choice is an enumerated decision that the operator makes when a space is provisioned; each value binds names for templates.
 type Choice struct {

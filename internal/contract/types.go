@@ -86,15 +86,14 @@ type Param struct {
 	Also     string // of a parameter: a second key by which a file may give it, or ""
 	Needs    []Cond // of a boolean: what must hold of its siblings where it is true
 	Hint     string // of a boolean: what to do where that does not hold
+
+	IsUserKey bool // Default is DefaultUserKey, and a credential may have no other value
 }
 
 // Null is what a file gives as null: neither absent nor a value of any type.
 type Null struct{}
 
 func (Null) String() string { return "null" }
-
-// Tag is the name of the tag that says which contract a credential was minted from.
-const Tag = "contract"
 
 // DefaultUserKey is the default of a parameter that is the credential's own public user key.
 const DefaultUserKey = "user-key"

@@ -101,6 +101,10 @@ func New(c *Contract, u *inventory.User) *Holder {
 		if accounts := c.AccountsOf(p); h.Account == "" && len(accounts) == 1 {
 			h.Account = accounts[0]
 		}
+		if name := contract.KeyParam(p); name != "" && u.JWT != nil { // the key decides, whatever a tag claims
+			h.tags = maps.Clone(h.tags)
+			h.tags[name] = u.JWT.Subject
+		}
 		for _, param := range p.Params {
 			if value, ok := h.tags[param.Name]; ok {
 				h.Identity[param.Name] = param.Type.Grammar.OneToken(value)

@@ -206,7 +206,8 @@ var table = map[string]rule{
 	},
 	"internal/answer/site": {
 		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
-			"internal/inventory", "internal/source", "internal/subject"},
+			"internal/inventory", "internal/source", "internal/subject",
+			"matrix"},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/report": {

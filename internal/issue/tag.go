@@ -3,7 +3,6 @@ package issue
 import (
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -13,10 +12,8 @@ import (
 // WithContractTag returns the tags with the one that names the contract. It adds none for a policy, or if the profile or the template
 // has its own use for that name: the broker would put the contract's name into subjects.
 func (o Order) WithContractTag(tags []string) []string {
-	taken := func(name string) bool { return strings.EqualFold(name, contract.Tag) }
-	if o.Contract.Policy || slices.ContainsFunc(o.Profile.Tags, taken) ||
-		slices.ContainsFunc(o.Profile.Params, func(p *contract.Param) bool { return taken(p.Name) }) ||
-		o.Template != nil && slices.ContainsFunc(o.Template.Tags, func(t *compile.Tag) bool { return taken(t.Name) }) {
+	taken := func(t *compile.Tag) bool { return t.Name == contract.Tag }
+	if o.Contract.Policy || contract.OwnsTag(o.Profile) || o.Template != nil && slices.ContainsFunc(o.Template.Tags, taken) {
 		return tags
 	}
 	return append(slices.Clip(tags), contract.Tag+":"+o.Contract.Name)

@@ -49,7 +49,7 @@ func (a inContract) judge(*judges) (outcome, error) {
 		if len(found) > 0 || err != nil {
 			break
 		}
-		found, err = judge.Set(s.holder, s.set)
+		found, err = a.w.errors(judge, s.holder, s.set)
 	}
 	out.codes = codesOf(found)
 	return out, err

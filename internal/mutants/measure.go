@@ -55,7 +55,7 @@ func sound(w *world) error {
 		return fmt.Errorf("%s, topology %s: has an error without any mutant: %s %s", w.c.Name, w.topology.Name, declared[0].Code, declared[0].Message)
 	}
 	for _, b := range w.bases {
-		found, err := judge.Set(b.holder, b.set)
+		found, err := w.errors(judge, b.holder, b.set)
 		if err != nil {
 			return err
 		}

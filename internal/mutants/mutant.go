@@ -133,7 +133,7 @@ func (a inSet) judge(j *judges) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	found, err := judge.Set(a.holder, set)
+	found, err := a.w.errors(judge, a.holder, set)
 	if err != nil {
 		return outcome{}, err
 	}

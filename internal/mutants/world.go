@@ -89,6 +89,19 @@ func (w *world) config() audit.Config {
 	return audit.Config{Contract: w.c, Topology: w.topology.Name, Space: w.space}
 }
 
+// errors judges a set. It leaves out what the profile's own rows waive permanently: that is there without a mutant, and kills none.
+func (w *world) errors(judge *audit.Judge, h audit.Holder, set *compile.PermissionSet) ([]audit.Finding, error) {
+	found, err := judge.Set(h, set)
+	for _, row := range w.c.Rows {
+		for _, waiver := range row.Waivers {
+			if waiver.Forever && row.Holds(set.Profile) {
+				found = slices.DeleteFunc(found, func(f audit.Finding) bool { return f.Code == waiver.Code && slices.Contains(f.Rows, row.ID) })
+			}
+		}
+	}
+	return found, err
+}
+
 // in returns the base of a profile's first sample in an account; nil where it has no credential there.
 func (w *world) in(profile, account string) *base {
 	for _, b := range w.bases {

@@ -90,6 +90,7 @@ func (p *Plan) compile(profile *contract.Profile, account string, in compile.Inp
 func (p *Plan) Add(profile *contract.Profile, inputs ...compile.Input) error {
 	if len(inputs) == 0 {
 		for _, sample := range compile.Samples(p.Contract, profile, p.Space, 0) {
+			delete(sample.Input.Values, contract.KeyParam(profile))
 			inputs = append(inputs, sample.Input)
 		}
 	}

@@ -31,7 +31,7 @@ func ownNamesOf(p *who.Person) (own ownNames) {
 	}
 	if u := p.Logins[0]; p.Samples == nil {
 		for _, tag := range contract.SortedKeys(u.Tags) {
-			if tag != "profile" && tag != "space" && subject.IsToken(tag) {
+			if tag != "profile" && tag != "space" && (tag != contract.Tag || u.JWT == nil || !contract.EndsInTag(u.JWT.Tags)) && subject.IsToken(tag) {
 				add(tag, u.Tags[tag])
 			}
 		}

@@ -34,7 +34,11 @@ func holderOf(i trust.Issued) string {
 	return i.Account + "\n" + strings.Join(tags, "\n")
 }
 
+// tagsWithout also leaves out the contract's tag.
 func tagsWithout(i trust.Issued, prefixes ...string) []string {
+	if contract.EndsInTag(i.Tags) {
+		i.Tags = i.Tags[:len(i.Tags)-1]
+	}
 	return slices.DeleteFunc(slices.Clone(i.Tags), func(tag string) bool {
 		return slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(tag, p) })
 	})

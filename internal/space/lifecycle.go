@@ -3,7 +3,10 @@ package space
 import (
 	"fmt"
 
+	"github.com/nats-io/nkeys"
+
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
@@ -53,6 +56,11 @@ func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	return s.change(plan, issue.BadInput(err))
 }
 
+// KeepsRecords reports whether a declared lifecycle writes records, which keep a removed holder from being provisioned again.
+func (s *Space) KeepsRecords(lifecycle string) bool {
+	return len(s.contract.Lifecycles[lifecycle].Records) > 0
+}
+
 // change is the change of a plan that is all there is to do.
 func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 	if err != nil {
@@ -79,6 +87,12 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 	in, err := params.Input(profile, s.name)
 	if err != nil {
 		return in, err
+	}
+	if name := contract.KeyParam(profile); name != "" {
+		if key, _ := in.Values[name].(string); !nkeys.IsValidPublicUserKey(key) {
+			return in, exit.Usage(fmt.Errorf("parameter %s is missing, or is no public user key", name),
+				"add --set "+name+"=KEY, with the key that cotalctl mint printed")
+		}
 	}
 	_, err = issue.NewScope(s.contract, s.topology, profile, in)
 	return in, err

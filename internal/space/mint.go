@@ -28,6 +28,7 @@ type MintRequest struct {
 	Profile string
 	Account string // of the topology; "" is the profile's own
 	Scoped  string // scoped signing key to mint with; "": none
+	KeyFile string // holds the seed of an existing user; "" draws a new one
 	Params
 	TTL     time.Duration // 0 is the profile's
 	Gate    *int          // bytes of the user JWT; nil is the profile's
@@ -64,6 +65,8 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
+	key       string // from KeyFile
+	seed      []byte // of key
 	briefSeed []byte // the user's seed, for a credential that goes on no record
 }
 
@@ -86,6 +89,11 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 	if m.profile, err = FindProfile(m.contract, r.Profile); err != nil {
 		return nil, err
 	}
+	if r.KeyFile != "" {
+		if err := m.readKey(); err != nil {
+			return nil, err
+		}
+	}
 	if r.Scoped != "" {
 		return m.scoped()
 	}
@@ -93,6 +101,30 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 		return m.ofPolicy()
 	}
 	return m.plain()
+}
+
+// readKey reads the user's key. It refuses one that is revoked in the space: a newer JWT would let it in again.
+func (m *minting) readKey() (err error) {
+	if m.seed, m.key, err = issue.ReadUserKey(m.KeyFile); err != nil {
+		return err
+	}
+	for _, name := range m.topology.Accounts {
+		acc, err := m.dir.Account(m.record.Space, trust.AccountID(m.topology.Accounts, name))
+		if err != nil {
+			return err
+		}
+		if err := m.notRevoked(acc); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *minting) notRevoked(acc *trust.Account) error {
+	if _, revoked := acc.Claims.Revocations[m.key]; revoked {
+		return exit.Refused(fmt.Errorf("user %s is revoked", m.key), "leave out --key to mint a new user")
+	}
+	return nil
 }
 
 // plain mints a credential that carries its permissions.
@@ -126,7 +158,7 @@ func (m *minting) plain() (*Minted, error) {
 }
 
 func (m *minting) order(in compile.Input) issue.Order {
-	o := issue.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL}
+	o := issue.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL, Key: m.key, Seed: m.seed}
 	if m.Gate != nil {
 		o.Gate = *m.Gate
 	}
@@ -216,7 +248,7 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 		return nil, err
 	}
 	record := trust.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
-		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires}
+		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != ""}
 	var consumers []Consumer
 	if m.contract.Policy {
 		record.Name, in.UserKey = claims.Name, claims.Subject

@@ -69,6 +69,9 @@ func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 		return nil, exit.Failed(err, "make it anew: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
 	}
 	defer kp.Wipe()
+	if err := m.notRevoked(acc); err != nil { // it may be the system account
+		return nil, err
+	}
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
 		return nil, exit.Refused(fmt.Errorf("scoped key %s: the account holds another template than contract %s gives", k.Name, m.contract.Name),
 			"bring it up to date, which disconnects its users: "+m.repair("provision space "+m.record.Space))

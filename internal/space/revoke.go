@@ -102,10 +102,7 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	known := records
-	if t.file != "" {
-		known = t.given
-	}
+	known := slices.Concat(t.given, records) // the key of a file may have newer credentials, also in other accounts
 	if s.edit.revoke, err = s.revocations(t.users, known, names); err != nil {
 		return nil, err
 	}

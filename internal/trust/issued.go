@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -29,6 +30,8 @@ type Issued struct {
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"` // Unix seconds
 	Expires  int64    `json:"expires"`   // Unix seconds
+
+	KeyReused bool `json:"-"` // for RecordIssued: the key was not drawn for this credential
 }
 
 // completeFile says that the records of a space are of every credential that was ever minted from its keys here.
@@ -67,6 +70,9 @@ func (d *Dir) RecordIssued(space string, i Issued, now time.Time) error {
 		return err
 	}
 	name := fmt.Sprintf("%010d-%s%s", i.Expires, i.User, issuedSuffix)
+	if i.KeyReused { // another credential of the key may expire in the same second
+		name = fmt.Sprintf("%010d-%08x-%s%s", i.Expires, crc32.ChecksumIEEE(text), i.User, issuedSuffix)
+	}
 	if err := ReplaceFile(d.join(filepath.Join(issuedRel(space), name)), text); err != nil {
 		return err
 	}

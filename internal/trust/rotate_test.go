@@ -390,3 +390,18 @@ func TestIssued(t *testing.T) {
 		t.Error("a record of another user than its name says was read")
 	}
 }
+
+func TestIssuedKeepsEachCredentialOfOneKey(t *testing.T) {
+	t.Parallel()
+	d := ensure(t, fresh(t))
+	public := userOf(t, filepath.Join(d.Path(), "creds", "doctor.creds")).Subject
+	for _, account := range []string{"A", "B"} {
+		i := trust.Issued{User: public, Account: account, Expires: start().Add(time.Hour).Unix(), KeyReused: true}
+		if err := d.RecordIssued("main", i, start()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := d.Issued("main", start()); err != nil || len(got) != 2 {
+		t.Errorf("got %v, %v, want a record for each account", got, err)
+	}
+}

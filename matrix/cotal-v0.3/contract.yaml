@@ -1,18 +1,18 @@
-# Cotal Wire Specification v0.3 of 2026-07-07, the contract before the hard cut (§13.11 of v0.5): one id, the connection's nkey, is the
-# sender in every subject; commands ride the ctl rail; the manager may do everything. Clauses are those of v0.3. "(fixed here)" marks
-# what the text leaves to the implementation. docs/cotal-v0.3.md says how lost placeholders were restored.
+# Cotal Wire Specification v0.3, the version before the hard cut (§13.11 of v0.5). The sender in every subject is the connection's nkey,
+# commands use the ctl subjects, and the manager may do everything. Citations refer to v0.3; "(fixed here)" marks a choice that it
+# leaves to the implementation. See docs/cotal-v0.3.md.
 #
 #   cotal.<space>.chat.<id>.<channel…>     stored in CHAT       cotal.<space>.svc.<role>.<id>       stored in TASK
 #   cotal.<space>.inst.<to>.<id>           stored in DM         cotal.<space>.ctl.<service>.<id>    request and reply, not stored
 
 contract: cotal-v0.3
 
-document: {title: Cotal Wire Specification, version: "0.3", date: "2026-07-07"}
+document: {title: Cotal Wire Specification, version: "0.3", date: "2026-07-07", superseded-by: cotal-v0.5}
 
 subjects:
   P: "cotal.{space}"              # §3: every wire subject is rooted here
 
-broker: {floor: "2.12", hardened: "2.15.3", max_control_line: 65536}    # the text states none; these are of the contract after the cut
+broker: {floor: "2.12", hardened: "2.15.3", max_control_line: 65536}    # v0.3 states none; taken from cotal-v0.5
 
 topologies:
   single: {default: true, accounts: [space], place: {"*": space}}       # §9: a space is one account
@@ -25,7 +25,7 @@ grammars:
   role: {token: "[A-Za-z0-9_-]{1,64}", hint: "1 to 64 of A-Z a-z 0-9 _ -"}
   channel:                        # §3 Channel tokens
     dotted: "[A-Za-z0-9_-]+"
-    wildcards: {star: inner-only, tail: true}      # §3 admits a final '*' too, which admits '>' at the broker
+    wildcards: {star: inner-only, tail: true}      # §3 allows a final '*', but the broker would then accept '>' too
     hint: "segments of A-Z a-z 0-9 _ - joined by '.'; '>' may end it; '*' may stand anywhere but last"
 
 roles: {provision: manager, teardown: manager, inspect: manager, push-claims: claims-pusher, doctor: doctor}
@@ -37,7 +37,7 @@ settings:
     cite: "§7"
 
 lifecycles:
-  principal:                      # one id: what the manager makes before the agent connects
+  principal:                      # the durables that the manager creates before an agent connects
     profile: agent
     by: manager
     removed-by: manager
@@ -45,71 +45,74 @@ lifecycles:
     durables:
       - {consumer: dmD}
       - {consumer: bstopD}
-      - {consumer: svcD, when: {role: present}, keep: true}     # the role's, not the holder's
+      - {consumer: svcD, when: {role: present}, keep: true}     # shared by the role
 
 residuals:
   REDIRECT-ACK:
     who: a publisher on a subject that a stream captures
-    can: "have the acknowledgement placed on any subject of the account: over a row of presence, or among the direct messages of another"
+    can: "make the broker send its acknowledgement to any subject of the account, such as another agent's presence key or direct messages"
     bound: "the bytes of an acknowledgement; one account"
     deputy: [ack]
     cite: "§9"
   REDIRECT-STATUS:
-    who: a holder of a bind on a consumer
-    can: "have status answers, and the messages again, placed on any subject of the account"
+    who: a user that may pull from a consumer
+    can: "make the broker send status replies and stored messages to any subject of the account"
     bound: "messages keep their own subject; one account"
     deputy: [status, stored]
     cite: "§9"
   REDIRECT-STORED:
-    who: a holder of a consumer create
-    can: "make the consumer push, and outlive the credential"
-    bound: "what the filter admits, under its own subject"
+    who: a user that may create a consumer
+    can: "create a push consumer that keeps delivering after the credential expires"
+    bound: "messages that match the filter; they keep their subject"
     deputy: [stored]
     cite: "§9"
   REDIRECT-API:
-    who: a holder of any JetStream request
-    can: "have the JSON of the answer placed on any subject of the account"
-    bound: "the answer's own JSON; one account"
+    who: a user that may send a JetStream request
+    can: "make the broker send the reply to any subject of the account"
+    bound: "the JSON of the reply; one account"
     deputy: [api]
     cite: "§9"
   META:
-    who: a holder of INFO requests
+    who: a user that may send INFO requests
     can: "list subject names, counts and consumers"
     bound: "metadata, never content"
     covers: [A018]
     cite: "§9 The read bound is on content"
   BODY-READ:
-    who: a holder of STREAM.MSG.GET
-    can: "read every row of the bucket"
+    who: a user that may call STREAM.MSG.GET
+    can: "read every key of the bucket"
     bound: "the channel registry, which is public"
     covers: [A017]
     cite: "App. B"
   WATCH-ANY:
-    who: a holder of a consumer create with a free name and filter on a bucket
-    can: "watch every row, and change or read through a consumer of that bucket that somebody else made"
-    bound: "presence, channels and membership; no trusted consumer stands there"
+    who: a user that may create any consumer on a bucket
+    can: "watch every key, and change other users' consumers on that bucket"
+    bound: "presence, channels and membership, which have no trusted consumer"
     covers: [A014, A016]
     cite: "App. B"
   FOREIGN-CONSUMER:
     who: observer on CHAT, admin on CHAT and DM
-    can: "create, change, drain, acknowledge or delete every consumer of the stream, those that the manager made included"
-    bound: "the stream, all of which the credential reads by design"
+    can: "create, change, drain, acknowledge or delete every consumer of the stream, including the manager's"
+    bound: "one stream, which the user may read anyway"
     covers: [A014, A016]
     cite: "App. B Observer, Admin"
   GOD-VIEW:
     who: observer (chat) and admin (the whole space)
-    can: "read the plaintext; admin hears control requests with their reply subjects too, and whatever is put below the space later"
+    can: "read the plaintext; admin also receives control requests with their reply subjects, and subjects that later versions add"
     bound: "no application publish"
+    probe: [receive]
     cite: "App. B Admin; §9"
   ROLE-SHARED:
-    who: a holder of a role
+    who: an agent with a role
     can: "drain or acknowledge the anycast work of the whole role"
     bound: "one role"
+    probe: [consumer.next, consumer.ack]
     cite: "§8 Durable consumers"
   CONTROL-ANY:
     who: an agent
     can: "send any command to a control service"
-    bound: "the service checks the sender, which the subject pins, and decides"
+    bound: "the subject names the sender, and the service must authorize it"
+    probe: [deliver]
     cite: "§5 Control requests"
   ALLOW-ALL:
     who: manager
@@ -118,8 +121,8 @@ residuals:
     deputy: [ack, api, status, stored, payload, snapshot, config, system]
     cite: "App. B Manager"
   REDIRECT-SYS:
-    who: a holder of a system request
-    can: "have the answer placed on any subject of the system account"
+    who: a user that may send a system request
+    can: "make the broker send the reply to any subject of the system account"
     bound: "nothing is stored there"
     deputy: [system]
     cite: "§9 (fixed here)"

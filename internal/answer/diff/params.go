@@ -52,7 +52,7 @@ func namesKind(t *contract.Type, kind *contract.Kind) bool {
 }
 
 func widerParam(a, b *contract.Param) (example string, wider bool) {
-	if a == nil || b.Optional && !a.Optional || a.Within != "" && a.Within != b.Within ||
+	if a == nil || b.Optional && !a.Optional || a.IsUserKey && !b.IsUserKey || a.Within != "" && a.Within != b.Within ||
 		fingerprint(a.Default, a.From, a.Needs) != fingerprint(b.Default, b.From, b.Needs) {
 		return "", true
 	}

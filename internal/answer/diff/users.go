@@ -54,7 +54,8 @@ func (s *Side) identify(u *inventory.User) identity {
 	name := u.Label
 	if name == u.Tags[holder.ProfileTag] { // all holders of the profile have this name
 		for _, tag := range contract.SortedKeys(u.Tags) {
-			if tag != holder.ProfileTag && !strings.EqualFold(u.Tags[tag], u.JWT.Subject) {
+			label := tag == contract.Tag && contract.EndsInTag(u.JWT.Tags)
+			if tag != holder.ProfileTag && !label && !strings.EqualFold(u.Tags[tag], u.JWT.Subject) {
 				name += " " + tag + "=" + u.Tags[tag]
 			}
 		}

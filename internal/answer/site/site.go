@@ -4,6 +4,7 @@ package site
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
@@ -11,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 // Site is not safe for concurrent use.
@@ -67,8 +69,10 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 	if s.Estate.Documents == 0 && len(s.Estate.Unread) > 0 {
 		return s.Estate.Unread.Err()
 	}
-	if s.Contract != nil && cfg.Unnamed && s.Contract.Evidence(s.Estate) == "" {
-		s.Contract = nil
+	if s.Contract != nil && cfg.Unnamed {
+		if err := s.chooseContract(); err != nil {
+			return err
+		}
 	}
 	for _, p := range s.Estate.Unread {
 		s.Partial = append(s.Partial, contract.Redact(p.Error()))
@@ -86,6 +90,21 @@ func (s *Site) read(cfg audit.Config, paths []string) (err error) {
 	}
 	if s.Contract != nil && cfg.Space == "" {
 		s.adoptSpace()
+	}
+	return nil
+}
+
+// chooseContract replaces the default by the embedded contract that the credentials state, or drops it if nothing is of it.
+func (s *Site) chooseContract() error {
+	if name := holder.StatedContract(s.Estate); name != s.Contract.Name && slices.Contains(matrix.EmbeddedNames(), name) {
+		c, err := matrix.Embedded(name)
+		if err == nil {
+			s.Contract, err = holder.NewContract(c, "", "")
+		}
+		return err
+	}
+	if s.Contract.Evidence(s.Estate) == "" {
+		s.Contract = nil
 	}
 	return nil
 }

@@ -137,7 +137,7 @@ func (l *loader) connection(n source.Node) {
 	for _, f := range n.Fields() {
 		if !slices.ContainsFunc(contract.Sorted(l.rules.Contract.Profiles), func(p *contract.Profile) bool {
 			param := login.InboxParam(p)
-			return param != nil && param.Name == f.Name
+			return param != nil && param.Name == f.Name && !param.IsUserKey
 		}) {
 			f.Key.Fail("a client may only choose its inbox id", strconv.Quote(f.Name), "a parameter that defaults to the user's key",
 				"fill it from a claim, under params of a rule")

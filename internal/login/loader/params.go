@@ -28,8 +28,11 @@ func (l *loader) params(r *login.Rule, m source.Map) {
 	if pos, ok := at[compile.SpaceParam]; ok {
 		l.report.Add(source.Error{Pos: pos, What: "a rule cannot set the space", Hint: "write space: NAME at the top of the file"})
 	}
+	if name := contract.KeyParam(r.Profile); name != "" && r.Params[name] != nil {
+		l.report.Add(source.Error{Pos: at[name], What: "a rule cannot set " + name + ": it is the connection's own key", Hint: "leave it out"})
+	}
 	p.checkConstants(written)
-	if id := login.InboxParam(r.Profile); id != nil {
+	if id := login.InboxParam(r.Profile); id != nil && !id.IsUserKey {
 		r.ClientID = r.Params[id.Name] == nil && slices.Contains(l.chosen, id.Name)
 	}
 	for _, item := range m.Get("wildcards").Items() {

@@ -1,0 +1,26 @@
+package profiles
+
+import (
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// userKey reads "is: user-key".
+func userKey(p *contract.Param, m source.Map) {
+	is := m.Get("is")
+	if !is.Given() {
+		return
+	}
+	is.OneOf(contract.DefaultUserKey)
+	if p.Default != nil || p.From != "" || p.Optional {
+		is.Fail(`"is" excludes default, from and optional`, "", "", "remove them: the value is always the user's key")
+	}
+	p.Default, p.IsUserKey = contract.DefaultUserKey, true
+}
+
+// checkUserKey refuses the parameter that was read last if it is a second one with "is".
+func checkUserKey(p *contract.Profile, last source.Field) {
+	if first := contract.KeyParam(p); p.Params[len(p.Params)-1].IsUserKey && first != last.Name {
+		last.Key.Fail("a second parameter is the user's key", "", "one", "use {"+first+"}")
+	}
+}
