@@ -27,6 +27,9 @@ func (c *explainCmd) explainPages(a *app, pages manual.Manual) error {
 	doc := explainDocument{Schema: "cotalctl/explain/v1", Pages: []pageDocument{}}
 	for _, word := range c.What {
 		page := pages.Cited(word)
+		if page == nil && strings.HasPrefix(word, "BASE-REDIRECT-") { // the residuals that probe prints for a policy
+			page = pages.Cited("probe")
+		}
 		if page == nil {
 			return noPage(pages, word)
 		}

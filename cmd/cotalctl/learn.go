@@ -19,7 +19,7 @@ type learnCmd struct {
 	Listen  string   `help:"Loopback address of the relay, for programs that you start yourself. Default: a free port." placeholder:"HOST:PORT"`
 	For     waitFlag `help:"Stop watching after this time. Default: when the program ends, or at Ctrl-C." placeholder:"DURATION"`
 	Check   bool     `help:"Write nothing; name each operation that the policy would refuse."`
-	Yes     bool     `short:"y" help:"Write the policy without asking."`
+	Yes     bool     `short:"y" help:"Write the policy without asking. Without a terminal, learn never asks."`
 	Grant   []string `enum:"words,acks,create,refused" help:"Answer yes to the questions about: words, acks, create, refused." placeholder:"TOPIC"`
 	Unused  bool     `help:"Name the grants of the given credentials that are not used while learn watches."`
 	outputFlag
@@ -42,6 +42,9 @@ func (c *learnCmd) Run(a *app, line *kong.Context) error {
 		command = line.Args[i+1:]
 	}
 	if err := c.refuseOtherModes(a, len(command) == 0 && len(c.Args) > 0); err != nil {
+		return err
+	}
+	if err := checkServerList(c.Server); err != nil {
 		return err
 	}
 	switch {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn"
@@ -40,6 +41,11 @@ func refusalLine(r learn.Refusal) string {
 		return fmt.Sprintf("%s: profile %s does not exist and would be refused: %s", r.Pos.File, r.Profile, r.Operation)
 	}
 	line := fmt.Sprintf("%s:%d: profile %s would be refused: %s", r.Pos.File, r.Pos.Line, r.Profile, r.Operation)
+	if sent, ok := strings.CutPrefix(r.Operation, "publish "); ok {
+		if call := calls.Publishing(sent); call.Op != "publish" {
+			line += " (" + call.String() + ")"
+		}
+	}
 	if r.Denied {
 		line += " (by a deny)"
 	}

@@ -201,6 +201,11 @@ func (w *relayRun) summary(took time.Duration) error {
 		w.note("missing on the embedded broker: " + describe.Some(missing, 10))
 		w.note("hint: declare streams and buckets in " + w.Policy + ", or use --server with a server that has what the program needs")
 	}
+	if stores := sandbox.Conflicts(seen); w.Server == "" && len(stores) > 0 {
+		w.note("the program could not create " + describe.Some(stores, 10) + ", which the embedded broker has with other settings")
+		w.note("hint: apply also creates the stores of " + w.Policy + ", so remove the call or use the same settings; " +
+			"a kv line that writes only some keys turns off allow_rollup_hdrs")
+	}
 	because := func(text string) error {
 		return errors.New(strings.Join(append([]string{text}, seen.Partial...), "; "))
 	}

@@ -47,6 +47,8 @@ func watchedStep(nc *nats.Conn, step string) (err error) {
 		_, err = nc.Request(arg, nil, time.Minute)
 	case "bucket":
 		_, err = js.KeyValue(arg)
+	case "create":
+		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: arg})
 	case "consumer":
 		_, err = js.ConsumerInfo("ORDERS", arg)
 	case "say":

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/learn"
 	"github.com/cotalctl/cotalctl/internal/learn/record"
@@ -50,6 +51,10 @@ func (c *learnCmd) openLesson(program, repeat string) (*lesson, error) {
 	}
 	if c.Check && l.policy.Contract == nil {
 		return nil, exit.Failed(fmt.Errorf("there is no policy to check in %s", c.Policy), "name one with --policy, or leave out --check")
+	}
+	if name := l.holder.Profile; c.Check && name != "" && l.policy.Contract.Profiles[name] == nil {
+		return nil, exit.Usage(fmt.Errorf("%s has no profile %s to check", c.Policy, name),
+			"name one with --profile: "+describe.Some(contract.DeclaredProfiles(l.policy.Contract), 10))
 	}
 	if !c.Check {
 		if err := l.policy.Writable(); err != nil {

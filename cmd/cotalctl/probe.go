@@ -14,10 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/probe"
 	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/matrix"
 )
 
 type probeCmd struct {
-	Profiles []string `arg:"" optional:"" name:"profile" help:"Profiles to probe."`
+	Profiles []string `arg:"" optional:"" name:"profile" help:"Profiles to probe, and a policy file. A file alone means all its profiles."`
 	All      bool     `help:"Probe every profile that the policy or contract declares."`
 	Space    string   `help:"Space. Default: the directory's only one." placeholder:"NAME"`
 	Account  string   `help:"Only this account. Default: all of the profile; with --creds or --context, its own." placeholder:"NAME"`
@@ -37,13 +38,16 @@ type probeCmd struct {
 // Help is the example under the flags.
 func (probeCmd) Help() string {
 	return examples("cotalctl probe observer", "cotalctl probe observer --live") + "\n\n" +
-		"For a policy: cotalctl probe --all --contract policy.yaml. Without --set, sample values fill the parameters. " +
+		"For a policy: cotalctl probe policy.yaml. Without --set, sample values fill the parameters. " +
 		"Exit code 3 if the server disagrees with the prediction. See cotalctl explain probe."
 }
 
 func (c *probeCmd) Run(a *app) error {
-	if err := c.check(a); err != nil {
+	if err := cmp.Or(c.takePolicy(), c.check(a)); err != nil {
 		return err
+	}
+	if c.All || len(c.Profiles) > 0 {
+		c.implyContract(a, c.Dir, c.Space)
 	}
 	run := c.ownBroker
 	if c.existing() {
@@ -69,6 +73,21 @@ func (c *probeCmd) Run(a *app) error {
 		return exit.ErrFindings
 	}
 	return err
+}
+
+// takePolicy moves a policy file from the arguments to --contract.
+func (c *probeCmd) takePolicy() error {
+	i := slices.IndexFunc(c.Profiles, matrix.IsPolicyName)
+	if i < 0 {
+		return nil
+	}
+	if c.Contract != "" || slices.ContainsFunc(c.Profiles[i+1:], matrix.IsPolicyName) {
+		return exit.Usage(errors.New("got several policies or contracts, want one"), "probe each in a run of its own")
+	}
+	c.Contract = c.Profiles[i]
+	c.Profiles = slices.Delete(c.Profiles, i, i+1)
+	c.All = c.All || len(c.Profiles) == 0 && !c.existing()
+	return nil
 }
 
 // existing reports whether a login was given, so that nothing is minted.

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -30,6 +31,9 @@ func (c *probeCmd) liveRun(a *app, plan *probe.Plan, report *probe.Report, serve
 	}
 	if len(servers) == 0 {
 		return live.Run{}, exit.Usage(errors.New("--live needs a running server"), "name it with --server URL")
+	}
+	if err := checkServerList(strings.Join(servers, ",")); err != nil {
+		return live.Run{}, err
 	}
 	opts, err := c.tlsFlags.options()
 	if err != nil {
@@ -193,10 +197,23 @@ func liveError(err error) error {
 	switch {
 	case err == nil, errors.Is(err, context.Canceled):
 		return err
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return exit.Failed(fmt.Errorf("no answer in time: %w", err), "check that the server is not frozen, or raise --timeout")
 	case errors.Is(err, live.ErrUnsafe):
 		return exit.Failed(err, "upgrade nats-server, or run without --live")
 	case errors.Is(err, live.ErrNoPrediction):
 		return exit.Failed(err, "name the profile that it should have, with --contract and --set")
 	}
 	return exit.Failed(err, "check that the server runs and accepts this login, then run it again")
+}
+
+// checkServerList refuses a list in which a comma may have split a password or token. Its first half would be printed and dialled as a host.
+func checkServerList(list string) error {
+	parts := strings.Split(list, ",")
+	for i, part := range parts[1:] {
+		if strings.Contains(part, "@") && !strings.Contains(part, "://") && !strings.Contains(parts[i], "@") {
+			return exit.Usage(errors.New("the login in a server URL seems to contain a comma"), "write it as %2C, and begin each URL with nats://")
+		}
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -135,4 +136,13 @@ func streamStates(accounts []nats.JetStreamContext) map[string][]any {
 		}
 	}
 	return states
+}
+
+func TestProbeNamesATimeout(t *testing.T) {
+	t.Parallel()
+	for _, cause := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded} {
+		if err := liveError(cause); !strings.Contains(err.Error(), "no answer in time") {
+			t.Errorf("got %v", err)
+		}
+	}
 }

@@ -1,10 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -13,7 +17,7 @@ import (
 )
 
 type reportCmd struct {
-	Paths []string   `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
+	Paths []string   `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: what is applied, else policy.yaml." placeholder:"PATH"`
 	Out   string     `short:"o" default:"report.html" help:"File to write, or - for standard output. Default: report.html." placeholder:"FILE"`
 	Since string     `help:"An earlier report: show what has changed since. It may be the file of --out." placeholder:"FILE"`
 	Title string     `help:"Name at the top of the page. Default: that of the policy or operator." placeholder:"TEXT"`
@@ -37,6 +41,9 @@ func (c *reportCmd) Run(a *app) error {
 	if err := c.checkOut(a); err != nil {
 		return err
 	}
+	if len(c.Paths) == 0 {
+		c.implyContract(a, c.Dir, c.Space)
+	}
 	r, err := c.build(a, since)
 	if err != nil {
 		return err
@@ -55,7 +62,7 @@ func (c *reportCmd) earlier(a *app) (*report.Data, error) {
 	hint := "name a page as cotalctl report wrote it, or leave out --since for a first report"
 	page, err := a.files.Read(c.Since, report.MaxBytes)
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("--since %v", err), hint)
+		return nil, cmp.Or(a.ctx.Err(), exit.Failed(fmt.Errorf("--since: %v", err), hint))
 	}
 	data, err := report.Read(page)
 	switch {
@@ -76,6 +83,9 @@ func (c *reportCmd) checkOut(a *app) error {
 	if c.Out == "" || c.Out == "json" || c.Out == "text" { // in other commands, -o names a format
 		return exit.Usage(fmt.Errorf("--out, got %q, want a file such as report.html", c.Out), "for text or JSON, use cotalctl users or who-can")
 	}
+	if slices.Contains([]string{".pdf", ".json", ".csv"}, strings.ToLower(filepath.Ext(c.Out))) {
+		return exit.Usage(fmt.Errorf("--out %s: a report is HTML", c.Out), "name a .html file; a browser can print it as PDF")
+	}
 	info, err := os.Lstat(c.Out)
 	switch {
 	case c.Out == "-" || errors.Is(err, fs.ErrNotExist):
@@ -84,6 +94,9 @@ func (c *reportCmd) checkOut(a *app) error {
 		return err
 	case !info.Mode().IsRegular():
 		return exit.Failed(fmt.Errorf("%s is not a regular file", c.Out), "name a file with -o, or - for standard output")
+	case slices.ContainsFunc(c.Paths, func(path string) bool { in, err := os.Stat(path); return err == nil && os.SameFile(in, info) }):
+		return exit.Failed(fmt.Errorf("%s is both an input and the output", c.Out),
+			"name another file with -o; an earlier report goes after --since")
 	case info.Size() == 0:
 		return nil
 	}

@@ -34,6 +34,13 @@ func (c siteFlags) load(a *app, read func(string, int64) ([]byte, error), paths 
 	if err != nil {
 		return nil, cfg, nil, err
 	}
+	if cfg.Contract != nil && cfg.Contract.Policy && cfg.Space != "" && len(rest) > 0 {
+		// The policy is applied in the directory, whose accounts hold the permissions of its users.
+		cfg.Provisioned = nil
+		if err := (siteFlags{dirFlag: c.dirFlag}).provisioned(a, &cfg, rest); err != nil {
+			return nil, cfg, nil, err
+		}
+	}
 	cfg.Stream = read
 	s, err := site.Open(cfg, rest...)
 	if err != nil || s.Estate == nil || c.Contract != "" || len(rest) < len(paths) {

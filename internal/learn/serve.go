@@ -109,7 +109,7 @@ func (l *learner) addInbox(p *program) {
 		pr := proposal{key: "inbox", value: p.Values.subject(n.Inbox), needs: []*need{n}}
 		present := l.policy.profile(p.Profile).Inbox.Source
 		if n.Inbox == subject.Inbox {
-			pr.value, pr.comment = "shared", fmt.Sprintf("needless if the program sets the inbox prefix %s", present)
+			pr.value, pr.comment = "shared", fmt.Sprintf("needless if the program sets the inbox prefix %s (nats: --inbox-prefix)", present)
 		}
 		if l.propose(p, pr) && l.old.profile(p.Profile) != nil {
 			l.result.Notes = append(l.result.Notes,

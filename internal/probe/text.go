@@ -95,6 +95,9 @@ func (t text) residuals(all []Residual) int {
 			t.list(fmt.Sprintf("%s (%d)", titles[i], len(ids)), ids)
 		}
 	}
+	if len(shown) > 0 {
+		t.line("a residual is a known risk that permissions cannot remove, not a failure; see cotalctl explain probe")
+	}
 	return len(shown)
 }
 

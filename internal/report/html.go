@@ -17,6 +17,7 @@ var pageFiles embed.FS
 // view is what the template gets.
 type view struct {
 	Title, Time, Totals, Headline, Source string
+	Legend                                string
 	Unsure                                bool
 	Unknown                               folded[[]phrase]
 	Causes                                int
@@ -54,7 +55,7 @@ func (r *Report) view() view {
 	unknown := each(slices.Concat(r.Missing, r.survey.OtherLogins), func(text string) []phrase { return []phrase{{Text: r.clean(text)}} })
 	return view{Title: r.Title, Time: r.Time.Format("2 January 2006, 15:04 UTC"), Totals: totals(r.Groups, r.Things), Headline: r.Headline,
 		Source: r.source(), Unsure: r.Unsure, Unknown: fold(unknown), Causes: len(decisions), Decisions: fold(decisions), Since: r.changes,
-		Ends: r.ends(), Things: l.tables(l.thingTable), Groups: l.tables(l.groupTable)}
+		Ends: r.ends(), Legend: r.legend(), Things: l.tables(l.thingTable), Groups: l.tables(l.groupTable)}
 }
 
 // join returns files of the page as one text, with the line ends that a browser hashes.

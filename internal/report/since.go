@@ -9,6 +9,7 @@ import (
 // changes is the part "Since the report of".
 type changes struct {
 	Date, Note string
+	Partial    bool // one of the reports lacks rights or files
 	More, Less folded[[]phrase]
 }
 
@@ -45,7 +46,7 @@ func compare(old, now *Data) *changes {
 	for _, m := range membersOf(now.Groups) {
 		c.user(before[m], m)
 	}
-	out := &changes{Date: old.Time.Format("2 January")}
+	out := &changes{Date: old.Time.Format("2 January"), Partial: old.Partial || now.Partial}
 	out.More, out.Less = fold(c.sentences(c.more)), fold(append(c.sentences(c.less), c.gone(gone)...))
 	if old.Time.Year() != now.Time.Year() {
 		out.Date = old.Time.Format("2 January 2006")
@@ -54,7 +55,7 @@ func compare(old, now *Data) *changes {
 		out.Note = "That report was about “" + old.Title + "”. "
 	}
 	if old.Partial {
-		out.Note += "That report was a part, so what is new here may be older."
+		out.Note += "That report was incomplete: what is shown as new may have existed then."
 	}
 	return out
 }

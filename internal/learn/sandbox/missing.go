@@ -34,6 +34,20 @@ func Missing(seen record.Seen) []string {
 	return slices.DeleteFunc(slices.Compact(missing), func(what string) bool { return created[what] })
 }
 
+// Conflicts names the stores that programs could not create because they exist with other settings.
+func Conflicts(seen record.Seen) (stores []string) {
+	for _, p := range seen.Programs {
+		for _, op := range p.Operations {
+			if op.ErrCode == int(server.JSStreamNameExistErr) {
+				stream, _ := record.Target(op.Subject)
+				stores = append(stores, storeName(stream))
+			}
+		}
+	}
+	slices.Sort(stores)
+	return slices.Compact(stores)
+}
+
 func storeName(stream string) string {
 	if name, ok := strings.CutPrefix(stream, "KV_"); ok {
 		return "bucket " + name
