@@ -198,9 +198,15 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		switch {
 		case p.Flag != nil:
 			a.given[p.Flag.Name] = true
+			if p.Flag.Name == "server" {
+				err = checkLogins(p.Flag.Target.String())
+			}
 		case p.Positional != nil:
 			a.given[p.Positional.Summary()] = true
 		}
 	}
-	return a.report(result.complete(command.Run(a)))
+	if err == nil {
+		err = command.Run(a)
+	}
+	return a.report(result.complete(err))
 }

@@ -206,14 +206,3 @@ func liveError(err error) error {
 	}
 	return exit.Failed(err, "check that the server runs and accepts this login, then run it again")
 }
-
-// checkServerList refuses a list in which a comma may have split a password or token. Its first half would be printed and dialled as a host.
-func checkServerList(list string) error {
-	parts := strings.Split(list, ",")
-	for i, part := range parts[1:] {
-		if strings.Contains(part, "@") && !strings.Contains(part, "://") && !strings.Contains(parts[i], "@") {
-			return exit.Usage(errors.New("the login in a server URL seems to contain a comma"), "write it as %2C, and begin each URL with nats://")
-		}
-	}
-	return nil
-}
