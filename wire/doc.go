@@ -9,6 +9,9 @@
 // [ParseSubject] splits only, and [Surfaceable] or [Receive] decide whether a reader may show what arrived. Where the
 // specification lets a client sanitize a token, this package refuses it instead: a lossy name is never a routing decision.
 // The endpoint rails of §13 and the retired control rail (§13.11) are not deliveries and have no sender here.
+//
+// Names that end in V03 read the subjects and messages of v0.3, whose sender is one user key: see [ParseSubjectV03] and [ReceiveV03].
+// The caller chooses the version. A chat subject may split in both, with different senders, but none is surfaced by both.
 package wire
 
 // ProtocolVersion is the wire version that a participant advertises in [AgentCard.ProtocolVersion] (§6).

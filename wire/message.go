@@ -32,7 +32,12 @@ type CotalMessage struct {
 // Validate checks what a sender must meet (§5), and reports every fault: the required fields, exactly one routing field of a
 // good shape, lower-case mentions, and well-formed parts.
 func (m CotalMessage) Validate() error {
-	var errs []error
+	_, err := m.Subject()
+	return errors.Join(append(m.fieldErrors(), err)...)
+}
+
+// fieldErrors checks the fields that do not go into the subject.
+func (m CotalMessage) fieldErrors() (errs []error) {
 	if m.ID == "" {
 		errs = append(errs, errors.New("id, got none, want a unique one"))
 	}
@@ -55,10 +60,7 @@ func (m CotalMessage) Validate() error {
 			errs = append(errs, fmt.Errorf("parts[%d]: %w", i, err))
 		}
 	}
-	if _, err := m.Subject(); err != nil {
-		errs = append(errs, err)
-	}
-	return errors.Join(errs...)
+	return errs
 }
 
 // Subject is where the message is published (§3): the sender tokens from From.ID, the rest from its one routing field. It
@@ -83,10 +85,14 @@ func (m CotalMessage) Subject() (Subject, error) {
 		set, s.Kind, s.Role = set+1, KindSvc, m.ToService
 	}
 	if set != 1 {
-		return Subject{}, fmt.Errorf("routing fields, got %d, want exactly one of channel, to, toService", set)
+		return Subject{}, routingFields(set)
 	}
 	if err := s.Validate(); err != nil {
 		return Subject{}, err
 	}
 	return s, nil
+}
+
+func routingFields(set int) error {
+	return fmt.Errorf("routing fields, got %d, want exactly one of channel, to, toService", set)
 }

@@ -85,12 +85,9 @@ func (s Subject) String() string {
 // stood between the dots, and trust comes from the broker's grant and the surfacing boundary ([Surfaceable]). Every other
 // subject, the retired control rail "ctl" (§13.11) and the endpoint rails among them, is an error that wraps [ErrNoSender].
 func ParseSubject(subject string) (Subject, error) {
-	tokens := strings.Split(subject, ".")
-	if len(tokens) < 3 || tokens[0] != root {
-		return Subject{}, noSender(subject, "want cotal.<space>.<kind>.…")
-	}
-	if slices.Contains(tokens, "") {
-		return Subject{}, noSender(subject, "want no empty token")
+	tokens, err := splitSubject(subject)
+	if err != nil {
+		return Subject{}, err
 	}
 	s := Subject{Space: tokens[1], Kind: Kind(tokens[2])}
 	switch n := len(tokens); {
@@ -109,6 +106,18 @@ func ParseSubject(subject string) (Subject, error) {
 	return s, nil
 }
 
+// splitSubject checks what both versions share: the root, a space, a kind, and no empty token.
+func splitSubject(subject string) ([]string, error) {
+	tokens := strings.Split(subject, ".")
+	if len(tokens) < 3 || tokens[0] != root {
+		return nil, noSender(subject, "want cotal.<space>.<kind>.…")
+	}
+	if slices.Contains(tokens, "") {
+		return nil, noSender(subject, "want no empty token")
+	}
+	return tokens, nil
+}
+
 func noSender(subject, want string) error {
 	return fmt.Errorf("%w, got %q, %s", ErrNoSender, subject, want)
 }
@@ -121,7 +130,7 @@ func wantShape(k Kind) string {
 		return "want cotal.<space>.inst.<owner>.<actor>.<sender owner>.<sender actor>"
 	case KindSvc:
 		return "want cotal.<space>.svc.<role>.<owner>.<actor>"
-	case "ctl":
+	case KindCtl:
 		return "the control rail is retired (§13.11)"
 	}
 	return "want kind chat, inst or svc"

@@ -58,7 +58,7 @@ func (b Boundary) Surfaceable(subject, fromID string) (Subject, error) {
 	if err != nil {
 		return Subject{}, &Rejection{MalformedSubject, err}
 	}
-	if err := matchSender(s, fromID); err != nil {
+	if err := matchSender(s.Sender.Dot(), fromID); err != nil {
 		return Subject{}, err
 	}
 	return s, nil
@@ -72,14 +72,8 @@ func (b Boundary) Receive(subject string, payload []byte) (Delivery, error) {
 	if err != nil {
 		return Delivery{}, &Rejection{MalformedSubject, err}
 	}
-	if !utf8.Valid(payload) {
-		return Delivery{}, &Rejection{MalformedJSON, errUTF8}
-	}
-	var m CotalMessage
-	if err := json.Unmarshal(payload, &m); err != nil {
-		return Delivery{}, &Rejection{MalformedJSON, err}
-	}
-	if err := matchSender(s, m.From.ID); err != nil {
+	m, err := readMessage(s.Sender.Dot(), payload)
+	if err != nil {
 		return Delivery{}, err
 	}
 	return Delivery{Subject: s, Kind: s.Kind.Delivery(), Message: m}, nil
@@ -110,12 +104,23 @@ func (b Boundary) owner(whose, token string) error {
 	return fmt.Errorf("%s owner, got %q, want u_ and 26 lower-case base32 digits", whose, token)
 }
 
-func matchSender(s Subject, fromID string) error {
-	if fromID == s.Sender.Dot() {
+// readMessage decodes a payload and checks that it names the sender of its subject.
+func readMessage(sender string, payload []byte) (m CotalMessage, err error) {
+	if !utf8.Valid(payload) {
+		return m, &Rejection{MalformedJSON, errUTF8}
+	}
+	if err := json.Unmarshal(payload, &m); err != nil {
+		return m, &Rejection{MalformedJSON, err}
+	}
+	return m, matchSender(sender, m.From.ID)
+}
+
+func matchSender(sender, fromID string) error {
+	if fromID == sender {
 		return nil
 	}
 	if fromID == "" {
-		return &Rejection{SenderMismatch, fmt.Errorf("from.id, got none, want %s", s.Sender)}
+		return &Rejection{SenderMismatch, fmt.Errorf("from.id, got none, want %s", sender)}
 	}
-	return &Rejection{SenderMismatch, fmt.Errorf("from.id, got %q, want %s", fromID, s.Sender)}
+	return &Rejection{SenderMismatch, fmt.Errorf("from.id, got %q, want %s", fromID, sender)}
 }
