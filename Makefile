@@ -65,6 +65,7 @@ installed:
 
 demo: build
 	./$(BIN) demo
+	./$(BIN) demo --contract cotal-v0.3
 	./$(BIN) demo --login
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.

@@ -1,14 +1,19 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
 type demoCmd struct {
-	Login bool `help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
+	Login    bool   `help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
+	Contract string `help:"Play the scenario of this contract: cotal-v0.5 (the default) or cotal-v0.3." placeholder:"NAME"`
 	outputFlag
 }
 
@@ -22,11 +27,7 @@ func (c *demoCmd) Run(a *app) error {
 	if !c.json() {
 		text = a.stdout
 	}
-	run := demo.Run
-	if c.Login {
-		run = demo.RunLogin
-	}
-	doc, err := run(a.env(), text)
+	doc, err := c.play(a, text)
 	if err == nil && c.json() {
 		err = writeJSON(a.stdout, doc)
 	}
@@ -34,4 +35,19 @@ func (c *demoCmd) Run(a *app) error {
 		err = exit.ErrFindings
 	}
 	return err
+}
+
+func (c *demoCmd) play(a *app, text io.Writer) (*demo.Document, error) {
+	switch known := demo.Contracts(); {
+	case c.Login && c.Contract != "":
+		return nil, exit.Usage(errors.New("--login goes without --contract"), "the login demo has a policy of its own")
+	case c.Login:
+		return demo.RunLogin(a.env(), text)
+	case c.Contract == "":
+		return demo.Run(a.env(), text)
+	case !slices.Contains(known, c.Contract):
+		return nil, exit.Usage(fmt.Errorf("--contract, got %q, want %s", c.Contract, strings.Join(known, " or ")),
+			"cotalctl probe tries any contract on a broker")
+	}
+	return demo.RunContract(a.env(), c.Contract, text)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -22,62 +22,74 @@ const answerWait = 5 * time.Second
 type principal struct {
 	owner, actor, uid, role string
 	read, post              []any
+
+	// Set by enroll.
+	id        string // the sender in subjects and messages
+	durableID string // ends the names of its consumers
+	inbox     string
+	login     []nats.Option
 }
 
-// The principals of §12's vectors, two reviewers, and a late joiner.
-var (
-	alice = principal{ownerA, "alice", "aaaaaaaaaaaaaaaaaaaaaaaaaa", "planner", []any{"team.>"}, []any{"team.backend"}}
-	bob   = principal{ownerB, "bob", "bbbbbbbbbbbbbbbbbbbbbbbbbb", "", []any{"team.>"}, []any{"team.backend"}}
-	carol = principal{ownerA, "carol", "cccccccccccccccccccccccccc", "", []any{"team.backend"}, []any{}}
-	rita  = principal{ownerB, "rita", "dddddddddddddddddddddddddd", "reviewer", []any{}, []any{}}
-	ron   = principal{ownerB, "ron", "eeeeeeeeeeeeeeeeeeeeeeeeee", "reviewer", []any{}, []any{}}
-)
+// cast returns the principals of §12's vectors, a late joiner, and two reviewers.
+func cast() []principal {
+	return []principal{
+		{owner: ownerA, actor: "alice", uid: strings.Repeat("a", 26), role: "planner", read: []any{"team.>"}, post: []any{channel}},
+		{owner: ownerB, actor: "bob", uid: strings.Repeat("b", 26), read: []any{"team.>"}, post: []any{channel}},
+		{owner: ownerA, actor: "carol", uid: strings.Repeat("c", 26), read: []any{channel}},
+		{owner: ownerB, actor: "rita", uid: strings.Repeat("d", 26), role: "reviewer"},
+		{owner: ownerB, actor: "ron", uid: strings.Repeat("e", 26), role: "reviewer"},
+	}
+}
 
 const (
 	ownerA = "u_aaaaaaaaaaaaaaaaaaaaaaaaaa"
 	ownerB = "u_bbbbbbbbbbbbbbbbbbbbbbbbbb"
 )
 
-func (p *principal) id() wire.Principal { return wire.Principal{Owner: p.owner, Actor: p.actor} }
-
 // durable is the name of one of the principal's own consumers.
-func (p *principal) durable(prefix string) string { return prefix + p.id().Dash() + "-" + p.uid }
-
-func (p *principal) input() compile.Input {
-	values := map[string]any{compile.SpaceParam: "main", "owner": p.owner, "actor": p.actor, "uid": p.uid, "allowSubscribe": p.read,
-		"allowPublish": p.post}
-	if p.role != "" {
-		values["role"] = p.role
-	}
-	return compile.Input{Values: values}
-}
+func (p *principal) durable(prefix string) string { return prefix + p.durableID }
 
 // participant is a connected principal that hears the broker's denials.
 type participant struct {
 	principal
-	nc     *nats.Conn
-	js     jetstream.JetStream
-	inbox  string
-	denied chan error
-	seen   map[string]bool // message ids that were surfaced
+	nc      *nats.Conn
+	js      jetstream.JetStream
+	version version
+	denied  chan error
+	seen    map[string]bool // message ids that were surfaced
 }
 
-// client mints a credential and connects with it, under the inbox prefix of its connection (§10).
-func (d *demo) client(p principal) (*participant, error) {
-	cred, err := d.work.Issue("agent", p.input())
+// enroll mints a principal's credential and provisions its durables. Minting comes first, because the id may be the new user key.
+func (d *demo) enroll(p principal) error {
+	cred, err := d.work.Issue("agent", d.version.input(p))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	opts, err := connect.User(cred)
+	d.version.identify(&p, cred.PublicKey)
+	p.inbox = "_INBOX_" + cred.PublicKey
+	if p.login, err = connect.User(cred); err != nil {
+		return err
+	}
+	change, err := d.work.ProvisionInput(space.Principal, d.version.input(p))
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return d.dial(p, "_INBOX_"+cred.PublicKey, opts)
+	if err := change.Apply(); err != nil {
+		return err
+	}
+	d.enrolled[p.actor] = p
+	d.accepted("provision principal "+p.id, fmt.Sprintf("%d durables and records", len(change.Plan.Actions)), nil)
+	return nil
+}
+
+// client connects an enrolled principal, under the inbox prefix of its connection (§10).
+func (d *demo) client(name string) (*participant, error) {
+	return d.dial(d.enrolled[name], d.enrolled[name].login)
 }
 
 // dial connects a participant until the end of the demo.
-func (d *demo) dial(p principal, inbox string, opts []nats.Option) (c *participant, err error) {
-	c = &participant{principal: p, inbox: inbox, denied: make(chan error, 64), seen: map[string]bool{}}
+func (d *demo) dial(p principal, opts []nats.Option) (c *participant, err error) {
+	c = &participant{principal: p, version: d.version, denied: make(chan error, 64), seen: map[string]bool{}}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 		if errors.Is(err, nats.ErrPermissionViolation) {
 			select {
@@ -135,7 +147,7 @@ func (c *participant) trySubscribe(subject string) (string, error) {
 
 // join subscribes to a channel; it is effective once the broker has answered the flush without a denial (§7).
 func (c *participant) join(channel string) (*nats.Subscription, error) {
-	subject := "cotal.main.chat.*.*." + channel
+	subject := c.version.chat(channel)
 	sub, err := c.nc.SubscribeSync(subject)
 	if err != nil {
 		return nil, err
@@ -151,11 +163,8 @@ func (c *participant) join(channel string) (*nats.Subscription, error) {
 
 // post sends a delivery message through JetStream under its own id (§8).
 func (c *participant) post(m wire.CotalMessage) (*jetstream.PubAck, error) {
-	m.Space, m.From, m.TS = "main", wire.EndpointRef{ID: c.id().Dot(), Name: c.actor, Role: c.role}, 1710000000000
-	if err := m.Validate(); err != nil {
-		return nil, err
-	}
-	subject, err := m.Subject()
+	m.Space, m.From, m.TS = "main", wire.EndpointRef{ID: c.id, Name: c.actor, Role: c.role}, 1710000000000
+	subject, err := c.version.subject(m)
 	if err != nil {
 		return nil, err
 	}
@@ -165,33 +174,33 @@ func (c *participant) post(m wire.CotalMessage) (*jetstream.PubAck, error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), answerWait)
 	defer cancel()
-	return c.js.PublishMsg(ctx, &nats.Msg{Subject: subject.String(), Data: data}, jetstream.WithMsgID(m.ID))
+	return c.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Data: data}, jetstream.WithMsgID(m.ID))
 }
 
-// receive takes the next message of a subscription as a delivery, rejected where it is none (§5).
-func (c *participant) receive(sub *nats.Subscription) (wire.Delivery, error) {
+// receive takes the next message of a subscription as a got, rejected where it is none (§5).
+func (c *participant) receive(sub *nats.Subscription) (delivery, error) {
 	msg, err := sub.NextMsg(answerWait)
 	if err != nil {
-		return wire.Delivery{}, err
+		return delivery{}, err
 	}
-	return wire.Receive(msg.Subject, msg.Data)
+	return c.version.receive(msg.Subject, msg.Data)
 }
 
 // pull takes the next message of the principal's own durable and acknowledges it once it is surfaced.
-func (c *participant) pull(stream, durable string, wait time.Duration) (wire.Delivery, error) {
+func (c *participant) pull(stream, durable string, wait time.Duration) (delivery, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerWait)
 	defer cancel()
 	cons, err := c.js.Consumer(ctx, stream, durable)
 	if err != nil {
-		return wire.Delivery{}, err
+		return delivery{}, err
 	}
 	msg, err := cons.Next(jetstream.FetchMaxWait(wait))
 	if err != nil {
-		return wire.Delivery{}, err
+		return delivery{}, err
 	}
-	delivery, err := wire.Receive(msg.Subject(), msg.Data())
+	got, err := c.version.receive(msg.Subject(), msg.Data())
 	if err != nil {
-		return delivery, errors.Join(err, msg.Term())
+		return got, errors.Join(err, msg.Term())
 	}
-	return delivery, msg.DoubleAck(ctx)
+	return got, msg.DoubleAck(ctx)
 }

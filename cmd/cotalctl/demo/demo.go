@@ -34,7 +34,21 @@ type Line struct {
 }
 
 // Run plays the scenario in a directory that is removed afterwards. Each attempt is printed to text as it is made, unless text is nil.
-func Run(env *space.Env, text io.Writer) (*Document, error) { return play(env, text, (*demo).run) }
+func Run(env *space.Env, text io.Writer) (*Document, error) {
+	return RunContract(env, Contracts()[0], text)
+}
+
+// RunContract is [Run] for one of [Contracts].
+func RunContract(env *space.Env, contract string, text io.Writer) (*Document, error) {
+	i := slices.Index(Contracts(), contract)
+	if i < 0 {
+		return nil, fmt.Errorf("no scenario for the contract %q", contract)
+	}
+	return play(env, text, func(d *demo) error {
+		d.version, d.enrolled = versions[i], map[string]principal{}
+		return d.run()
+	})
+}
 
 func play(env *space.Env, text io.Writer, scenario func(*demo) error) (*Document, error) {
 	dir, err := os.MkdirTemp("", "cotalctl-demo-")
@@ -61,6 +75,9 @@ type demo struct {
 	trust   *trust.Dir
 	broker  *embedded.Server
 	clients []*participant
+
+	version  version
+	enrolled map[string]principal // by name
 
 	cleanups []func() // run in reverse, after the clients close and before the broker stops
 }
@@ -142,7 +159,7 @@ func (d *demo) summary() {
 // provision makes the space as "cotalctl provision space main" does, then runs a broker with a listener on it.
 func (d *demo) provision() error {
 	d.step("1. Provision a space and credentials for Alice and Bob")
-	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: "cotal-v0.5"}, Timeout: 10 * time.Second}
+	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
 	s, err := space.Prepare(d.env, req)
 	if err != nil {
 		return err
@@ -159,15 +176,10 @@ func (d *demo) provision() error {
 	if err := d.start(req); err != nil {
 		return err
 	}
-	for _, p := range []*principal{&alice, &bob, &carol, &rita, &ron} {
-		change, err := d.work.ProvisionInput(space.Principal, p.input())
-		if err == nil {
-			err = change.Apply()
-		}
-		if err != nil {
+	for _, p := range cast() {
+		if err := d.enroll(p); err != nil {
 			return fmt.Errorf("principal %s: %w", p.actor, err)
 		}
-		d.accepted("provision principal "+p.id().Dot(), fmt.Sprintf("%d durables and records", len(change.Plan.Actions)), nil)
 	}
 	again, err := d.work.Provision()
 	if err != nil {

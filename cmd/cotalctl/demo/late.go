@@ -10,8 +10,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/cotalctl/cotalctl/wire"
 )
 
 // surfaced is a message that a client showed its user.
@@ -31,7 +29,7 @@ func (d *demo) lateJoiner() error {
 			return nil
 		}
 	}
-	c, err := d.client(carol)
+	c, err := d.client("carol")
 	if err != nil {
 		return err
 	}
@@ -75,8 +73,8 @@ func (d *demo) checkLate(shown []surfaced, dropped int) {
 }
 
 func (d *demo) lateRefusals(c *participant) {
-	name := carol.durable("chathist_")
-	answer, err := c.tryPublish("$JS.API.CONSUMER.CREATE.CHAT_main."+name+".cotal.main.chat.*.*.ops", []byte("{}"))
+	name := c.durable("chathist_")
+	answer, err := c.tryPublish("$JS.API.CONSUMER.CREATE.CHAT_main."+name+"."+c.version.chat("ops"), []byte("{}"))
 	d.refused("carol reads the history of ops, outside her read ACL", answer, err)
 	answer, err = c.tryPublish("$JS.API.DIRECT.GET.CHAT_main", []byte("{}"))
 	d.refused("carol reads CHAT by direct get", answer, err)
@@ -87,7 +85,7 @@ func (d *demo) lateRefusals(c *participant) {
 // history reads one channel through the pinned single-filter consumer, up to the watermark, and deletes it.
 func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced, error) {
 	name := c.durable("chathist_")
-	cons, err := c.js.CreateConsumer(ctx, "CHAT_main", jetstream.ConsumerConfig{Name: name, FilterSubject: "cotal.main.chat.*.*." + channel,
+	cons, err := c.js.CreateConsumer(ctx, "CHAT_main", jetstream.ConsumerConfig{Name: name, FilterSubject: c.version.chat(channel),
 		AckPolicy: jetstream.AckNonePolicy, MemoryStorage: true, InactiveThreshold: answerWait})
 	if err != nil {
 		return nil, err
@@ -105,7 +103,7 @@ func (c *participant) history(ctx context.Context, watermark uint64) ([]surfaced
 		if meta.Sequence.Stream > watermark {
 			continue // the live tail has it
 		}
-		x, err := wire.Receive(msg.Subject(), msg.Data())
+		x, err := c.version.receive(msg.Subject(), msg.Data())
 		if err != nil {
 			return out, err
 		}
@@ -139,7 +137,7 @@ func (c *participant) tail(sub *nats.Subscription, last string) (out []surfaced,
 // pinned asks for a consumer whose body names another filter than the subject that carries the request.
 func (c *participant) pinned(name string) (string, error) {
 	body := fmt.Sprintf(`{"stream_name":"CHAT_main","config":{"name":%q,"filter_subject":"cotal.main.chat.>","ack_policy":"none"}}`, name)
-	reply, err := c.nc.Request("$JS.API.CONSUMER.CREATE.CHAT_main."+name+".cotal.main.chat.*.*."+channel, []byte(body), answerWait)
+	reply, err := c.nc.Request("$JS.API.CONSUMER.CREATE.CHAT_main."+name+"."+c.version.chat(channel), []byte(body), answerWait)
 	if err != nil {
 		return "", err
 	}
@@ -164,18 +162,18 @@ func (d *demo) residual() error {
 	d.step("Residual REDIRECT-ACK: what a single account does not confine")
 	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)
 	defer cancel()
-	row := "$KV." + presence + "." + alice.id().Dot()
+	row := "$KV." + presence + "." + d.a().id
 	answer, err := d.b().tryPublish(row, []byte("{}"))
 	d.refused("bob writes alice's presence row", answer, err)
 	kv, err := d.a().js.KeyValue(ctx, presence)
 	if err != nil {
 		return err
 	}
-	watch, err := kv.Watch(ctx, alice.id().Dot(), jetstream.UpdatesOnly())
+	watch, err := kv.Watch(ctx, d.a().id, jetstream.UpdatesOnly())
 	if err != nil {
 		return err
 	}
-	own := "cotal.main.inst." + bob.owner + ".bob." + bob.owner + ".bob"
+	own := "cotal.main.inst." + d.b().id + "." + d.b().id
 	if err := d.b().nc.PublishRequest(own, row, []byte("{}")); err != nil {
 		return err
 	}

@@ -52,7 +52,7 @@ func (d *loginDemo) token(user, role string, lifetime time.Duration) string {
 // logIn connects and subscribes to the chat. The options bring the token.
 func (d *loginDemo) logIn(user string, options ...nats.Option) (*member, error) {
 	inbox := "_INBOX_member." + user
-	c, err := d.dial(principal{actor: user}, inbox,
+	c, err := d.dial(principal{actor: user, inbox: inbox},
 		append(options, nats.UserCredentials(d.out.Path(keys.SentinelFile)), nats.CustomInboxPrefix(inbox), nats.NoEcho()))
 	if err != nil {
 		return nil, err

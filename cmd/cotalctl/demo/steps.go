@@ -26,7 +26,7 @@ func text(n int, t string) wire.CotalMessage {
 	return wire.CotalMessage{ID: messageID(n), Parts: []wire.Part{wire.TextPart(t)}}
 }
 
-func describe(x wire.Delivery) string {
+func describe(x delivery) string {
 	return fmt.Sprintf("kind=%s from %s: %q", x.Kind, x.Message.From.ID, x.Message.Parts[0].Text)
 }
 
@@ -36,12 +36,12 @@ func (d *demo) b() *participant { return d.clients[1] }
 
 func (d *demo) connect() error {
 	d.step("2. Alice and Bob connect with inbox prefixes of their connections")
-	for _, p := range []principal{alice, bob} {
-		c, err := d.client(p)
+	for _, name := range []string{"alice", "bob"} {
+		c, err := d.client(name)
 		if err != nil {
 			return err
 		}
-		d.accepted(p.actor+" connects", "server "+c.nc.ConnectedServerVersion()+", inbox "+c.inbox+".>", nil)
+		d.accepted(name+" connects", "server "+c.nc.ConnectedServerVersion()+", inbox "+c.inbox+".>", nil)
 	}
 	answer, err := d.b().trySubscribe(d.a().inbox + ".>")
 	d.refused("bob subscribes alice's inbox", answer, err)
@@ -59,14 +59,14 @@ func (d *demo) join() error {
 		if err != nil {
 			return err
 		}
-		rev, err := kv.Put(ctx, c.id().Dot(), presenceOf(c))
-		d.accepted(c.actor+" writes presence "+c.id().Dot(), fmt.Sprintf("revision %d", rev), err)
+		rev, err := kv.Put(ctx, c.id, presenceOf(c))
+		d.accepted(c.actor+" writes presence "+c.id, fmt.Sprintf("revision %d", rev), err)
 	}
 	answer, err := d.seePresence(ctx)
 	d.accepted("bob watches presence", answer, err)
-	answer, err = d.b().tryPublish("$KV."+presence+"."+alice.id().Dot(), presenceOf(d.b()))
+	answer, err = d.b().tryPublish("$KV."+presence+"."+d.a().id, presenceOf(d.b()))
 	d.refused("bob writes alice's presence", answer, err)
-	answer, err = d.b().trySubscribe("cotal.main.chat.*.*.ops")
+	answer, err = d.b().trySubscribe(d.version.chat("ops"))
 	d.refused("bob joins ops, outside his read ACL", answer, err)
 	answer, err = d.b().trySubscribe("cotal.main.chat.>")
 	d.refused("bob subscribes all chat", answer, err)
@@ -74,8 +74,8 @@ func (d *demo) join() error {
 }
 
 func presenceOf(c *participant) []byte {
-	data, err := json.Marshal(wire.Presence{Card: wire.AgentCard{ID: c.id().Dot(), Name: c.actor, Kind: wire.CardAgent, Role: c.role,
-		ProtocolVersion: "0.4"},
+	data, err := json.Marshal(wire.Presence{Card: wire.AgentCard{ID: c.id, Name: c.actor, Kind: wire.CardAgent, Role: c.role,
+		ProtocolVersion: c.version.protocol},
 		Status: wire.StatusIdle, LifecycleUID: c.uid, TS: 1710000000000})
 	if err != nil {
 		panic(err) // plain values always encode
@@ -111,7 +111,7 @@ func (d *demo) seePresence(ctx context.Context) (string, error) {
 func (d *demo) multicast() error {
 	d.step("4. Alice multicasts on " + channel + "; Bob receives it")
 	sub, err := d.b().join(channel)
-	d.accepted("bob joins "+channel, "subscribed cotal.main.chat.*.*."+channel, err)
+	d.accepted("bob joins "+channel, "subscribed "+d.version.chat(channel), err)
 	if err != nil {
 		return nil
 	}
@@ -125,14 +125,14 @@ func (d *demo) multicast() error {
 	d.accepted("alice multicasts", fmt.Sprintf("stored as %s sequence %d", ack.Stream, ack.Sequence), nil)
 	got, err := d.b().receive(sub)
 	d.accepted("bob receives", described(got, err), check(err, got.Kind == "channel" && got.Message.ID == m.ID, "another delivery"))
-	answer, err := d.b().tryPublish("cotal.main.chat."+alice.owner+".alice."+channel, []byte("{}"))
+	answer, err := d.b().tryPublish("cotal.main.chat."+d.a().id+"."+channel, []byte("{}"))
 	d.refused("bob multicasts as alice", answer, err)
-	answer, err = d.a().tryPublish("cotal.main.chat."+alice.owner+".alice.ops", []byte("{}"))
+	answer, err = d.a().tryPublish("cotal.main.chat."+d.a().id+".ops", []byte("{}"))
 	d.refused("alice multicasts on ops, outside her post ACL", answer, err)
 	return nil
 }
 
-func described(x wire.Delivery, err error) string {
+func described(x delivery, err error) string {
 	if err != nil {
 		return err.Error()
 	}
@@ -150,17 +150,17 @@ func check(err error, ok bool, otherwise string) error {
 func (d *demo) unicast() error {
 	d.step("5. Alice unicasts to Bob")
 	m := text(2, "Direct note.")
-	m.To = bob.id().Dot()
+	m.To = d.b().id
 	ack, err := d.a().post(m)
 	d.accepted("alice sends a direct message", stored(ack), err)
-	got, err := d.b().pull("DM_main", bob.durable("dm_"), answerWait)
+	got, err := d.b().pull("DM_main", d.b().durable("dm_"), answerWait)
 	d.accepted("bob pulls his durable", described(got, err), check(err, got.Kind == "dm", "another delivery"))
 	for _, attempt := range []struct{ tried, subject string }{
-		{"alice pulls bob's durable", "$JS.API.CONSUMER.MSG.NEXT.DM_main." + bob.durable("dm_")},
+		{"alice pulls bob's durable", "$JS.API.CONSUMER.MSG.NEXT.DM_main." + d.b().durable("dm_")},
 		{"alice creates a consumer on DM", "$JS.API.CONSUMER.CREATE.DM_main"},
 		{"alice creates a filtered consumer on DM", "$JS.API.CONSUMER.CREATE.DM_main.mine.cotal.main.inst.>"},
 		{"alice creates a durable on DM", "$JS.API.CONSUMER.DURABLE.CREATE.DM_main.mine"},
-		{"bob sends a direct message as alice", "cotal.main.inst." + bob.owner + ".bob." + alice.owner + ".alice"},
+		{"bob sends a direct message as alice", "cotal.main.inst." + d.b().id + "." + d.a().id},
 	} {
 		c := d.a()
 		if attempt.tried[0] == 'b' {
@@ -169,7 +169,7 @@ func (d *demo) unicast() error {
 		answer, err := c.tryPublish(attempt.subject, []byte("{}"))
 		d.refused(attempt.tried, answer, err)
 	}
-	answer, err := d.a().trySubscribe("cotal.main.inst." + bob.owner + ".bob.>")
+	answer, err := d.a().trySubscribe("cotal.main.inst." + d.b().id + ".>")
 	d.refused("alice subscribes bob's direct messages", answer, err)
 	return nil
 }
@@ -184,8 +184,8 @@ func stored(ack *jetstream.PubAck) string {
 func (d *demo) anycast() error {
 	d.step("6. Alice anycasts to reviewer; exactly one of two reviewers receives it")
 	var reviewers []*participant
-	for _, p := range []principal{rita, ron} {
-		c, err := d.client(p)
+	for _, name := range []string{"rita", "ron"} {
+		c, err := d.client(name)
 		if err != nil {
 			return err
 		}
