@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -18,14 +17,15 @@ type diffCmd struct {
 	Path        string `arg:"" optional:"" help:"With --git: the file or directory to compare."`
 	Git         bool   `help:"Take the first two arguments as git revisions."`
 	NoNewAccess bool   `help:"Exit 3 if any access is gained."`
+	View        string `enum:"auto,access,outline" default:"auto" help:"access, or outline: how two contracts differ in rails and stores."`
 	dirFlag
-	outputFlag
+	Output string `short:"o" enum:"text,json,markdown" default:"text" help:"Output format: text, json, or markdown for an outline."`
 }
 
 // Help is the example under the flags.
 func (diffCmd) Help() string {
 	return examples("cotalctl init before.yaml", "sed s/orders.create/orders.new/ before.yaml > after.yaml",
-		"cotalctl diff before.yaml after.yaml") +
+		"cotalctl diff before.yaml after.yaml", "cotalctl diff cotal-v0.3 cotal-v0.5") +
 		"\n\nFrom history: diff --git main HEAD policy.yaml. Exit 1 if something could not be read or is not known."
 }
 
@@ -35,6 +35,12 @@ func (c *diffCmd) Run(a *app) error {
 	}
 	if c.Before == source.StdinPath && c.After == source.StdinPath {
 		return exit.Usage(errors.New("standard input, got it twice, want it for one version at most"), "")
+	}
+	if c.wantsOutline() {
+		return c.outline(a)
+	}
+	if c.Output == "markdown" {
+		return exit.Usage(errors.New("-o markdown goes with --view outline"), "access is listed as text or json")
 	}
 	old, err := c.read(a, c.Before)
 	if err != nil {
@@ -55,11 +61,8 @@ func (c *diffCmd) Run(a *app) error {
 }
 
 func (c *diffCmd) print(a *app, report *diff.Report) (err error) {
-	if c.json() {
-		out := json.NewEncoder(a.stdout)
-		out.SetEscapeHTML(false)
-		out.SetIndent("", "  ")
-		err = out.Encode(report)
+	if c.Output == "json" {
+		err = writeJSON(a.stdout, report)
 	} else {
 		report.Write(a.screen())
 	}

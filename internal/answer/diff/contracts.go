@@ -26,6 +26,7 @@ func (s *Side) load(read func(string) (*contract.Contract, error), path string) 
 	if s.fail(err) {
 		return
 	}
+	s.contracts = append(s.contracts, c)
 	file, space := s.relative(path), ""
 	whole := s.party(identity{file: file, kind: "contract"}, c.Name)
 	if c.Policy {

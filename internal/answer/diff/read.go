@@ -21,12 +21,13 @@ type Side struct {
 	Unknown []string // what could not be read or worked out
 	Files   []string // the credentials, configurations and includes that were read
 
-	dir      string // that was read; "" for a file
-	now      time.Time
-	parties  []*party
-	byID     map[identity]*party
-	profiles map[string]*profile
-	servers  []*inventory.Server
+	dir       string // that was read; "" for a file
+	now       time.Time
+	parties   []*party
+	byID      map[identity]*party
+	profiles  map[string]*profile
+	contracts []*contract.Contract
+	servers   []*inventory.Server
 }
 
 // Read reads a file, a directory or the name of an embedded contract. now decides which credentials have expired.
