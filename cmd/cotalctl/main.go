@@ -112,7 +112,7 @@ type cli struct {
 	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
 	Explain     explainCmd     `cmd:"" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
-	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal v0.5 §12 on an embedded broker."`
+	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
 	VersionFlag versionFlag    `name:"version" help:"Print the version."`
 	Version     versionCmd     `cmd:"" help:"Print the versions of the tool, its contracts and its libraries."`
 	Completion  completionCmd  `cmd:"" help:"Print what completes command lines in a shell."`
