@@ -87,7 +87,7 @@ func (l *loader) done(r *source.Report) (*contract.Contract, error) {
 func (l *loader) own(b *bundle) {
 	// 1. Declarations that name nothing else: grammars, kinds, symbols, accounts, residuals, settings.
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
-		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts")
+		"residuals", "settings", "roles", "lifecycles", "third-party", "waivers", "strict", "base", "inbox", "accounts", "cutover")
 	l.r = b.r
 	l.header(root)
 	// 2. Resources and consumers, whose templates name symbols.
@@ -106,6 +106,7 @@ func (l *loader) own(b *bundle) {
 	l.invariants(b.invariants)
 	l.c.Waivers = l.waivers(root.Get("waivers"), true)
 	l.fixtures(b.fixtures)
+	l.cutover(root.Get("cutover"))
 	l.later(l.gates)
 	l.later(l.kindsApart)
 }

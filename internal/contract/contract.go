@@ -59,6 +59,7 @@ type Contract struct {
 	Invariants []*Invariant
 	Waivers    []*Waiver // of findings that are about no row
 	Fixtures   *Fixtures // nil: the contract declares none
+	Cutover    *Cutover  // nil: it replaces no other contract
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
 	Users      []User      // nil if the policy has no users:

@@ -35,3 +35,19 @@ func (s *Session) Consumers(ctx context.Context, account, stream string) ([]shap
 		}
 	}
 }
+
+// DeleteConsumer is the action that deletes a consumer with the teardown role.
+func (s *Session) DeleteConsumer(account, stream, name string) Action {
+	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: account, Action: Delete, Diff: []string{}}
+	a.apply = func(ctx context.Context) error {
+		c, err := s.connAs(ctx, account, contract.RoleTeardown)
+		if err == nil {
+			err = c.api(ctx, "CONSUMER.DELETE."+stream+"."+name, nil, nil)
+		}
+		if isCode(err, codeConsumerNotFound) {
+			return nil
+		}
+		return err
+	}
+	return a
+}

@@ -62,8 +62,11 @@ func (s *Space) sameContract(old Record) error {
 	}
 	extended := s.contract.Base != nil && s.contract.Base.Name == was // what the space has is all still there
 	if was != s.contract.Name && !extended {
-		return exit.Refused(fmt.Errorf("contract of space %s, got %q, want %q as provisioned", s.name, s.contract.Name, was),
-			"a space keeps its contract: provision another space")
+		hint := "a space keeps its contract: provision another space"
+		if cut := s.contract.Cutover; cut != nil && cut.From == was {
+			hint = "cotalctl cutover plan lists the steps of this change"
+		}
+		return exit.Refused(fmt.Errorf("contract of space %s, got %q, want %q as provisioned", s.name, s.contract.Name, was), hint)
 	}
 	return nil
 }

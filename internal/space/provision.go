@@ -19,7 +19,10 @@ func (s *Space) Provision() (*Change, error) {
 	if err := s.inspectAccounts(); err != nil {
 		return nil, err
 	}
-	var head []provision.Action
+	head, err := s.cutRefusals()
+	if err != nil {
+		return nil, err
+	}
 	for _, acc := range s.accounts {
 		head = append(head, s.accountActions(&acc)...)
 	}
@@ -126,7 +129,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	if s.req.Replicas != 0 {
 		info.Replicas = s.req.Replicas
 	}
-	if err := s.sameContract(old); err != nil {
+	if info.CutAt, err = s.cutAt(old); err != nil {
 		return info, err
 	}
 	if old.Topology != "" && old.Topology != s.topology.Name {

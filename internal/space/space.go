@@ -34,6 +34,7 @@ type Request struct {
 	Offline  bool              // the directory alone is to change, though it has servers elsewhere
 	Restart  bool              // a running server cannot be told later of what changed offline
 	Fit      *FitRequest       // the doctor is asked first; nil: it is not
+	CutFrom  string            // the contract that the space leaves for the chosen one
 	Unread   bool              // it is worked on also where its contract cannot be loaded
 }
 

@@ -28,6 +28,7 @@ type SpaceInfo struct {
 	Replicas int               `yaml:"replicas"`           // of every stream and bucket, 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
 	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
+	CutAt    int64             `yaml:"cut_at,omitempty"`   // Unix seconds at which it left an earlier contract
 }
 
 func (s SpaceInfo) check() error {

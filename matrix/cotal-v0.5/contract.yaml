@@ -1046,3 +1046,44 @@ residuals:
     bound: "an account without the operator's signature lets nobody in, and the right JWT can be pushed again; it holds no signing
       key"
     cite: "§9 Account = space (fixed here)"
+
+cutover:                                 # §13.11: a credential from before the cut reaches no endpoint rail after it
+  from: cotal-v0.3
+  cite: "§13.11"
+  planes:
+    ep: "{P}.ep.>"
+    epc: "{P}.epc.>"
+    epe: "{P}.epe.>"
+    epf: "{P}.epf.>"
+    epj: "{P}.epj.>"
+    epr: "{P}.epr.>"
+    eps: "{P}.eps.>"
+    ept: "{P}.ept.>"
+    epw: "{P}.epw.>"
+    wfj: "{P}.wfj.>"
+    dinbox: "{P}.dinbox.>"
+    dlv: "{P}.dlv.>"
+  stores: [INBOX, DLV, EPC, EPE, EPF, EPJ, EPR, EPT, EPT_REQ, EPW, WFJ, acl, auth, managerLease, members, records]
+  delete: [bstopD, svcD]                 # chatinbox_<id> blocks the new reader; svc_<role> has another filter
+  generations:                           # App. D, 2026-07-03: senders became <owner>.<actor> while the ctl rail still existed
+    two-token: ["{P}.ctl.*.*.*", "{P}.inst.*.*.*.*"]
+  notes:
+    CHAT-SENDER:
+      of: cotal-v0.3
+      publish: "{P}.chat.*.*.>"
+      says: "new subscribers hear an old chat.<id>.a.b as <id>.a in channel b; they must drop it at the surfacing boundary (§3, §9)"
+    CHAT-TWO-TOKEN:
+      of: two-token
+      publish: "{P}.chat.*.*.>"
+      says: "old chat with a two-token sender has the new shape, and nothing drops it (App. D)"
+    CHAT-READ:
+      subscribe: "{P}.chat.*.*.>"
+      says: "old subscriptions hear new chat; an observer hears all of it"
+    CHAT-HISTORY:
+      publish: "{P}.chat.*.*.>"
+      stream: CHAT
+      says: "old posts stay in the history of a channel, also after the revocation"
+    ANYCAST:
+      publish: "{P}.svc.*.>"
+      stream: TASK
+      says: "the new durable of a role hands out old anycast, also after the revocation"

@@ -1,0 +1,156 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/cutover"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/probe/live"
+	"github.com/cotalctl/cotalctl/internal/probe/sandbox"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+type cutoverCmd struct {
+	Check  cutoverCheckCmd  `cmd:"" help:"Show what old credentials can still publish or subscribe to after the cut."`
+	Plan   cutoverPlanCmd   `cmd:"" help:"List what to delete, provision, revoke and mint; afterwards verify the revocation on every server."`
+	Delete cutoverDeleteCmd `cmd:"" help:"Delete the old durables that are in the way of a cut in place."`
+}
+
+// cutFlags name the space after the cut.
+type cutFlags struct {
+	Space    string `help:"The new space. Default: the only one." placeholder:"NAME"`
+	Contract string `help:"The new contract. Default: the space's if it replaces another, else cotal-v0.5." placeholder:"NAME|DIR"`
+	dirFlag
+}
+
+func (f cutFlags) choice(topology string) space.Choice {
+	return contractFlags{f.Contract, topology}.choice()
+}
+
+type cutoverCheckCmd struct {
+	Paths []string `arg:"" name:"path" help:"Credentials, JWTs, nsc stores, or directories of them."`
+	cutFlags
+	Topology string   `help:"Topology of the new space. Default: the one that it has or would get." placeholder:"NAME"`
+	Verbose  bool     `short:"v" help:"List every overlap with its witness."`
+	Live     bool     `help:"Ask running servers instead of a broker of its own. Nothing is delivered or stored."`
+	Server   string   `help:"With --live: the servers to ask. Default: the directory's." placeholder:"URL[,URL…]"`
+	Timeout  waitFlag `default:"30s" help:"Longest wait for an answer. Default: 30s." placeholder:"DURATION"`
+	tlsFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (cutoverCheckCmd) Help() string {
+	return examples("cotalctl cutover check alice.creds") + "\n\n" +
+		"Exit code 3 if a credential is unknown, or an old one reaches a plane or a host-only store. See cotalctl explain cutover."
+}
+
+func (c *cutoverCheckCmd) Run(a *app) error {
+	for _, flag := range []string{"server", "tlsca", "tlscert", "tlskey", "tlsfirst"} {
+		if a.given[flag] && !c.Live {
+			return exit.Usage(fmt.Errorf("--%s needs --live", flag), "without --live the check uses a broker of its own")
+		}
+	}
+	site, jwts, err := c.site(a)
+	if err != nil {
+		return err
+	}
+	report, err := c.check(a, site, jwts)
+	if err != nil {
+		return err
+	}
+	if c.Live {
+		err = c.ask(a, report, site)
+	} else {
+		err = report.Show(a.ctx, sandbox.Options{Wait: c.Timeout.duration(), Now: a.now, Rand: a.rand})
+	}
+	if err != nil {
+		return err
+	}
+	if c.json() {
+		err = writeJSON(a.stdout, report)
+	} else {
+		report.Write(a.stdout, c.Verbose)
+	}
+	if err == nil && report.Failed() {
+		return exit.ErrFindings
+	}
+	return err
+}
+
+// site reads the space directory, if there is one, and returns its JWTs too.
+func (c *cutoverCheckCmd) site(a *app) (cutover.Site, []string, error) {
+	site := cutover.Site{Space: c.Space, Now: a.now()}
+	d, err := space.OpenIfMade(c.Dir)
+	if d == nil {
+		if err == nil && a.given["dir"] {
+			err = space.NoDir(c.Dir, trust.ErrNotMade)
+		}
+		return site, nil, err
+	}
+	if site.Space == "" {
+		_, only, err := space.OpenRecorded(c.Dir, "")
+		if err != nil {
+			return site, nil, err
+		}
+		site.Space = only.Space
+	}
+	if site.Accounts, err = d.Accounts(); err != nil {
+		return site, nil, err
+	}
+	jwts, err := d.JWTs()
+	return site, jwts, err
+}
+
+func (c *cutoverCheckCmd) check(a *app, site cutover.Site, jwts []string) (*cutover.Report, error) {
+	rec, err := space.Recorded(c.Dir, site.Space)
+	if err != nil {
+		return nil, err
+	}
+	if site.Topology = cmp.Or(c.Topology, rec.Topology); rec.Topology != "" && site.Topology != rec.Topology {
+		return nil, exit.Usage(fmt.Errorf("--topology, got %q, want %q as provisioned", c.Topology, rec.Topology), "a space keeps its topology")
+	}
+	cut, err := cutover.Load(c.choice(""), rec)
+	if err != nil {
+		return nil, err
+	}
+	estate, err := inventory.Read(inventory.Options{Stream: a.files.Read, Provisioned: jwts, NoUnknownFields: true}, c.Paths...)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(estate.Unread) > 0:
+		return nil, estate.Unread.Err()
+	case len(estate.Users) == 0:
+		return nil, exit.Failed(errors.New("the paths hold no user"), "name .creds files, user JWTs, or directories of them")
+	}
+	return cut.Check(estate, site)
+}
+
+func (c *cutoverCheckCmd) ask(a *app, report *cutover.Report, site cutover.Site) error {
+	var servers []string
+	if c.Server != "" {
+		servers = strings.Split(c.Server, ",")
+	} else if len(site.Accounts) > 0 && !a.given["server"] {
+		minter, err := space.NewBriefMinter(a.env(), c.Dir, site.Accounts[0].Space)
+		if err == nil {
+			servers, err = minter.Servers()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if len(servers) == 0 {
+		return exit.Usage(errors.New("--live needs a running server"), "name it with --server URL")
+	}
+	opts, err := c.tlsFlags.options()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(a.stderr, "cotalctl: note: the servers log a permissions violation for nearly every operation")
+	return liveError(report.Ask(a.ctx, live.Dialer{Options: opts, Wait: c.Timeout.duration(), Rand: a.rand}, servers))
+}

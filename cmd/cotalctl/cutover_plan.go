@@ -1,0 +1,111 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/cutover"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+const exampleOldSpace = "cotalctl provision space main --contract cotal-v0.3 --dir old"
+
+// cutServerFlags are serverFlags without --offline: a cut needs the servers.
+type cutServerFlags struct {
+	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	tlsFlags
+}
+
+func (f cutServerFlags) request(dir, name string) (space.Request, error) {
+	return serverFlags{Server: f.Server, Timeout: f.Timeout, tlsFlags: f.tlsFlags}.request(dir, name)
+}
+
+// again writes the flags for another command.
+func (f cutServerFlags) again(a *app) string {
+	var words []string
+	for _, flag := range [][2]string{{"server", connect.Redacted(f.Server)}, {"timeout", f.Timeout.duration().String()},
+		{"tlsca", f.TLSCA}, {"tlscert", f.TLSCert}, {"tlskey", f.TLSKey}} {
+		if a.given[flag[0]] && flag[1] != "" {
+			words = append(words, "--"+flag[0], show.Arg(flag[1]))
+		}
+	}
+	if f.TLSFirst {
+		words = append(words, "--tlsfirst")
+	}
+	return strings.Join(words, " ")
+}
+
+type cutoverPlanCmd struct {
+	cutFlags
+	Beside   string `help:"The old space, if --space is a new one beside it. Default: cut in place." placeholder:"NAME"`
+	Topology string `help:"With --beside: topology of the new space. Default: the contract's." placeholder:"NAME"`
+	Verify   bool   `help:"Exit with code 3 unless the cut is done and every server has the revocation."`
+	Servers  int    `help:"Servers that must answer at least. Default: as many as they report." placeholder:"N"`
+	cutServerFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (cutoverPlanCmd) Help() string {
+	return examples(exampleOldSpace, "cotalctl cutover plan --dir old") + "\n\n" +
+		"It changes nothing. Run it again at any time to see what is left. See cotalctl explain cutover."
+}
+
+func (c *cutoverPlanCmd) Run(a *app) (err error) {
+	if err := checkCounts(a.given["servers"], c.Servers, nil); err != nil {
+		return err
+	}
+	req := cutover.Request{Beside: c.Beside, Servers: c.Servers, ServerFlags: c.again(a)}
+	if req.Request, err = c.request(c.Dir, c.Space); err != nil {
+		return err
+	}
+	if req.Choice = c.choice(c.Topology); a.given["dir"] {
+		req.DirFlag = "--dir " + show.Arg(c.Dir)
+	}
+	plan, err := cutover.NewPlan(a.env(), req)
+	if err != nil {
+		return err
+	}
+	if c.json() {
+		err = writeJSON(a.stdout, plan)
+	} else {
+		plan.Write(a.stdout)
+	}
+	if err == nil && (plan.Failed() || c.Verify && !plan.Verified) {
+		return exit.ErrFindings
+	}
+	return err
+}
+
+type cutoverDeleteCmd struct {
+	cutFlags
+	cutServerFlags
+	planFlags
+}
+
+// Help is the example under the flags.
+func (cutoverDeleteCmd) Help() string {
+	return examples(exampleOldSpace, "cotalctl cutover delete --dir old --plan") + "\n\nStored messages and new durables stay."
+}
+
+func (c *cutoverDeleteCmd) Run(a *app) error {
+	cut, rec, err := cutover.Open(c.choice(""), c.Dir, c.Space)
+	if err != nil {
+		return err
+	}
+	req, err := c.request(c.Dir, rec.Space)
+	if err != nil {
+		return err
+	}
+	req.Contract, req.PlanOnly = cut.From, c.Plan
+	s, err := space.Open(a.env(), req)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.DeleteOld(cut.Cutover)
+	return c.carryOut(a, change, err)
+}

@@ -1,0 +1,49 @@
+// Package cutover moves a space from one contract to its successor. It finds what old credentials still reach, tries that on a broker,
+// and plans and verifies the steps. What must not be reached is declared under the key cutover of the new contract. See ADR 59.
+package cutover
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// Where a credential, or the whole cut, is in relation to the new space.
+const (
+	InPlace = "in place" // in one of its accounts
+	Beside  = "beside"   // in the account of another space
+	Foreign = "foreign"  // in an account that the directory does not have
+	System  = "system"
+)
+
+// Cut is a contract and the one that it replaces.
+type Cut struct {
+	*contract.Cutover
+	Old, New *contract.Contract
+	Name     string // what New was loaded by: a name or a path
+}
+
+// Load finds the new contract: the chosen one, else that of the space if it replaces another, else the default.
+func Load(choice space.Choice, rec space.Record) (*Cut, error) {
+	name := cmp.Or(choice.Contract, rec.Contract, choice.Default)
+	next, _, err := space.Choice{Contract: choice.Contract, Default: choice.Default}.Load(rec)
+	if err == nil && next.Cutover == nil && choice.Contract == "" {
+		name = choice.Default
+		next, err = space.LoadContract(name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if next.Cutover == nil {
+		return nil, exit.Usage(fmt.Errorf("contract %s replaces no other", next.Name), "--contract names the new one, such as "+choice.Default)
+	}
+	c := &Cut{Cutover: next.Cutover, New: next, Name: name}
+	if rec.Contract != "" && !rec.Is(c.From) && !rec.Is(next.Name) {
+		return nil, exit.Usage(fmt.Errorf("space %s is neither of %s nor of %s", rec.Space, c.From, next.Name), "name another with --space")
+	}
+	c.Old, err = space.LoadContract(c.From)
+	return c, err
+}

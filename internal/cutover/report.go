@@ -1,0 +1,80 @@
+package cutover
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/probe"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Report is the result of a check.
+type Report struct {
+	Schema        string        `json:"schema"`
+	From          string        `json:"from"`
+	To            string        `json:"to"`
+	Cite          string        `json:"cite"`
+	Space         string        `json:"space"`
+	Topology      string        `json:"topology"`
+	Cut           string        `json:"cut"`     // InPlace, Beside, or "" if nothing old was found
+	Assumed       bool          `json:"assumed"` // no directory says which accounts the space has
+	Credentials   []*Credential `json:"credentials"`
+	Mixed         []string      `json:"mixed_accounts"` // with both old and new credentials
+	Skipped       []string      `json:"skipped"`        // files in no known format
+	Live          bool          `json:"live"`
+	Operations    int           `json:"operations"`
+	Disagreements []string      `json:"disagreements"`
+	NotTried      []string      `json:"not_tried"`
+}
+
+// Credential is one user and what it reaches in the new space.
+type Credential struct {
+	File     string     `json:"file"`
+	User     string     `json:"user"`
+	Account  string     `json:"account"`
+	Space    string     `json:"space"` // that it names
+	Class    string     `json:"class"`
+	Of       []string   `json:"of"` // contracts or generations
+	Profiles []string   `json:"profiles"`
+	Why      string     `json:"why,omitempty"` // it is unknown
+	Place    string     `json:"place"`
+	Ended    string     `json:"ended,omitempty"` // why it can no longer log in
+	Advice   string     `json:"advice,omitempty"`
+	Errors   []*Overlap `json:"errors"`
+	Notes    []*Overlap `json:"notes"`
+
+	user *inventory.User
+	ops  []probe.Op // one for each target: the witness, or else an operation that must be refused
+}
+
+// Overlap is something of the new space that a credential reaches.
+type Overlap struct {
+	Kind    string `json:"kind"` // plane, store or note
+	Name    string `json:"name"`
+	How     string `json:"how"` // publish, subscribe or api
+	Witness string `json:"witness"`
+	Says    string `json:"says,omitempty"`
+	Shown   bool   `json:"shown"` // its effect was seen
+
+	op     probe.Op
+	store  *deputy.Store   // that hands the message out
+	filter subject.Pattern // of that store's consumer
+}
+
+func newCredential(u *inventory.User) *Credential {
+	c := &Credential{File: u.At.File, User: u.Name, Class: Unknown, Of: []string{}, Profiles: []string{}, Errors: []*Overlap{},
+		Notes: []*Overlap{}, user: u}
+	if u.JWT != nil {
+		c.User, c.Account = u.JWT.Subject, u.AccountKey()
+	}
+	return c
+}
+
+func (c *Credential) mayBeOld() bool { return c.Class == Old || c.Class == Both }
+
+// Failed reports whether a credential reaches a plane or a store or is unknown, or a broker disagreed.
+func (r *Report) Failed() bool {
+	bad := func(c *Credential) bool { return c.Class == Unknown || len(c.Errors) > 0 }
+	return len(r.Disagreements) > 0 || slices.ContainsFunc(r.Credentials, bad)
+}
