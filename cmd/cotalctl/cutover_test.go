@@ -133,7 +133,7 @@ func (s *oldSite) works(space string, want ...string) {
 	post, err := admin(s, s.dir, s.url, "main", "").GetMsg("CHAT_main", 1)
 	s.ok(err)
 	s.same("old", string(post.Data))
-	s.Log(s.run(0, "doctor --server $URL --space "+space))
+	s.run(0, "doctor --server $URL --space "+space)
 }
 
 func cutTable() map[string]string {

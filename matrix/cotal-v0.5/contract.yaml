@@ -1064,7 +1064,7 @@ cutover:                                 # §13.11: a credential from before the
     dinbox: "{P}.dinbox.>"
     dlv: "{P}.dlv.>"
   stores: [INBOX, DLV, EPC, EPE, EPF, EPJ, EPR, EPT, EPT_REQ, EPW, WFJ, acl, auth, managerLease, members, records]
-  delete: [bstopD, svcD]                 # chatinbox_<id> blocks the new reader; svc_<role> has another filter
+  delete: [bstopD, svcD, dmD]            # chatinbox_<id> blocks the new reader; svc_<role> has another filter; dm_<id> fails the doctor
   generations:                           # App. D, 2026-07-03: senders became <owner>.<actor> while the ctl rail still existed
     two-token: ["{P}.ctl.*.*.*", "{P}.inst.*.*.*.*"]
   notes:
