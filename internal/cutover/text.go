@@ -37,7 +37,8 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 		fmt.Fprintf(w, "disagreement: %s\n", d)
 	}
 	fmt.Fprintf(w, "%s on %s, %s\n", describe.Count(r.Operations, "operation"),
-		map[bool]string{true: "the running servers", false: "a broker of its own"}[r.Live], describe.Count(len(r.Disagreements), "disagreement"))
+		map[bool]string{true: "the running servers", false: "a broker of its own"}[r.Live],
+		describe.Count(len(r.Disagreements), "disagreement"))
 	fmt.Fprintf(w, "%d old, %d new, %d both, %d unknown; %d with errors (%s)\n",
 		count[Old], count[New], count[Both], count[Unknown], failed, r.Cite)
 }

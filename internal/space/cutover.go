@@ -24,7 +24,8 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	case from == "":
 		return old.CutAt, s.sameContract(old)
 	case cut == nil || cut.From != from:
-		return 0, exit.Refused(fmt.Errorf("contract %s declares no cut from %s", s.contract.Name, from), "name the new contract with --contract")
+		return 0, exit.Refused(fmt.Errorf("contract %s declares no cut from %s", s.contract.Name, from),
+			"name the new contract with --contract")
 	case old.CutAt != 0 && !old.Is(from): // a second run
 		return old.CutAt, s.sameContract(old)
 	case !old.Is(from):
