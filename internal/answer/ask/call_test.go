@@ -106,6 +106,7 @@ func TestWords(t *testing.T) {
 		"$JS.API.CONSUMER.CREATE.S.*.a $JS.API.STREAM.MSG.GET.S":     "reads stream S",
 		"$JS.API.CONSUMER.MSG.NEXT.S.c $JS.ACK.S.c.>":                "pulls from consumer c of stream S",
 		"$JS.API.STREAM.INFO.*":                                      "looks at any stream or bucket",
+		"$JS.FC.>":                                                   "answers flow control of any stream or bucket",
 		"$KV.> $O.o.>":                                               "writes any bucket, object store o",
 		"$JS.API.STREAM.*.S a":                                       "publishes to $JS.API.STREAM.*.S, a",
 	} {

@@ -24,7 +24,8 @@ const notCompared = "It may grant more than the call needs: cotalctl diff OLD NE
 func (u *User) policyMend(call calls.Call, c change) string {
 	added := call.Policy()
 	if c.add == nil || added == nil || u.Site.Contract != nil && !u.Site.Contract.IsPolicy() {
-		return pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add))
+		return cmp.Or(u.paramMend(c),
+			pasteable("Give profile "+u.Profile+" rows that grant this (cotalctl explain contract-format):", texts(c.add)))
 	}
 	advice := lines(pasteable("Add to profile "+u.Profile+" (as a list, if it has that key), then run cotalctl apply POLICY_FILE:", added),
 		"That applies to every user of the profile.")

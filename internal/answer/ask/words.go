@@ -13,6 +13,7 @@ import (
 // Verbs that are left out for a store of which more is said, because clients need their subjects for other calls.
 const (
 	looksAt = "looks at"
+	paces   = "answers flow control of"
 	answers = "acknowledges messages of"
 )
 
@@ -42,8 +43,8 @@ var deeds = []struct {
 	{subject.API + "CONSUMER.NAMES.", "", looksAt, 0},
 	{subject.LongAck, "", answers, 0},
 	{subject.Ack, "", answers, 0},
-	{"$JS.FC.*.*.", "", answers, 0},
-	{"$JS.FC.", "", answers, 0},
+	{"$JS.FC.*.*.", "", paces, 0},
+	{"$JS.FC.", "", paces, 0},
 }
 
 // wholeDeeds are the subjects that name no store.
@@ -134,7 +135,7 @@ func allDeeds(may *inventory.Powers, inbox string) (all []deed) {
 func inWords(may *inventory.Powers, inbox string) (out []string) {
 	all, objects := allDeeds(may, inbox), map[string][]string{}
 	verbs := []string{"publishes to", "subscribes to", "reads", "writes"}
-	minor := func(d deed) bool { return d.verb == looksAt || d.verb == answers }
+	minor := func(d deed) bool { return d.verb == looksAt || d.verb == answers || d.verb == paces }
 	for _, d := range all {
 		if !slices.ContainsFunc(all, func(o deed) bool {
 			return o != d && o.object == d.object && (minor(d) && !minor(o) || o.verb == d.verb && o.part == "")
