@@ -72,8 +72,12 @@ func (t *textWriter) accepted(r *Report) {
 	if len(waived) > 0 {
 		fmt.Fprintf(t, "waived (%d)\n", len(waived))
 	}
-	for _, f := range waived[:min(len(waived), t.most(maxNames))] {
-		t.finding(f)
+	for i, f := range waived[:min(len(waived), t.most(maxNames))] {
+		if i > 0 && !t.Verbose && *f.Waived == *waived[i-1].Waived && f.at() == waived[i-1].at() {
+			fmt.Fprintf(t, "  %s %s: %s (same waiver)\n", f.Code, clean(f.Subject), clean(f.Message))
+		} else {
+			t.finding(f)
+		}
 	}
 	if len(known) == 0 || !t.Verbose {
 		return

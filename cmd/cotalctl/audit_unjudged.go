@@ -36,7 +36,7 @@ func (c *auditCmd) subject(cfg audit.Config) string {
 		if n := len(here) - unjudgedShown; n > 0 {
 			here, more = here[:unjudgedShown], fmt.Sprintf(" and %d more", n)
 		}
-		said += fmt.Sprintf("\nnot judged: %s%s; they are with: cotalctl audit .", strings.Join(here, ", "), more)
+		said += fmt.Sprintf("\nnot judged: %s%s; to judge them, run: cotalctl audit .", strings.Join(here, ", "), more)
 	}
 	return said
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/cutover"
@@ -63,6 +64,9 @@ func (c *cutoverCheckCmd) Run(a *app) error {
 	report, err := c.check(a, site, jwts)
 	if err != nil {
 		return err
+	}
+	if !report.Assumed && !slices.ContainsFunc(site.Accounts, func(acc *trust.Account) bool { return acc.Space == report.Space }) {
+		fmt.Fprintf(a.stderr, "cotalctl: warning: the directory has no space %s: this result does not hold for a cut in place\n", report.Space)
 	}
 	if c.Live {
 		err = c.ask(a, report, site)

@@ -194,6 +194,44 @@ func (s *oldSite) verified(code int, flags string) map[string]string {
 	return states
 }
 
+// Two servers that are not joined know nothing of each other; only the directory knows both.
+func TestCutoverNotAsked(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs two servers")
+	}
+	s := newOldSite(t)
+	s.start()
+	s.follow(s.run(0, "cutover plan --server $URL"))
+	if out := s.run(0, "cutover plan --verify --server $URL"); !strings.Contains(out, "n1: has the revocation\nthe cut is done") {
+		t.Errorf("the plan does not say that it is done:\n%s", out)
+	}
+	opts := nodeOptions(t, s.dir, "n2", freeRoutes(t, 1)[0])
+	opts.Cluster, opts.Host = server.ClusterOpts{}, "127.0.0.1"
+	second := startNode(t, opts)
+	s.run(0, "provision space main --server "+second.ClientURL())
+	s.same(map[string]string{"n1": "revoked", second.Addr().String(): "not asked"}, s.verified(3, ""))
+	s.url += "," + second.ClientURL()
+	s.same(map[string]string{"n1": "revoked", "n2": "revoked"}, s.verified(0, ""))
+}
+
+func TestMintRefusesTheKeyOfTwoUsers(t *testing.T) {
+	t.Parallel()
+	s := newOldSite(t)
+	parts := func(name string) (token, seed string) {
+		data, err := os.ReadFile(s.path("old/" + name + ".creds"))
+		s.ok(err)
+		i := strings.Index(string(data), "-----BEGIN USER")
+		return string(data[:i]), string(data[i:])
+	}
+	token, seed := parts("admin")
+	otherToken, otherSeed := parts("agent")
+	for text, code := range map[string]int{token + seed: 0, seed: 0, token + otherSeed: 1, token + seed + otherToken + otherSeed: 1} {
+		s.ok(os.WriteFile(s.path("key"), []byte(text), 0o600))
+		s.run(code, "mint admin --key @/key -o @/out.creds")
+	}
+}
+
 func TestCutoverVerifiesEveryServer(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {

@@ -64,7 +64,7 @@ func (c *mintCmd) Run(a *app) error {
 	}
 	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
 		Params: c.params(a), TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.duration(), Options: opts,
-		Fit: c.fitFlags.before(a, "", c.Timeout)}
+		Out: c.Out, Fit: c.fitFlags.before(a, "", c.Timeout)}
 	if a.given["gate"] {
 		r.Gate = &c.Gate
 	}

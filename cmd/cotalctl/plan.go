@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -81,7 +82,7 @@ func (f planFlags) print(w io.Writer, plan planDocument) error {
 	if plan.Space != "" {
 		of = "space " + plan.Space
 	}
-	fmt.Fprintf(w, "%s: %d actions %s", of, len(plan.Actions), verb)
+	fmt.Fprintf(w, "%s: %s %s", of, describe.Count(len(plan.Actions), "action"), verb)
 	for _, k := range contract.SortedKeys(count) {
 		fmt.Fprintf(w, ", %d %s", count[k], k)
 	}

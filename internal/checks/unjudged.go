@@ -79,7 +79,7 @@ func doubts(ctx *Context, u *inventory.User) (hits []Hit) {
 	}
 	if other := ctx.Contract.OtherContract(u); other != "" {
 		hits = append(hits, Hit{Says: fmt.Sprintf("was minted from contract %q, is judged by %s", other, ctx.Contract.Name),
-			Fix: "audit the credentials of each contract apart, with --contract"})
+			Fix: fmt.Sprintf("its other findings may follow from that: audit it apart with --contract %q, or delete it if it is revoked", other)})
 	}
 	for _, name := range tags {
 		if slices.Contains(u.DoubledTags, name) {

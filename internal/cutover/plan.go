@@ -77,16 +77,26 @@ type planner struct {
 	delete, provision, revoke, mint, check *Step
 }
 
+const besideHint = "for a new space beside an old one: cotalctl cutover plan --space NEW --beside OLD"
+
+// openOld reads the record of the space that is cut. Unlike other commands, it does not suggest making a missing one.
+func openOld(dir, name string) (*trust.Dir, space.Record, error) {
+	if names, err := space.SpacesIn(dir); err == nil && len(names) > 0 && name != "" && !slices.Contains(names, name) {
+		return nil, space.Record{},
+			exit.Usage(fmt.Errorf("%s has no space %q, only %s", show.Path(dir), name, strings.Join(names, ", ")), besideHint)
+	}
+	return space.OpenRecorded(dir, name)
+}
+
 // Open finds the cut of a space that can be cut in place, or was.
 func Open(choice space.Choice, dir, name string) (*Cut, space.Record, error) {
-	_, rec, err := space.OpenRecorded(dir, name)
+	_, rec, err := openOld(dir, name)
 	if err != nil {
 		return nil, rec, err
 	}
 	c, err := Load(choice, rec)
 	if err == nil && !rec.Is(c.From) && rec.CutAt == 0 {
-		err = exit.Usage(fmt.Errorf("space %s never had contract %s", rec.Space, c.From),
-			"for a new space beside an old one: cotalctl cutover plan --space NEW --beside OLD")
+		err = exit.Usage(fmt.Errorf("space %s never had contract %s", rec.Space, c.From), besideHint)
 	}
 	return c, rec, err
 }
@@ -117,7 +127,7 @@ func NewPlan(env *space.Env, req Request) (*Plan, error) {
 }
 
 func (p *planner) open() (err error) {
-	if p.dir, p.old, err = space.OpenRecorded(p.req.Dir, cmp.Or(p.req.Beside, p.req.Name)); err != nil {
+	if p.dir, p.old, err = openOld(p.req.Dir, cmp.Or(p.req.Beside, p.req.Name)); err != nil {
 		return err
 	}
 	if p.req.Beside == "" {
@@ -131,7 +141,7 @@ func (p *planner) open() (err error) {
 		return err
 	}
 	if !p.old.Is(p.From) || p.req.Name == "" || p.next.Is(p.From) {
-		return exit.Usage(fmt.Errorf("--beside must name a space of %s, and --space the new one", p.From), "")
+		return exit.Usage(fmt.Errorf("--beside must name a space of %s, and --space the new one", p.From), besideHint)
 	}
 	return nil
 }
@@ -162,6 +172,7 @@ func (p *planner) everywhere() string {
 // planStores fills the steps delete and provision from what provisioning would do now.
 func (p *planner) planStores() error {
 	if p.check.State == Failed { // streams may not answer, and that error would hide which server is at fault
+		p.delete.say("this step and the next are checked once verify passes")
 		return nil
 	}
 	req, replicas := p.req.Request, ""
@@ -218,55 +229,4 @@ func (p *planner) planDelete(change *space.Change) {
 	} else if p.plan.Cut == Beside {
 		p.delete.say("nothing: space %s keeps its data, and none is copied", p.old.Space)
 	}
-}
-
-// planMint gives the commands for each profile that had holders. Which new credential replaces which old one is not known.
-func (p *planner) planMint() error {
-	have, err := p.dir.ListCreds("")
-	if err != nil {
-		return err
-	}
-	lacks := func(pr *contract.Profile) bool {
-		return pr.Home == contract.SystemAccount && !slices.Contains(have, pr.Name)
-	}
-	if slices.ContainsFunc(contract.Sorted(p.New.Profiles), lacks) {
-		p.mint.say("the system credentials of %s; they replace the present ones", p.New.Name)
-		p.mint.run("rotate system --space", p.next.Space, p.everywhere())
-	}
-	count := map[string]int{}
-	for _, i := range p.issued {
-		count[i.Profile]++
-	}
-	for _, name := range contract.SortedKeys(count) {
-		if profile := p.New.Profiles[name]; profile != nil {
-			p.mintProfile(profile, count[name])
-		} else {
-			p.mint.say("%s: %d on record; this profile is gone, see cotalctl diff %s %s", name, count[name], p.From, show.Arg(p.Name))
-		}
-	}
-	if len(count) == 0 {
-		p.mint.say("no unexpired old credential is on record: see cotalctl mint --help")
-	}
-	return nil
-}
-
-func (p *planner) mintProfile(profile *contract.Profile, count int) {
-	var needed []string
-	for _, param := range profile.Params {
-		if !param.Optional && param.Default == nil && param.From == "" {
-			needed = append(needed, param.Name)
-		}
-	}
-	params, text := "", ""
-	if needed != nil {
-		params = "-f " + profile.Name + ".yaml"
-		text = fmt.Sprintf("; for each, write %s and any other parameters into %s.yaml", strings.Join(needed, ", "), profile.Name)
-	}
-	p.mint.say("%s: %d on record%s", profile.Name, count, text)
-	for _, l := range contract.Sorted(p.New.Lifecycles) {
-		if l.Profile == profile.Name {
-			p.mint.run("provision", l.Name, params, "--space", p.next.Space, p.everywhere())
-		}
-	}
-	p.mint.run("mint", profile.Name, params, "-o new-"+profile.Name+".creds --space", p.next.Space, p.req.DirFlag)
 }

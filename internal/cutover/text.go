@@ -41,6 +41,9 @@ func (r *Report) Write(w io.Writer, verbose bool) {
 		describe.Count(len(r.Disagreements), "disagreement"))
 	fmt.Fprintf(w, "%d old, %d new, %d both, %d unknown; %d with errors (%s)\n",
 		count[Old], count[New], count[Both], count[Unknown], failed, r.Cite)
+	if slices.ContainsFunc(r.Credentials, func(c *Credential) bool { return c.Advice != "" }) {
+		fmt.Fprintln(w, "cotalctl cutover plan lists the steps of the cut")
+	}
 }
 
 func (c *Credential) summary() string {
@@ -64,7 +67,7 @@ func (c *Credential) summary() string {
 	case c.Place == Beside:
 		what += "; in another account, reaches nothing"
 	case c.ops != nil && len(c.Errors) == 0:
-		what += "; no plane or store by grant"
+		what += "; its permissions reach no plane or host-only store"
 	}
 	return strings.TrimSuffix(what+"; "+c.Advice, "; ")
 }
@@ -80,7 +83,7 @@ func (c *Credential) writeErrors(w io.Writer, verbose bool) {
 			}
 			return alike
 		})
-		fmt.Fprintf(w, "  error: %s %s (%s): %s\n",
+		fmt.Fprintf(w, "  error: %s %s (%s), for example %s\n",
 			verbs[first.How], describe.Count(len(names), first.Kind), describe.Some(names, 3), first.op.Subject)
 	}
 }
@@ -122,5 +125,8 @@ func (p *Plan) Write(w io.Writer) {
 		for _, command := range step.Commands {
 			fmt.Fprintf(w, "     %s\n", command)
 		}
+	}
+	if p.Verified {
+		fmt.Fprintln(w, "the cut is done: every server refuses the old credentials; skip what you have minted already")
 	}
 }

@@ -77,22 +77,36 @@ func (p *planner) verify(accounts []*trust.Account) error {
 			return err
 		}
 		p.plan.Servers = append(p.plan.Servers, serverStates(e, account)...)
-		if want := max(1, e.Expected, p.req.Servers); len(e.JWTs) < want {
+		if want := max(1, e.Expected, p.req.Servers); len(e.JWTs) == 0 {
+			p.check.State = Failed
+			p.check.say("0 of %d servers answered; start one with cotalctl broker run, or name yours with --server", want)
+		} else if len(e.JWTs) < want {
 			p.check.State = Failed
 			p.check.say("%d of %d servers answered; start the others, or name them with --server", len(e.JWTs), want)
 		}
 	}
+	p.judgeServers()
+	return nil
+}
+
+// judgeServers lists the answers, and says what to do about those that fail.
+func (p *planner) judgeServers() {
 	slices.SortFunc(p.plan.Servers, func(a, b Server) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.State, b.State)) })
 	p.plan.Servers = slices.Compact(p.plan.Servers)
 	for _, server := range p.plan.Servers {
-		if p.check.say("%s: %s", server.Name, server.State); server.State != Revoked {
+		if server.State == Revoked {
+			p.check.say("%s: has the revocation", server.Name)
+		} else {
+			p.check.say("%s: %s", server.Name, server.State)
 			p.check.State = Failed
 		}
+	}
+	if slices.ContainsFunc(p.plan.Servers, func(s Server) bool { return s.State == NotAsked }) {
+		p.check.say("add the servers that were not asked to --server")
 	}
 	if slices.ContainsFunc(p.plan.Servers, func(s Server) bool { return s.State == Lacking }) {
 		p.check.run("provision space", p.old.Space, p.everywhere()) // it pushes the account; a second revoke would end the new credentials
 	}
-	return nil
 }
 
 func serverStates(e *space.Enforced, account *trust.Account) (servers []Server) {

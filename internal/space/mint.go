@@ -29,6 +29,7 @@ type MintRequest struct {
 	Account string // of the topology; "" is the profile's own
 	Scoped  string // scoped signing key to mint with; "": none
 	KeyFile string // holds the seed of an existing user; "" draws a new one
+	Out     string // the file that the caller will write, or ""
 	Params
 	TTL     time.Duration // 0 is the profile's
 	Gate    *int          // bytes of the user JWT; nil is the profile's
@@ -65,9 +66,10 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
-	key       string // from KeyFile
-	seed      []byte // of key
-	briefSeed []byte // the user's seed, for a credential that goes on no record
+	key       string          // from KeyFile
+	seed      []byte          // of key
+	earlier   *jwt.UserClaims // from KeyFile; nil for a seed file
+	briefSeed []byte          // the user's seed, for a credential that goes on no record
 }
 
 // Mint compiles and signs a credential, and puts it on record.
@@ -94,6 +96,9 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 			return nil, err
 		}
 	}
+	if err := m.keepIdentity(); err != nil {
+		return nil, err
+	}
 	if r.Scoped != "" {
 		return m.scoped()
 	}
@@ -101,30 +106,6 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 		return m.ofPolicy()
 	}
 	return m.plain()
-}
-
-// readKey reads the user's key. It refuses one that is revoked in the space: a newer JWT would let it in again.
-func (m *minting) readKey() (err error) {
-	if m.seed, m.key, err = issue.ReadUserKey(m.KeyFile); err != nil {
-		return err
-	}
-	for _, name := range m.topology.Accounts {
-		acc, err := m.dir.Account(m.record.Space, trust.AccountID(m.topology.Accounts, name))
-		if err != nil {
-			return err
-		}
-		if err := m.notRevoked(acc); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func (m *minting) notRevoked(acc *trust.Account) error {
-	if _, revoked := acc.Claims.Revocations[m.key]; revoked {
-		return exit.Refused(fmt.Errorf("user %s is revoked", m.key), "leave out --key to mint a new user")
-	}
-	return nil
 }
 
 // plain mints a credential that carries its permissions.
@@ -259,6 +240,7 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err := m.dir.RecordIssued(m.record.Space, record, m.env.Now()); err != nil {
 		return nil, err
 	}
+	m.warnLost(claims)
 	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
 		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m}, nil
 }
