@@ -1,0 +1,81 @@
+// Package ledger keeps rows that decide who may connect in a JetStream key-value bucket.
+//
+// A [Store] reads from the stream's leader and writes only by create or compare-and-set, after checking the write against
+// a [Table]. A [Gate] orders writers against a freeze. [Operations] runs work of several writes so that another process
+// can finish it.
+//
+// A read is never a fence: a leader that was cut off can answer with old rows for a moment. Only a write proves that
+// what was read is still current.
+//
+// Reading needs the grants $JS.API.STREAM.INFO.KV_<bucket> and $JS.API.STREAM.MSG.GET.KV_<bucket>, and writing needs
+// $KV.<bucket>.<key>. The package creates no consumer and deletes nothing.
+package ledger
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// The errors of this package wrap one of these. Test for them with [errors.Is].
+var (
+	// ErrShape means that the bucket is missing, is a copy, or can lose rows.
+	ErrShape = errors.New("the bucket cannot hold a ledger")
+	// ErrUnavailable means that a read got no usable answer, or that a write was certainly not stored.
+	ErrUnavailable = errors.New("the store is unavailable")
+	// ErrKey means that a key or pattern is malformed.
+	ErrKey = errors.New("invalid key")
+	// ErrAbsent means that the leader has no such row.
+	ErrAbsent = errors.New("no such row")
+	// ErrMarker means that somebody deleted or purged the row. That is damage and never counts as absence.
+	ErrMarker = errors.New("the row has a deletion marker")
+	// ErrCorrupt means that a stored row is no JSON object, or has a state that its family does not know.
+	ErrCorrupt = errors.New("the row is corrupt")
+	// ErrMove means that the table does not allow the write. Nothing was sent.
+	ErrMove = errors.New("the write is not allowed")
+	// ErrLost means that another write came first. Nothing was stored.
+	ErrLost = errors.New("another write came first")
+	// ErrFenced means that the row given to [Fence] has changed. Nothing was stored.
+	ErrFenced = errors.New("the writer is fenced off")
+	// ErrUnknown means that the write may have been stored, or may still be. Read the row before going on.
+	ErrUnknown = errors.New("the outcome of the write is unknown")
+	// ErrClosed means that a gate is not open, or is open at another generation.
+	ErrClosed = errors.New("the gate is closed")
+	// ErrConflict means that the id of an operation is in use with another kind or other arguments.
+	ErrConflict = errors.New("the id belongs to another operation")
+	// ErrAbandoned means that an operation has ended without success, for good.
+	ErrAbandoned = errors.New("the operation was abandoned")
+)
+
+// Row is one entry of a bucket. To change a row, pass what [Store.Get] or [Store.Put] returned to Put with a new Value.
+type Row struct {
+	Key      string
+	Value    []byte    // a JSON object
+	Revision uint64    // 0 for a row that is to be created
+	Time     time.Time // when the server stored it; set by reads only
+
+	seen *snapshot
+}
+
+// snapshot is what the store held at a revision. It saves Put a read.
+type snapshot struct {
+	subject  string
+	revision uint64
+	value    string
+	writeID  string
+}
+
+// Decode reads the value into v. Its error wraps [ErrCorrupt].
+func (r Row) Decode(v any) error {
+	if err := json.Unmarshal(r.Value, v); err != nil {
+		return fmt.Errorf("%s: %w: %w", r.Key, ErrCorrupt, err)
+	}
+	return nil
+}
+
+// With returns the row with v, encoded as JSON, as its value. If v cannot be encoded, Put refuses the row.
+func (r Row) With(v any) Row {
+	r.Value, _ = json.Marshal(v) // an empty value is no JSON object
+	return r
+}

@@ -1,0 +1,211 @@
+package ledger
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The states of an [Intent].
+const (
+	Running = "running"
+	Done    = "done"
+	Lost    = "lost"
+)
+
+// Intent is the row that an operation writes first and moves last.
+type Intent struct {
+	ID     string          `json:"opId"`
+	State  string          `json:"state"`
+	Kind   string          `json:"kind"`
+	Args   json.RawMessage `json:"args"`             // what was asked for
+	Basis  json.RawMessage `json:"basis,omitempty"`  // what Kind.Begin returned
+	Reason string          `json:"reason,omitempty"` // why it is lost
+}
+
+// Intents returns the family of intents with keys of that pattern, for the table of their store.
+func Intents(pattern string) Family {
+	return Family{Pattern: pattern, Born: []string{Running}, Moves: map[string][]string{Running: {Done, Lost}}, Expires: true}
+}
+
+// Step is one part of an operation. Progress is not recorded: every attempt goes through all steps in order, and each
+// step finds out from the rows whether it was made.
+type Step struct {
+	Name string
+	Done func(context.Context) (bool, error) // whether to skip Do; nil if Do can be repeated
+	Do   func(context.Context) error
+}
+
+// Kind is one kind of operation. An error of Steps or of a step that wraps [ErrAbandoned] ends the operation as lost.
+// Any other error leaves it running.
+type Kind struct {
+	// Begin, if set, runs before the intent is created and writes nothing. It can refuse the operation, or return what
+	// every attempt must build on, such as a revision.
+	Begin func(context.Context, Intent) (basis any, err error)
+	// Steps is called once for each attempt.
+	Steps func(context.Context, Intent) ([]Step, error)
+}
+
+// Operations runs work of several writes so that it can be finished after a crash. It is safe for concurrent use.
+type Operations struct {
+	Store   *Store
+	Pattern string // the keys of intents, with one * for the id, such as "stage.*.intent"
+	Kinds   map[string]Kind
+	Fence   *Row          // if set, every write of an intent carries this [Fence]
+	Keep    time.Duration // how long an intent stays after its end, and so how long its id is recognized; 0 is for ever
+}
+
+// Run starts the operation with that id, or continues it, and returns nil once it is done. Asking again with the same
+// kind and arguments is the same operation; with others it is [ErrConflict].
+func (o *Operations) Run(ctx context.Context, id, kind string, args any) error {
+	if !validToken(id) || strings.Count(o.Pattern, "*") != 1 {
+		return fmt.Errorf("%w: the id %.80q does not fit %s", ErrKey, id, o.Pattern)
+	}
+	if o.Kinds[kind].Steps == nil {
+		return fmt.Errorf("operation %s: unknown kind %q", id, kind)
+	}
+	encoded, err := json.Marshal(args)
+	if err != nil {
+		return fmt.Errorf("operation %s: %w", id, err)
+	}
+	return o.attempt(ctx, strings.Replace(o.Pattern, "*", id, 1), &Intent{ID: id, State: Running, Kind: kind, Args: encoded})
+}
+
+// Resume continues every running operation, oldest first. One that fails does not hold up the others. The error names
+// those that are still running and the intents that cannot be read.
+func (o *Operations) Resume(ctx context.Context) error {
+	var keys []string
+	var errs []error
+	for r, err := range o.Store.List(ctx, o.Pattern) {
+		var in Intent
+		if err == nil {
+			err = r.Decode(&in)
+		}
+		if err != nil {
+			errs = append(errs, err)
+		} else if in.State == Running && !slices.Contains(keys, r.Key) {
+			keys = append(keys, r.Key)
+		}
+	}
+	for _, key := range keys {
+		err := o.attempt(ctx, key, nil)
+		if !errors.Is(err, ErrAbandoned) {
+			errs = append(errs, err)
+		}
+		if errors.Is(err, ErrFenced) {
+			break
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// attempt runs the operation at key. asked is nil if it is only to be resumed.
+func (o *Operations) attempt(ctx context.Context, key string, asked *Intent) error {
+	_, release, err := o.Store.turns.take(ctx, "operation "+key)
+	if err != nil {
+		return o.Store.fail(key, ErrUnavailable, err)
+	}
+	defer release()
+	r, err := o.Store.update(ctx, key, func(r Row) ([]byte, error) {
+		if r.Revision != 0 || asked == nil {
+			return nil, nil
+		}
+		return o.begin(ctx, *asked)
+	}, o.options(0)...)
+	if err != nil || r.Revision == 0 {
+		return err
+	}
+	var in Intent
+	switch err := r.Decode(&in); {
+	case err != nil:
+		return err
+	case asked != nil && (in.Kind != asked.Kind || !bytes.Equal(in.Args, asked.Args)):
+		return o.Store.fail(key, ErrConflict, nil)
+	case in.State == Done:
+		return nil
+	case in.State == Lost:
+		return abandoned(in.Reason)
+	}
+	return o.finish(ctx, r, in)
+}
+
+// abandoned repeats the error with which an operation ended.
+type abandoned string
+
+func (a abandoned) Error() string { return string(a) }
+func (abandoned) Unwrap() error   { return ErrAbandoned }
+
+func (o *Operations) begin(ctx context.Context, in Intent) ([]byte, error) {
+	if begin := o.Kinds[in.Kind].Begin; begin != nil {
+		basis, err := begin(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		if in.Basis, err = json.Marshal(basis); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(in)
+}
+
+func (o *Operations) finish(ctx context.Context, r Row, in Intent) error {
+	result := o.steps(ctx, in)
+	in.State = Done
+	if result != nil {
+		result = fmt.Errorf("%s %s: %w", in.Kind, in.ID, result)
+		if !errors.Is(result, ErrAbandoned) {
+			return result
+		}
+		in.State, in.Reason = Lost, result.Error()
+	}
+	if _, err := o.Store.Put(ctx, r.With(in), o.options(o.Keep)...); err != nil {
+		return err
+	}
+	return result
+}
+
+func (o *Operations) steps(ctx context.Context, in Intent) error {
+	plan := o.Kinds[in.Kind].Steps
+	if plan == nil {
+		return errors.New("this program does not know that kind of operation")
+	}
+	if o.Fence != nil { // a resumed operation has made no fenced write yet
+		if _, err := o.Store.current(ctx, *o.Fence); errors.Is(err, ErrLost) {
+			return o.Store.fail(o.Fence.Key, ErrFenced, nil)
+		} else if err != nil {
+			return err
+		}
+	}
+	steps, err := plan(ctx, in)
+	if err != nil {
+		return err
+	}
+	for _, step := range steps {
+		done, err := false, ctx.Err()
+		if err == nil && step.Done != nil {
+			done, err = step.Done(ctx)
+		}
+		if err == nil && !done {
+			err = step.Do(ctx)
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", step.Name, err)
+		}
+	}
+	return nil
+}
+
+func (o *Operations) options(ttl time.Duration) (options []Option) {
+	if o.Fence != nil {
+		options = append(options, Fence(*o.Fence))
+	}
+	if ttl > 0 {
+		options = append(options, TTL(ttl))
+	}
+	return options
+}
