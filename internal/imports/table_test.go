@@ -353,6 +353,10 @@ var table = map[string]rule{
 	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"broker/evict": {
+		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/callout": {
 		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

@@ -1,0 +1,123 @@
+package evict
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/semver"
+)
+
+// Conn is a client connection. ServerID and CID identify it; a server has a new ID after each start.
+type Conn struct {
+	ServerID   string
+	ServerName string
+	CID        uint64
+	Account    string
+	IP         string
+	Start      time.Time
+
+	Name    string   // chosen by the client
+	User    string   // the name that a callout gave; a client with a static credential can choose it
+	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
+	Tags    []string // of the user JWT
+
+	// TagsUnknown is set if this may be a login through a callout, on a server release that drops the tags of those.
+	TagsUnknown bool
+}
+
+// Tag returns the value of the first tag "name:value", or "".
+func (c Conn) Tag(name string) string {
+	for _, tag := range c.Tags {
+		if value, ok := strings.CutPrefix(tag, name+":"); ok {
+			return value
+		}
+	}
+	return ""
+}
+
+func (c Conn) id() connID { return connID{c.ServerID, c.CID} }
+
+// connInfo is an entry of CONNZ.
+type connInfo struct {
+	CID                 uint64
+	Kind, IP, Name, JWT string
+	Start               time.Time
+	User                string `json:"authorized_user"`
+	Tags                []string
+}
+
+// connections lists the accounts on the servers, for one user name or for all. It asks for a single page: paging by offset skips
+// connections when others close in between.
+func (e *Evictor) connections(ctx context.Context, servers []server, user string) (conns []Conn, failure error) {
+	if len(servers) == 0 {
+		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
+	}
+	body, err := json.Marshal(map[string]any{"auth": true, "limit": math.MaxInt32, "user": user})
+	if err != nil {
+		return nil, err
+	}
+	for _, account := range e.config.Accounts {
+		got, err := e.gather(ctx, "$SYS.REQ.ACCOUNT."+account+".CONNZ", body, allOf(servers))
+		failure = cmp.Or(failure, err)
+		for _, s := range servers {
+			if r := got[s.ID]; r != nil {
+				page, err := r.page(account, user != "")
+				conns, failure = append(conns, page...), cmp.Or(failure, err)
+			}
+		}
+	}
+	return conns, failure
+}
+
+// page reads a CONNZ reply. The total of a filtered page is not checked, because older releases count before they filter.
+func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
+	s, data := r.Server, r.Data
+	switch {
+	case data.ServerID == "":
+		return nil, fmt.Errorf("%w: server %s does not know account %s", ErrIncomplete, s.Name, account)
+	case data.ServerID != s.ID:
+		return nil, fmt.Errorf("%w: CONNZ of server %s has another server's ID", ErrIncomplete, s.Name)
+	case data.Total == nil || data.Connections == nil || !filtered && *data.Total != len(data.Connections):
+		err = fmt.Errorf("%w: server %s did not list all its connections", ErrIncomplete, s.Name)
+	}
+	showsTags := showsLoginTags(s.Version)
+	for _, info := range data.Connections {
+		switch {
+		case info.Kind == "Leafnode":
+			err = fmt.Errorf("%w: server %s has a leaf node in account %s", ErrTopology, s.Name, account)
+		case info.CID == 0:
+			err = fmt.Errorf("%w: server %s listed a connection without an ID", ErrIncomplete, s.Name)
+		default:
+			c := Conn{ServerID: s.ID, ServerName: s.Name, CID: info.CID, Account: account, IP: info.IP, Start: info.Start,
+				Name: info.Name, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags}
+			c.TagsUnknown = !showsTags && c.UserKey == ""
+			conns = append(conns, c)
+		}
+	}
+	return conns, err
+}
+
+// showsLoginTags reports whether a release is known to show the tags of a callout's JWT.
+func showsLoginTags(version string) bool {
+	v := "v" + version
+	return semver.Compare(v, "v2.15.3") >= 0 || semver.MajorMinor(v) == "v2.14" && semver.Compare(v, "v2.14.11") >= 0
+}
+
+// userKey reads the subject of a JWT that the server has verified.
+func userKey(token string) string {
+	parts := strings.Split(token, ".")
+	if len(parts) != 3 {
+		return ""
+	}
+	var claims struct{ Sub string }
+	if data, err := base64.RawURLEncoding.DecodeString(parts[1]); err != nil || json.Unmarshal(data, &claims) != nil {
+		return ""
+	}
+	return claims.Sub
+}

@@ -1,0 +1,126 @@
+// Package evict finds and drops client connections on every server of a NATS cluster, and verifies that they are gone.
+//
+// The servers that must answer are the members of JetStream's meta group, because a frozen or dead server stays a member. If one is
+// silent, the result is an error. A connection is identified by the tags of its user JWT, never by a name that the client chose.
+//
+// Eviction does not keep a client out. Revoke its credential first.
+package evict
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// Defaults of a [Config].
+const (
+	DefaultWait    = 3 * time.Second // the server's default auth timeout without TLS, and one second
+	DefaultTimeout = 5 * time.Second
+)
+
+// maxRounds bounds the scans after the wait.
+const maxRounds = 8
+
+// The reasons why absence could not be verified.
+var (
+	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer unusable; try again
+	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
+	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
+	ErrReturns    = errors.New("the client connects again")         // its credential is still valid
+)
+
+// Config describes an [Evictor]. Both connections are users of the system account, and may be the same.
+type Config struct {
+	Observer *nats.Conn // requests $SYS.REQ.SERVER.PING.JSZ, $SYS.REQ.SERVER.PING.STATSZ and $SYS.REQ.ACCOUNT.<account>.CONNZ
+	Kicker   *nats.Conn // requests $SYS.REQ.SERVER.*.KICK; only Evict needs it
+	Accounts []string   // public keys; names in configuration mode
+
+	Wait    time.Duration // from the first complete scan to the last; must exceed the auth timeout of every server
+	Timeout time.Duration // for the answers to one request
+}
+
+// Evictor scans the connections of some accounts. It is safe for concurrent use.
+type Evictor struct {
+	config Config
+	pause  func(context.Context, time.Duration) error
+}
+
+// New checks the configuration. It sends nothing.
+func New(c Config) (*Evictor, error) {
+	switch {
+	case c.Observer == nil:
+		return nil, errors.New("evict: no observer connection")
+	case len(c.Accounts) == 0:
+		return nil, errors.New("evict: no account")
+	case c.Wait < 0 || c.Timeout < 0:
+		return nil, errors.New("evict: wait and timeout must not be negative")
+	}
+	for _, account := range c.Accounts {
+		if !isToken(account) || account == "PING" { // PING stands for the requester's own account
+			return nil, fmt.Errorf("evict: account, got %q, want a public key or a name that is one subject token", account)
+		}
+	}
+	c.Accounts = slices.Compact(slices.Sorted(slices.Values(c.Accounts)))
+	c.Wait, c.Timeout = cmp.Or(c.Wait, DefaultWait), cmp.Or(c.Timeout, DefaultTimeout)
+	return &Evictor{config: c, pause: pause}, nil
+}
+
+// Sweep returns the connections that match, or all if match is nil. Only a nil error proves that there are no others; with an error
+// come those that were seen. A match that reads tags must heed [Conn.TagsUnknown], as [Evictor.Find] does.
+func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, error) {
+	servers, rosterErr := e.roster(ctx)
+	conns, err := e.connections(ctx, servers, "")
+	if match != nil {
+		conns = slices.DeleteFunc(conns, func(c Conn) bool { return !match(c) })
+	}
+	return conns, cmp.Or(rosterErr, err)
+}
+
+// Find is a sweep for the connections tagged "principal:" + principal. Tags in only, such as "uid:abc", narrow it: a connection is
+// left out if it has a tag of such a name and none of the listed values. One without a tag of that name is included.
+func (e *Evictor) Find(ctx context.Context, principal string, only ...string) ([]Conn, error) {
+	t, err := newTarget(principal, only)
+	if err != nil {
+		return nil, err
+	}
+	return t.filter(e.Sweep(ctx, nil))
+}
+
+// Evict drops what [Evictor.Find] finds and returns how many it dropped. It succeeds when a complete scan finds nothing, at least
+// [Config.Wait] after the first complete one: a login that was admitted before the revocation is invisible until it finishes.
+// If a scan is incomplete, Evict drops what it saw and fails.
+func (e *Evictor) Evict(ctx context.Context, principal string, only ...string) (int, error) {
+	t, err := newTarget(principal, only)
+	if err != nil {
+		return 0, err
+	}
+	if e.config.Kicker == nil {
+		return 0, errors.New("evict: no kicker connection")
+	}
+	run := eviction{Evictor: e, target: t, kicked: map[connID]bool{}, keys: map[string]bool{}}
+	if err := run.first(ctx); err != nil {
+		return run.dropped, err
+	}
+	if err := e.pause(ctx, e.config.Wait); err != nil {
+		return run.dropped, fmt.Errorf("%w: waiting for logins in flight: %w", ErrIncomplete, err)
+	}
+	err = run.last(ctx)
+	return run.dropped, err
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func isToken(s string) bool { return s != "" && !strings.ContainsAny(s, ".*> \t\r\n") }

@@ -1,0 +1,99 @@
+package evict
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+)
+
+// server is how a server describes itself in every reply.
+type server struct {
+	ID, Name, Cluster, Domain string
+	Version                   string `json:"ver"`
+}
+
+// reply holds the fields that are read of JSZ, CONNZ, STATSZ and KICK.
+type reply struct {
+	Server server
+	Error  *struct{ Description string }
+	Data   struct {
+		ServerID    string `json:"server_id"`
+		Disabled    bool
+		Meta        *metaGroup `json:"meta_cluster"`
+		Total       *int
+		Connections []connInfo
+	}
+	Statsz *struct{ Routes, Gateways []struct{ Name string } }
+}
+
+// replies are the answers to one request, by server ID.
+type replies map[string]*reply
+
+// gather sends one request and collects replies until missing names no server. It also returns them with an error.
+func (e *Evictor) gather(ctx context.Context, subject string, body []byte, missing func(replies) []string) (replies, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
+	defer cancel()
+	got := replies{}
+	if err := e.collect(ctx, subject, body, got, missing); err != nil {
+		return got, fmt.Errorf("%w: %s: %w", ErrIncomplete, subject[strings.LastIndex(subject, ".")+1:], err)
+	}
+	return got, nil
+}
+
+func (e *Evictor) collect(ctx context.Context, subject string, body []byte, got replies, missing func(replies) []string) error {
+	nc := e.config.Observer
+	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // the library's inboxes are sequential
+	if err != nil {
+		return err
+	}
+	defer sub.Unsubscribe()
+	if err := errors.Join(sub.SetPendingLimits(-1, -1), nc.PublishRequest(subject, sub.Subject, body)); err != nil {
+		return err
+	}
+	for silent := missing(got); len(silent) > 0; silent = missing(got) {
+		msg, err := sub.NextMsgWithContext(ctx)
+		if err != nil {
+			if last := nc.LastError(); errors.Is(last, nats.ErrPermissionViolation) && strings.Contains(last.Error(), subject) {
+				return last
+			}
+			return fmt.Errorf("no answer from %s: %w", strings.Join(silent, ", "), err)
+		}
+		if err := got.add(msg.Data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (got replies) add(data []byte) error {
+	r := new(reply)
+	switch err := json.Unmarshal(data, r); {
+	case err != nil:
+		return fmt.Errorf("unreadable answer: %w", err)
+	case !isToken(r.Server.ID) || r.Server.Name == "":
+		return errors.New("an answer names no server")
+	case r.Error != nil:
+		return fmt.Errorf("server %s answered %q", r.Server.Name, r.Error.Description)
+	case got[r.Server.ID] != nil:
+		return fmt.Errorf("server %s answered twice", r.Server.Name)
+	}
+	got[r.Server.ID] = r
+	return nil
+}
+
+// allOf makes gather wait for each of the servers.
+func allOf(servers []server) func(replies) []string {
+	return func(got replies) (silent []string) {
+		for _, s := range servers {
+			if got[s.ID] == nil {
+				silent = append(silent, s.Name)
+			}
+		}
+		return silent
+	}
+}

@@ -1,0 +1,111 @@
+package evict
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+const (
+	parallelKicks = 32
+	closeTime     = 50 * time.Millisecond // for a server to unlist a connection that it is closing
+)
+
+type connID struct {
+	server string
+	cid    uint64
+}
+
+// eviction is the state of one call of Evict.
+type eviction struct {
+	*Evictor
+	target  target
+	dropped int
+	kicked  map[connID]bool
+	keys    map[string]bool // of the static credentials that were kicked
+}
+
+// first drops what is connected now. Servers list the connections of one user name much faster than all, and a login is named
+// after its principal, so these go first. Their tags still decide.
+func (v *eviction) first(ctx context.Context) error {
+	servers, failure := v.roster(ctx)
+	for _, user := range []string{v.target.principal, ""} {
+		found, err := v.target.filter(v.connections(ctx, servers, user))
+		failure = cmp.Or(failure, err, v.drop(ctx, found))
+	}
+	return failure
+}
+
+// last scans and drops until a scan finds nothing.
+func (v *eviction) last(ctx context.Context) error {
+	for round := range maxRounds {
+		found, err := v.target.filter(v.Sweep(ctx, nil))
+		closing := slices.ContainsFunc(found, func(c Conn) bool { return v.kicked[c.id()] })
+		returned := v.returned(found)
+		if err = cmp.Or(err, v.drop(ctx, found), returned); err != nil || len(found) == 0 {
+			return err
+		}
+		if closing {
+			_ = pause(ctx, closeTime<<round) // the next scan reports an ended context
+		}
+	}
+	return fmt.Errorf("%w: %s was still connected in %d scans; revoke its credentials first", ErrReturns, v.target.principal, maxRounds)
+}
+
+// returned reports a static credential that is back after a kick. A scan between two of its attempts would be clean and prove nothing.
+func (v *eviction) returned(found []Conn) error {
+	for _, c := range found {
+		if c.UserKey != "" && v.keys[c.UserKey] && !v.kicked[c.id()] {
+			return fmt.Errorf("%w: %s holds the static credential %s; revoke that key first", ErrReturns, v.target.principal, c.UserKey)
+		}
+	}
+	return nil
+}
+
+func (v *eviction) drop(ctx context.Context, conns []Conn) error {
+	var dropped atomic.Int64
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(parallelKicks)
+	for _, c := range conns {
+		again := v.kicked[c.id()]
+		v.kicked[c.id()], v.keys[c.UserKey] = true, true
+		group.Go(func() error {
+			closed, err := v.kick(ctx, c)
+			if err != nil {
+				return fmt.Errorf("%w: KICK of connection %d on server %s: %w", ErrIncomplete, c.CID, c.ServerName, err)
+			}
+			if closed && !again {
+				dropped.Add(1)
+			}
+			return nil
+		})
+	}
+	err := group.Wait()
+	v.dropped += int(dropped.Load())
+	return err
+}
+
+// kick reports whether the server still had the connection.
+func (e *Evictor) kick(ctx context.Context, c Conn) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
+	defer cancel()
+	msg, err := e.config.Kicker.RequestWithContext(ctx, "$SYS.REQ.SERVER."+c.ServerID+".KICK", fmt.Appendf(nil, `{"cid":%d}`, c.CID))
+	if err != nil {
+		return false, err
+	}
+	var r reply
+	if err := json.Unmarshal(msg.Data, &r); err != nil {
+		return false, err
+	}
+	if r.Error != nil && !strings.HasPrefix(r.Error.Description, "no such client") {
+		return false, fmt.Errorf("the server answered %q", r.Error.Description)
+	}
+	return r.Error == nil, nil
+}

@@ -1,0 +1,55 @@
+package evict
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// target selects connections by their tags.
+type target struct {
+	principal string
+	only      []string
+}
+
+func newTarget(principal string, only []string) (target, error) {
+	if principal == "" {
+		return target{}, errors.New("evict: no principal")
+	}
+	for _, tag := range only {
+		if name, value, _ := strings.Cut(tag, ":"); name == "" || value == "" {
+			return target{}, fmt.Errorf("evict: tag, got %q, want name:value", tag)
+		}
+	}
+	return target{principal, only}, nil
+}
+
+func (t target) matches(c Conn) bool {
+	if !slices.Contains(c.Tags, "principal:"+t.principal) {
+		return false
+	}
+	for _, tag := range t.only {
+		name, _, _ := strings.Cut(tag, ":")
+		listed := func(held string) bool { return strings.HasPrefix(held, name+":") && slices.Contains(t.only, held) }
+		if c.Tag(name) != "" && !slices.ContainsFunc(c.Tags, listed) {
+			return false
+		}
+	}
+	return true
+}
+
+// filter narrows the result of a scan to the target. A connection with unknown tags may be the target's, so it is an error.
+func (t target) filter(conns []Conn, err error) ([]Conn, error) {
+	var found []Conn
+	for _, c := range conns {
+		switch {
+		case t.matches(c):
+			found = append(found, c)
+		case c.TagsUnknown && err == nil:
+			err = fmt.Errorf("%w: server %s does not show the tags of logins such as connection %d; upgrade it to 2.14.11, 2.15.3 or newer",
+				ErrUntagged, c.ServerName, c.CID)
+		}
+	}
+	return found, err
+}
