@@ -402,6 +402,7 @@ var table = map[string]rule{
 		may:   []string{"internal/conformance", "internal/contract", "matrix"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA, "os/exec": "it reads the tree and writes one page"},
 	},
+	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire"}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
 		"internal/subject", jwt}},

@@ -1,0 +1,126 @@
+package api
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+)
+
+// maxAnswer bounds the body of an answer, in bytes.
+const maxAnswer = 256 << 20
+
+// ErrNoPlane means that the request reached no plane, so nothing was done.
+var ErrNoPlane = errors.New("no plane answers")
+
+// Client calls routes. It keeps no connection open.
+type Client struct {
+	transport          *http.Transport
+	base, token, where string
+}
+
+// Operator returns a client for the socket of a space.
+func Operator(dir, space string) *Client {
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialSocket(ctx, SocketPath(dir, space)) }
+	return &Client{transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}, base: "http://plane",
+		where: "for space " + space + " in " + show.Path(dir)}
+}
+
+// Holder returns a client that proves who it is with a token. config may be nil.
+func Holder(address, token string, config *tls.Config) (*Client, error) {
+	if err := CheckURL(address); err != nil {
+		return nil, err
+	}
+	return &Client{transport: &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+		base: strings.TrimSuffix(address, "/"), token: token, where: "at " + address}, nil
+}
+
+// CheckURL accepts the address of a plane: HTTPS, or HTTP on loopback.
+func CheckURL(address string) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
+		return exit.Usage(errors.New("the plane's URL must have the form https://HOST[:PORT]"), "")
+	}
+	if u.Scheme != "https" && (u.Scheme != "http" || !Loopback(u.Hostname())) {
+		return exit.Usage(fmt.Errorf("%s would carry secrets unencrypted", address), "use https; http is accepted on loopback only")
+	}
+	return nil
+}
+
+// Loopback reports whether a host is this machine, without resolving it.
+func Loopback(host string) bool {
+	addr, _ := netip.ParseAddr(host)
+	return addr.IsLoopback() || host == "localhost"
+}
+
+// Call asks the plane and follows no redirect. Its errors have an exit code and a hint; those of the plane wrap an *Error.
+func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {
+	err = c.call(ctx, string(route), in, &out)
+	return out, err
+}
+
+func (c *Client) call(ctx context.Context, path string, in, out any) error {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base+path, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Content-Type", "application/json")
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
+	response, err := c.transport.RoundTrip(request)
+	if err != nil {
+		return c.unanswered(err)
+	}
+	defer response.Body.Close()
+	decoder := json.NewDecoder(io.LimitReader(response.Body, maxAnswer))
+	if response.StatusCode == http.StatusOK {
+		return c.unanswered(decoder.Decode(out))
+	}
+	var failure Error
+	if decoder.Decode(&failure) != nil || failure.Code == "" {
+		return exit.Failed(fmt.Errorf("the plane %s answers %s with status %d", c.where, path, response.StatusCode),
+			"check the address, and that the plane runs this version of cotalctl")
+	}
+	return failure.Exit()
+}
+
+// Exit gives the error its exit code.
+func (e *Error) Exit() error {
+	switch status := e.Status(); {
+	case status == http.StatusBadRequest:
+		return exit.Usage(e, e.Hint)
+	case status >= http.StatusInternalServerError:
+		return exit.Failed(e, e.Hint)
+	}
+	return exit.Refused(e, e.Hint)
+}
+
+func (c *Client) unanswered(err error) error {
+	if err == nil {
+		return nil
+	}
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return exit.Failed(fmt.Errorf("%w %s: %v", ErrNoPlane, c.where, op.Err), "start it with cotalctl plane serve")
+	}
+	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return exit.Failed(err, "trust the CA of the plane's certificate")
+	}
+	return exit.Failed(fmt.Errorf("the plane %s gave no answer, so the outcome is unknown: %v", c.where, err),
+		"run the same command again once the plane is up")
+}
