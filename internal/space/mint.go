@@ -86,6 +86,10 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 	if m.profile, err = FindProfile(m.contract, r.Profile); err != nil {
 		return nil, err
 	}
+	if m.record.Plane && Ledgered(m.profile) {
+		return nil, exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no row in its ledger",
+			m.record.Space, m.profile.Name), "ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
+	}
 	if r.Scoped != "" {
 		return m.scoped()
 	}
@@ -93,6 +97,11 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 		return m.ofPolicy()
 	}
 	return m.plain()
+}
+
+// Ledgered reports whether only the plane may issue a profile, in a space that has one: an untrusted profile that names a principal.
+func Ledgered(p *contract.Profile) bool {
+	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }
 
 // plain mints a credential that carries its permissions.

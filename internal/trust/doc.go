@@ -10,6 +10,7 @@
 //	  spaces/<space>/account-<name>.jwt   an account of a space that has several
 //	  spaces/<space>/account….jwt.merged  which claims of that account other programs wrote, and which of its JWTs were merged
 //	  spaces/<space>/callout.json         the public keys of its auth callout service
+//	  spaces/<space>/plane/, plane.sock   the keys and logins of its authority plane, and the socket of the one that runs
 //	  spaces/<space>/revoked.json         until when the revocation of a user is needed
 //	  spaces/<space>/creds/<name>.creds   credentials kept with the space
 //	  spaces/<space>/log.jsonl            what the doctor said before something was written for a server; lines are only added

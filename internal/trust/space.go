@@ -28,6 +28,7 @@ type SpaceInfo struct {
 	Replicas int               `yaml:"replicas"`           // of every stream and bucket, 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
 	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
+	Plane    bool              `yaml:"plane,omitempty"`    // only the authority plane issues to principals; stops older releases too
 }
 
 func (s SpaceInfo) check() error {

@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -20,6 +21,13 @@ import (
 
 // maxAnswer bounds the body of an answer, in bytes.
 const maxAnswer = 256 << 20
+
+// The plane ends a call after CallTime. A client waits longer, so its own limit only ends the wait for a frozen plane.
+const (
+	CallTime     = 2 * time.Minute
+	operatorWait = CallTime + 10*time.Second
+	holderWait   = time.Minute
+)
 
 // ErrNoPlane means that the request reached no plane, so nothing was done.
 var ErrNoPlane = errors.New("no plane answers")
@@ -32,9 +40,11 @@ type Client struct {
 
 // Operator returns a client for the socket of a space.
 func Operator(dir, space string) *Client {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { return dialSocket(ctx, SocketPath(dir, space)) }
-	return &Client{transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}, base: "http://plane",
-		where: "for space " + space + " in " + show.Path(dir)}
+	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
+		return dialSocket(ctx, SocketPath(dir, space))
+	}
+	return &Client{transport: &http.Transport{DialContext: dial, DisableKeepAlives: true, ResponseHeaderTimeout: operatorWait},
+		base: "http://plane", where: "for space " + space + " in " + show.Path(dir)}
 }
 
 // Holder returns a client that proves who it is with a token. config may be nil.
@@ -42,7 +52,8 @@ func Holder(address, token string, config *tls.Config) (*Client, error) {
 	if err := CheckURL(address); err != nil {
 		return nil, err
 	}
-	return &Client{transport: &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true},
+	return &Client{transport: &http.Transport{TLSClientConfig: config, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true,
+		TLSHandshakeTimeout: holderWait, ResponseHeaderTimeout: holderWait},
 		base: strings.TrimSuffix(address, "/"), token: token, where: "at " + address}, nil
 }
 

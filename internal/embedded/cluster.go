@@ -1,0 +1,115 @@
+package embedded
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Cluster is several servers on loopback that trust one directory. It is for demonstrations: they all end with the process.
+type Cluster struct {
+	nodes  []*server.Server
+	silent net.Listener // the route of the first server
+}
+
+// StartCluster runs n servers with their stores below a folder, and returns once JetStream has a leader that knows them all.
+func StartCluster(ctx context.Context, dir *trust.Dir, stores string, n int) (*Cluster, error) {
+	// JetStream wants a route in every configuration. The first server has no peer yet, so it gets an address that says nothing.
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, err
+	}
+	c := &Cluster{silent: silent}
+	routes := []*url.URL{{Scheme: "nats-route", Host: silent.Addr().String()}}
+	for i := range n {
+		name := fmt.Sprintf("n%d", i+1)
+		if err := c.add(ctx, dir, trust.ServerOptions{Port: -1, ServerName: name, Store: filepath.Join(stores, name)}, routes); err != nil {
+			c.Shutdown()
+			return nil, fmt.Errorf("server %s: %w", name, err)
+		}
+		routes = append(routes[:i:i], &url.URL{Scheme: "nats-route", Host: c.nodes[i].ClusterAddr().String()})
+	}
+	for !slices.ContainsFunc(c.nodes, c.leadsAll) {
+		select {
+		case <-ctx.Done():
+			c.Shutdown()
+			return nil, fmt.Errorf("the cluster has no leader: %w", ctx.Err())
+		case <-time.After(readyPoll):
+		}
+	}
+	return c, nil
+}
+
+func (c *Cluster) add(ctx context.Context, dir *trust.Dir, o trust.ServerOptions, routes []*url.URL) error {
+	text, err := dir.ServerConfig(o)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Store, 0o700); err != nil {
+		return err
+	}
+	opts := &server.Options{}
+	if err := opts.ProcessConfigString(string(text)); err != nil {
+		return err
+	}
+	opts.NoSigs, opts.PidFile, opts.PortsFileDir, opts.Routes = true, "", "", routes
+	opts.Cluster = server.ClusterOpts{Name: "embedded", Host: trust.DefaultHost, Port: -1}
+	node, err := server.NewServer(opts)
+	if err != nil {
+		opts.AccountResolver.Close()
+		return err
+	}
+	c.nodes = append(c.nodes, node)
+	log := &fatal{failed: make(chan error, 1)}
+	node.SetLogger(log, false, false)
+	return (&Server{srv: node}).ready(ctx, log.failed)
+}
+
+func (c *Cluster) leadsAll(node *server.Server) bool {
+	return node.JetStreamIsLeader() && len(node.JetStreamClusterPeers()) == len(c.nodes) &&
+		!slices.ContainsFunc(c.nodes, func(s *server.Server) bool { return !s.JetStreamIsCurrent() })
+}
+
+// URLs are where clients connect, one for each server.
+func (c *Cluster) URLs() (urls []string) {
+	for _, node := range c.nodes {
+		urls = append(urls, node.ClientURL())
+	}
+	return urls
+}
+
+// Tagged counts, for each server, the connections whose user has a tag.
+func (c *Cluster) Tagged(tag string) ([]int, error) {
+	counts := make([]int, len(c.nodes))
+	for i, node := range c.nodes {
+		list, err := node.Connz(&server.ConnzOptions{Username: true})
+		if err != nil {
+			return nil, err
+		}
+		for _, conn := range list.Conns {
+			if conn.Tags.Contains(tag) {
+				counts[i]++
+			}
+		}
+	}
+	return counts, nil
+}
+
+// Shutdown stops the servers and waits for them.
+func (c *Cluster) Shutdown() {
+	for _, node := range c.nodes {
+		node.Shutdown()
+		node.WaitForShutdown()
+		node.AccountResolver().Close()
+	}
+	c.silent.Close()
+}

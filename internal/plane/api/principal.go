@@ -1,0 +1,83 @@
+package api
+
+import "time"
+
+// The operator's routes for principals.
+const (
+	Activate Route[Activation, Outcome] = "/v1/principal/activate"
+	Takeover Route[Operation, Outcome]  = "/v1/principal/takeover"
+	Retire   Route[Operation, Outcome]  = "/v1/principal/retire"
+	Show     Route[Who, []Principal]    = "/v1/principal/show"
+)
+
+// Exchange is the holders' route that turns an identity into a bearer.
+const Exchange Route[Login, Bearer] = "/v1/exchange"
+
+// SecretPrefix begins the secret of a managed agent.
+const SecretPrefix = "cotal-secret:"
+
+// Who names a principal.
+type Who struct {
+	Name    string `json:"name"`              // ACTOR or OWNER.ACTOR
+	Subject string `json:"subject,omitempty"` // of the person who owns it, at the plane's OIDC issuer
+}
+
+// Operation asks for a change of a principal, and for what to issue afterwards.
+type Operation struct {
+	Who
+	ID     string        `json:"opId,omitempty"`         // of a takeover
+	UID    string        `json:"lifecycleUid,omitempty"` // if set, it must be the current one
+	Creds  bool          `json:"creds,omitempty"`
+	TTL    time.Duration `json:"ttl,omitempty"` // of the credential
+	Secret bool          `json:"secret,omitempty"`
+}
+
+// Grants are what a lifecycle may do. They stay the same until its retirement.
+type Grants struct {
+	Params map[string]any `json:"params,omitempty"` // of the profile agent, without owner, actor and uid
+	Views  []string       `json:"views,omitempty"`  // further profiles that its person may log in with
+}
+
+// Activation asks for a lifecycle.
+type Activation struct {
+	Operation
+	Grants
+}
+
+// Principal is the state of an alias.
+type Principal struct {
+	Principal string `json:"principal"`
+	UID       string `json:"lifecycleUid"`
+	State     string `json:"state"`
+	Epoch     uint64 `json:"epoch"`
+	Gate      string `json:"gate"`
+	Pending   string `json:"pending,omitempty"` // the kind of an unfinished operation
+	Revoked   bool   `json:"revoked,omitempty"` // its root credential is
+	Grants
+}
+
+// Outcome answers an operation that is in force.
+type Outcome struct {
+	Principal Principal `json:"principal"`
+	Changed   bool      `json:"changed"`
+	Creds     string    `json:"creds,omitempty"`
+	Inbox     string    `json:"inbox,omitempty"`
+	Expires   time.Time `json:"expires,omitzero"`
+	Secret    string    `json:"secret,omitempty"`
+}
+
+// Login is the body of an exchange. A managed agent's secret needs none.
+type Login struct {
+	Actor string `json:"actor,omitempty"`
+	View  string `json:"view,omitempty"`
+}
+
+// Bearer is all that a holder needs to connect.
+type Bearer struct {
+	Token        string    `json:"token"`
+	Expires      time.Time `json:"expires"`
+	Principal    string    `json:"principal"`
+	UID          string    `json:"lifecycleUid"`
+	CredentialID string    `json:"credentialId"`
+	Sentinel     string    `json:"sentinel"` // the text of a .creds file that permits nothing
+}

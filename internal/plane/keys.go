@@ -1,0 +1,117 @@
+package plane
+
+import (
+	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strconv"
+	"strings"
+
+	"github.com/go-jose/go-jose/v4"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+const (
+	keysSchema = "cotalctl/exchange-keys/v1"
+	keyBytes   = 32
+)
+
+// exchangeKeys sign bearers and derive the secrets of managed agents.
+type exchangeKeys struct {
+	Schema  string `json:"schema"`
+	Bearers []byte `json:"bearers"` // an Ed25519 seed
+	Secrets []byte `json:"secrets"` // an HMAC key
+}
+
+// loadKeys draws the keys if the file does not exist.
+func loadKeys(path string) (k exchangeKeys, err error) {
+	text, err := source.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		drawn := make([]byte, 2*keyBytes)
+		rand.Read(drawn)
+		if text, err = json.Marshal(exchangeKeys{keysSchema, drawn[:keyBytes], drawn[keyBytes:]}); err == nil {
+			err = trust.ReplaceFile(path, text)
+		}
+	}
+	if err != nil {
+		return k, err
+	}
+	if json.Unmarshal(text, &k) != nil || k.Schema != keysSchema || len(k.Bearers) != keyBytes || len(k.Secrets) != keyBytes {
+		return k, exit.Failed(fmt.Errorf("%s: want keys of the form %s", show.Path(path), keysSchema),
+			"restore it from a backup; or remove it, which ends all bearers and the secrets of all agents")
+	}
+	return k, nil
+}
+
+func (k exchangeKeys) signingKey() *jose.JSONWebKey {
+	key := ed25519.NewKeyFromSeed(k.Bearers)
+	return &jose.JSONWebKey{Key: key, KeyID: digest(string(key.Public().(ed25519.PublicKey))), Algorithm: string(jose.EdDSA), Use: "sig"}
+}
+
+func (k exchangeKeys) keySet() ([]byte, error) {
+	return json.Marshal(jose.JSONWebKeySet{Keys: []jose.JSONWebKey{k.signingKey().Public()}})
+}
+
+func (k exchangeKeys) sign(claims []byte) (string, error) {
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.EdDSA, Key: k.signingKey()}, new(jose.SignerOptions).WithType("JWT"))
+	if err != nil {
+		return "", err
+	}
+	signed, err := signer.Sign(claims)
+	if err != nil {
+		return "", err
+	}
+	return signed.CompactSerialize()
+}
+
+// incarnation is a lifecycle between two takeovers.
+type incarnation struct {
+	wire.Principal
+	uid   string
+	epoch uint64
+}
+
+// secret is what a managed agent presents at the exchange. It names its incarnation, so nothing has to be stored.
+func (k exchangeKeys) secret(i incarnation) string {
+	text := fmt.Sprintf("%s%s:%s:%s:%d:", api.SecretPrefix, i.Owner, i.Actor, i.uid, i.epoch)
+	mac := hmac.New(sha256.New, k.Secrets)
+	mac.Write([]byte(text))
+	return fmt.Sprintf("%s%x", text, mac.Sum(nil))
+}
+
+// open returns the incarnation of a secret that these keys made.
+func (k exchangeKeys) open(secret string) (incarnation, bool) {
+	parts := strings.Split(secret, ":")
+	if len(parts) != 6 {
+		return incarnation{}, false
+	}
+	epoch, _ := strconv.ParseUint(parts[4], 10, 64) // a bad number fails the comparison
+	i := incarnation{wire.Principal{Owner: parts[1], Actor: parts[2]}, parts[3], epoch}
+	return i, hmac.Equal([]byte(secret), []byte(k.secret(i)))
+}
+
+// digest is 26 characters that fit an owner token and an operation id.
+func digest(parts ...string) string {
+	hash := sha256.New()
+	for _, part := range parts {
+		fmt.Fprintf(hash, "%d:%s", len(part), part)
+	}
+	return strings.ToLower(base32.StdEncoding.EncodeToString(hash.Sum(nil))[:26])
+}
+
+func newID() string { return digest(rand.Text()) }
+
+// ownerOf derives an owner token (§2). The issuer is "" for a name that the operator chose.
+func ownerOf(issuer, subject string) string { return "u_" + digest("owner", issuer, subject) }

@@ -1,0 +1,93 @@
+package plane
+
+import (
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+)
+
+// Web is where holders reach the plane.
+type Web struct {
+	Address   string // HOST:PORT
+	URL       string // as holders know it; "" is made from the address
+	Cert, Key string // PEM files; without them only a loopback address is accepted
+}
+
+// Check refuses settings that are incomplete or would expose secrets. It opens no port.
+func (w Web) Check() error {
+	host, _, err := net.SplitHostPort(w.Address)
+	switch {
+	case err != nil:
+		return exit.Usage(fmt.Errorf("--exchange, got %q, want HOST:PORT", w.Address), "")
+	case (w.Cert == "") != (w.Key == ""):
+		return exit.Usage(errors.New("--exchange-cert and --exchange-key, got one, want both"), "")
+	case w.Cert == "" && !api.Loopback(host):
+		return exit.Usage(fmt.Errorf("--exchange %s would carry secrets unencrypted", w.Address),
+			"add --exchange-cert and --exchange-key, or listen on 127.0.0.1 behind a proxy with TLS")
+	case w.URL != "":
+		return api.CheckURL(w.URL)
+	case host == "" || net.ParseIP(host).IsUnspecified():
+		return exit.Usage(fmt.Errorf("--exchange %s names no host for holders", w.Address), "add --url https://HOST:PORT")
+	}
+	return nil
+}
+
+// listen opens the port. failed hears of a renewed certificate that cannot be read.
+func (w Web) listen(failed func(error)) (listener net.Listener, url string, err error) {
+	cert := &certificate{files: w, failed: failed}
+	if w.Cert != "" {
+		if err := cert.load(); err != nil {
+			return nil, "", exit.Failed(err, "--exchange-cert and --exchange-key name a certificate and its key in PEM")
+		}
+	}
+	if listener, err = net.Listen("tcp", w.Address); err != nil {
+		return nil, "", exit.Failed(err, "give --exchange a free address")
+	}
+	host, _, _ := net.SplitHostPort(w.Address)
+	_, port, _ := net.SplitHostPort(listener.Addr().String())
+	scheme := "http://"
+	if w.Cert != "" {
+		scheme, listener = "https://", tls.NewListener(listener, &tls.Config{GetCertificate: cert.get})
+	}
+	if w.URL != "" {
+		return listener, strings.TrimSuffix(w.URL, "/"), nil
+	}
+	return listener, scheme + net.JoinHostPort(host, port), nil
+}
+
+// certificate reads its files again once a minute, so that renewing them needs no restart.
+type certificate struct {
+	files  Web
+	failed func(error)
+
+	mu      sync.Mutex
+	current *tls.Certificate
+	read    time.Time
+}
+
+func (c *certificate) load() error {
+	c.read = time.Now()
+	pair, err := tls.LoadX509KeyPair(c.files.Cert, c.files.Key)
+	if err == nil {
+		c.current = &pair
+	}
+	return err
+}
+
+func (c *certificate) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.read) > time.Minute {
+		if err := c.load(); err != nil {
+			c.failed(err)
+		}
+	}
+	return c.current, nil
+}
