@@ -17,6 +17,19 @@ const frontierName = "frontier"
 // frontiers returns, per stream in which the lifecycle owns a durable, and whose frontier that durable or a record asks for, the
 // sequence recorded at activation, or where there is no record yet the stream's last sequence now.
 func (l *lifecycle) frontiers(ctx context.Context) (map[string]uint64, error) {
+	out, err := l.lastSequences(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for i := range l.decl.Records {
+		if err := l.recorded(ctx, &l.decl.Records[i], out); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (l *lifecycle) lastSequences(ctx context.Context) (map[string]uint64, error) {
 	out := map[string]uint64{}
 	named := map[string]bool{}
 	for i := range l.decl.Records {
@@ -32,11 +45,6 @@ func (l *lifecycle) frontiers(ctx context.Context) (map[string]uint64, error) {
 			return nil, err
 		}
 		out[c.Resource] = seq
-	}
-	for i := range l.decl.Records {
-		if err := l.recorded(ctx, &l.decl.Records[i], out); err != nil {
-			return nil, err
-		}
 	}
 	return out, nil
 }

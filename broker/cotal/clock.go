@@ -1,0 +1,75 @@
+package cotal
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/broker/ledger"
+)
+
+const (
+	clockAge  = 10 * time.Second // after which the broker is asked for the time again
+	rowMargin = 5 * time.Minute  // by which a row outlives its credential, for servers whose clocks differ
+)
+
+// brokerClock follows the clock that ends credentials and rows. Between readings it runs on the monotonic clock.
+type brokerClock struct {
+	nc      *nats.Conn
+	bucket  string
+	reading sync.Mutex
+	last    atomic.Pointer[clockReading]
+}
+
+type clockReading struct{ broker, local time.Time }
+
+func (c *brokerClock) read(ctx context.Context, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	reply, err := c.nc.RequestWithContext(ctx, "$JS.API.STREAM.INFO.KV_"+c.bucket, nil)
+	if err != nil {
+		return refuse(Unavailable, "read the broker's clock: %w", err)
+	}
+	var info struct {
+		Time time.Time `json:"ts"`
+	}
+	if json.Unmarshal(reply.Data, &info) != nil || info.Time.IsZero() {
+		return refuse(Unavailable, "read the broker's clock: the answer for %s has no time", c.bucket)
+	}
+	c.last.Store(&clockReading{info.Time, time.Now()})
+	return nil
+}
+
+func (c *brokerClock) now(ctx context.Context) time.Time {
+	if time.Since(c.last.Load().local) > clockAge && c.reading.TryLock() {
+		_ = c.read(ctx, time.Second) // the last reading serves while the leader is away
+		c.reading.Unlock()
+	}
+	last := c.last.Load()
+	return last.broker.Add(time.Since(last.local))
+}
+
+// now is the time for deciding what has expired. It fails while the plane's clock and the broker's disagree.
+func (p *Plane) now(ctx context.Context) (time.Time, error) {
+	broker := p.clock.now(ctx)
+	now := p.config.Now()
+	if skew := now.Sub(broker).Abs(); skew > p.config.MaxSkew {
+		return now, refuse(FailedPrecondition, "the clocks of the plane and the broker differ by %s, want at most %s",
+			skew.Round(time.Second), p.config.MaxSkew).hint("correct the clock; revocations work meanwhile")
+	}
+	return now, nil
+}
+
+// retention keeps a row until the broker itself considers the credential expired. A bearer root stays for ever: if its
+// revoked row vanished, the next exchange would create it again.
+func (p *Plane) retention(ctx context.Context, c rows.Cred) []ledger.Option {
+	if c.BearerRoot() {
+		return nil
+	}
+	return []ledger.Option{ledger.TTL(max(time.Unix(c.Expires, 0).Sub(p.clock.now(ctx)), 0) + rowMargin)}
+}

@@ -1,0 +1,144 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// Credential is a row of the ledger. It holds no secret.
+type Credential struct {
+	ID           string    `json:"credentialId"`
+	Principal    string    `json:"holderPrincipal"`
+	LifecycleUID string    `json:"lifecycleUid"` // the instance id if Endpoint is set
+	Endpoint     string    `json:"endpoint,omitempty"`
+	Sources      []string  `json:"sourceChain"`
+	State        string    `json:"state"` // active or revoked
+	Expires      time.Time `json:"expires"`
+	Static       bool      `json:"static"` // a user JWT, whose public key is ID
+}
+
+func credentialOf(c rows.Cred) Credential {
+	return Credential{c.ID, c.Holder, c.UID, c.Endpoint, c.Sources, c.State, time.Unix(c.Expires, 0).UTC(), c.Static.Account != ""}
+}
+
+func (c Credential) key() (string, error) {
+	if !rows.ValidID(c.ID) || !rows.ValidUID(c.LifecycleUID) || c.Endpoint != "" && !wire.ValidEndpoint(c.Endpoint) {
+		return "", refuse(BadRequest, "credential %.80q of %.80q: the id, the lifecycle UID or the endpoint is malformed", c.ID, c.LifecycleUID)
+	}
+	return rows.Cred{ID: c.ID, UID: c.LifecycleUID, Endpoint: c.Endpoint}.Key(), nil
+}
+
+// MintRoot returns the credential that a bearer of the lifecycle must name, valid at least until expires. Its id stays the
+// same until the next takeover (SPEC 10). The bearer may be handed out once MintRoot has succeeded.
+func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expires time.Time) (Credential, error) {
+	seen, err := p.observeAt(ctx, h, epoch)
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	c, err := p.mint(ctx, seen, seen.cred("root-"+strconv.FormatUint(seen.generation, 10), expires, rows.Root))
+	if err == nil && seen.head.Root != c.ID {
+		err = p.stampRoot(ctx, h, epoch, c.ID)
+	}
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	return credentialOf(c), nil
+}
+
+// stampRoot is pinned to the incarnation: a slow exchange must not write its revoked root into a successor's head.
+func (p *Plane) stampRoot(ctx context.Context, who wire.Holder, epoch uint64, id string) error {
+	_, err := updateRecord(ctx, p, minter(who, false), rows.HeadKey(who.Principal), func(h *rows.Head, _ uint64) (bool, error) {
+		if h.UID != who.LifecycleUID || h.Epoch != epoch || h.State != rows.Active {
+			return false, refuse(Expired, "epoch %d of %s ended during the mint", epoch, who.Principal)
+		}
+		stamped := h.Root == id
+		h.Root = id
+		return !stamped, nil
+	})
+	return err
+}
+
+// MintStatic records a user JWT as a root of the lifecycle. Sign it first, with a new user key, and hand it out only if
+// MintStatic succeeds: a JWT signed afterwards could be younger than its own revocation.
+//
+// The JWT must have the tags principal and uid of the lifecycle. It should have the tag "credential:" + its user key,
+// which keeps it connected when another credential of the principal is revoked.
+func (p *Plane) MintStatic(ctx context.Context, h wire.Holder, epoch uint64, userJWT string) (Credential, error) {
+	seen, err := p.observeAt(ctx, h, epoch)
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	return p.mintStatic(ctx, seen, userJWT, "uid:"+seen.uid)
+}
+
+func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT, familyTag string) (Credential, error) {
+	if p.config.RevokeKeys == nil {
+		return Credential{}, errNoKeyRevocation()
+	}
+	claims, err := jwt.DecodeUserClaims(userJWT)
+	if err != nil || claims.Expires == 0 {
+		return Credential{}, refuse(BadRequest, "a static credential must be a signed user JWT with an expiry")
+	}
+	for _, tag := range []string{"principal:" + seen.principal, familyTag} {
+		if !slices.Contains(claims.Tags, tag) {
+			return Credential{}, refuse(BadRequest, "user %s lacks the tag %s, by which an eviction finds it", claims.Subject, tag)
+		}
+	}
+	c := seen.cred(claims.Subject, time.Unix(claims.Expires, 0), rows.Root)
+	c.Static = rows.Static{Account: cmp.Or(claims.IssuerAccount, claims.Issuer), IssuedAt: claims.IssuedAt}
+	if c, err = p.mint(ctx, seen, c); err != nil {
+		return Credential{}, explain(err)
+	}
+	return credentialOf(c), nil
+}
+
+// Verify checks what a bearer claims against the ledger, as a login does (SPEC 10), and returns the row. It reads ID,
+// Principal, LifecycleUID and Endpoint. The bearer's signature is the caller's to check.
+func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, error) {
+	key, err := claimed.key()
+	if err != nil {
+		return Credential{}, refuse(Unauthenticated, "%w", err)
+	}
+	c, revision, err := get[rows.Cred](ctx, p.auth, key)
+	if err == nil && (revision == 0 || c.Holder != claimed.Principal) {
+		err = refuse(Unauthenticated, "the ledger has no row %s for %.140s", key, claimed.Principal)
+	}
+	if err == nil {
+		err = p.checkInForce(ctx, c)
+	}
+	if err != nil {
+		return Credential{}, explain(err)
+	}
+	return credentialOf(c), nil
+}
+
+func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
+	if c.Endpoint == "" {
+		who, _ := wire.ParsePrincipal(c.Holder) // the schema has checked it
+		if h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID}); err != nil {
+			return err
+		} else if c.BearerRoot() && h.Root != c.ID {
+			return refuse(Expired, "credential %s is not the root of epoch %d of %s", c.ID, h.Epoch, who)
+		}
+	}
+	if c.State != rows.Active {
+		return errRevoked(c)
+	}
+	for _, id := range c.Sessions() {
+		if s, err := require[rows.Session](ctx, p.auth, "session."+id); err != nil {
+			return err
+		} else if s.State != rows.Active {
+			return refuse(PermissionDenied, "session %s is %s", id, s.State)
+		}
+	}
+	now, err := p.now(ctx)
+	return cmp.Or(err, checkUnexpired(c, now))
+}

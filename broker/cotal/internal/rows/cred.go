@@ -1,0 +1,105 @@
+package rows
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// Root is the source of a credential that derives from no handle or session.
+const Root = "root"
+
+// Cred is cred.<lifecycleUid>.<credentialId> or epcred.<endpoint>.<instanceId>.<credentialId>.
+type Cred struct {
+	ID       string   `json:"credentialId"`
+	Holder   string   `json:"holderPrincipal"`
+	UID      string   `json:"lifecycleUid"`       // in epcred: the instance id
+	Endpoint string   `json:"endpoint,omitempty"` // in epcred only
+	Sources  []string `json:"sourceChain"`        // root, or session.<id>, or handle.<issuerKeyId>.<id> for each link
+	State    string   `json:"state"`
+	Expires  int64    `json:"exp"`
+	Static   Static   `json:"static,omitzero"` // set for a user JWT; ID is then the user's public key
+}
+
+// Static is what it takes to revoke a user JWT in its account.
+type Static struct {
+	Account  string `json:"account"`
+	IssuedAt int64  `json:"iat"`
+}
+
+// Family is the family that the credential belongs to.
+func (c Cred) Family() Family {
+	if c.Endpoint != "" {
+		return OfInstance(c.Endpoint, c.UID)
+	}
+	return OfLifecycle(c.UID)
+}
+
+// Key is the key of the row.
+func (c Cred) Key() string { return c.Family().Cred(c.ID) }
+
+// BearerRoot reports whether this is the one row behind all root bearers of an incarnation. It is renewed and has no TTL.
+func (c Cred) BearerRoot() bool {
+	return slices.Equal(c.Sources, []string{Root}) && c.Static == Static{} && c.Endpoint == ""
+}
+
+// Handles returns <issuerKeyId>.<id> of each handle in the lineage.
+func (c Cred) Handles() []string { return c.sources("handle.") }
+
+// Sessions returns the ids of the sessions in the lineage: one or none.
+func (c Cred) Sessions() []string { return c.sources("session.") }
+
+func (c Cred) sources(prefix string) (names []string) {
+	for _, s := range c.Sources {
+		if name, ok := strings.CutPrefix(s, prefix); ok {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// Validate checks the fields of a row that is to be written.
+func (c Cred) Validate() error {
+	return first(need(ValidID(c.ID) && ValidUID(c.UID), "credentialId or lifecycleUid is malformed"),
+		need(c.Endpoint == "" || wire.ValidEndpoint(c.Endpoint), "endpoint is malformed"),
+		need(ValidPrincipal(c.Holder), "holderPrincipal must be <owner>.<actor>"),
+		need(c.validSources(), "sourceChain must be root, one session, or handles"),
+		need(c.Expires > 0, "exp must be positive"),
+		need(c.Static == Static{} || nkeys.IsValidPublicUserKey(c.ID) && nkeys.IsValidPublicAccountKey(c.Static.Account),
+			"a static credential needs the public keys of its user and its account"))
+}
+
+func (c Cred) validSources() bool {
+	for _, source := range c.Sources {
+		switch t := strings.Split(source, "."); {
+		case len(c.Sources) == 1 && (source == Root || len(t) == 2 && t[0] == "session" && ValidID(t[1])):
+		case len(t) == 3 && t[0] == "handle" && ValidID(t[1]) && ValidID(t[2]) && c.Endpoint == "":
+		default:
+			return false
+		}
+	}
+	return len(c.Sources) > 0
+}
+
+func (c Cred) valid(key string) error { return first(at(key, c.Key()), c.Validate()) }
+
+func (c Cred) follows(old Cred) error {
+	old.State = c.State
+	if c.State == Active && old.BearerRoot() {
+		old.Expires = max(old.Expires, c.Expires)
+	}
+	return unchanged(old, c)
+}
+
+// BySource is bysrc.<issuerKeyId>.<id>.<lifecycleUid>.<credentialId>.
+type BySource struct {
+	Cred string `json:"cred"` // the key of the credential's row
+}
+
+func (b BySource) valid(key string) error {
+	t := strings.SplitN(key, ".", 4)
+	return at(b.Cred, "cred."+t[len(t)-1])
+}

@@ -1,0 +1,94 @@
+package rows
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Op names the operation that holds a gate or a head.
+type Op struct {
+	ID        string `json:"opId"`
+	Kind      string `json:"kind"`
+	Successor string `json:"successor,omitempty"` // allowed by the text; the plane neither writes it nor acts on it
+}
+
+func (o Op) wellFormed() bool {
+	return ValidID(o.ID) && (o.Kind == Takeover || o.Kind == Registration || o.Successor == "" && (o.Kind == Activation || o.Kind == Retirement))
+}
+
+// Gate is gate.<lifecycleUid> or, with Coordinates, epgate.<endpoint>.<instanceId>.
+type Gate struct {
+	State      string `json:"state"`
+	Generation uint64 `json:"generation"`
+	*Coordinates
+	Op Op `json:"op,omitzero"`
+}
+
+// Coordinates are the fields that only an endpoint's gate has.
+type Coordinates struct {
+	Epoch         uint64 `json:"processEpoch"`
+	Registration  uint64 `json:"registrationRevision"`
+	NameAuthority uint64 `json:"nameAuthorityRevision"`
+	Principal     string `json:"principal"`
+}
+
+func (g Gate) valid(key string) error {
+	endpoint := g.Coordinates != nil
+	return first(need(endpoint == strings.HasPrefix(key, "epgate."), "endpoint gates, and no others, have an epoch and a principal"),
+		need(!endpoint || ValidPrincipal(g.Principal), "principal must be <owner>.<actor>"),
+		need(g.State != Open || g.Op == Op{}, "an open gate has no op"),
+		need(g.State == Open || g.Op.wellFormed(), "a gate that is not open needs an op"),
+		need(endpoint && g.Op.Kind != Activation || !endpoint && g.Op.Kind != Registration, "lifecycles are activated, endpoints registered"))
+}
+
+func mayMove(kind, from, to string) error {
+	return need(slices.Contains(gateKinds[[2]string{from, to}], kind), fmt.Sprintf("no %s moves a gate from %q to %q", kind, from, to))
+}
+
+func (g Gate) born() error {
+	return first(mayMove(g.Op.Kind, "", g.State), need(g.Generation == 0, "a gate begins at generation 0"))
+}
+
+func (g Gate) follows(old Gate) error {
+	want := old
+	want.State = g.State
+	switch {
+	case old.State == g.State:
+		return unchanged(old, g)
+	case g.State == Frozen:
+		want.Op = g.Op
+		return first(mayMove(g.Op.Kind, Open, Frozen), unchanged(want, g))
+	case g.State == Open:
+		want.Op, want.Generation = Op{}, old.Generation+1
+		if old.Coordinates != nil {
+			want.Coordinates = new(old.after(old.Op.Kind, *g.Coordinates))
+		}
+	}
+	return first(mayMove(old.Op.Kind, Frozen, g.State), unchanged(want, g))
+}
+
+// after returns c with those changes of next that an operation of that kind may make.
+func (c Coordinates) after(kind string, next Coordinates) Coordinates {
+	if kind == Takeover {
+		c.Epoch++
+	} else {
+		c.Registration, c.NameAuthority = max(c.Registration, next.Registration), max(c.NameAuthority, next.NameAuthority)
+	}
+	return c
+}
+
+// Outcome is stage.<opId>.outcome: the coordinates at which that operation reopens an endpoint's gate.
+type Outcome struct {
+	OpID string `json:"opId"`
+	Coordinates
+}
+
+func (o Outcome) valid(key string) error { return at(key, "stage."+o.OpID+".outcome") }
+
+// SourceGate is srcgate.<issuerKeyId>.<id>.
+type SourceGate struct {
+	State string `json:"state"`
+}
+
+func (SourceGate) valid(string) error { return nil }

@@ -1,0 +1,44 @@
+package rows
+
+import (
+	"encoding/json"
+
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// Signer is signer.<keyId>.spec, a trust anchor.
+type Signer struct {
+	KeyID     string          `json:"keyId"`
+	PublicKey string          `json:"publicKey"`
+	Owner     string          `json:"owner"`
+	Roles     []string        `json:"roles"`
+	Scope     json.RawMessage `json:"scope"`
+	ValidFrom int64           `json:"validFrom"` // Unix milliseconds, as in handles
+	ValidTo   int64           `json:"validTo"`
+}
+
+func (s Signer) valid(key string) error { return at(key, "signer."+s.KeyID+".spec") }
+
+// follows lets a rotation shorten the window.
+func (s Signer) follows(old Signer) error {
+	old.ValidTo = min(old.ValidTo, s.ValidTo)
+	return unchanged(old, s)
+}
+
+// Handle is handle.<issuerKeyId>.<id>.spec: the signed handle itself.
+type Handle struct{ json.RawMessage }
+
+func (h Handle) valid(key string) error {
+	parsed, err := wire.ParseHandle(h.RawMessage)
+	if err != nil {
+		return err
+	}
+	return at(key, "handle."+parsed.Issuer+"."+parsed.ID+".spec")
+}
+
+// Status is the status half of a signer or a handle.
+type Status struct {
+	State string `json:"state"`
+}
+
+func (Status) valid(string) error { return nil }

@@ -1,0 +1,88 @@
+package rows
+
+import (
+	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+)
+
+// Reservation is uid.<lifecycleUid>.
+type Reservation struct {
+	Owner    string `json:"owner"`
+	Actor    string `json:"actor"`
+	MintedBy string `json:"mintedBy"` // <who asked>/<opId>
+}
+
+func (r Reservation) valid(key string) error {
+	return first(need(ValidUID(strings.TrimPrefix(key, "uid.")), "the key has no lifecycle UID"),
+		need(ValidPrincipal(r.Owner+"."+r.Actor) && r.MintedBy != "", "it needs an alias and mintedBy"))
+}
+
+// Head is lifecycle.<owner>.<actor>, the current mapping of an alias.
+type Head struct {
+	Owner        string `json:"owner"`
+	Actor        string `json:"actor"`
+	UID          string `json:"lifecycleUid"`
+	Manager      string `json:"managerInstance"`
+	Epoch        uint64 `json:"processEpoch"`
+	State        string `json:"state"`
+	Root         string `json:"currentCredentialId,omitempty"`
+	LastTakeover string `json:"lastTakeoverOpId,omitempty"`
+	Op           Op     `json:"op,omitzero"`
+}
+
+func (h Head) valid(key string) error {
+	return first(at(key, "lifecycle."+h.Owner+"."+h.Actor),
+		need(ValidUID(h.UID), "lifecycleUid is malformed"),
+		need(h.State == Retiring || h.Op == Op{}, "only a retiring head has an op"),
+		need(h.State != Retiring || h.Op.Kind == Retirement && h.Op.wellFormed(), "a retiring head needs the op of a retirement"))
+}
+
+func (h Head) born() error {
+	return need(h.Epoch == 1 && h.Root == "" && h.LastTakeover == "", "a lifecycle begins at epoch 1, without a root or a takeover")
+}
+
+func (h Head) follows(old Head) error {
+	switch {
+	case old.State == Retired:
+		return first(need(h.UID != old.UID, "a retired UID is never activated again"), h.born())
+	case h.State != old.State:
+		old.State, old.Op = h.State, h.Op
+	case h.LastTakeover != old.LastTakeover && ValidID(h.LastTakeover):
+		old.Epoch, old.LastTakeover, old.Root = old.Epoch+1, h.LastTakeover, ""
+	case old.Root == "":
+		old.Root = h.Root
+	}
+	return unchanged(old, h)
+}
+
+// Frontier is frontier.<lifecycleUid>: the last sequence of each stream at the retirement.
+type Frontier struct {
+	UID     string            `json:"lifecycleUid"`
+	OpID    string            `json:"opId"`
+	Streams map[string]uint64 `json:"streams"`
+}
+
+func (f Frontier) valid(key string) error {
+	return first(at(key, "frontier."+f.UID), need(ValidID(f.OpID) && len(f.Streams) > 0, "it needs opId and streams"))
+}
+
+// Grants is stage.<lifecycleUid>.grants: the parameters of the profile agent that the lifecycle was activated with.
+type Grants struct {
+	UID    string         `json:"lifecycleUid"`
+	Params map[string]any `json:"params"`
+}
+
+func (g Grants) valid(key string) error {
+	return first(at(key, "stage."+g.UID+".grants"), need(g.Params != nil, "params must be an object"))
+}
+
+// Intent is stage.<opId>.intent.
+type Intent ledger.Intent
+
+func (in Intent) valid(key string) error { return at(key, "stage."+in.ID+".intent") }
+
+func (in Intent) follows(old Intent) error {
+	old.State, old.Reason = in.State, in.Reason
+	return unchanged(old, in)
+}

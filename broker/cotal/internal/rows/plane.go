@@ -1,0 +1,34 @@
+package rows
+
+// Plane is the claim row (SPEC 13.13).
+type Plane struct {
+	V          int        `json:"v"`
+	Generation uint64     `json:"generation"`
+	ClaimID    string     `json:"claimId"`
+	State      string     `json:"state"`
+	Ledger     Connection `json:"ledger"`
+	Records    Connection `json:"records"`
+	OpenedAt   int64      `json:"openedAt"`
+}
+
+// Connection identifies a scanner's connection.
+type Connection struct {
+	ServerID string `json:"serverId"`
+	CID      uint64 `json:"cid"`
+	UserNkey string `json:"userNkey"`
+}
+
+func (c Connection) complete() bool { return c.ServerID != "" && c.CID != 0 && c.UserNkey != "" }
+
+func (p Plane) valid(string) error {
+	return first(need(p.V == 1, "v must be 1"),
+		need(p.ClaimID != "" && p.Ledger.complete() && p.Records.complete(), "it needs claimId and both connections"))
+}
+
+func (p Plane) follows(old Plane) error {
+	if p.State == Held {
+		return need(p.Generation == old.Generation+1 && p.ClaimID != old.ClaimID, "a new claim needs the next generation and a new claimId")
+	}
+	old.State = p.State
+	return unchanged(old, p)
+}

@@ -1,0 +1,41 @@
+package rows
+
+import "github.com/cotalctl/cotalctl/wire"
+
+// Session is session.<sessionId>. The caller's credential is in the holder's family, the serving one in the instance's.
+type Session struct {
+	ID            string `json:"sessionId"`
+	Endpoint      string `json:"endpoint"`
+	Instance      string `json:"instanceId"`
+	Epoch         uint64 `json:"epoch"` // of the serving instance
+	Holder        string `json:"holderPrincipal"`
+	UID           string `json:"lifecycleUid"`
+	CallerCred    string `json:"callerCredentialId"`
+	ServeCred     string `json:"serveCredentialId"`
+	CallerRevoked bool   `json:"callerRevoked"`
+	ServeRevoked  bool   `json:"serveRevoked"`
+	State         string `json:"state"`
+	Expires       int64  `json:"exp"`
+}
+
+// Ended reports whether the state is terminal.
+func (s Session) Ended() bool { return s.State != Issuing && s.State != Active }
+
+// Creds returns the keys of the caller's credential and of the serving one.
+func (s Session) Creds() []string {
+	return []string{OfLifecycle(s.UID).Cred(s.CallerCred), OfInstance(s.Endpoint, s.Instance).Cred(s.ServeCred)}
+}
+
+func (s Session) valid(key string) error {
+	return first(at(key, "session."+s.ID),
+		need(wire.ValidEndpoint(s.Endpoint) && ValidUID(s.Instance), "endpoint or instanceId is malformed"),
+		need(ValidPrincipal(s.Holder) && ValidUID(s.UID), "the holder is malformed"),
+		need(ValidID(s.CallerCred) && ValidID(s.ServeCred) && s.Expires > 0, "it needs both credential ids and exp"),
+		need(s.Ended() || !s.CallerRevoked && !s.ServeRevoked, "only an ended session has revocation marks"))
+}
+
+func (s Session) follows(old Session) error {
+	old.State = s.State
+	old.CallerRevoked, old.ServeRevoked = old.CallerRevoked || s.CallerRevoked, old.ServeRevoked || s.ServeRevoked
+	return unchanged(old, s)
+}

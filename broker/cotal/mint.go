@@ -1,0 +1,121 @@
+package cotal
+
+import (
+	"context"
+	"errors"
+	"reflect"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/broker/ledger"
+)
+
+// maxLifetime keeps TTLs far from an overflow. The profiles set much lower bounds.
+const maxLifetime = 10 * 365 * 24 * time.Hour
+
+// cred is the row of a new credential behind the observed gate.
+func (seen observed) cred(id string, expires time.Time, sources ...string) rows.Cred {
+	return rows.Cred{ID: id, Holder: seen.principal, UID: seen.uid, Endpoint: seen.endpoint, Sources: sources,
+		State: rows.Active, Expires: expires.Unix()}
+}
+
+// mint is the protocol of SPEC 13.1: "observe gate → write rows → CAS the gate → release". The caller has observed, and may
+// release only if the error is nil. Minting an id again returns the stored row, whose expiry then counts.
+func (p *Plane) mint(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
+	if err := p.checkMint(ctx, c); err != nil {
+		return rows.Cred{}, err
+	}
+	stored, err := p.writeCred(ctx, c)
+	if err != nil {
+		return rows.Cred{}, err
+	}
+	for _, handle := range c.Handles() {
+		entry := ifAbsent(rows.BySource{Cred: c.Key()})
+		if _, err := update(ctx, p, "bysrc."+handle+"."+c.UID+"."+c.ID, entry, p.retention(ctx, stored)...); err != nil {
+			return rows.Cred{}, err
+		}
+	}
+	if err := p.finish(ctx, seen, stored); err != nil {
+		return rows.Cred{}, err
+	}
+	return stored, nil
+}
+
+// checkMint refuses before the credential's row is written. It observes the source gates, and creates those that are missing.
+func (p *Plane) checkMint(ctx context.Context, c rows.Cred) error {
+	now, err := p.now(ctx)
+	if err != nil {
+		return err
+	}
+	if err := checkUnexpired(c, now); err != nil {
+		return err
+	}
+	if err := c.Validate(); err != nil {
+		return refuse(BadRequest, "credential: %w", err)
+	}
+	if c.Expires > now.Add(maxLifetime).Unix() {
+		return refuse(BadRequest, "credential %s would be valid for more than ten years", c.ID)
+	}
+	for _, handle := range c.Handles() {
+		if g, err := update(ctx, p, "srcgate."+handle, ifAbsent(rows.SourceGate{State: rows.Open})); err != nil {
+			return err
+		} else if g.State != rows.Open {
+			return refuse(PermissionDenied, "handle %s is revoked", handle)
+		}
+	}
+	return nil
+}
+
+func checkUnexpired(c rows.Cred, now time.Time) error {
+	if c.Expires <= now.Unix() {
+		return refuse(Expired, "credential %s expired at %s", c.ID, time.Unix(c.Expires, 0).UTC().Format(time.RFC3339))
+	}
+	return nil
+}
+
+func errRevoked(c rows.Cred) error {
+	err := refuse(PermissionDenied, "credential %s of %s is revoked", c.ID, c.Holder)
+	if c.BearerRoot() {
+		return err.hint("a takeover gives the principal a new root")
+	}
+	return err
+}
+
+func (p *Plane) writeCred(ctx context.Context, c rows.Cred) (rows.Cred, error) {
+	return update(ctx, p, c.Key(), func(stored *rows.Cred, revision uint64) (bool, error) {
+		same := c
+		if c.Static.Account == "" {
+			same.Expires = stored.Expires
+		}
+		switch {
+		case revision == 0:
+		case stored.State == rows.Revoked:
+			return false, errRevoked(*stored)
+		case !reflect.DeepEqual(same, *stored):
+			return false, refuse(Conflict, "%s belongs to another credential", c.Key()).hint("use a new id, or a new user key")
+		case !c.BearerRoot() || stored.Expires >= c.Expires:
+			return false, checkUnexpired(*stored, p.config.Now())
+		}
+		*stored = c
+		return true, nil
+	}, p.retention(ctx, c)...)
+}
+
+// finish confirms each source gate and then the family's. If one has closed, it revokes the row. After any other error the
+// row stays active: an earlier mint of the same id may have been released, and the next barrier finds it anyway.
+func (p *Plane) finish(ctx context.Context, seen observed, c rows.Cred) (err error) {
+	for _, handle := range c.Handles() {
+		if err = p.auth.Gate("srcgate."+handle).Finish(ctx, 0); err != nil {
+			break
+		}
+	}
+	if err == nil {
+		err = p.auth.Gate(c.Family().Gate).Finish(ctx, seen.generation)
+	}
+	if errors.Is(err, ledger.ErrClosed) {
+		return errors.Join(err, p.revokeRow(context.WithoutCancel(ctx), c))
+	} else if err != nil {
+		return err
+	}
+	return p.held()
+}

@@ -1,0 +1,251 @@
+package cotal
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/broker/ledger"
+)
+
+// Revoke revokes one credential and evicts its connections. Only LifecycleUID, ID and, for an endpoint's credential,
+// Endpoint are read. A session's credential takes the session with it. After its root is revoked, an incarnation gets no
+// more bearers: a takeover begins the next one.
+func (p *Plane) Revoke(ctx context.Context, op Op, c Credential) error {
+	key, err := c.key()
+	if err != nil {
+		return err
+	}
+	return p.run(ctx, op, kindRevocation, request{Credential: key})
+}
+
+func (o *operation) beginRevocation(ctx context.Context) error {
+	_, revision, err := get[rows.Cred](ctx, o.p.auth, o.Credential)
+	if err == nil && revision == 0 {
+		return refuse(NotFound, "the ledger has no row %s", o.Credential).hint("cotalctl principal show lists the credentials")
+	}
+	return err
+}
+
+func (o *operation) revocation() []ledger.Step {
+	return []ledger.Step{{Name: "revoke and evict", Do: func(ctx context.Context) error {
+		creds, err := o.p.existing(ctx, o.Credential)
+		if err != nil {
+			return err
+		}
+		return o.p.revoke(ctx, revocation{creds: creds, sessionState: rows.Closed})
+	}}}
+}
+
+// existing reads credentials by key. One without a row was never released or has expired.
+func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred, err error) {
+	for _, key := range keys {
+		if c, revision, err := get[rows.Cred](ctx, p.auth, key); err != nil {
+			return nil, err
+		} else if revision != 0 {
+			creds = append(creds, c)
+		}
+	}
+	return creds, nil
+}
+
+// revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all that derives from it.
+// Like revokeFamily it lists until it finds nothing new.
+func (p *Plane) revokeSource(ctx context.Context, handle string) error {
+	_, err := update(ctx, p, "srcgate."+handle, func(g *rows.SourceGate, _ uint64) (bool, error) {
+		was := g.State
+		g.State = rows.Frozen
+		return was != rows.Frozen, nil
+	})
+	for done := map[string]bool{}; err == nil; {
+		var index []rows.BySource
+		if index, err = list[rows.BySource](ctx, p.auth, "bysrc."+handle+".*.*"); err != nil {
+			break
+		}
+		var keys []string
+		for _, entry := range index {
+			if !done[entry.Cred] {
+				keys, done[entry.Cred] = append(keys, entry.Cred), true
+			}
+		}
+		var creds []rows.Cred
+		if creds, err = p.existing(ctx, keys...); len(creds) == 0 {
+			break
+		}
+		err = p.revoke(ctx, revocation{creds: creds})
+	}
+	return err
+}
+
+// revocation is what one call of revoke takes back.
+type revocation struct {
+	creds        []rows.Cred
+	sessions     []string // ids, beside those that creds derive from
+	sessionState string   // in which the sessions end, unless they have ended
+	also         eviction // beside the connections of creds
+}
+
+type eviction struct {
+	principal string
+	only      []string
+}
+
+// revoke is the one way in which credentials end: sessions, rows, keys, connections, and last the sessions' marks.
+// It can be repeated. Rows that are already revoked count too, since their eviction may not have finished.
+func (p *Plane) revoke(ctx context.Context, r revocation) error {
+	for _, c := range r.creds {
+		r.sessions = append(r.sessions, c.Sessions()...)
+	}
+	r.sessions = slices.Compact(slices.Sorted(slices.Values(r.sessions)))
+	for _, id := range r.sessions {
+		halves, err := p.endSession(ctx, id, r.sessionState)
+		if err != nil {
+			return err
+		}
+		r.creds = append(slices.Clip(r.creds), halves...)
+	}
+	for _, c := range r.creds {
+		if err := p.revokeRow(ctx, c); err != nil {
+			return err
+		}
+	}
+	if err := p.revokeKeys(ctx, r.creds); err != nil {
+		return err
+	}
+	if err := p.evict(ctx, r.evictions()); err != nil {
+		return err
+	}
+	return p.markSessions(ctx, r.sessions)
+}
+
+// endSession makes a session terminal and returns its credentials.
+func (p *Plane) endSession(ctx context.Context, id, state string) ([]rows.Cred, error) {
+	s, err := update(ctx, p, "session."+id, func(s *rows.Session, revision uint64) (bool, error) {
+		if revision == 0 {
+			return false, fmt.Errorf("session.%s: %w: it is missing", id, ledger.ErrCorrupt)
+		} else if s.Ended() {
+			return false, nil
+		}
+		s.State = state
+		return true, nil
+	})
+	if err != nil || s.CallerRevoked && s.ServeRevoked {
+		return nil, err
+	}
+	return p.existing(ctx, s.Creds()...)
+}
+
+func (p *Plane) markSessions(ctx context.Context, ids []string) error {
+	for _, id := range ids {
+		_, err := update(ctx, p, "session."+id, func(s *rows.Session, _ uint64) (bool, error) {
+			marked := s.CallerRevoked && s.ServeRevoked
+			s.CallerRevoked, s.ServeRevoked = true, true
+			return !marked, nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *Plane) revokeRow(ctx context.Context, c rows.Cred) error {
+	if c.State == rows.Revoked {
+		return nil
+	}
+	_, err := update(ctx, p, c.Key(), func(stored *rows.Cred, revision uint64) (bool, error) {
+		if revision == 0 && (c.BearerRoot() || c.Expires > p.clock.now(ctx).Unix()) {
+			return false, errStale(c.Key())
+		}
+		active := stored.State == rows.Active
+		stored.State = rows.Revoked
+		return active, nil
+	}, p.retention(ctx, c)...)
+	return err
+}
+
+// revokeKeys keeps static credentials out. Their logins read no row.
+func (p *Plane) revokeKeys(ctx context.Context, creds []rows.Cred) error {
+	var keys []UserKey
+	for _, c := range creds {
+		if c.Static.Account != "" {
+			keys = append(keys, UserKey{c.Static.Account, c.ID, time.Unix(c.Static.IssuedAt, 0), time.Unix(c.Expires, 0)})
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	if p.config.RevokeKeys == nil {
+		return errNoKeyRevocation()
+	}
+	if err := p.config.RevokeKeys(ctx, keys); err != nil {
+		return refuse(Unavailable, "revoke static credentials on every server: %w", err).hint("make sure that every server is running")
+	}
+	return nil
+}
+
+func errNoKeyRevocation() error {
+	return refuse(FailedPrecondition, "this plane cannot revoke static credentials").hint("run a plane that can sign and push the accounts")
+}
+
+// evictions names the revoked connections as narrowly as their tags allow. A valid connection that is dropped comes back,
+// and the eviction could then not be verified.
+func (r revocation) evictions() (all []eviction) {
+	const idsPerRequest = 28
+	if r.also.principal != "" {
+		all = append(all, r.also)
+	}
+	ids := map[string][]string{} // by the principal and the other tags, joined with spaces
+	for _, c := range r.creds {
+		if c.Holder != r.also.principal || r.also.only != nil {
+			group := c.Holder + " " + tagsOf(c)
+			ids[group] = append(ids[group], "credential:"+c.ID)
+		}
+	}
+	for _, group := range slices.Sorted(maps.Keys(ids)) {
+		fields := strings.Fields(group)
+		for some := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(ids[group]))), idsPerRequest) {
+			all = append(all, eviction{fields[0], slices.Concat(fields[1:], some)})
+		}
+	}
+	return all
+}
+
+func tagsOf(c rows.Cred) string {
+	switch session := c.Sessions() != nil; {
+	case c.Endpoint != "" && session:
+		return "profile:session-serve"
+	case c.Endpoint != "":
+		return "instance:" + c.UID
+	case session:
+		return "profile:session-caller uid:" + c.UID
+	case c.Handles() != nil:
+		return "profile:redeemed uid:" + c.UID
+	}
+	return "uid:" + c.UID
+}
+
+func (p *Plane) evict(ctx context.Context, all []eviction) error {
+	var g errgroup.Group
+	g.SetLimit(parallel)
+	for _, e := range all {
+		g.Go(func() error {
+			if err := p.held(); err != nil {
+				return err
+			}
+			if _, err := p.config.Evictor.Evict(ctx, e.principal, e.only...); err != nil {
+				return refuse(Unavailable, "evict %s: %w", e.principal, err).hint(hintEviction)
+			}
+			return nil
+		})
+	}
+	return g.Wait()
+}
+
+const hintEviction = "the evictor and every server must answer; if a client keeps returning, revoke its key with cotalctl revoke"
