@@ -1,15 +1,22 @@
 package main
 
 import (
+	"context"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/explain"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
@@ -19,6 +26,10 @@ type calloutExplainCmd struct {
 	TokenFile string `xor:"identity" help:"File that holds the token." placeholder:"FILE"`
 	Cert      string `xor:"identity" help:"Client certificate in PEM, followed by its intermediates." placeholder:"FILE"`
 	User      string `help:"User name that the client connects with, where it is the inbox id. Default: a sample." placeholder:"ID"`
+	Server    string `help:"Read the rows under must from these servers. Default: they are only listed." placeholder:"URL[,URL…]"`
+	Reader    string `default:"callout/reader.creds" help:"With --server: credential that reads them. Default: ${default}." placeholder:"FILE"`
+	timeoutFlag
+	tlsFlags
 	loginsFlags
 	outputFlag
 }
@@ -26,7 +37,8 @@ type calloutExplainCmd struct {
 // Help is the example under the flags.
 func (calloutExplainCmd) Help() string {
 	return examples("cotalctl callout explain logins.yaml --token-file alice.token") + "\n\n" +
-		"The token is verified as at a login, and never printed. No NATS server is contacted. The exit code is 3 for a refusal."
+		"The token is verified as at a login, and never printed. No NATS server is contacted without --server. " +
+		"The exit code is 3 for a refusal."
 }
 
 func (c *calloutExplainCmd) Run(a *app) error {
@@ -42,7 +54,12 @@ func (c *calloutExplainCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	if !e.Admitted && e.Refusal.Reason == identity.KeysUnavailable { // this says nothing about the token
+	if c.Server != "" && len(e.Must) > 0 {
+		if err := c.readRows(a, rules, e); err != nil {
+			return err
+		}
+	}
+	if r := e.Refusal; r != nil && (r.Reason == identity.KeysUnavailable || r.Reason == rows.Unavailable) { // this says nothing about the token
 		return exit.Failed(errors.New(e.Refusal.Detail), e.Refusal.Hint)
 	}
 	if _, err := os.Stat(c.Token); err == nil && e.Issuer == "" {
@@ -82,4 +99,26 @@ func (c *calloutExplainCmd) certificate(a *app) (identity.Presented, error) {
 		err = exit.Failed(fmt.Errorf("%s holds no certificate", show.Path(c.Cert)), "give the client's certificate in PEM, not its key")
 	}
 	return identity.Presented{Chains: [][]string{chain}}, err
+}
+
+func (c *calloutExplainCmd) readRows(a *app, rules *login.Rules, e *explain.Explanation) error {
+	options, err := c.tlsFlags.options()
+	if err != nil {
+		return err
+	}
+	credential, err := readerCredential(a, rules, c.Reader)
+	if err != nil {
+		return err
+	}
+	wait := c.Timeout.duration()
+	options = slices.Concat(credential.Options, options, []nats.Option{connect.Quiet(), nats.Timeout(wait), connect.Reach(wait)})
+	nc, err := connect.Interruptible(a.ctx, func() (*nats.Conn, error) { return nats.Connect(c.Server, options...) })
+	if err != nil {
+		return connect.Explained(connect.Redacted(c.Server), err)
+	}
+	defer nc.Close()
+	ctx, cancel := context.WithTimeout(a.ctx, wait)
+	defer cancel()
+	e.Check(ctx, rows.New(nc), a.now())
+	return nil
 }

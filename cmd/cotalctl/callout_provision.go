@@ -1,15 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/internal/apply/conf"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -28,6 +31,8 @@ type calloutProvisionCmd struct {
 	Creds       string `type:"path" help:"System credential that may push account JWTs. Default: the target's own." placeholder:"FILE"`
 	Servers     uint16 `help:"Servers that must answer." placeholder:"N"`
 	serverFlags `set:"or_servers=; those that the store or configuration names"`
+
+	rules *login.Rules
 }
 
 // Help is the example under the flags.
@@ -85,6 +90,7 @@ func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
 	if err != nil {
 		return req, err
 	}
+	c.rules = rules
 	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.Accounts()
 	req.PlanOnly, req.Rotate, req.Write, req.Creds, req.Servers = c.Plan || !c.Yes, c.Rotate, c.Write, c.Creds, int(c.Servers)
 	for _, rule := range rules.Granting() {
@@ -106,24 +112,34 @@ func (c *calloutProvisionCmd) attempt(a *app, into setup.Target, req setup.Reque
 	if err != nil {
 		return nil, err
 	}
-	defer rollout.Close()
+	unlock := sync.OnceFunc(rollout.Close)
+	defer unlock()
 	plan := rollout.Plan()
+	apply := plan.Pending()
+	mintReader, err := c.planReader(a, plan)
+	if err != nil {
+		return nil, err
+	}
 	if confirmed != nil && !slices.Equal(plan.Changes, confirmed.Changes) {
 		return plan, planChanged()
 	}
 	if confirmed == nil && !c.json() {
 		printLines(a.stdout, plan.Lines()...)
 	}
-	if plan.Pending() {
-		if req.PlanOnly {
-			return plan, nil
-		}
+	if plan.Pending() && req.PlanOnly {
+		return plan, nil
+	}
+	if apply {
 		if err := rollout.Apply(); err != nil {
 			return plan, err
 		}
 		plan.Applied = true
 	}
-	if err = rollout.Conclude(); !c.json() && (err == nil || len(plan.Servers) > 0) {
+	err = rollout.Conclude()
+	if unlock(); mintReader {
+		err = cmp.Or(c.mintReader(a, plan), err)
+	}
+	if !c.json() && (err == nil || len(plan.Servers) > 0) {
 		printLines(a.stdout, plan.Outcome(c.next(plan))...)
 	}
 	return plan, err

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"time"
@@ -21,12 +22,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 type calloutServeCmd struct {
 	loginsFlags
 	Keys    string        `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
+	Reader  string        `help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
 	Server  string        `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Listen  string        `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int           `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
@@ -111,7 +114,9 @@ func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *service.LogB
 		log.Warn("the keys are open to all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
+	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), keys.ReaderFile))
 	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log, Buffer: buffer,
+		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.duration()})
 }
 

@@ -22,7 +22,7 @@ const (
 )
 
 type calloutFigures struct {
-	speeds                    []calloutSpeed
+	speeds, withRows          []calloutSpeed
 	logins                    int
 	heap                      []float64 // MiB, live
 	goroutines, subscriptions int       // left after the drain
@@ -33,6 +33,7 @@ type calloutSpeed struct {
 	profile   string
 	clients   int
 	p50, rate [3][]float64
+	cpu       [2]float64 // of this process, in milliseconds for each login of all rounds
 }
 
 // runCallout prints only the callout's section.
@@ -60,7 +61,11 @@ func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures,
 			err := withCalloutSite(c, func(s *calloutSite) error {
 				speed, err := s.compare(clients, rounds, min(max(logins/rounds, 1), 64+16*clients))
 				speed.profile = "`" + c.profile + "` of " + c.contract.Name
-				f.speeds = append(f.speeds, speed)
+				if c.rows == nil {
+					f.speeds = append(f.speeds, speed)
+				} else {
+					f.withRows = append(f.withRows, speed)
+				}
 				return err
 			})
 			if err != nil {
@@ -74,7 +79,10 @@ func measureCallout(of *subject, logins, rounds, samples int) (f calloutFigures,
 
 // compare gives both handlers the same tokens in each round, in alternating order. Round 0 warms up.
 func (s *calloutSite) compare(clients, rounds, block int) (calloutSpeed, error) {
-	speed := calloutSpeed{clients: clients}
+	speed, logIn := calloutSpeed{clients: clients}, s.logIn
+	if s.buckets != nil {
+		logIn = s.logInApart
+	}
 	for round := range rounds + 1 {
 		tokens, err := s.tokens(block)
 		if err != nil {
@@ -86,7 +94,11 @@ func (s *calloutSite) compare(clients, rounds, block int) (calloutSpeed, error) 
 			if err != nil {
 				return speed, err
 			}
-			p50[side], rate[side], err = s.logIn(tokens, clients)
+			before := processorTime()
+			p50[side], rate[side], err = logIn(tokens, clients)
+			if round > 0 {
+				speed.cpu[side] += 1000 * (processorTime() - before) / float64(rounds*block)
+			}
 			if err = errors.Join(err, running.Drain()); err != nil {
 				return speed, err
 			}
@@ -171,4 +183,5 @@ func (f calloutFigures) table(b *bytes.Buffer) {
 		f.logins, first, second, verdict(second <= 1.1*first))
 	fmt.Fprintf(b, "- left after the drain: %d goroutines, %d subscriptions: %s\n", f.goroutines, f.subscriptions,
 		verdict(f.goroutines+f.subscriptions == 0))
+	f.rowsTable(b)
 }

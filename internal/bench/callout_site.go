@@ -7,10 +7,12 @@ import (
 	"io"
 	"log/slog"
 	"maps"
+	"os"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/compile"
@@ -27,8 +29,10 @@ import (
 
 // calloutPolicy has the profile web of examples/shop.yaml.
 const calloutPolicy = `policy: shop
-buckets: {sessions: {ttl: 24h}}
+accounts: [main, ledger]
+buckets: {sessions: {ttl: 24h}, logins: {account: ledger}}
 profiles:
+  reader: {account: ledger, kv: logins}
   orders: {serve: orders.create, publish: billing.events.*.invoiced}
   web:
     request: orders.create
@@ -40,7 +44,11 @@ const calloutLogins = `logins: %s
 issuers:
   staff: {oidc: %q, audience: nats}
 rules:
-- {id: USER, issuer: staff, when: {realm_access.roles: {has: customer}}, profile: %s, params: %s}
+- id: USER
+  issuer: staff
+  when: {realm_access.roles: {has: customer}}
+  profile: %s
+  params: %s
 `
 
 // calloutCase is a profile that users log in to.
@@ -48,16 +56,23 @@ type calloutCase struct {
 	contract       *contract.Contract
 	space, profile string
 	params         map[string]any
+	rows           *rowsCase // nil: logins require none
 }
 
-// calloutCases are the profile of a policy, and the measured one of a large contract.
+// calloutCases are the profile of a policy, and the measured one of a large contract, without and with rows.
 func calloutCases(s *subject) ([]calloutCase, error) {
 	const user = "{preferred_username}"
 	params := maps.Clone(s.params)
 	params[s.audit.Vary] = user
 	delete(params, compile.SpaceParam)
 	policy, err := matrix.ParsePolicy("shop.yaml", []byte(calloutPolicy))
-	return []calloutCase{{policy, "shop", "web", map[string]any{"user": user}}, {s.contract, s.space, s.profile.Name, params}}, err
+	web := map[string]any{"user": user}
+	return []calloutCase{
+		{policy, "shop", "web", web, nil},
+		{s.contract, s.space, s.profile.Name, params, nil},
+		{policy, "shop", "web", web, &rowsCase{"reader", [2]string{"logins", "logins"}}},
+		{s.contract, s.space, s.profile.Name, params, &s.rows},
+	}, err
 }
 
 func (c calloutCase) rules(issuerURL string) (*login.Rules, error) {
@@ -66,6 +81,9 @@ func (c calloutCase) rules(issuerURL string) (*login.Rules, error) {
 		return nil, err
 	}
 	text := fmt.Appendf(nil, calloutLogins, c.contract.Name, issuerURL, c.profile, params)
+	if c.rows != nil {
+		text = fmt.Appendf(text, calloutMust, c.rows.Resources[0], c.rows.Resources[1], c.rows.Reader)
+	}
 	if id := login.InboxParam(c.contract.Profiles[c.profile]); id != nil {
 		text = fmt.Appendf(text, "connection: {%s: \"{connect.user}\"}\n", id.Name)
 	}
@@ -82,7 +100,8 @@ type calloutSite struct {
 	conn           *nats.Conn // of the callout's user
 	issuer         *local.Issuer
 	constant, real callout.Config
-	users          int // that have had a token
+	users          int                  // that have had a token
+	buckets        []jetstream.KeyValue // one for each required row
 }
 
 func withCalloutSite(c calloutCase, measure func(*calloutSite) error) error {
@@ -96,6 +115,25 @@ func withCalloutSite(c calloutCase, measure func(*calloutSite) error) error {
 		return err
 	}
 	s := &calloutSite{Site: loopback.New(true, rules.Space, rules.Topology.Name, rules.List[0].Account), issuer: issuer}
+	if c.rows == nil {
+		return s.serve(rules, func(*service.Service) error { return measure(s) })
+	}
+	dir, err := os.MkdirTemp("", "bench")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	readers, admin := s.AddRows(rules, dir)
+	return s.serve(rules, func(product *service.Service) error {
+		if err := s.openRows(product, rules, readers[0], admin); err != nil {
+			return err
+		}
+		return measure(s)
+	})
+}
+
+// serve starts the server and prepares both handlers.
+func (s *calloutSite) serve(rules *login.Rules, measure func(*service.Service) error) error {
 	server, err := s.Start()
 	if err != nil {
 		return err
@@ -117,7 +155,7 @@ func withCalloutSite(c calloutCase, measure func(*calloutSite) error) error {
 	if s.constant.Handler, err = s.constantHandler(rules); err != nil {
 		return err
 	}
-	return measure(s)
+	return measure(product)
 }
 
 // constantHandler signs one user's set for every client and does not read the token.
@@ -144,7 +182,11 @@ func (s *calloutSite) tokens(n int) (tokens []string, err error) {
 	tokens = make([]string, n)
 	for i := range tokens {
 		s.users++
-		claims := s.issuer.Keycloak(fmt.Sprintf("user%06d", s.users), []string{"customer"}, time.Now(), time.Hour)
+		user := fmt.Sprintf("user%06d", s.users)
+		if err := s.storeRows(user); err != nil {
+			return nil, err
+		}
+		claims := s.issuer.Keycloak(user, []string{"customer"}, time.Now(), time.Hour)
 		if tokens[i], err = s.issuer.Sign(claims); err != nil {
 			return nil, err
 		}

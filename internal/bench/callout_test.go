@@ -15,6 +15,9 @@ func TestMeasureCallout(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if len(f.withRows) != 4 {
+		t.Errorf("got %d measurements with rows, want 4", len(f.withRows))
+	}
 	var text bytes.Buffer
 	f.table(&text)
 	for _, want := range []string{"shop | 1 | ", c.contract.Name + " | 16 | ", "over 8 logins", " 0 goroutines, 0 subscriptions"} {

@@ -33,6 +33,7 @@ type subject struct {
 	audit    auditCase
 	commands int // processes of each command
 	many     manyCase
+	rows     rowsCase
 }
 
 func loadCase(data []byte) (*subject, error) {
@@ -42,6 +43,7 @@ func loadCase(data []byte) (*subject, error) {
 		Params                   map[string]any
 		Whole                    wholeCase
 		Audit                    auditCase
+		Rows                     rowsCase
 		Commands                 int
 		Many                     manyCase
 	}
@@ -56,7 +58,7 @@ func loadCase(data []byte) (*subject, error) {
 	}
 	topology, _ := c.Topology("")
 	s := &subject{contract: c, topology: topology, profile: c.Profiles[file.Profile], space: file.Space, settings: map[string]string{}, params: file.Params,
-		whole: file.Whole, audit: file.Audit, commands: file.Commands, many: file.Many}
+		whole: file.Whole, audit: file.Audit, commands: file.Commands, many: file.Many, rows: file.Rows}
 	if s.profile == nil {
 		return nil, fmt.Errorf("case: profile %q is not declared by %s", file.Profile, c.Name)
 	}

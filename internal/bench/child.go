@@ -22,6 +22,9 @@ import (
 
 // child does the job that the environment names and writes its result; false where it names none.
 func child(ctx context.Context, w io.Writer) (bool, error) {
+	if os.Getenv(clientsVariable) != "" {
+		return true, runClients(os.Stdin, w)
+	}
 	text := os.Getenv(jobVariable)
 	if text == "" {
 		return false, nil

@@ -291,15 +291,20 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"internal/login": {
-		may:   []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint", nkeys},
+		may: []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint",
+			"internal/subject", nkeys},
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/login/loader": {
 		may: []string{"compile", "internal/contract", "internal/identity", "internal/login", "internal/show", "internal/source",
 			"internal/space", "matrix"},
 	},
-	"internal/login/check":   {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
-	"internal/login/explain": {may: []string{"compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/check": {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/rows": {
+		may:   []string{"broker/ledger", "internal/connect", "internal/exit", "internal/identity", "internal/login", jwt, natsGo},
+		never: map[string]string{opa: whyAuthPath},
+	},
+	"internal/login/explain": {may: []string{"internal/login/rows", "compile", "internal/contract", "internal/identity", "internal/login"}},
 	"internal/issue": {
 		may: []string{"audit", "compile", "internal/contract", "internal/exit", "internal/mint", "internal/show", "internal/source",
 			"internal/trust", jwt, nkeys},
@@ -348,6 +353,7 @@ var table = map[string]rule{
 	},
 	"internal/login/service": {
 		may: []string{"broker/callout", "internal/connect", "internal/contract", "internal/exit", "internal/identity", "internal/login",
+			"broker/ledger", "internal/login/rows",
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
@@ -356,7 +362,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
-	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
@@ -376,7 +382,7 @@ var table = map[string]rule{
 		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
 			"internal/learn/record", "internal/learn/relay", "internal/learn/sandbox",
 			"broker/callout", "internal/identity", "internal/identity/local", "internal/login", "internal/login/loader", "internal/login/loopback",
-			"internal/login/service", "golang.org/x/sync/errgroup",
+			"internal/login/rows", "internal/login/service", "golang.org/x/sync/errgroup",
 			"internal/embedded", "internal/mint", "internal/provision", "internal/trust", "compile", "matrix", jwt, nkeys, natsGo},
 		never: map[string]string{"testing": "a program of its own; the testing package would bring its flags"},
 	},
@@ -429,7 +435,7 @@ var everywhere = []struct {
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
-		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
+		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},

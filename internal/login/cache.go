@@ -12,7 +12,7 @@ import (
 // cacheBytes bounds the cache, counted in the sizes of its keys and JWTs.
 const cacheBytes = 2 << 20
 
-// cache holds recent grants by rule and parameters. It is emptied when it is full.
+// cache holds recent grants by rule, parameters and the tags of required rows. It is emptied when it is full.
 type cache struct {
 	mu     sync.Mutex
 	grants map[cacheKey]Grant
@@ -24,11 +24,11 @@ type cacheKey struct {
 	values string
 }
 
-func (c *cache) get(rule *Rule, in compile.Input, build func(*Rule, compile.Input) (Grant, error)) (Grant, error) {
+func (c *cache) get(rule *Rule, in compile.Input, tags []string, build func(*Rule, compile.Input, []string) (Grant, error)) (Grant, error) {
 	if slices.ContainsFunc(rule.Profile.Params, perConnection) {
-		return build(rule, in)
+		return build(rule, in, tags)
 	}
-	values, err := json.Marshal(in.Values)
+	values, err := json.Marshal([]any{in.Values, tags})
 	if err != nil {
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
@@ -39,7 +39,7 @@ func (c *cache) get(rule *Rule, in compile.Input, build func(*Rule, compile.Inpu
 	if ok {
 		return g, nil
 	}
-	if g, err = build(rule, in); err != nil {
+	if g, err = build(rule, in, tags); err != nil {
 		return g, err
 	}
 	c.mu.Lock()

@@ -84,3 +84,16 @@ func describe(v any) string {
 	}
 	return "an object"
 }
+
+// Put sets a claim, and makes the objects above it.
+func (p Path) Put(claims map[string]any, v any) map[string]any {
+	if claims == nil {
+		claims = map[string]any{}
+	}
+	if len(p) > 1 {
+		inner, _ := claims[p[0]].(map[string]any)
+		v = p[1:].Put(inner, v)
+	}
+	claims[p[0]] = v
+	return claims
+}

@@ -54,7 +54,13 @@ func (r *Rules) Apply(rule *Rule, claims map[string]any, conn Connection) (g Gra
 		}
 		in.Values[param.Name] = conn.User
 	}
-	return r.cache.get(rule, in, r.grant)
+	needs, err := rule.needs(claims)
+	if err != nil {
+		return g, rule.refuse(BadClaim, err)
+	}
+	g, err = r.cache.get(rule, in, rule.rowTags(needs), r.grant)
+	g.Needs = needs
+	return g, err
 }
 
 // checkClientID never quotes the value: clients put secrets into the user name by mistake.

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // Grant is an admitted login. Params, Set and Tags are shared between logins and must not be changed.
@@ -29,6 +30,7 @@ type Grant struct {
 	Gate     int
 	TTL      time.Duration
 	Expires  time.Time
+	Needs    []Need // the caller must find that these rows hold before it mints
 }
 
 // Request asks for the JWT of the grant. now is the time that was given to [Rules.Decide].
@@ -36,19 +38,27 @@ func (g *Grant) Request(userKey string, now time.Time) mint.Request {
 	return mint.Request{Set: g.Set, Profile: g.Profile, Name: g.Name, UserPublic: userKey, Tags: g.Tags, Now: now, TTL: g.TTL, Gate: g.Gate}
 }
 
+// MayPublish reports whether the grant may publish to some subject of a pattern.
+func (g *Grant) MayPublish(pattern string) bool {
+	pub := g.Set.JWT().Pub
+	p, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{}) // compiled entries are valid
+	_, may := p.MaySome(subject.Pub, subject.Pattern(pattern))
+	return may
+}
+
 // NewJudge returns a judge for the sets of these rules.
 func (r *Rules) NewJudge() (*audit.Judge, error) {
 	return audit.NewJudge(audit.Config{Contract: r.Contract, Topology: r.Topology.Name, Space: r.Space})
 }
 
-func (r *Rules) grant(rule *Rule, in compile.Input) (Grant, error) {
+func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, error) {
 	g := Grant{Rule: rule, Profile: rule.Profile, Account: rule.Account, Params: in.Values, Gate: r.Contract.GateOf(rule.Profile)}
 	scope, err := compile.NewScope(r.Contract, r.Topology, rule.Profile, in)
 	if err != nil {
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
 	if g.Set, err = r.gatedSet(rule, scope); err == nil {
-		err = g.complete(scope)
+		err = g.complete(scope, rowTags)
 	}
 	if err == nil {
 		err = g.measure(r.Contract)
@@ -79,7 +89,7 @@ func (r *Rules) gatedSet(rule *Rule, scope *compile.Scope) (_ *compile.Permissio
 }
 
 // complete adds the tags, name and inbox.
-func (g *Grant) complete(scope *compile.Scope) (err error) {
+func (g *Grant) complete(scope *compile.Scope, rowTags []string) (err error) {
 	if g.Tags, err = scope.Tags(); err != nil {
 		return err
 	}
@@ -97,6 +107,7 @@ func (g *Grant) complete(scope *compile.Scope) (err error) {
 		return &contract.Problem{What: "the id that the client chose appears outside the inbox of profile " + g.Profile.Name,
 			Hint: "use a random id; if the contract puts it into other subjects or tags, fill it from a claim under params"}
 	}
+	g.Tags = append(g.Tags, rowTags...)
 	return nil
 }
 

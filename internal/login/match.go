@@ -36,8 +36,8 @@ func (c Condition) String() string {
 	return c.Claim.String() + verb + strings.Join(values, " or ")
 }
 
-// holds returns an error for a claim of the wrong type, which must not lead past a narrow rule to a wider one.
-func (c Condition) holds(claims map[string]any) (bool, error) {
+// Holds returns an error for a claim of the wrong type, which must not lead past a narrow rule to a wider one.
+func (c Condition) Holds(claims map[string]any) (bool, error) {
 	v, err := c.Claim.Lookup(claims)
 	switch {
 	case err != nil:
@@ -67,7 +67,7 @@ func (c Condition) holds(claims map[string]any) (bool, error) {
 // Unmet returns the conditions that the claims fail, and the error of the first one that cannot be tested.
 func (r *Rule) Unmet(claims map[string]any) (unmet []Condition, err error) {
 	for _, c := range r.When {
-		ok, bad := c.holds(claims)
+		ok, bad := c.Holds(claims)
 		if err = cmp.Or(err, bad); !ok && bad == nil {
 			unmet = append(unmet, c)
 		}

@@ -20,6 +20,7 @@ type Rules struct {
 	Topology *contract.Topology
 	Issuers  []identity.Issuer
 	List     []*Rule
+	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
 	Files    []string // the files and directories that it was loaded from
 
 	judges sync.Pool // of *audit.Judge
@@ -42,6 +43,7 @@ type Rule struct {
 	MaxBytes  int            // of each text in such a claim; some grammars have no bound
 	ClientID  bool           // the client chooses the value of [InboxParam]
 	Lifetime  time.Duration  // 0 is the profile's default
+	Must      []*Must
 }
 
 // The bounds of a rule that states none.

@@ -44,7 +44,7 @@ func (t Template) Whole() bool { return len(t.Claims) == 1 && t.Texts[0] == "" &
 // filler puts claims into the value of one parameter.
 type filler struct {
 	rule   *Rule
-	param  string
+	param  string // "" for a required row
 	claims map[string]any
 }
 
@@ -81,13 +81,16 @@ func (f filler) claim(p Path) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if v == nil && f.param == "" {
+		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and a required row needs it", p), Hint: "have the issuer add it"}
+	}
 	if v == nil {
 		return nil, &contract.Problem{What: fmt.Sprintf("claim %s is missing, and parameter %s needs it", p, f.param),
 			Hint: "have the issuer add it, or put a rule for identities without it first"}
 	}
 	// A certificate's o, ou and dns are always lists. With one item, they can fill a parameter that takes one value.
 	if list, _ := v.([]any); len(list) == 1 && f.rule.Kind == identity.Certificate {
-		if t := f.rule.Profile.TypeOf(f.param); t != nil && t.Kind == contract.TypeScalar {
+		if t := f.rule.Profile.TypeOf(f.param); f.param == "" || t != nil && t.Kind == contract.TypeScalar {
 			v = list[0]
 		}
 	}
@@ -161,4 +164,20 @@ func TakesWildcards(t *contract.Type) bool {
 		return t.Grammar.Tail || t.Grammar.Star != contract.StarNone
 	}
 	return t.Kind == contract.TypePattern || t.Kind == contract.TypeRecord
+}
+
+// split undoes [filler.join]: it returns the claims that give a text.
+func (t Template) split(text string) (values []string, ok bool) {
+	text, ok = strings.CutPrefix(text, t.Texts[0])
+	for i := 0; ok && i < len(t.Claims); i++ {
+		var value string
+		if i+1 < len(t.Claims) {
+			value, text, ok = strings.Cut(text, t.Texts[i+1])
+		} else {
+			value, ok = strings.CutSuffix(text, t.Texts[i+1])
+			text = ""
+		}
+		values, ok = append(values, value), ok && value != "" && !strings.Contains(value, ".")
+	}
+	return values, ok && text == ""
 }

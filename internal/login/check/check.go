@@ -39,7 +39,7 @@ func Run(rules *login.Rules) (*Report, error) {
 			c.compare(earlier, rule)
 		}
 	}
-	return &c.report, nil
+	return &c.report, c.readerAccess()
 }
 
 func (c *checker) tryTokens(rule *login.Rule) error {
@@ -61,6 +61,7 @@ func (c *checker) tryTokens(rule *login.Rule) error {
 			continue
 		}
 		result.Admitted++
+		c.rowAccess(g)
 		result.JWTBytes = max(result.JWTBytes, g.JWTBytes)
 		if err := c.audit(g); err != nil {
 			return err

@@ -141,6 +141,7 @@ func (g *generator) build(choices [][]any, round int) {
 			g.set(s.Claims[0], g.list(s))
 		}
 	}
+	g.rowClaims()
 	for _, c := range g.rule.When {
 		list, _ := g.get(c.Claim).([]any)
 		if c.Kind == contract.CondHas && !slices.Contains(list, c.Values[0]) {
@@ -156,17 +157,4 @@ func (g *generator) get(p login.Path) any {
 	return v
 }
 
-func (g *generator) set(p login.Path, v any) { g.claims = put(g.claims, p, v) }
-
-// put sets a claim, and makes the objects above it.
-func put(claims map[string]any, p login.Path, v any) map[string]any {
-	if claims == nil {
-		claims = map[string]any{}
-	}
-	if len(p) > 1 {
-		inner, _ := claims[p[0]].(map[string]any)
-		v = put(inner, p[1:], v)
-	}
-	claims[p[0]] = v
-	return claims
-}
+func (g *generator) set(p login.Path, v any) { g.claims = p.Put(g.claims, v) }

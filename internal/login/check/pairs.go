@@ -107,7 +107,7 @@ func (c *checker) forms(rule *login.Rule, param string) (out []form) {
 	for _, cond := range rule.When {
 		if !static && cond.Kind == contract.CondIn && len(t.Claims) == 1 && slices.Equal(cond.Claim, t.Claims[0]) {
 			for _, v := range cond.Values {
-				known = append(known, token{claims: put(nil, cond.Claim, v)})
+				known = append(known, token{claims: cond.Claim.Put(nil, v)})
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
 // Schema names the JSON form of an explanation.
@@ -25,6 +26,28 @@ type Explanation struct {
 	At       string    `json:"at"`
 	Grant    *Grant    `json:"grant"`
 	Refusal  *Refusal  `json:"refusal"`
+	Must     []Row     `json:"must,omitempty"`
+	RowsRead bool      `json:"rows_read,omitempty"` // else Admitted assumes that they hold
+
+	grant *login.Grant
+}
+
+// Row is a stored row that the login requires.
+type Row struct {
+	login.Ref
+	Where string `json:"where"`
+	Until string `json:"until"`
+}
+
+// Check completes an admitted login by reading its rows.
+func (e *Explanation) Check(ctx context.Context, reader *rows.Reader, now time.Time) {
+	end, err := reader.Check(ctx, e.grant.Needs, now)
+	e.RowsRead = true
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok {
+		e.Admitted, e.Grant, e.Refusal = false, nil, &Refusal{refusal.Reason, refusal.Detail, refusal.Hint}
+	} else if e.grant.EndBy(end); e.grant.Expires.Before(e.Grant.Expires) {
+		e.Grant.Expires, e.Grant.LimitedBy = e.grant.Expires.UTC(), "row"
+	}
 }
 
 // Skipped is a rule of the issuer that was tried and did not match.
@@ -54,7 +77,7 @@ type Grant struct {
 	JWTBytes  int            `json:"jwt_bytes"`
 	Gate      int            `json:"gate"`
 	Expires   time.Time      `json:"expires"`
-	LimitedBy string         `json:"limited_by"` // identity, rule or profile
+	LimitedBy string         `json:"limited_by"` // identity, rule, profile or row
 }
 
 // Login verifies what a client presents and applies the rules. user is the user name of its CONNECT; "" takes a sample.
@@ -104,7 +127,10 @@ func (e *Explanation) decide(rules *login.Rules, id *identity.Identity, conn log
 	if err != nil {
 		return err
 	}
-	e.Admitted = true
+	e.Admitted, e.grant = true, g
+	for _, n := range g.Needs {
+		e.Must = append(e.Must, Row{n.Ref, login.AllOf(n.Where), n.Until.String()})
+	}
 	e.Grant = &Grant{Profile: g.Profile.Name, Account: g.Account, Name: g.Name, Params: g.Params, Tags: g.Tags, Pub: g.Set.Pub, Sub: g.Set.Sub,
 		Inbox: g.Inbox, SampleID: sample, JWTBytes: g.JWTBytes, Gate: g.Gate, Expires: g.Expires.UTC(), LimitedBy: limitOf(g)}
 	return nil

@@ -13,7 +13,9 @@ import (
 
 // Write prints the explanation as text.
 func (e *Explanation) Write(w io.Writer) {
-	if e.Admitted {
+	if e.Admitted && len(e.Must) > 0 && !e.RowsRead {
+		fmt.Fprintln(w, "admitted as", e.Grant.Name, "if its rows hold; --server reads them")
+	} else if e.Admitted {
 		fmt.Fprintln(w, "admitted as", e.Grant.Name)
 	} else {
 		fmt.Fprintf(w, "refused (%s): %s\n", e.Refusal.Reason, e.Refusal.Detail)
@@ -26,6 +28,12 @@ func (e *Explanation) Write(w io.Writer) {
 	}
 	if e.Rule != "" {
 		field(w, "rule", "%s (%s)", e.Rule, e.At)
+	}
+	for _, row := range e.Must {
+		if row.Until != "" {
+			row.Where += ", until its " + row.Until
+		}
+		field(w, "must", "%s, where %s", row.Ref, row.Where)
 	}
 	if !e.Admitted {
 		field(w, "hint", "%s", e.Refusal.Hint)

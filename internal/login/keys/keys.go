@@ -7,6 +7,7 @@ const Schema = "cotalctl/callout-keys/v1"
 // Names of the files in the folder that callout provision writes.
 const (
 	KeysFile     = "keys.json"
+	ReaderFile   = "reader.creds"   // reads the rows that rules require
 	SentinelFile = "sentinel.creds" // operator mode: what clients connect with beside their token; no secret
 )
 

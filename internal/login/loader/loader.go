@@ -43,7 +43,7 @@ func Load(path string, o Options) (*login.Rules, error) {
 // Parse is [Load] for a file that was read already.
 func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}}
-	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "rules")
+	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "rules")
 	l.rules.Name = m.Need("logins").Text()
 	named := m.Get("contract").Text()
 	if named != "" && !slices.Contains(matrix.EmbeddedNames(), named) {
@@ -64,6 +64,7 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	for _, n := range m.Need("rules").Items() {
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
+	l.reader(m.Get("reader"))
 	if err := l.report.Err(); err != nil {
 		return nil, err
 	}

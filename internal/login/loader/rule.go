@@ -19,12 +19,12 @@ import (
 const largestBound = 1024
 
 var (
-	grantKeys = []string{"profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime"}
+	grantKeys = []string{"profile", "account", "params", "wildcards", "max_items", "max_bytes", "lifetime", "must"}
 	ruleKeys  = append([]string{"id", "issuer", "when", "refuse"}, grantKeys...)
 )
 
 func (l *loader) rule(n source.Node) *login.Rule {
-	m := n.MapRefusing(map[string]string{"must": "it is not supported: a login reads no stored rows; use a short lifetime"}, ruleKeys...)
+	m := n.Map(ruleKeys...)
 	r := &login.Rule{ID: m.Need("id").Text(), Pos: n.Pos(), Lifetime: m.Get("lifetime").Duration(),
 		MaxItems: cmp.Or(int(m.Get("max_items").Int(1, largestBound)), login.DefaultMaxItems),
 		MaxBytes: cmp.Or(int(m.Get("max_bytes").Int(1, largestBound)), login.DefaultMaxBytes)}
@@ -58,6 +58,7 @@ func (l *loader) rule(n source.Node) *login.Rule {
 		return r
 	}
 	l.params(r, m)
+	r.Must = l.must(m.Get("must"))
 	return r
 }
 

@@ -21,6 +21,9 @@ type Site struct {
 	Config   string
 	Sentinel nats.Option // what a client needs beside its token; nil in configuration mode
 	System   nats.Option // logs in to the system account
+
+	SentinelFile []byte // the sentinel as a .creds file
+	rows         key    // operator mode: the account with JetStream
 }
 
 // must is for making keys and signing with them, which cannot fail.
@@ -68,13 +71,16 @@ func (s *Site) addOperator(account string, user, curve, signer key) {
 	operator, appSigner := newKey(nkeys.PrefixByteOperator), newKey(nkeys.PrefixByteAccount)
 	auth, app, system := newKey(nkeys.PrefixByteAccount), newKey(nkeys.PrefixByteAccount), newKey(nkeys.PrefixByteAccount)
 	authClaims, appClaims := jwt.NewAccountClaims(auth.public), jwt.NewAccountClaims(app.public)
+	s.rows = newKey(nkeys.PrefixByteAccount)
+	rowsClaims := jwt.NewAccountClaims(s.rows.public)
+	rowsClaims.Limits.DiskStorage = jwt.NoLimit
 	authClaims.SigningKeys.Add(signer.public)
 	appClaims.SigningKeys.Add(appSigner.public)
 	authClaims.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{user.public}, AllowedAccounts: []string{app.public},
 		XKey: curve.public}
 	s.Config += fmt.Sprintf("operator: %s\nsystem_account: %s\nresolver: MEMORY\nresolver_preload {\n",
 		must(jwt.NewOperatorClaims(operator.public).Encode(operator)), system.public)
-	for _, claims := range []*jwt.AccountClaims{authClaims, appClaims, jwt.NewAccountClaims(system.public)} {
+	for _, claims := range []*jwt.AccountClaims{authClaims, appClaims, rowsClaims, jwt.NewAccountClaims(system.public)} {
 		s.Config += fmt.Sprintf("%s: %s\n", claims.Subject, must(claims.Encode(operator)))
 	}
 	s.Config += "}\n"
@@ -85,6 +91,7 @@ func (s *Site) addOperator(account string, user, curve, signer key) {
 	}
 	sentinel, admin, nothing := newKey(nkeys.PrefixByteUser), newKey(nkeys.PrefixByteUser), jwt.Permission{Deny: []string{">"}}
 	s.Sentinel = nats.UserJWTAndSeed(sign(sentinel, auth, nothing, nothing), sentinel.seed)
+	s.SentinelFile = must(jwt.FormatUserConfig(sign(sentinel, auth, nothing, nothing), []byte(sentinel.seed)))
 	s.System = nats.UserJWTAndSeed(sign(admin, system, jwt.Permission{}, jwt.Permission{}), admin.seed)
 	s.Keys.UserJWT = sign(user, auth, jwt.Permission{Allow: []string{callout.Replies}}, jwt.Permission{Allow: []string{callout.Subject}})
 	s.Keys.Callout = keys.Signer{Account: auth.public, Seed: signer.seed}

@@ -14,13 +14,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 )
 
-// issuerShare is the part of a login's time that fetching an issuer's keys may take. An issuer that hangs is then named in the refusal.
-const issuerShare = 0.8
+// waitShare is the part of a login's time that it may wait for an issuer's keys and for rows. What hangs is then named in the refusal.
+const waitShare = 0.8
 
 func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest) (callout.Grant, error) {
 	if deadline, ok := ctx.Deadline(); ok {
 		var cancel func()
-		ctx, cancel = context.WithTimeout(ctx, time.Duration(issuerShare*float64(time.Until(deadline))))
+		ctx, cancel = context.WithTimeout(ctx, time.Duration(waitShare*float64(time.Until(deadline))))
 		defer cancel()
 	}
 	answer, err := s.admit(ctx, request)
@@ -48,6 +48,11 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	if err := checkLimits(grant.Profile, request); err != nil {
 		return answer, err
 	}
+	end, err := s.reader.rows.Load().Check(ctx, grant.Needs, now)
+	if err != nil {
+		return answer, err
+	}
+	grant.EndBy(end)
 	user, err := s.signers[grant.Account].Mint(grant.Request(request.UserNkey, now))
 	if err != nil {
 		return answer, err

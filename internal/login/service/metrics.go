@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
 // ownReasons are those beside the reasons of issuers and rules.
@@ -27,6 +28,8 @@ type metrics struct {
 	fetches           *prometheus.CounterVec
 	duration          prometheus.Histogram
 	stale, loaded     prometheus.Gauge
+	unreadable        prometheus.Gauge
+	readerExpiry      prometheus.Gauge
 }
 
 func newMetrics(ready func() bool, log *LogBuffer) *metrics {
@@ -43,6 +46,10 @@ func newMetrics(ready func() bool, log *LogBuffer) *metrics {
 			Buckets: prometheus.ExponentialBuckets(0.0005, 2, 13)}),
 		stale:  add.NewGauge(prometheus.GaugeOpts{Name: "rules_stale", Help: "1 if the last reload failed and older rules are in force."}),
 		loaded: add.NewGauge(prometheus.GaugeOpts{Name: "rules_loaded_timestamp_seconds", Help: "When the rules in force were loaded."}),
+
+		unreadable: add.NewGauge(prometheus.GaugeOpts{Name: "rows_unreadable", Help: "1 if a bucket of required rows failed its last check."}),
+		readerExpiry: add.NewGauge(prometheus.GaugeOpts{Name: "reader_expiry_timestamp_seconds",
+			Help: "When the reader's credential ends; 0 if it has no end."}),
 	}
 	add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that could not be written."}, log.Dropped)
 	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "1 if this instance takes logins."}, func() float64 {
@@ -51,7 +58,7 @@ func newMetrics(ready func() bool, log *LogBuffer) *metrics {
 		}
 		return 0
 	})
-	for _, reason := range slices.Concat(ownReasons, identity.Reasons(), login.Reasons) {
+	for _, reason := range slices.Concat(ownReasons, identity.Reasons(), login.Reasons, rows.Reasons) {
 		m.refused.WithLabelValues(reason) // starts at 0, so that rate() sees the first refusal
 	}
 	return m

@@ -39,6 +39,9 @@ func (s *Service) load(files []string) error {
 		return exit.Failed(err, "run cotalctl callout provision for these rules, then start the service with its keys")
 	}
 	old, next := s.current.Load(), &ruleset{rules: rules}
+	if err := s.prepareReader(old.rules, rules); err != nil {
+		return err
+	}
 	if next.verifier, err = old.verifier.Reload(rules.Issuers); err != nil {
 		return err
 	}

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -22,7 +24,8 @@ const (
 // is refused, or if the server closes the connection for good. The attributes go into the log line "ready".
 func (s *Service) Run(ctx context.Context, servers string, options []nats.Option, attrs ...any) error {
 	closed := make(chan struct{})
-	conn, err := s.dial(ctx, servers, append(s.options(), options...))
+	own := []nats.Option{s.config.Keys.Login(), nats.ErrorHandler(s.connectionError)}
+	conn, err := s.dial(ctx, servers, slices.Concat(lasting("cotalctl callout", s.log), own, options))
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil
@@ -31,6 +34,14 @@ func (s *Service) Run(ctx context.Context, servers string, options []nats.Option
 	}
 	defer conn.Close()
 	conn.SetClosedHandler(func(*nats.Conn) { close(closed) })
+	stopReader, err := s.startReader(ctx, func(login []nats.Option) (*nats.Conn, error) {
+		all := slices.Concat(lasting("cotalctl callout reader", s.log.With("connection", "reader")), login, options)
+		return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, all...) })
+	})
+	if err != nil {
+		return err
+	}
+	defer stopReader()
 	if err := s.Start(conn); err != nil {
 		return exit.Failed(err, provisionHint)
 	}
@@ -100,13 +111,14 @@ func unreachable(err error) bool {
 	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
 
-func (s *Service) options() []nats.Option {
+// lasting are the options of a connection that is never given up.
+func lasting(name string, log *slog.Logger) []nats.Option {
 	return []nats.Option{
-		s.config.Keys.Login(), nats.Name("cotalctl callout"), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
+		nats.Name(name), nats.PingInterval(pingInterval), nats.NoCallbacksAfterClientClose(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
 		nats.ReconnectBufSize(-1), // a buffered answer would be logged as admitted and come too late
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { s.log.Warn("disconnected", "error", err) }),
-		nats.ReconnectHandler(func(conn *nats.Conn) { s.log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl())) }),
-		nats.ErrorHandler(s.connectionError),
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
+		nats.ReconnectHandler(func(conn *nats.Conn) { log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl())) }),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { log.Error("connection error", "error", err) }),
 	}
 }

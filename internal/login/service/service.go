@@ -25,6 +25,10 @@ type Config struct {
 	Log    *slog.Logger                 // nil logs nothing
 	Buffer *LogBuffer                   // the one that Log writes to, if any
 
+	// Reader returns the credential that reads required rows, as the text of its file. Run asks again every few seconds,
+	// and connects anew when the text has changed.
+	Reader func() ([]byte, error)
+
 	// As in [callout.Config].
 	Workers, Queue int
 	Timeout        time.Duration
@@ -36,6 +40,7 @@ type Service struct {
 	log     *slog.Logger
 	signers map[string]*mint.Issuer // by the contract's name of the account
 	metrics *metrics
+	reader  reader
 	current atomic.Pointer[ruleset]
 	running atomic.Pointer[callout.Service]
 

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
@@ -160,12 +161,8 @@ func (s *Secrets) Write() error {
 		return err
 	}
 	s.files[keys.KeysFile] = append(text, '\n')
-	const ignoreFile, ignored = ".gitignore", "*" + keys.KeysFile + "*\n" // also its temporary file
-	switch had, err := target.ReadFile(s.req.Out.Path(ignoreFile)); {
-	case err != nil && !errors.Is(err, fs.ErrNotExist):
+	if err := Ignore(string(s.req.Out), keys.KeysFile); err != nil {
 		return err
-	case !strings.Contains(string(had), ignored):
-		s.files[ignoreFile] = append([]byte(ignored), had...)
 	}
 	for _, name := range contract.SortedKeys(s.files) {
 		if err := trust.ReplaceFile(s.req.Out.Path(name), s.files[name]); err != nil {
@@ -176,4 +173,14 @@ func (s *Secrets) Write() error {
 		}
 	}
 	return nil
+}
+
+// Ignore keeps a secret file of a folder, and its temporary file, out of Git.
+func Ignore(folder, name string) error {
+	path, line := filepath.Join(folder, ".gitignore"), "*"+name+"*\n"
+	had, err := target.ReadFile(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || strings.Contains(string(had), line) {
+		return err
+	}
+	return trust.ReplaceFile(path, append([]byte(line), had...))
 }

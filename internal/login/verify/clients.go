@@ -34,6 +34,7 @@ func (s *site) checkBypass(_ context.Context, r *Result) string {
 			switch names := namesOf(c); {
 			case s.minted(c):
 				logins++
+			case s.isReader(c):
 			case s.allowed(names...) || s.allowed(c.Tags...):
 				accepted++
 			default:
@@ -49,6 +50,11 @@ func (s *site) checkBypass(_ context.Context, r *Result) string {
 		s.exemptUsers(r, set)
 	}
 	return fmt.Sprintf("connections through the callout: %d, accepted with --allow: %d, others: 0", logins, accepted)
+}
+
+// isReader reports whether a connection has a JWT of the profile with which the service reads required rows.
+func (s *site) isReader(c provision.Connection) bool {
+	return s.Rules != nil && s.Rules.Reader != nil && slices.Contains(c.Tags, "profile:"+s.Rules.Reader.Profile.Name)
 }
 
 // namesOf prefers what a JWT states to what the client sent.

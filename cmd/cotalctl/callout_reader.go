@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+	"github.com/cotalctl/cotalctl/internal/login/setup"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// readerCredential reads the file with which the rows under must are read.
+func readerCredential(a *app, rules *login.Rules, path string) (c rows.Credential, err error) {
+	text, err := source.ReadFile(path)
+	if err == nil {
+		c, err = rows.ParseCredential(rules, text, a.now())
+	}
+	if err != nil {
+		return c, exit.Failed(fmt.Errorf("the reader's credential: %w", err), rows.CredentialHint(rules))
+	}
+	return c, nil
+}
+
+// planReader reports whether the reader's credential is to be minted. Only a space directory mints single credentials.
+func (c *calloutProvisionCmd) planReader(a *app, plan *setup.Plan) (mint bool, err error) {
+	if c.rules.Reader == nil {
+		return false, nil
+	}
+	path, profile := filepath.Join(c.Out, keys.ReaderFile), c.rules.Reader.Profile.Name
+	switch had, err := readerCredential(a, c.rules, path); {
+	case c.Conf != "" || c.Nsc != "":
+		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader")
+		return false, nil
+	case err != nil:
+		plan.Change("+ %s: profile %s, which reads the required rows", path, profile)
+	case c.Rotate:
+		plan.Change("~ %s: replaced", path)
+		plan.Note("the old credential of " + profile + " can read rows until it expires, or until you end it with cotalctl revoke")
+	case had.Due:
+		plan.Change("~ %s: renewed, as half of its lifetime has passed", path)
+	default:
+		return false, nil
+	}
+	plan.Note(fmt.Sprintf("%s lasts %s: run this regularly to renew it", path, c.rules.Reader.Longest()))
+	return true, checkTarget(path)
+}
+
+func (c *calloutProvisionCmd) mintReader(a *app, plan *setup.Plan) error {
+	reader := c.rules.Reader
+	m, err := space.Mint(a.env(), space.MintRequest{Dir: c.Dir, Space: c.rules.Space, Profile: reader.Profile.Name, Account: reader.Account,
+		Params: (&paramFlags{}).params(a)})
+	if err == nil {
+		err = setup.Ignore(c.Out, keys.ReaderFile)
+	}
+	if err == nil {
+		err = trust.ReplaceFile(filepath.Join(c.Out, keys.ReaderFile), m.Text)
+	}
+	plan.Applied = plan.Applied || err == nil
+	return err
+}

@@ -1,0 +1,198 @@
+package login
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// Must is a stored row that a rule requires at each login.
+type Must struct {
+	Pos      contract.Pos
+	Resource string // the contract's name of the bucket
+	Bucket   string // the server's
+	Key      Template
+	Where    []Condition // on the fields of the row
+	Bound    []Binding
+	Until    Path // the field that says when the row ends, or nil
+}
+
+// Binding requires a field of a row to equal a value that claims fill.
+type Binding struct {
+	Field Path
+	Value Template
+}
+
+// Need is a [Must] with the claims of one login filled in.
+type Need struct {
+	Ref
+	Bucket string
+	Where  []Condition
+	Until  Path
+}
+
+// Ref names a row.
+type Ref struct {
+	Resource string `json:"resource"`
+	Key      string `json:"key"`
+}
+
+func (r Ref) String() string { return r.Key + " of " + r.Resource }
+
+// The tags of a login that required rows. No parameter has a dot in its name, so no profile has such a tag.
+const (
+	ruleTag = "login.rule:"
+	rowTag  = "login.row:"
+)
+
+// Tag is the tag of the logins that required the row.
+func (r Ref) Tag() string { return rowTag + r.Resource + ":" + r.Key }
+
+// ParseTags returns the rule that admitted a login and the rows that it required, in the rule's order.
+func ParseTags(tags []string) (rule string, refs []Ref) {
+	for _, tag := range tags {
+		if id, ok := strings.CutPrefix(tag, ruleTag); ok {
+			rule = id
+		} else if row, ok := strings.CutPrefix(tag, rowTag); ok {
+			resource, key, _ := strings.Cut(row, ":")
+			refs = append(refs, Ref{resource, key})
+		}
+	}
+	return rule, refs
+}
+
+func (r *Rule) rowTags(needs []Need) (tags []string) {
+	if len(needs) > 0 {
+		tags = []string{ruleTag + r.ID}
+	}
+	for _, n := range needs {
+		if tag := n.Tag(); !slices.Contains(tags, tag) {
+			tags = append(tags, tag)
+		}
+	}
+	return tags
+}
+
+// MaxKeyBytes bounds the key of a row.
+const MaxKeyBytes = 1024
+
+// ValidKey reports whether a text is the key of one row. It is never a pattern.
+func ValidKey(key string) bool {
+	return len(key) <= MaxKeyBytes && !strings.Contains("."+key+".", "..") && !strings.ContainsFunc(key, func(c rune) bool {
+		return !('a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' || strings.ContainsRune("-_/=.", c))
+	})
+}
+
+func (r *Rule) needs(claims map[string]any) (needs []Need, err error) {
+	f := filler{rule: r, claims: claims}
+	for _, m := range r.Must {
+		n := Need{Ref{Resource: m.Resource}, m.Bucket, slices.Clip(m.Where), m.Until}
+		if n.Key, err = f.key(m.Key); err != nil {
+			return nil, err
+		}
+		for _, b := range m.Bound {
+			v, err := f.scalar(b.Value)
+			if err != nil {
+				return nil, err
+			}
+			n.Where = append(n.Where, Condition{Claim: b.Field, Kind: contract.CondIn, Values: []any{v}})
+		}
+		needs = append(needs, n)
+	}
+	return needs, nil
+}
+
+// key keeps each claim inside one token, so that no claim can name the row of another identity or family.
+func (f filler) key(t Template) (string, error) {
+	key, err := f.join(t)
+	if err == nil && !ValidKey(key) {
+		err = &contract.Problem{What: "key of a required row", Got: describe(key),
+			Want: fmt.Sprintf("at most %d letters, digits and - _ / = between dots", MaxKeyBytes),
+			Hint: "fill the key from a claim that always fits, such as a UUID in {sub}"}
+	}
+	return key, err
+}
+
+// scalar returns a value to compare a field with. A whole claim keeps its type.
+func (f filler) scalar(t Template) (any, error) {
+	if !t.Whole() {
+		return f.join(t)
+	}
+	v, _ := t.Claims[0].Lookup(f.claims)
+	if _, ok := v.(json.Number); ok {
+		return v, nil
+	}
+	v, err := f.claim(t.Claims[0])
+	if _, isBool := v.(bool); err != nil || isBool {
+		return v, err
+	}
+	if text, _ := v.(string); text == "" {
+		return nil, t.Claims[0].wrong(v, "a text that is not empty, a number, true or false")
+	}
+	return v, nil
+}
+
+// Covers reports whether some claims make m require the row.
+func (m *Must) Covers(ref Ref) bool {
+	_, ok := m.Key.split(ref.Key)
+	return ok && ref.Resource == m.Resource && ValidKey(ref.Key)
+}
+
+// Buckets returns the server's names of the buckets that logins read, sorted.
+func (r *Rules) Buckets() (names []string) {
+	for _, rule := range r.List {
+		for _, m := range rule.Must {
+			names = append(names, m.Bucket)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// RowsOf returns the first required row of each rule that can admit a principal, such as web.alice. It leaves out a
+// row whose key has a claim that the name does not show, or no claim at all.
+func (r *Rules) RowsOf(name string) (refs []Ref) {
+	for _, rule := range r.List {
+		if len(rule.Must) == 0 || len(rule.Must[0].Key.Claims) == 0 {
+			continue
+		}
+		key, err := filler{rule: rule, claims: rule.claimsIn(name)}.key(rule.Must[0].Key)
+		if ref := (Ref{rule.Must[0].Resource, key}); err == nil && !slices.Contains(refs, ref) {
+			refs = append(refs, ref)
+		}
+	}
+	return refs
+}
+
+// claimsIn undoes [userName] for a profile without a derived principal. It returns nil if the rule gives no such name.
+func (r *Rule) claimsIn(name string) (claims map[string]any) {
+	parts := strings.Split(name, ".")
+	if _, derived := Principal(r.Profile); derived || parts[0] != r.Profile.Name || len(parts) != 1+len(r.Profile.Tags) {
+		return nil
+	}
+	for i, tag := range r.Profile.Tags {
+		t, ok := r.Params[tag].(Template)
+		if !ok {
+			t = Template{Texts: []string{fmt.Sprint(r.Params[tag])}}
+		}
+		values, ok := t.split(parts[i+1])
+		if !ok {
+			return nil
+		}
+		for k, p := range t.Claims {
+			claims = p.Put(claims, values[k])
+		}
+	}
+	return claims
+}
+
+// EndBy shortens the grant so that it ends no later than a required row. The zero time changes nothing.
+func (g *Grant) EndBy(end time.Time) {
+	if end = end.Truncate(time.Second); !end.IsZero() && end.Before(g.Expires) {
+		g.TTL, g.Expires = g.TTL-g.Expires.Sub(end), end
+	}
+}

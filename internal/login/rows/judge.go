@@ -1,0 +1,72 @@
+package rows
+
+import (
+	"bytes"
+	"encoding/json"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+const (
+	// maxSkew is how far ahead of the service's clock a row may have been stored.
+	maxSkew = time.Minute
+	// A Unix time from firstMillis on counts milliseconds: it is in 1973, and would be in the year 5138 as seconds.
+	firstMillis = 100_000_000_000
+
+	corruptHint = "correct the program that writes the row"
+)
+
+// judge quotes no value of the row, which may hold more than the log should.
+func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err error) {
+	fields := decode(row.Value)
+	if fields == nil {
+		return end, refuse(Corrupt, n.Ref, "is no JSON object", corruptHint)
+	}
+	for _, c := range n.Where {
+		if ok, err := c.Holds(fields); err != nil {
+			return end, refuse(Corrupt, n.Ref, "has the wrong type in "+c.Claim.String(), corruptHint)
+		} else if !ok {
+			return end, refuse(Mismatch, n.Ref, "fails the condition: "+c.String(), "the login was revoked or replaced, or the row is another's")
+		}
+	}
+	if n.Until == nil {
+		return end, nil
+	}
+	v, _ := n.Until.Lookup(fields)
+	switch end, ok := timeOf(v); {
+	case !ok:
+		return end, refuse(Corrupt, n.Ref, "has no time in "+n.Until.String(), "write Unix seconds, Unix milliseconds or RFC 3339")
+	case row.Time.After(now.Add(maxSkew)):
+		return end, refuse(FromFuture, n.Ref, "was stored at "+row.Time.UTC().Format(time.RFC3339)+", which is in the future",
+			"a clock has jumped: correct it; if the server's was ahead, store the row again")
+	case end.Unix() <= now.Unix():
+		return end, refuse(Expired, n.Ref, "ended at "+end.UTC().Format(time.RFC3339), "renew the row, and check the clock of this machine")
+	default:
+		return end, nil
+	}
+}
+
+// decode returns nil for anything but one JSON object.
+func decode(value []byte) (fields map[string]any) {
+	d := json.NewDecoder(bytes.NewReader(value))
+	d.UseNumber()
+	if d.Decode(&fields) != nil || len(bytes.TrimSpace(value[d.InputOffset():])) > 0 {
+		return nil
+	}
+	return fields
+}
+
+func timeOf(v any) (time.Time, bool) {
+	if text, ok := v.(string); ok {
+		t, err := time.Parse(time.RFC3339, text)
+		return t, err == nil
+	}
+	number, _ := v.(json.Number)
+	n, err := number.Int64()
+	if n < firstMillis {
+		return time.Unix(n, 0), err == nil && n >= 0
+	}
+	return time.UnixMilli(n), err == nil && n < 1000*firstMillis // a finer unit would never end
+}

@@ -1,0 +1,72 @@
+package rows
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+const (
+	stateField = "state"
+	revoked    = "revoked"
+)
+
+// Revoke sets the state of a row to "revoked" and keeps its other fields. It creates a missing row in that state, so
+// that a later create fails. It refuses unless every rule that requires the row then denies. It drops no connection.
+//
+// reader and writer may be the same connection. changed is false if the row was revoked already.
+func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, ref login.Ref) (changed bool, err error) {
+	bucket, err := revocable(rules, ref)
+	if err != nil {
+		return false, err
+	}
+	// Any state may be revoked, so the table follows a field that rows do not have.
+	s, err := ledger.Open(ctx, reader, bucket, ledger.Table{{Pattern: ref.Key, Field: "\x00", Moves: map[string][]string{"": {""}}}})
+	if err != nil {
+		return false, err
+	}
+	// A row that looks revoked is written too: only a write proves that the read was current.
+	_, err = s.Writer(writer).Update(ctx, ref.Key, func(row ledger.Row) ([]byte, error) {
+		fields := decode(row.Value)
+		if fields == nil {
+			fields = map[string]any{}
+		}
+		changed = fields[stateField] != revoked
+		fields[stateField] = revoked
+		return json.Marshal(fields)
+	})
+	if errors.Is(err, ledger.ErrMarker) || errors.Is(err, ledger.ErrCorrupt) {
+		err = exit.Refused(err, `it denies logins as it is; store {"state": "revoked"} under its key, and revoke again`)
+	}
+	return changed && err == nil, err
+}
+
+func revocable(rules *login.Rules, ref login.Ref) (bucket string, err error) {
+	denies := func(c login.Condition) bool {
+		holds, _ := c.Holds(map[string]any{stateField: revoked})
+		return c.Claim[0] == stateField && !holds
+	}
+	for _, rule := range rules.List {
+		for _, m := range rule.Must {
+			if !m.Covers(ref) {
+				continue
+			}
+			if bucket = m.Bucket; !slices.ContainsFunc(m.Where, denies) {
+				return "", exit.Refused(fmt.Errorf("%s: rule %s admits the row %s also when it is revoked", m.Pos, rule.ID, ref),
+					"add state: active under where")
+			}
+		}
+	}
+	if bucket == "" {
+		return "", exit.Refused(fmt.Errorf("no rule requires the row %s", ref), "name a row that is under must in the logins file")
+	}
+	return bucket, nil
+}

@@ -1,0 +1,130 @@
+// Package rows reads and revokes the stored rows that the rules of a logins file require. It caches no row.
+package rows
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// The reasons for which a row refuses a login.
+const (
+	Absent      = "row_absent"
+	Mismatch    = "row_mismatch"
+	Expired     = "row_expired"
+	Marked      = "row_marked"
+	Corrupt     = "row_corrupt"
+	FromFuture  = "row_from_future"
+	Shape       = "store_shape"
+	Unavailable = "store_unavailable"
+)
+
+// Reasons lists them, for metrics.
+var Reasons = []string{Absent, Mismatch, Expired, Marked, Corrupt, FromFuture, Shape, Unavailable}
+
+// Reader reads rows through one connection. It is safe for concurrent use. A nil Reader can read nothing.
+type Reader struct {
+	nc     *nats.Conn
+	stores sync.Map // of *ledger.Store, by bucket
+}
+
+// New returns a reader on a connection of the rules' reader profile.
+func New(nc *nats.Conn) *Reader { return &Reader{nc: nc} }
+
+func (r *Reader) store(ctx context.Context, bucket string) (*ledger.Store, error) {
+	if r == nil || !r.nc.IsConnected() {
+		return nil, errors.New("the reader is not connected")
+	}
+	s, ok := r.stores.Load(bucket)
+	if !ok {
+		opened, err := ledger.Open(ctx, r.nc, bucket, nil)
+		if err != nil {
+			return nil, err
+		}
+		s, _ = r.stores.LoadOrStore(bucket, opened)
+	}
+	return s.(*ledger.Store), nil
+}
+
+// Prove checks the shape of each bucket. One of the wrong shape then refuses logins until it is right again.
+func (r *Reader) Prove(ctx context.Context, buckets []string) (all error) {
+	for _, bucket := range buckets {
+		s, err := r.store(ctx, bucket)
+		if err == nil {
+			err = s.Prove(ctx)
+		}
+		all = errors.Join(all, err)
+	}
+	return all
+}
+
+// Check reads all rows at once. It returns when the first of them ends, which is the zero time if none does, and
+// otherwise at least a whole second of a JWT after now. The error is the [*identity.Refusal] of the first row that fails.
+func (r *Reader) Check(ctx context.Context, needs []login.Need, now time.Time) (end time.Time, err error) {
+	if len(needs) == 0 {
+		return end, nil
+	}
+	ends, errs := make([]time.Time, len(needs)), make([]error, len(needs))
+	var group sync.WaitGroup
+	for i := 1; i < len(needs); i++ {
+		group.Go(func() { ends[i], errs[i] = r.check(ctx, needs[i], now) })
+	}
+	ends[0], errs[0] = r.check(ctx, needs[0], now)
+	group.Wait()
+	for i, e := range ends {
+		if errs[i] != nil {
+			return time.Time{}, errs[i]
+		}
+		if end.IsZero() || !e.IsZero() && e.Before(end) {
+			end = e
+		}
+	}
+	return end, nil
+}
+
+// Standing reports whether a row in the tags of a connection still holds. Fields that the rule compares with claims
+// are not tested, because the claims are gone. The error is an [*identity.Refusal].
+func (r *Reader) Standing(ctx context.Context, rules *login.Rules, ruleID string, ref login.Ref, now time.Time) error {
+	for _, rule := range rules.List {
+		for _, m := range rule.Must {
+			if rule.ID == ruleID && m.Covers(ref) {
+				_, err := r.check(ctx, login.Need{Ref: ref, Bucket: m.Bucket, Where: m.Where, Until: m.Until}, now)
+				return err
+			}
+		}
+	}
+	return refuse(login.NoRule, ref, "is not required by a rule "+ruleID, "the rules have changed since this login")
+}
+
+func (r *Reader) check(ctx context.Context, n login.Need, now time.Time) (end time.Time, _ error) {
+	var row ledger.Row
+	s, err := r.store(ctx, n.Bucket)
+	if err == nil {
+		row, err = s.Get(ctx, n.Key)
+	}
+	switch {
+	case err == nil:
+		return judge(n, row, now)
+	case errors.Is(err, ledger.ErrAbsent):
+		return end, refuse(Absent, n.Ref, "does not exist", "store the row before its holder logs in")
+	case errors.Is(err, ledger.ErrMarker):
+		return end, refuse(Marked, n.Ref, "has a deletion marker", "find out who deleted it; revoke rows instead of deleting them")
+	case errors.Is(err, ledger.ErrShape):
+		return end, refuse(Shape, n.Ref, "cannot be trusted: "+err.Error(), ShapeHint)
+	}
+	return end, refuse(Unavailable, n.Ref, "cannot be read: "+err.Error(), "check the bucket's leader and the reader's credential")
+}
+
+// ShapeHint says what to do about a bucket of the wrong shape.
+const ShapeHint = "give the bucket the settings of its contract, with cotalctl apply or cotalctl provision space"
+
+func refuse(reason string, ref login.Ref, what, hint string) error {
+	return &identity.Refusal{Reason: reason, Detail: "row " + ref.String() + " " + what, Hint: hint}
+}

@@ -1,0 +1,170 @@
+package service
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/callout"
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+)
+
+const (
+	readerInterval = 2 * time.Second // between looks at the reader's credential and the shapes of its buckets
+	proofWait      = 5 * time.Second
+)
+
+// reader is the second connection of the service, with which it reads required rows.
+type reader struct {
+	rows atomic.Pointer[rows.Reader]
+
+	mu      sync.Mutex
+	dial    func(login []nats.Option) (*nats.Conn, error) // set while Run runs
+	conn    *nats.Conn
+	text    []byte // the credential of conn
+	failure string // that was logged last
+}
+
+// ReadWith gives a service that is not run by [Service.Run] its connection for required rows. The caller closes it.
+func (s *Service) ReadWith(ctx context.Context, conn *nats.Conn) error {
+	s.reader.rows.Store(rows.New(conn))
+	return s.prove(ctx, s.reader.rows.Load(), s.current.Load().rules)
+}
+
+// startReader keeps the reader connected until stop is called. A store that is only away does not keep the service from
+// starting: the logins that need it are refused meanwhile.
+func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*nats.Conn, error)) (stop func(), err error) {
+	r := &s.reader
+	r.mu.Lock()
+	r.dial = dial
+	r.mu.Unlock()
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	stop = func() {
+		cancel()
+		group.Wait()
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.dial = nil
+		r.conn.Close()
+	}
+	if err := s.tendReader(ctx); err != nil && ctx.Err() == nil && (errors.Is(err, ledger.ErrShape) || r.rows.Load() == nil) {
+		stop()
+		return nil, err
+	}
+	group.Go(func() {
+		for ticks := time.Tick(readerInterval); ; {
+			select {
+			case <-ctx.Done():
+				return
+			case <-ticks:
+				_ = s.tendReader(ctx) // logged
+			}
+		}
+	})
+	return stop, nil
+}
+
+// tendReader takes up a new credential, proves the buckets again, and logs when the result changes.
+func (s *Service) tendReader(ctx context.Context) (err error) {
+	r := &s.reader
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	var unproved error
+	rules := s.current.Load().rules
+	if rules.Reader != nil {
+		err = s.connectReader(ctx, rules)
+		unproved = s.prove(ctx, r.rows.Load(), rules)
+	}
+	if unproved != nil {
+		s.metrics.unreadable.Set(1)
+	} else {
+		s.metrics.unreadable.Set(0)
+	}
+	switch err = cmp.Or(err, unproved); {
+	case ctx.Err() != nil:
+	case err != nil && err.Error() != r.failure:
+		r.failure = err.Error()
+		s.log.Error("reader failed", "error", shorten(r.failure), "rows_readable", unproved == nil)
+	case err == nil && r.failure != "":
+		r.failure = ""
+		s.log.Info("reader recovered")
+	}
+	return err
+}
+
+func (s *Service) prove(ctx context.Context, through *rows.Reader, rules *login.Rules) error {
+	ctx, cancel := context.WithTimeout(ctx, proofWait)
+	defer cancel()
+	err := through.Prove(ctx, rules.Buckets())
+	if errors.Is(err, ledger.ErrShape) {
+		return exit.Failed(err, rows.ShapeHint)
+	}
+	return err
+}
+
+// connectReader connects if the credential has changed. A connection that works is only replaced by one that works.
+func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
+	r := &s.reader
+	failed := func(err error) error {
+		return exit.Failed(fmt.Errorf("the reader's credential: %w", err), rows.CredentialHint(rules))
+	}
+	if s.config.Reader == nil {
+		return failed(errors.New("none was given"))
+	}
+	text, err := s.config.Reader()
+	if err != nil {
+		return failed(err)
+	}
+	credential, err := rows.ParseCredential(rules, text, time.Now())
+	if err != nil {
+		return failed(err)
+	}
+	if bytes.Equal(text, r.text) && !r.conn.IsClosed() {
+		return nil
+	}
+	conn, err := r.dial(credential.Options)
+	if err != nil {
+		return failed(err)
+	}
+	next := rows.New(conn)
+	if r.conn != nil {
+		if err := s.prove(ctx, next, rules); err != nil && r.conn.IsConnected() {
+			conn.Close()
+			return failed(err)
+		}
+		time.AfterFunc(cmp.Or(s.config.Timeout, callout.DefaultTimeout), r.conn.Close) // after the logins that use it
+		s.log.Info("reader renewed")
+	}
+	r.conn, r.text = conn, text
+	r.rows.Store(next)
+	s.metrics.readerExpiry.Set(float64(max(credential.Expires.Unix(), 0)))
+	return nil
+}
+
+// prepareReader refuses new rules that need a new bucket which cannot be read. Other reloads work while the store is away.
+func (s *Service) prepareReader(old, next *login.Rules) error {
+	if old == nil || !slices.ContainsFunc(next.Buckets(), func(name string) bool { return !slices.Contains(old.Buckets(), name) }) {
+		return nil
+	}
+	r := &s.reader
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.dial != nil {
+		if err := s.connectReader(context.Background(), next); err != nil {
+			return err
+		}
+	}
+	return s.prove(context.Background(), r.rows.Load(), next)
+}
