@@ -37,6 +37,9 @@ func (s *Scope) Tags() ([]string, error) {
 	space, _ := s.Param(SpaceParam)
 	tags := []string{"profile:" + s.profile.Name, "space:" + space}
 	for _, name := range s.profile.Tags {
+		if s.derivedFromAbsent(name) {
+			continue
+		}
 		v, err := s.lookup(name)
 		if err != nil {
 			return nil, err
@@ -50,4 +53,16 @@ func (s *Scope) Tags() ([]string, error) {
 	}
 	slices.Sort(tags)
 	return tags, nil
+}
+
+// derivedFromAbsent reports whether a name is derived only from optional parameters that were not given.
+func (s *Scope) derivedFromAbsent(name string) bool {
+	t, _ := s.definition(name)
+	paths := t.Paths()
+	for _, path := range paths {
+		if v, err := s.lookup(path[0]); err != nil || v.present() {
+			return false
+		}
+	}
+	return len(paths) > 0
 }

@@ -136,7 +136,8 @@ func Principal(p *contract.Profile) (contract.Template, bool) {
 // userName is the [Principal], else the profile and the values of its tags, as in web.alice.
 func userName(p *contract.Profile, tags []string) string {
 	parts, keys := []string{p.Name}, p.Tags
-	if _, ok := Principal(p); ok {
+	named := slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, principalTag+":") })
+	if _, ok := Principal(p); ok && named {
 		parts, keys = nil, []string{principalTag}
 	}
 	for _, key := range keys {

@@ -806,6 +806,12 @@ residuals:
     bound: "it can subscribe none of them"
     probe: [server-state]
     cite: "§8 Derived channel-membership feed"
+  ROSTER-VIEW:
+    who: membership-observer
+    can: "see the servers, their routes and load, and the names, settings and sizes of the streams and consumers of every account"
+    bound: "it reads no message"
+    probe: [server-state]
+    cite: "§13.13"
   KICK-ANY:
     who: connection-evictor
     can: "disconnect any client of any account of the broker"

@@ -187,6 +187,8 @@
   profiles: [membership-observer]
   within:
     - "$SYS.REQ.ACCOUNT.*.CONNZ"
+    - "$SYS.REQ.SERVER.PING.JSZ"
+    - "$SYS.REQ.SERVER.PING.STATSZ"
   cite: "§8 Derived channel-membership feed"
 
 - code: C607
@@ -203,7 +205,7 @@
 
 - code: C608
   kind: confined
-  title: the evictor kicks
+  title: the connection evictor kicks
   severity: error
   family: "$SYS.>"
   direction: publish
@@ -435,7 +437,7 @@
   severity: error
   verb: stream.info
   on: [records]
-  by: [lifecycle-minter, mapping-reader, admission-mediator, retirement-executor, records-scanner, provisioner, inspector]
+  by: [lifecycle-minter, mapping-reader, admission-mediator, retirement-executor, records-scanner, provisioner, inspector, auth-reader]
   cite: "§13.12 Shape is proved at bind; §13.9"
 
 - code: C632
@@ -562,5 +564,5 @@
     - "{P}.ep.one.>"
     - "{P}.ep.all.>"
     - "{P}.ep.inst.>"
-  by: [endpoint-serve, supervisor, delivery, auth-listener]
+  by: [endpoint-serve, supervisor, delivery, auth-listener, evictor]
   cite: "§13.9 Serve grants; App. B Admin: never a rail"

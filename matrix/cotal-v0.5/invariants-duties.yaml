@@ -11,7 +11,7 @@
   profiles: [canonicalizer, activator, commit, goal-writer, admission-mediator, registration, run-records, contract-publisher,
              timer-writer, record-writer, space-operator, handle-writer, mapping-reader, lifecycle-minter, run-driver, run-purger,
              auth-barrier, auth-scanner, records-scanner, retirement-cleaner, retirement-executor, drain-applier,
-             drain-reconciler, drain-canceller, provisioner, inspector, connection-evictor, doctor, claims-pusher]
+             drain-reconciler, drain-canceller, provisioner, inspector, connection-evictor, doctor, claims-pusher, auth-reader]
   within: ["_INBOX_{connId}.>"]
   cite: "§2; §13.9 its own connection-scoped reply inbox"
 
@@ -353,6 +353,7 @@
     - "$JS.API.STREAM.INFO.{auth}"
     - "{P}.ep.one.delivery.evict-principal.{owner}.{actor}.{uid}.*"
     - "{P}.ep.one.delivery.principal-liveness.{owner}.{actor}.{uid}.*"
+    - "{P}.ep.one.delivery.plane-liveness.{owner}.{actor}.{uid}.*"
   cite: "§13.9 Session ledger, Credential ledger; §13.1; App. B delivery"
 
 - code: C741
@@ -402,6 +403,16 @@
     - "$JS.API.STREAM.MSG.GET.{auth}"
   cite: "§13.9 Auth endpoint rail"
 
+- code: C747
+  kind: confined
+  title: the auth reader reads the ledger and the records
+  severity: error
+  profiles: [auth-reader]
+  within:
+    - {family: "$JS.API.STREAM.{verb}.{auth}", each: ["[INFO, MSG.GET] as verb"]}
+    - {family: "$JS.API.STREAM.{verb}.{records}", each: ["[INFO, MSG.GET] as verb"]}
+  cite: "§10 Auth callout; §13.1 (fixed here)"
+
 - code: C746                             # the server names its own reply inbox in the question
   kind: confined
   title: a callout answers the server
@@ -414,15 +425,19 @@
 
 - code: C780
   kind: confined
-  title: the observer asks for one account's connections
+  title: the observer asks for one account's connections, and which servers there are
   severity: error
   profiles: [membership-observer]
-  within: ["$SYS.REQ.ACCOUNT.{account}.CONNZ", {family: "$SYS.REQ.ACCOUNT.*.CONNZ", when: {account: absent}}]
+  within:
+    - "$SYS.REQ.ACCOUNT.{account}.CONNZ"
+    - {family: "$SYS.REQ.ACCOUNT.*.CONNZ", when: {account: absent}}
+    - "$SYS.REQ.SERVER.PING.JSZ"
+    - "$SYS.REQ.SERVER.PING.STATSZ"
   cite: "§8 Derived channel-membership feed; App. B Scoped host profiles"
 
 - code: C781
   kind: confined
-  title: the evictor kicks
+  title: the connection evictor kicks
   severity: error
   profiles: [connection-evictor]
   within: ["$SYS.REQ.SERVER.*.KICK"]

@@ -172,11 +172,11 @@
     - "_INBOX_{connId}.>"
     - family: "{P}.ep.one.delivery.{command}.>"
       queue: delivery
-      each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+      each: ["[describe, join, leave, list, reload-creds] as command"]
     - family: "{P}.ep.all.delivery.{command}.>"
-      each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+      each: ["[describe, join, leave, list, reload-creds] as command"]
     - family: "{P}.ep.inst.delivery.{instance}.{command}.>"
-      each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+      each: ["[describe, join, leave, list, reload-creds] as command"]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
 # ---- one verb, one store --------------------------------------------------------------------------------------------------------
@@ -262,6 +262,27 @@
       each: ["[EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease] as s"]
   cite: "§13.12 Retention floor (fixed here)"
 
+- code: C858
+  kind: confined
+  title: the evictor publishes only its replies
+  severity: error
+  profiles: [evictor]
+  within: ["{P}.ep.reply.delivery.{instance}.{epoch}.*.*.*.*"]
+  cite: "§13.2 Replies; §13.9 Reply publish"
+
+- code: C859
+  kind: confined
+  title: the evictor serves its three commands
+  severity: error
+  direction: subscribe
+  profiles: [evictor]
+  within:
+    - "_INBOX_{connId}.>"
+    - family: "{P}.ep.one.delivery.{command}.>"
+      queue: delivery
+      each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
+  cite: "App. B evictPrincipal; §13.13 (fixed here)"
+
 # ---- read mediator --------------------------------------------------------------------------------------------------------------
 
 - code: C852
@@ -307,7 +328,7 @@
   title: who serves delivery
   severity: error
   families: ["{P}.ep.one.delivery.>", "{P}.ep.all.delivery.>", "{P}.ep.inst.delivery.>"]
-  by: [delivery]
+  by: [delivery, evictor]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
 # ---- who has any verb on a store of the messaging plane -------------------------------------------------------------------------

@@ -556,7 +556,7 @@
              handle-writer, inspector, lifecycle-minter, mapping-reader, membership-rw, observer, operator, probe, provisioner,
              purger, read-mediator, record-writer, records-scanner, redeemed, registration, replica-scaler, retirement-cleaner,
              retirement-executor, retirement-requester, run-driver, run-purger, run-records, schedule-probe, sentinel, session-caller,
-             session-serve, space-operator, supervisor, teardown, timer-writer]
+             session-serve, space-operator, supervisor, teardown, timer-writer, evictor, auth-reader]
   account: space
   topologies: [single]
   cite: "§9 Account = space"
@@ -566,7 +566,7 @@
   title: no untrusted principal is where decisions are
   severity: error
   profiles: [agent, observer, admin, operator, probe, redeemed, session-caller, session-serve, control-caller-privileged,
-             control-caller-admin, deployer, retirement-requester, channel-writer, purger]
+             control-caller-admin, deployer, retirement-requester, channel-writer, purger, evictor]
   account: space
   topologies: [split]
   cite: "D15; §9 Consumer-delivery confused deputy"
@@ -578,7 +578,7 @@
   profiles: [activator, admission-mediator, auth-barrier, auth-scanner, commit, contract-publisher, drain-applier,
              drain-canceller, drain-reconciler, goal-writer, handle-writer, lifecycle-minter, mapping-reader, records-scanner,
              registration, retirement-cleaner, retirement-executor, run-driver, run-purger, run-records, schedule-probe,
-             space-operator]
+             space-operator, auth-reader]
   account: authority
   topologies: [split]
   cite: "D15; §13.9 Writer table"

@@ -225,7 +225,7 @@
   kind: exclusive-write
   severity: error
   family: "{P}.ep.reply.delivery.>"
-  by: [delivery]
+  by: [delivery, evictor]
   cite: "§13.9 Serve grants, Reply publish"
 
 # The one wildcard for the endpoint is describe's (§13.9): an untargeted request on the class rail. No other form has one, and
@@ -285,8 +285,11 @@
   severity: error
   families:
     - "{P}.ep.one.delivery.principal-liveness.>"
+    - "{P}.ep.one.delivery.plane-liveness.>"
     - "{P}.ep.all.delivery.principal-liveness.>"
+    - "{P}.ep.all.delivery.plane-liveness.>"
     - "{P}.ep.inst.delivery.*.principal-liveness.>"
+    - "{P}.ep.inst.delivery.*.plane-liveness.>"
   by: [auth]
   cite: "App. B delivery; §13.13"
 
@@ -839,7 +842,7 @@
   kind: exclusive-write
   severity: error
   family: "{P}.ep.reply.>"
-  by: [endpoint-serve, supervisor, delivery, read-mediator, auth-listener]
+  by: [endpoint-serve, supervisor, delivery, read-mediator, auth-listener, evictor]
   cite: "§13.9 Reply publish"
 
 # ---- one writer per fact family (§13.9) -----------------------------------------------------------------------------------------
@@ -1089,7 +1092,7 @@
   severity: error
   verb: stream.msg-get
   on: [auth]
-  by: [auth, auth-listener]
+  by: [auth, auth-listener, auth-reader]
   cite: "§13.9 Credential ledger; D6"
 
 - code: C281
@@ -1098,7 +1101,7 @@
   verb: stream.msg-get
   on: [records]
   by: [commit, goal-writer, record-writer, timer-writer, lifecycle-minter, mapping-reader, admission-mediator,
-       retirement-executor, registration, run-records]
+       retirement-executor, registration, run-records, auth-reader]
   cite: "§13.9 Mediated reads"
 
 - code: C282
@@ -1493,7 +1496,7 @@
   severity: error
   verb: stream.info
   on: [auth]
-  by: [auth, auth-scanner, provisioner]
+  by: [auth, auth-scanner, provisioner, auth-reader]
   cite: "§13.12 auth; §13.9 Auth-ledger enumeration"
 
 # ---- what nobody may do to a protected store (§13.9, §13.12 Retention floor) ----------------------------------------------------

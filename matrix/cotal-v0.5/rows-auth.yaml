@@ -14,7 +14,7 @@
   cite: "§13.9 Session ledger, Credential ledger; §13.1"
 
 - id: LEDGER-GET
-  profile: auth
+  profile: [auth, auth-reader]
   read:
     bucket: auth
     how: msg-get
@@ -24,7 +24,7 @@
   cite: "§13.9 Credential ledger"
 
 - id: LEDGER-INFO
-  profile: auth
+  profile: [auth, auth-reader]
   stream:
     bucket: auth
     verbs: [info]
@@ -35,7 +35,7 @@
 - id: LEDGER-EVICT
   profile: auth
   account: space
-  each: ["[evict-principal, principal-liveness] as command"]
+  each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
   publish: "{P}.ep.one.delivery.{command}.{cT}.*"        # untargeted: the principal is an argument, and may be mapped no more
   class: direct
   residuals: [EVICT-CALL, REQUEST-UNTRUSTED]

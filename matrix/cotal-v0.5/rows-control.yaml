@@ -301,7 +301,7 @@
   cite: "§13.7 frontier; §13.1"
 
 - id: MAPPING-GET
-  profile: [lifecycle-minter, mapping-reader]
+  profile: [lifecycle-minter, mapping-reader, auth-reader]
   read:
     bucket: records
     how: msg-get
@@ -311,7 +311,7 @@
   cite: "§13.9 Mediated reads; §13.7 lifecycle head"
 
 - id: MAPPING-INFO
-  profile: [lifecycle-minter, mapping-reader]
+  profile: [lifecycle-minter, mapping-reader, auth-reader]
   stream:
     bucket: records
     verbs: [info]

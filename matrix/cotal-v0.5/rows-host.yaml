@@ -326,7 +326,7 @@
 
 - id: DELIVERY-SERVE-ONE
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+  each: ["[describe, join, leave, list, reload-creds] as command"]
   serve:
     subject: "{P}.ep.one.delivery.{command}.>"
     queue: delivery
@@ -336,7 +336,7 @@
 
 - id: DELIVERY-SERVE-ALL
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+  each: ["[describe, join, leave, list, reload-creds] as command"]
   subscribe: "{P}.ep.all.delivery.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
@@ -344,14 +344,25 @@
 
 - id: DELIVERY-SERVE-INST
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds, evict-principal, principal-liveness] as command"]
+  each: ["[describe, join, leave, list, reload-creds] as command"]
   subscribe: "{P}.ep.inst.delivery.{instance}.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
+# These commands need the system credentials. A queue member without them would take requests that it cannot answer (ADR 61).
+- id: EVICTOR-SERVE
+  profile: evictor
+  each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
+  serve:
+    subject: "{P}.ep.one.delivery.{command}.>"
+    queue: delivery
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "App. B evictPrincipal; §13.13 (fixed here)"
+
 - id: DELIVERY-REPLY
-  profile: delivery
+  profile: [delivery, evictor]
   publish: "{P}.ep.reply.delivery.{instance}.{epoch}.*.*.*.*"
   class: direct
   residuals: [REPLY-ADDRESS]

@@ -11,6 +11,15 @@
   residuals: [CONNZ-VIEW, REDIRECT-SYS]
   cite: "§8 Derived channel-membership feed; App. B Scoped host profiles"
 
+- id: OBSERVER-SERVERS                   # JSZ: which servers must answer a scan; STATSZ: no route or gateway leads to others
+  profile: membership-observer
+  each: ["[JSZ, STATSZ] as what"]
+  system:
+    request: "SERVER.PING.{what}"
+  class: mediated
+  residuals: [ROSTER-VIEW, REDIRECT-SYS]
+  cite: "§13.13; App. B evictPrincipal (fixed here)"
+
 - id: OBSERVER-EVENTS
   profile: membership-observer
   each: ["[CONNECT, DISCONNECT] as event"]

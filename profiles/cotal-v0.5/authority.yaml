@@ -18,6 +18,12 @@ auth:
   tags: [owner, actor, uid, principal]
   cite: "§13.9 Session ledger, Credential ledger"
 
+auth-reader:                             # reads the rows that must hold at a login
+  account: authority
+  trust: single-purpose
+  lifetime: 24h
+  cite: "§10 Auth callout; §13.1 (fixed here)"
+
 auth-barrier:                            # the sole writer of the plane claim
   account: authority
   trust: single-purpose

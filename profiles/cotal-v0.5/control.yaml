@@ -196,6 +196,18 @@ session-caller:
     endpoint: endpoint
     sessionId: id
     epoch: epoch                         # of the serving instance
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 session-serve:
@@ -209,6 +221,18 @@ session-serve:
     endpoint: endpoint
     sessionId: id
     epoch: epoch
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 run-driver:                              # one takeover of one run

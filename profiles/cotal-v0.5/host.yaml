@@ -90,6 +90,18 @@ delivery:                                # serves the endpoint delivery: fan-out
   tags: [owner, actor, principal]
   cite: "App. B delivery"
 
+evictor:                                 # serves the commands of delivery that need the system credentials
+  account: space
+  trust: single-purpose
+  lifetime:
+    class: standing
+    default: 24h
+    max: 720h                            # as the system credentials that its process holds
+  params:
+    instance: instance
+    epoch: epoch
+  cite: "App. B evictPrincipal; §13.13 (fixed here)"
+
 membership-rw:
   account: space
   trust: single-purpose
@@ -102,6 +114,19 @@ purger:
   lifetime:
     class: one-shot
     default: 5m
+  params:
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "App. B Scoped host profiles"
 
 teardown:
@@ -118,6 +143,19 @@ channel-writer:
   lifetime:
     class: one-shot
     default: 5m
+  params:
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "App. B Scoped host profiles"
 
 control-caller-privileged:               # creates; reaches no other agent

@@ -49,6 +49,19 @@ observer:
     class: standing
     default: 24h
     max: 720h
+  params:
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "App. B Observer"
 
 admin:
@@ -58,6 +71,19 @@ admin:
     class: standing
     default: 24h
     max: 720h
+  params:
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal]
   cite: "App. B Admin"
 
 operator:                                # a human's command line: send, direct message, presence, as oneself

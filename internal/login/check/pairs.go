@@ -47,8 +47,8 @@ func within(inner, outer login.Path) bool {
 
 // sharedPrincipal is an error if a claim decides the name. Constants, or equal values in two profiles, may be meant and give a warning.
 func (c *checker) sharedPrincipal(a, b *login.Rule) {
-	kindA, names := naming(a.Profile)
-	kindB, others := naming(b.Profile)
+	kindA, names := naming(a)
+	kindB, others := naming(b)
 	if !slices.Equal(names, others) || kindA != kindB && (len(names) == 0 || a.Account != b.Account) {
 		return
 	}
@@ -72,12 +72,17 @@ func (c *checker) sharedPrincipal(a, b *login.Rule) {
 }
 
 // naming returns a text that is equal for profiles whose principals can be equal, and the parameters in their names.
-func naming(p *contract.Profile) (kind string, params []string) {
+func naming(rule *login.Rule) (kind string, params []string) {
+	p := rule.Profile
 	t, ok := login.Principal(p)
 	if !ok {
 		return p.Name, p.Tags
 	}
 	for _, path := range t.Paths() {
+		optional := func(param *contract.Param) bool { return param.Name == path[0] && param.Optional && param.Default == nil }
+		if rule.Params[path[0]] == nil && slices.ContainsFunc(p.Params, optional) {
+			return p.Name, nil // the rule gives no principal
+		}
 		params = append(params, path[0])
 	}
 	return t.Source, params
