@@ -351,8 +351,13 @@ var table = map[string]rule{
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
-	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
-	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"internal/login/keys":            {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
+	"internal/login/loopback":        {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"broker/cotal/internal/endpoint": {may: []string{"wire", natsGo}},
+	"broker/cotal/evictor": {
+		may:   []string{"broker/cotal/internal/endpoint", "broker/evict", "wire", natsGo, nkeys, "golang.org/x/sync/semaphore"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

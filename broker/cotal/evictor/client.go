@@ -1,0 +1,110 @@
+package evictor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
+	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// ErrUnavailable means that no evictor runs, or that none answered in time.
+var ErrUnavailable = errors.New("no evictor answers on the endpoint delivery")
+
+var errForeign = errors.New("the evictor's answer is about another query")
+
+// How long a call takes at most, unless its context ends earlier.
+const (
+	evictBudget    = 2 * time.Minute
+	livenessBudget = 30 * time.Second
+)
+
+// Client asks the evictors of a space. It is safe for concurrent use.
+type Client struct{ caller endpoint.Caller }
+
+// NewClient calls over a connection in the space's account. The caller and its lifecycle UID are those of the credential.
+func NewClient(nc *nats.Conn, space string, caller wire.Principal, uid string) *Client {
+	return &Client{endpoint.Caller{Conn: nc, Space: space, Principal: caller, UID: uid}}
+}
+
+// Evict is [evict.Evictor.Evict], with its errors. Only a nil error means that the connections are gone. It is safe to repeat.
+func (c *Client) Evict(ctx context.Context, principal string, only ...string) (int, error) {
+	query, result := holder{principal, only}, evicted{}
+	if err := c.call(ctx, evictOp(), evictBudget, query, &result); err != nil {
+		return 0, err
+	}
+	if !query.equal(result.Query) {
+		return 0, errForeign
+	}
+	return int(result.Evicted), nil
+}
+
+// PrincipalLiveness says whether Evict would find a connection now. The verdict is Unknown exactly if there is an error.
+func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only ...string) (Verdict, error) {
+	query, state := holder{principal, only}, holderState{}
+	if err := c.call(ctx, holderOp(), livenessBudget, query, &state); err != nil {
+		return Unknown, err
+	}
+	if !query.equal(state.Query) {
+		return Unknown, errForeign
+	}
+	if err := state.supports(state.Verdict); err != nil {
+		return Unknown, err
+	}
+	return state.Verdict, nil
+}
+
+// PlaneLiveness judges the two connections of a plane claim, in this order. Both verdicts are Unknown exactly if there is an error.
+func (c *Client) PlaneLiveness(ctx context.Context, ledger, records Connection) (Verdict, Verdict, error) {
+	query, state := claim{ledger, records}, claimState{}
+	if err := c.call(ctx, claimOp(), livenessBudget, query, &state); err != nil {
+		return Unknown, Unknown, err
+	}
+	if query != state.Query {
+		return Unknown, Unknown, errForeign
+	}
+	if err := state.supports(state.Ledger, state.Records); err != nil {
+		return Unknown, Unknown, err
+	}
+	return state.Ledger, state.Records, nil
+}
+
+func (h holder) equal(other holder) bool {
+	return h.Principal == other.Principal && slices.Equal(h.Only, other.Only)
+}
+
+func (s scan) supports(verdicts ...Verdict) error {
+	if !s.Complete || slices.ContainsFunc(verdicts, func(v Verdict) bool { return v != Live && v != Gone }) {
+		return remoteError{"the evictor cannot tell: " + s.Reason, evict.ErrIncomplete}
+	}
+	return nil
+}
+
+func (c *Client) call(ctx context.Context, op endpoint.Op, budget time.Duration, args, result any) error {
+	err := c.caller.Call(ctx, op, budget, args, result)
+	if err == nil {
+		return nil
+	}
+	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	if refusal, ok := errors.AsType[*endpoint.Error](err); ok && len(refusal.Details) > 0 {
+		err = remoteError{refusal.Error(), causes[refusal.Details[0].Kind]}
+	}
+	return fmt.Errorf("%s: %w", op.Command, err)
+}
+
+// remoteError is the evictor's text for an error of package evict.
+type remoteError struct {
+	text  string
+	cause error
+}
+
+func (e remoteError) Error() string { return e.text }
+func (e remoteError) Unwrap() error { return e.cause }

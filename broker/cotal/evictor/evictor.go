@@ -1,0 +1,122 @@
+// Package evictor serves and calls the commands of Cotal's endpoint delivery that need the system account: evict-principal,
+// principal-liveness and plane-liveness. The authority plane holds no system credential (§13.13), so it asks through a [Client].
+package evictor
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
+	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// Verdict says whether a connection exists. Only Gone authorizes anything.
+type Verdict string
+
+// The verdicts. Gone needs a complete scan.
+const (
+	Live    Verdict = "live"
+	Gone    Verdict = "gone"
+	Unknown Verdict = "unknown"
+)
+
+// Connection identifies a sealed scanner's connection, as the plane claim records it.
+type Connection struct {
+	ServerID string `json:"serverId"`
+	CID      uint64 `json:"cid"`
+	UserNkey string `json:"userNkey"`
+}
+
+// The schemas of the commands, in canonical form. Callers pin their digests, so a change makes a new command.
+const (
+	object        = `{"additionalProperties":false,"properties":{`
+	text          = `{"type":"string"}`
+	verdictSchema = `{"enum":["live","gone","unknown"]}`
+
+	holderSchema = object + `"only":{"items":` + text + `,"type":"array"},"principal":` + text + `},"required":["principal"],"type":"object"}`
+	tupleSchema  = object + `"cid":{"minimum":1,"type":"integer"},"serverId":` + text + `,"userNkey":` + text +
+		`},"required":["cid","serverId","userNkey"],"type":"object"}`
+	claimSchema = object + `"ledger":` + tupleSchema + `,"records":` + tupleSchema + `},"required":["ledger","records"],"type":"object"}`
+
+	evictedSchema = object + `"evicted":{"minimum":0,"type":"integer"},"query":` + holderSchema +
+		`},"required":["evicted","query"],"type":"object"}`
+	holderStateSchema = object + `"complete":{"type":"boolean"},"query":` + holderSchema + `,"reason":` + text + `,"verdict":` + verdictSchema +
+		`},"required":["complete","query","reason","verdict"],"type":"object"}`
+	claimStateSchema = object + `"complete":{"type":"boolean"},"ledger":` + verdictSchema + `,"query":` + claimSchema + `,"reason":` + text +
+		`,"records":` + verdictSchema + `},"required":["complete","ledger","query","reason","records"],"type":"object"}`
+)
+
+func evictOp() endpoint.Op  { return op("evict-principal", holderSchema, evictedSchema) }
+func holderOp() endpoint.Op { return op("principal-liveness", holderSchema, holderStateSchema) }
+func claimOp() endpoint.Op  { return op("plane-liveness", claimSchema, claimStateSchema) }
+
+func op(command, input, output string) endpoint.Op {
+	return endpoint.Op{Endpoint: "delivery", Command: command, InputDigest: endpoint.Digest(input), OutputDigest: endpoint.Digest(output)}
+}
+
+type holder struct {
+	Principal string   `json:"principal"`
+	Only      []string `json:"only,omitzero"`
+}
+
+func (h holder) validate() error {
+	if p, err := wire.ParsePrincipal(h.Principal); err != nil || !endpoint.ValidPrincipal(p) {
+		return fmt.Errorf("principal, got %.140q, want owner.actor with the owner local or u_…", h.Principal)
+	}
+	for _, tag := range h.Only {
+		if name, value, _ := strings.Cut(tag, ":"); name == "" || value == "" {
+			return fmt.Errorf("only, got %.140q, want name:value", tag)
+		}
+	}
+	return nil
+}
+
+type claim struct {
+	Ledger  Connection `json:"ledger"`
+	Records Connection `json:"records"`
+}
+
+func (c claim) validate() error {
+	for _, conn := range []Connection{c.Ledger, c.Records} {
+		if conn.CID == 0 || !nkeys.IsValidPublicServerKey(conn.ServerID) || !nkeys.IsValidPublicUserKey(conn.UserNkey) {
+			return errors.New("each connection needs a server's public key, a cid above 0 and a user's public key")
+		}
+	}
+	return nil
+}
+
+type evicted struct {
+	Query   holder `json:"query"`
+	Evicted uint32 `json:"evicted"`
+}
+
+// scan says whether every server answered, and why a verdict is unknown.
+type scan struct {
+	Complete bool   `json:"complete"`
+	Reason   string `json:"reason"`
+}
+
+type holderState struct {
+	Query   holder  `json:"query"`
+	Verdict Verdict `json:"verdict"`
+	scan
+}
+
+type claimState struct {
+	Query   claim   `json:"query"`
+	Ledger  Verdict `json:"ledger"`
+	Records Verdict `json:"records"`
+	scan
+}
+
+// causes carries the errors of package evict across the wire, as kinds of details.
+var causes = map[string]error{
+	"io.github.cotalctl.evict.incomplete": evict.ErrIncomplete,
+	"io.github.cotalctl.evict.topology":   evict.ErrTopology,
+	"io.github.cotalctl.evict.untagged":   evict.ErrUntagged,
+	"io.github.cotalctl.evict.returns":    evict.ErrReturns,
+}
