@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/url"
 	"strings"
 
@@ -114,4 +116,10 @@ func Explained(what string, err error) error {
 	}
 	text, hint, _ := strings.Cut(doctor.Explain(err), "; hint: ")
 	return exit.Failed(fmt.Errorf("%s: %s", what, text), hint)
+}
+
+// Unreachable reports whether a connect failed because no server is there yet.
+func Unreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
