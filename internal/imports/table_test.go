@@ -363,12 +363,21 @@ var table = map[string]rule{
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
+	"broker/cotal/internal/endpoint": {may: []string{"wire", natsGo}},
+	"broker/cotal/evictor": {
+		may:   []string{"broker/cotal/internal/endpoint", "broker/evict", "wire", natsGo, nkeys, "golang.org/x/sync/semaphore"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/ledger": {
 		may:   []string{natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"internal/evictord": {
+		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
+			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
+	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
@@ -439,7 +448,7 @@ var everywhere = []struct {
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
 		"internal/learn", "internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",
 		"internal/apply", "internal/apply/conf", "internal/apply/jwtplan", "internal/apply/nsc", "internal/apply/target", "internal/login/setup",
-		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/holder",
+		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/evictord", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"broker/cotal/internal/planetest",
 		"internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",

@@ -1,0 +1,98 @@
+package evictord
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/http"
+	"sync"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+)
+
+type metrics struct {
+	registry *prometheus.Registry
+	requests *prometheus.CounterVec
+	evicted  prometheus.Counter
+	expiry   *prometheus.GaugeVec
+}
+
+func newMetrics(p *Process) metrics {
+	const prefix = "cotalctl_evictor_"
+	m := metrics{
+		registry: prometheus.NewRegistry(),
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: prefix + "requests_total", Help: "Requests by their result."},
+			[]string{"command", "result"}),
+		evicted: prometheus.NewCounter(prometheus.CounterOpts{Name: prefix + "evicted_total", Help: "Connections that were dropped."}),
+		expiry: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: prefix + "credential_expiry_timestamp_seconds",
+			Help: "When a credential in use expires."}, []string{"profile"}),
+	}
+	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "ready", Help: "As /readyz."}, func() float64 {
+		if p.Ready() {
+			return 1
+		}
+		return 0
+	})
+	m.registry.MustRegister(m.requests, m.evicted, m.expiry, ready)
+	if dropped := p.config.LogDropped; dropped != nil {
+		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: prefix + "log_dropped_total",
+			Help: "Log lines that were lost."}, dropped))
+	}
+	return m
+}
+
+// Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
+func (p *Process) Endpoints() http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("GET /metrics", promhttp.HandlerFor(p.metrics.registry, promhttp.HandlerOpts{}))
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+		if !p.Ready() {
+			http.Error(w, "unavailable", http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+	return mux
+}
+
+func (p *Process) observe(o evictor.Outcome) {
+	p.metrics.requests.WithLabelValues(o.Command, o.Result).Inc()
+	p.metrics.evicted.Add(float64(o.Evicted))
+	level, attrs := slog.LevelInfo, []any{"caller", o.Caller, "result", o.Result, "ms", o.Took.Milliseconds()}
+	if o.Principal != "" {
+		attrs = append(attrs, "principal", o.Principal, "evicted", o.Evicted)
+	}
+	if o.Err != nil {
+		level, attrs = slog.LevelWarn, append(attrs, "error", o.Err)
+	}
+	p.config.Log.Log(context.Background(), level, o.Command, attrs...)
+}
+
+// repeatAfter is how long an equal warning is left out.
+const repeatAfter = 10 * time.Minute
+
+type warnings struct {
+	sync.Mutex
+	logged map[string]time.Time
+}
+
+// warn logs a condition that is found again at every attempt.
+func (p *Process) warn(message string, attrs ...any) {
+	w := &p.warnings
+	w.Lock()
+	defer w.Unlock()
+	if w.logged == nil {
+		w.logged = map[string]time.Time{}
+	}
+	maps.DeleteFunc(w.logged, func(_ string, at time.Time) bool { return time.Since(at) > repeatAfter })
+	if key := fmt.Sprint(message, attrs); w.logged[key].IsZero() {
+		w.logged[key] = time.Now()
+		p.config.Log.Warn(message, attrs...)
+	}
+}
