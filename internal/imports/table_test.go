@@ -351,8 +351,16 @@ var table = map[string]rule{
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
+	"broker/ledger": {
+		may:   []string{natsGo},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"broker/evict": {
+		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/callout": {
 		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
