@@ -33,12 +33,17 @@ func (s *Store) Get(ctx context.Context, key string) (Row, error) {
 // It yields every row that exists from the start of the listing to its end. A row that is rewritten meanwhile, also by
 // the loop itself, can come again. After [ErrMarker] and [ErrCorrupt] the loop may go on; any other error is the last.
 func (s *Store) List(ctx context.Context, pattern string) iter.Seq2[Row, error] {
+	return s.ListAfter(ctx, pattern, 0)
+}
+
+// ListAfter is [Store.List] for the rows that were written after a revision.
+func (s *Store) ListAfter(ctx context.Context, pattern string, revision uint64) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		if err := checkKey(pattern, true); err != nil {
 			yield(Row{}, err)
 			return
 		}
-		for next := uint64(1); ; {
+		for next := revision + 1; ; {
 			r, err := s.read(ctx, pattern, fmt.Appendf(nil, `{"seq":%d,"next_by_subj":"%s%s"}`, next, s.prefix, pattern))
 			if errors.Is(err, ErrAbsent) {
 				return

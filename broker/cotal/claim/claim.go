@@ -1,0 +1,125 @@
+// Package claim makes one process the authority plane of a Cotal space (§13.13) and gives it the two sealed scanners (§13.9).
+//
+// The claim is a row that names the scanners' connections. It has no TTL and no heartbeat: a successor takes it when it was released,
+// or when the evictor proves that both connections are gone. A holder that loses a connection or the row is fenced for good.
+package claim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+)
+
+// watchEvery is how often the holder reads its claim.
+const watchEvery = time.Second
+
+// Claim is a claim that [Take] has won. It is safe for concurrent use. Call [Claim.Release] also after a fence.
+type Claim struct {
+	space           string
+	reader, barrier *nats.Conn
+	store           *ledger.Store // reads with reader and writes with barrier
+	ledger, records *scanner
+	row             ledger.Row
+	record          record
+
+	alive context.Context
+	end   context.CancelCauseFunc
+
+	release    sync.Once
+	releaseErr error
+}
+
+// Space returns the space that the claim and its scanners belong to.
+func (c *Claim) Space() string { return c.space }
+
+// Row returns the stored claim. A write that carries it as [ledger.Fence] is refused once another plane has taken over.
+func (c *Claim) Row() ledger.Row { return c.row.With(c.record) }
+
+// Done is closed when the claim is fenced or released. The process must then stop authorizing and minting.
+func (c *Claim) Done() <-chan struct{} { return c.alive.Done() }
+
+// Err returns nil while the claim is held, and then an error that wraps [ErrFenced] or [ErrReleased]. It asks no server.
+func (c *Claim) Err() error {
+	for _, s := range c.scanners() {
+		if c.alive.Err() == nil && !s.conn.IsConnected() {
+			c.Fence(fmt.Errorf("the connection of its %s has closed", s.profile))
+		}
+	}
+	return context.Cause(c.alive)
+}
+
+// Fence ends the claim and closes both scanners. Call it when a write fails with [ledger.ErrFenced]. The first cause is kept.
+func (c *Claim) Fence(cause error) { c.stop(fenced(c.space, cause)) }
+
+func (c *Claim) stop(cause error) {
+	c.end(cause)
+	for _, s := range c.scanners() {
+		s.conn.Close()
+	}
+}
+
+func (c *Claim) scanners() []*scanner { return []*scanner{c.ledger, c.records} }
+
+// Check reads the claim from the leader. Any change of the row fences the holder. A read that fails does not.
+func (c *Claim) Check(ctx context.Context) error {
+	if err := c.Err(); err != nil {
+		return err
+	}
+	row, stored, err := c.read(ctx)
+	switch {
+	case errors.Is(err, ledger.ErrUnavailable):
+		return fmt.Errorf("read the claim: %w", err)
+	case err != nil:
+		c.Fence(err)
+	case stored.ClaimID != c.record.ClaimID:
+		c.Fence(fmt.Errorf("another plane has taken its claim (generation %d)", stored.Generation))
+	case stored != c.record || row.Revision != c.row.Revision:
+		c.Fence(errors.New("its claim was rewritten"))
+	}
+	return c.Err()
+}
+
+// watch lets an idle plane notice that it was displaced.
+func (c *Claim) watch() {
+	tick := time.NewTicker(watchEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-c.Done():
+			return
+		case <-tick.C:
+			_ = c.Check(c.alive) // a lost claim shows in Err, and a failed read is repeated
+		}
+	}
+}
+
+// Release closes the scanners, moves the row to released, and closes the other connections, in this order. A row that has changed is
+// left alone. After an error the row may still be held, and the next plane asks the evictor. Later calls return the first result.
+func (c *Claim) Release(ctx context.Context) error {
+	c.release.Do(func() {
+		c.stop(ErrReleased)
+		defer c.close()
+		next := c.record
+		next.State = released
+		if _, err := c.store.Put(ctx, c.row.With(next)); err != nil && !errors.Is(err, ledger.ErrLost) {
+			c.releaseErr = &refusal{text: fmt.Sprintf("the claim of space %s may still be held: %v", c.space, err), causes: []error{err},
+				hint: "the next plane takes it over; " + startOrder}
+		}
+	})
+	return c.releaseErr
+}
+
+// close closes the connections that are open.
+func (c *Claim) close() {
+	for _, nc := range []*nats.Conn{c.ledger.conn, c.records.conn, c.barrier, c.reader} {
+		if nc != nil {
+			nc.Close()
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package claim
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	answerWait     = 10 * time.Second // for one answer of a server
+	retryPause     = 5 * time.Millisecond
+	codeNoConsumer = 10014
+)
+
+// consumerConfig has every setting that changes which rows a consumer delivers, where to, or how long it lives.
+type consumerConfig struct {
+	Name     string            `json:"name"`
+	Filter   string            `json:"filter_subject"`
+	Deliver  string            `json:"deliver_policy"`
+	Ack      string            `json:"ack_policy"`
+	Replay   string            `json:"replay_policy"`
+	Memory   bool              `json:"mem_storage"`
+	Inactive time.Duration     `json:"inactive_threshold"`
+	Metadata map[string]string `json:"metadata"`
+
+	// These must stay unset.
+	Durable     string     `json:"durable_name,omitempty"`
+	PushTo      string     `json:"deliver_subject,omitempty"`
+	Filters     []string   `json:"filter_subjects,omitempty"`
+	HeadersOnly bool       `json:"headers_only,omitempty"`
+	PauseUntil  *time.Time `json:"pause_until,omitempty"`
+}
+
+// forced returns the configuration of one scan. Its random ID tells it from another scan's consumer of the same name.
+func (s *scanner) forced(pattern string) consumerConfig {
+	return consumerConfig{Name: s.consumer, Filter: s.prefix() + pattern, Deliver: "last_per_subject", Ack: "none", Replay: "instant",
+		Memory: true, Inactive: time.Minute, Metadata: map[string]string{"scan": rand.Text()}}
+}
+
+// answer is what the consumer API says.
+type answer struct {
+	Error     *nats.APIError    `json:"error"`
+	Success   bool              `json:"success"`
+	Config    consumerConfig    `json:"config"`
+	Delivered nats.SequenceInfo `json:"delivered"`
+	Pending   *uint64           `json:"num_pending"`
+}
+
+func (s *scanner) stream() string { return "KV_" + s.bucket }
+func (s *scanner) prefix() string { return "$KV." + s.bucket + "." }
+
+func (s *scanner) subject(verb string) string {
+	return "$JS.API.CONSUMER." + verb + "." + s.stream() + "." + s.consumer
+}
+
+func (s *scanner) ask(ctx context.Context, subject string, body []byte) (a answer, err error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	reply, err := s.conn.RequestWithContext(ctx, subject, body)
+	if err == nil {
+		err = json.Unmarshal(reply.Data, &a)
+	}
+	if err == nil && a.Error != nil {
+		err = a.Error
+	}
+	if err != nil {
+		return a, fmt.Errorf("%s: %w", subject, err)
+	}
+	return a, nil
+}
+
+// remove succeeds only if the server says that the consumer is deleted or does not exist.
+func (s *scanner) remove(ctx context.Context) error {
+	a, err := s.ask(ctx, s.subject("DELETE"), nil)
+	switch {
+	case a.Error != nil && a.Error.ErrorCode == codeNoConsumer:
+		return nil
+	case err == nil && !a.Success:
+		return errors.New("the server did not delete the consumer")
+	}
+	return err
+}
+
+func (s *scanner) create(ctx context.Context, config consumerConfig) error {
+	body, err := json.Marshal(map[string]any{"stream_name": s.stream(), "action": "create", "config": config})
+	if err == nil {
+		_, err = s.ask(ctx, s.subject("CREATE")+"."+config.Filter, body)
+	}
+	return err
+}
+
+// verify reads the consumer and returns how many rows are pending. It must be as forced, and have delivered only to this scan.
+func (s *scanner) verify(ctx context.Context, want consumerConfig, received uint64) (pending uint64, err error) {
+	a, err := s.ask(ctx, s.subject("INFO"), nil)
+	maps.DeleteFunc(a.Config.Metadata, func(name, _ string) bool { return strings.HasPrefix(name, "_nats.") })
+	switch {
+	case err != nil:
+		return 0, err
+	case !reflect.DeepEqual(a.Config, want) || a.Pending == nil:
+		return 0, fmt.Errorf("the consumer %s was changed or replaced", s.consumer)
+	case a.Delivered.Consumer > received:
+		return 0, fmt.Errorf("the consumer %s delivered %d rows, and %d arrived", s.consumer, a.Delivered.Consumer, received)
+	}
+	return *a.Pending, nil
+}
