@@ -361,8 +361,13 @@ var table = map[string]rule{
 		may:   []string{natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
-	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
-	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"internal/login/keys":            {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
+	"internal/login/loopback":        {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"broker/cotal/internal/endpoint": {may: []string{"wire", natsGo}},
+	"broker/cotal/evictor": {
+		may:   []string{"broker/cotal/internal/endpoint", "broker/evict", "wire", natsGo, nkeys, "golang.org/x/sync/semaphore"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
