@@ -378,6 +378,10 @@ var table = map[string]rule{
 		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
 			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
 	},
+	"broker/cotal/claim": {
+		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
