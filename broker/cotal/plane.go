@@ -11,11 +11,11 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/wire"
@@ -51,6 +51,8 @@ type Claim interface {
 	Row() ledger.Row
 	// Err is nil until the claim is lost or released. It must not block.
 	Err() error
+	// Fence ends the claim. The plane calls it when the broker refuses a fenced write.
+	Fence(cause error)
 	// ScanLedger returns all rows of the auth bucket whose keys match a pattern, or an error: never a part of them.
 	// A deletion marker among them is [ledger.ErrMarker].
 	ScanLedger(ctx context.Context, pattern string) ([]ledger.Row, error)
@@ -58,13 +60,12 @@ type Claim interface {
 	ScanRecords(ctx context.Context, pattern string) ([]ledger.Row, error)
 }
 
-// Evictor finds and drops connections. Both methods fail unless every server has answered.
+// Evictor finds and drops connections. Both methods fail unless every server has answered. [evictor.Client] is one.
 type Evictor interface {
 	// Evict drops the connections of a principal and verifies that they are gone. With tags in only, such as "uid:abc", it
 	// spares a connection that has a tag of such a name and none of the listed values.
 	Evict(ctx context.Context, principal string, only ...string) (int, error)
-	// Gone reports whether the principal has no connection.
-	Gone(ctx context.Context, principal string) (bool, error)
+	PrincipalLiveness(ctx context.Context, principal string, only ...string) (evictor.Verdict, error)
 }
 
 // Provisioner manages the durables and the ACL row of a lifecycle. params are those of the profile agent. Each method can be repeated.
@@ -88,7 +89,6 @@ type Plane struct {
 	auth, records *ledger.Store
 	ops           *ledger.Operations
 	clock         brokerClock
-	fenced        atomic.Bool
 }
 
 // keepIntents is how long the id of a finished operation is recognized.
@@ -166,9 +166,6 @@ func (p *Plane) Close() {
 func (p *Plane) held() error {
 	if err := p.config.Claim.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ledger.ErrFenced, err)
-	}
-	if p.fenced.Load() {
-		return fmt.Errorf("%w: the claim row has changed", ledger.ErrFenced)
 	}
 	return nil
 }

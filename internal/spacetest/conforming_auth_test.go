@@ -53,8 +53,8 @@ func authLedger(t *testing.T, s *spacetest.Space) {
 	h.Refuses("PUB "+authKV+"plane", "PUB "+authKV+"cred."+uid, "PUB "+recKV+"uid."+uid, "PUB $JS.API.CONSUMER.CREATE."+authStream,
 		"PUB $JS.API.DIRECT.GET."+authStream, "PUB $JS.API.STREAM.PURGE."+authStream)
 
-	// The delivery daemon evicts; the auth path asks it in the account where callers and endpoints meet.
-	daemon := s.Open(t, "delivery", map[string]any{"instance": "authpathauthpathauthpath02", "epoch": "3"})
+	// The auth path asks the evictor in the account where callers and endpoints meet.
+	daemon := s.Open(t, "evictor", map[string]any{"instance": "authpathauthpathauthpath02", "epoch": "3"})
 	cT := "local.auth.authpathauthpathauthpath01"
 	serve(t, daemon, "cotal.main.ep.one.delivery.evict-principal.>", "delivery", "cotal.main.ep.reply.delivery.authpathauthpathauthpath02.3."+cT+".n1", `{"evicted":1}`)
 	asker := s.At(t, "CHAT", "auth", id)

@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"net"
 	"slices"
@@ -92,7 +91,7 @@ func explained(servers string, err error) error {
 func (s *Service) dial(ctx context.Context, servers string, options []nats.Option) (*nats.Conn, error) {
 	for first := true; ; first = false {
 		conn, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
-		if !unreachable(err) {
+		if !connect.Unreachable(err) {
 			return conn, err
 		}
 		if first {
@@ -104,11 +103,6 @@ func (s *Service) dial(ctx context.Context, servers string, options []nats.Optio
 		case <-time.After(retryWait):
 		}
 	}
-}
-
-func unreachable(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
 
 // lasting are the options of a connection that is never given up.
