@@ -348,7 +348,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {
-		may:   []string{"broker/cotal/internal/rows", "broker/ledger", "wire", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
+		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/rows", "broker/ledger", "wire", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/cotal/internal/rows":      {may: []string{"broker/ledger", "wire", nkeys}},
@@ -374,13 +374,13 @@ var table = map[string]rule{
 	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
-	"internal/evictord": {
-		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
-			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
-	},
 	"broker/cotal/claim": {
 		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
+	"internal/evictord": {
+		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
+			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
 	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
