@@ -3,9 +3,9 @@ package space
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -30,6 +31,8 @@ type Resident struct {
 	env    Env
 	req    Request
 	record Record
+
+	revoking sync.Mutex // waiting here has no timeout, unlike waiting for the directory
 }
 
 // Reside opens a provisioned space. The request must name its servers.
@@ -59,11 +62,11 @@ func (r *Resident) input(values map[string]any) compile.Input {
 
 // Duty names a credential that a service mints.
 type Duty struct {
-	Profile string
-	Account string // of the topology; "" is the profile's own
-	Values  map[string]any
-	TTL     time.Duration // 0 is the profile's
-	Marks   []string      // further tags
+	Profile  string
+	Account  string // of the topology; "" is the profile's own
+	Values   map[string]any
+	TTL      time.Duration // 0 is the profile's
+	KeyParam string        // if set, the parameter that gets the user's public key
 }
 
 func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
@@ -75,8 +78,16 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 	if err != nil {
 		return nil, nil, err
 	}
-	return r.within(ctx).IssueIn(r.Dir, r.Name, account,
-		issue.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key, Marks: d.Marks})
+	o := issue.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key}
+	if key == "" {
+		if o.Seed, o.Key, err = r.env.Minter().NewUserKey(); err != nil {
+			return nil, nil, err
+		}
+	}
+	if d.KeyParam != "" {
+		o.Input.Values[d.KeyParam] = o.Key
+	}
+	return r.within(ctx).IssueIn(r.Dir, r.Name, account, o)
 }
 
 // Sign mints a credential that is put on no record.
@@ -127,34 +138,30 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 	return nc, nil
 }
 
-// Provision makes the durables and records of one holder of a lifecycle, or removes them.
-func (r *Resident) Provision(ctx context.Context, lifecycle string, values map[string]any, remove bool) error {
-	s := &Space{env: r.within(ctx), req: r.req, name: r.Name, dir: r.Dir, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
-	if err := s.start(); err != nil {
-		return err
+// Holders provisions the holders of a lifecycle.
+func (r *Resident) Holders(lifecycle string) provision.Holders {
+	s := &Space{name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
+	on := s.space()
+	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+		d := &dialer{env: r.within(ctx), dir: r.Dir, contract: r.Contract, topology: r.Topology, space: r.Name, url: r.req.Server,
+			opts: r.req.Options, timeout: r.req.Timeout}
+		return d.connect(ctx, account, profile, in)
 	}
-	defer s.Close()
-	makePlan := s.session.PlanLifecycle
-	if remove {
-		makePlan = s.session.PlanRemoval
-	}
-	plan, err := makePlan(ctx, lifecycle, r.input(values))
-	if err != nil {
-		return err
-	}
-	return plan.Apply(ctx, nil)
+	return provision.Holders{Space: on, Lifecycle: lifecycle, Mintable: func(in compile.Input) error { return s.mintable(lifecycle, in) }}
 }
 
-// Revoke revokes user keys in their accounts, and fails unless every server holds the revocation.
-func (r *Resident) Revoke(ctx context.Context, users []string) error {
+// Revoke revokes users in their accounts, and fails unless every server holds the revocation.
+func (r *Resident) Revoke(ctx context.Context, records []trust.Issued) error {
+	r.revoking.Lock()
+	defer r.revoking.Unlock()
 	s, err := OpenTrust(r.within(ctx), r.req, 0)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	records, err := s.dir.Issued(s.name, s.env.Now())
-	if err != nil {
-		return err
+	var users []string
+	for _, i := range records {
+		users = append(users, i.User)
 	}
 	if s.edit.revoke, err = s.revocations(users, records, s.topology.Accounts); err != nil {
 		return err
@@ -162,7 +169,7 @@ func (r *Resident) Revoke(ctx context.Context, users []string) error {
 	if err := s.inspectAccounts(); err != nil {
 		return err
 	}
-	if err := s.dir.RecordRevoked(s.name, users, nil, s.env.Now()); err != nil {
+	if err := s.dir.RecordRevoked(s.name, users, records, s.env.Now()); err != nil {
 		return err
 	}
 	return errors.Join(s.settle(), s.unproven)
@@ -182,7 +189,7 @@ func (r *Resident) Edit(ctx context.Context, change func(*trust.SpaceInfo) error
 		return err
 	}
 	if err := change(&info); err != nil {
-		return fmt.Errorf("space %s: %w", r.Name, err)
+		return err
 	}
 	_, err = r.Dir.WriteSpace(r.Name, info)
 	return err

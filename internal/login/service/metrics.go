@@ -77,6 +77,9 @@ func (m *metrics) count(o callout.Outcome) {
 	}
 }
 
+// Metrics takes further metrics of the process that runs the service.
+func (s *Service) Metrics() prometheus.Registerer { return s.metrics.registry }
+
 // Endpoints serves /metrics, /healthz and /readyz.
 func (s *Service) Endpoints() http.Handler {
 	mux := http.NewServeMux()

@@ -1,6 +1,10 @@
 package api
 
-import "time"
+import (
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+)
 
 // The operator's routes for principals.
 const (
@@ -46,13 +50,14 @@ type Activation struct {
 
 // Principal is the state of an alias.
 type Principal struct {
-	Principal string `json:"principal"`
-	UID       string `json:"lifecycleUid"`
-	State     string `json:"state"`
-	Epoch     uint64 `json:"epoch"`
-	Gate      string `json:"gate"`
-	Pending   string `json:"pending,omitempty"` // the kind of an unfinished operation
-	Revoked   bool   `json:"revoked,omitempty"` // its root credential is
+	Principal   string             `json:"principal"`
+	UID         string             `json:"lifecycleUid"`
+	State       string             `json:"state"`
+	Epoch       uint64             `json:"epoch"`
+	Gate        string             `json:"gate"`
+	Pending     string             `json:"pending,omitempty"` // the kind of an unfinished operation
+	Revoked     bool               `json:"revoked,omitempty"` // its root credential is
+	Credentials []cotal.Credential `json:"credentials"`
 	Grants
 }
 

@@ -76,7 +76,7 @@ func (route Route[In, Out]) Handle(mux *Mux, handler func(context.Context, In) (
 		var answer any
 		failure := mux.Around(r, func(ctx context.Context) (err error) {
 			var in In
-			if err := decode(http.MaxBytesReader(w, r.Body, maxRequest), &in); err != nil {
+			if err := Decode(http.MaxBytesReader(w, r.Body, maxRequest), &in); err != nil {
 				return Errorf(BadRequest, "send one JSON object", "the body: %.200v", err)
 			}
 			answer, err = handler(ctx, in)
@@ -92,8 +92,8 @@ func (route Route[In, Out]) Handle(mux *Mux, handler func(context.Context, In) (
 	})
 }
 
-// decode takes an empty body as an empty object.
-func decode(body io.Reader, into any) error {
+// Decode reads one JSON object without unknown fields. An empty body is an empty object.
+func Decode(body io.Reader, into any) error {
 	decoder := json.NewDecoder(body)
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(into); err != nil && err != io.EOF {

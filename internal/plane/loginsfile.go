@@ -75,7 +75,7 @@ func loginsFile(contract, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, contract, space, url, audience(space))
 	for _, r := range loginRules() {
 		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %[2]s\n", r.id, r.profile, r.when)
-		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n"...)
+		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n    credential: \"{act.credentialId}\"\n"...)
 		if strings.HasPrefix(r.must, credentialRow) {
 			text = append(text, "    uid: \"{act.lifecycleUid}\"\n"...)
 		}

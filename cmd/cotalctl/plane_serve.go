@@ -1,0 +1,104 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type planeServeCmd struct {
+	planeFlags
+	Exchange     string   `default:"127.0.0.1:4280" help:"Address for holders. Default: ${default}." placeholder:"HOST:PORT"`
+	ExchangeCert string   `help:"Certificate for HTTPS, which every address but loopback needs." placeholder:"FILE"`
+	ExchangeKey  string   `help:"Key of that certificate." placeholder:"FILE"`
+	URL          string   `name:"url" help:"URL of the exchange as holders know it. Default: made from its address." placeholder:"URL"`
+	OIDC         string   `name:"oidc" help:"Issuer whose tokens identify people." placeholder:"URL"`
+	Audience     string   `help:"Audience that those tokens must have." placeholder:"NAME"`
+	OIDCCA       string   `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
+	Lifetime     waitFlag `default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
+	Server       string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Listen       string   `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Timeout      waitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
+	tlsFlags
+}
+
+func (c *planeServeCmd) Help() string {
+	return "The first start opts the space in for good: from then on agents come from cotalctl principal, not from mint. " +
+		"It prints the URL of the exchange when it is ready, and logs as JSON on standard error. " +
+		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane.\n\n" +
+		examples("cotalctl plane evictor &", "cotalctl plane serve")
+}
+
+func (c *planeServeCmd) Validate() error {
+	if got := c.Lifetime.duration(); got < 5*time.Second || got > time.Hour {
+		return fmt.Errorf("--lifetime, got %s, want 5s to 1h", got)
+	}
+	return nil
+}
+
+func (c *planeServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
+
+func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+	config, err := c.config(a, buffer)
+	if err != nil {
+		return err
+	}
+	server, err := plane.Start(config)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, server.Close()) }()
+	attrs, stop, err := listenForProbes(c.Listen, server.Endpoints(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	config.Log.Info("serving", append(attrs, "exchange", server.URL())...)
+	fmt.Fprintln(a.stdout, server.URL())
+	return server.Wait(a.ctx)
+}
+
+func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.Config, err error) {
+	config = plane.Config{Env: a.env(), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.duration()},
+		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
+		Lifetime: c.Lifetime.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
+	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
+	if err := config.Web.Check(); err != nil {
+		return config, err
+	}
+	if config.People, err = c.people(); err != nil {
+		return config, err
+	}
+	if config.Space.Options, err = c.tlsFlags.options(); err != nil {
+		return config, err
+	}
+	if _, _, err := space.OpenRecorded(c.Dir, c.Space); err != nil {
+		return config, err
+	}
+	config.Space.Server, err = serviceServers(a.ctx, c.Server, c.Dir)
+	return config, err
+}
+
+func (c *planeServeCmd) people() (issuer *identity.Issuer, err error) {
+	if c.OIDC+c.Audience+c.OIDCCA == "" {
+		return nil, nil
+	}
+	issuer = &identity.Issuer{Name: "people", Kind: identity.OIDC, URL: c.OIDC, Audience: c.Audience}
+	if c.OIDCCA != "" {
+		if issuer.CA, err = source.ReadFile(c.OIDCCA); err != nil {
+			return nil, err
+		}
+	}
+	if err := issuer.Check(); err != nil {
+		return nil, exit.Usage(err, "for example --oidc https://sso.example.com/realms/staff --audience cotal")
+	}
+	return issuer, nil
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type principalCmd struct {
+	Activate principalActivateCmd `cmd:"" help:"Admit an agent or a person to the space."`
+	Takeover principalTakeoverCmd `cmd:"" help:"End all credentials and connections of a principal, and keep its messages."`
+	Retire   principalRetireCmd   `cmd:"" help:"End a principal for good, and free its name."`
+	Show     principalShowCmd     `cmd:"" help:"Show the state of one principal, or of all."`
+	Token    principalTokenCmd    `cmd:"" help:"Exchange an OIDC token or an agent's secret for a bearer to connect with."`
+}
+
+// principalFlags name a principal of a space.
+type principalFlags struct {
+	Name    string `arg:"" help:"ACTOR, or OWNER.ACTOR."`
+	Subject string `help:"The person who owns it: the sub of their tokens at the plane's OIDC issuer." placeholder:"SUB"`
+	planeFlags
+}
+
+func (f principalFlags) who() api.Who { return api.Who{Name: f.Name, Subject: f.Subject} }
+
+type principalActivateCmd struct {
+	principalFlags
+	Channel []string `help:"Channel that it may read and post to; repeatable." placeholder:"NAME"`
+	Read    []string `help:"Channel that it may only read; repeatable." placeholder:"NAME"`
+	Role    string   `help:"Role whose tasks it takes." placeholder:"NAME"`
+	View    []string `help:"With --subject: a further profile that the person may log in with, such as observer or admin." placeholder:"NAME"`
+	issueFlags
+	paramFlags
+}
+
+func (principalActivateCmd) Help() string {
+	return examples("cotalctl principal activate alice --channel team.backend -o alice.creds") + "\n\n" +
+		"Run it again for a new credential; the grants may then be left out. They stay the same until the principal is retired. " +
+		"--set and -f give other parameters of the profile agent. See cotalctl explain plane."
+}
+
+func (c *principalActivateCmd) Run(a *app) error {
+	operation, err := c.operation(c.who())
+	if err != nil {
+		return err
+	}
+	params, err := c.agentParams(a)
+	if err != nil {
+		return err
+	}
+	out, err := askPlane(a, c.planeFlags, api.Activate,
+		api.Activation{Operation: operation, Grants: api.Grants{Params: params, Views: c.View}})
+	if err != nil {
+		return err
+	}
+	printOutcome(a, out, "active")
+	return c.store(a, out)
+}
+
+func (c *principalActivateCmd) agentParams(a *app) (map[string]any, error) {
+	s, err := space.Reside(a.env(), space.Request{Dir: c.Dir, Name: c.Space})
+	if err != nil {
+		return nil, err
+	}
+	agent, err := space.FindProfile(s.Contract, "agent")
+	if err != nil {
+		return nil, err
+	}
+	in, err := c.params(a).Input(agent, s.Name)
+	if err != nil {
+		return nil, err
+	}
+	delete(in.Values, compile.SpaceParam)
+	for name, channels := range map[string][]string{"allowPublish": c.Channel, "allowSubscribe": append(c.Read, c.Channel...)} {
+		if len(channels) > 0 && in.Values[name] != nil {
+			return nil, exit.Usage(errors.New("channels are given both as flags and as parameters"), "use only one of the two")
+		} else if len(channels) > 0 {
+			in.Values[name] = channels
+		}
+	}
+	if c.Role != "" {
+		in.Values["role"] = c.Role
+	}
+	return in.Values, nil
+}
+
+func printOutcome(a *app, out api.Outcome, state string) {
+	if !out.Changed {
+		state = "already " + state
+	}
+	p := out.Principal
+	fmt.Fprintf(a.stdout, "%s is %s: lifecycle %s, epoch %d\n", p.Principal, state, p.UID, p.Epoch)
+}
+
+type uidFlag struct {
+	UID string `name:"uid" help:"Refuse unless this is the principal's current lifecycle." placeholder:"UID"`
+}
+
+type principalTakeoverCmd struct {
+	principalFlags
+	uidFlag
+	Op string `help:"Name of this takeover, for scripts that retry: the same name is the same takeover." placeholder:"NAME"`
+	issueFlags
+}
+
+func (principalTakeoverCmd) Help() string {
+	return examples("cotalctl principal takeover alice -o alice.creds") + "\n\n" +
+		"Use it after a leak, or when an agent moves. It ends once no server has a connection of the principal. " +
+		"If a takeover is unfinished, this finishes it."
+}
+
+func (c *principalTakeoverCmd) Run(a *app) error {
+	operation, err := c.operation(c.who())
+	if err != nil {
+		return err
+	}
+	operation.ID, operation.UID = c.Op, c.UID
+	out, err := askPlane(a, c.planeFlags, api.Takeover, operation)
+	if err != nil {
+		return err
+	}
+	printOutcome(a, out, "taken over")
+	return c.store(a, out)
+}
+
+type principalRetireCmd struct {
+	principalFlags
+	uidFlag
+}
+
+func (principalRetireCmd) Help() string {
+	return examples("cotalctl principal retire alice") + "\n\n" +
+		"It ends once no server has a connection of the principal. A later principal of the same name inherits nothing."
+}
+
+func (c *principalRetireCmd) Run(a *app) error {
+	out, err := askPlane(a, c.planeFlags, api.Retire, api.Operation{Who: c.who(), UID: c.UID})
+	if err == nil {
+		printOutcome(a, out, "retired")
+	}
+	return err
+}
+
+type principalShowCmd struct {
+	Name string `arg:"" optional:"" help:"ACTOR, or OWNER.ACTOR. Default: all."`
+	planeFlags
+	outputFlag
+}
+
+func (principalShowCmd) Help() string { return examples("cotalctl principal show alice") }
+
+func (c *principalShowCmd) Run(a *app) error {
+	list, err := askPlane(a, c.planeFlags, api.Show, api.Who{Name: c.Name})
+	if err != nil {
+		return err
+	}
+	if c.json() {
+		return writeJSON(a.stdout, struct {
+			Schema     string          `json:"schema"`
+			Principals []api.Principal `json:"principals"`
+		}{"cotalctl/principals/v1", list})
+	}
+	table := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "PRINCIPAL\tSTATE\tLIFECYCLE\tEPOCH\tREADS\tPOSTS")
+	for _, p := range list {
+		if p.Pending != "" {
+			p.State = p.Pending + " unfinished"
+		} else if p.Revoked {
+			p.State += ", login revoked"
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", p.Principal, p.State, p.UID, p.Epoch,
+			channelCell(p.Params["allowSubscribe"]), channelCell(p.Params["allowPublish"]))
+	}
+	return table.Flush()
+}
+
+func channelCell(value any) string {
+	items, _ := value.([]any)
+	var names []string
+	for _, item := range items {
+		names = append(names, fmt.Sprint(item))
+	}
+	return cmp.Or(strings.Join(names, ","), "-")
+}

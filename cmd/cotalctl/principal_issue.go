@@ -1,0 +1,79 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/alecthomas/kong"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// issueFlags say what a principal gets after an operation.
+type issueFlags struct {
+	Out       string       `short:"o" help:"Write a credential, which has a row in the ledger." placeholder:"FILE"`
+	TTL       lifetimeFlag `help:"Lifetime of that credential, such as 12h or 30d. Default: the profile's." placeholder:"DURATION"`
+	SecretOut string       `help:"Write the secret that a managed agent exchanges for bearers." placeholder:"FILE"`
+}
+
+// operation checks the files first: a takeover must not end a credential whose replacement cannot be stored.
+func (f issueFlags) operation(who api.Who) (o api.Operation, err error) {
+	o = api.Operation{Who: who, Creds: f.Out != "", TTL: time.Duration(f.TTL), Secret: f.SecretOut != ""}
+	switch {
+	case !o.Creds && o.TTL != 0:
+		return o, exit.Usage(errors.New("--ttl is the lifetime of a credential"), "add -o FILE")
+	case o.Creds && o.Secret && kong.ExpandPath(f.Out) == kong.ExpandPath(f.SecretOut):
+		return o, exit.Usage(errors.New("-o and --secret-out name the same file"), "")
+	case o.Creds:
+		err = errors.Join(checkTarget(f.Out), checkFolderOf(f.Out))
+	}
+	if err == nil && o.Secret {
+		err = errors.Join(checkSecretTarget(f.SecretOut), checkFolderOf(f.SecretOut))
+	}
+	return o, err
+}
+
+func checkFolderOf(path string) error {
+	probe, err := os.CreateTemp(filepath.Dir(path), ".cotalctl-*.tmp")
+	if err != nil {
+		return exit.Failed(fmt.Errorf("cannot write %s: %v", show.Path(path), errors.Unwrap(err)), "name a file in a writable folder")
+	}
+	return errors.Join(probe.Close(), os.Remove(probe.Name()))
+}
+
+func checkSecretTarget(path string) error {
+	switch old, err := target.ReadFile(path); {
+	case path == "-":
+		return exit.Usage(errors.New("--secret-out, got -, want a file name"), "")
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case len(old) > 0 && !bytes.HasPrefix(old, []byte(api.SecretPrefix)):
+		return exit.Refused(fmt.Errorf("%s holds something other than a secret", show.Path(path)), "name another file, or remove it first")
+	}
+	return nil
+}
+
+func (f issueFlags) store(a *app, out api.Outcome) error {
+	for _, file := range []struct{ path, text, about string }{
+		{f.Out, out.Creds, "expires " + out.Expires.UTC().Format(time.RFC3339) + "; connect with the inbox prefix " + out.Inbox},
+		{f.SecretOut, out.Secret + "\n", "valid until the next takeover; exchange it with cotalctl principal token"},
+	} {
+		if file.path == "" {
+			continue
+		}
+		if err := trust.ReplaceFile(file.path, []byte(file.text)); err != nil {
+			return exit.Failed(err, "get the file again with cotalctl principal activate "+out.Principal.Principal)
+		}
+		fmt.Fprintf(a.stdout, "%s: %s\n", show.Path(file.path), file.about)
+	}
+	return nil
+}

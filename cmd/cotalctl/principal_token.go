@@ -1,0 +1,100 @@
+package main
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// exchangeFlags reach the plane as a holder.
+type exchangeFlags struct {
+	Plane   string `required:"" env:"COTALCTL_PLANE" help:"URL of the plane's exchange." placeholder:"URL"`
+	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+}
+
+// holder returns a client that presents the token in a file.
+func (f exchangeFlags) holder(a *app, file string) (*api.Client, error) {
+	text, err := a.files.Read(file, identity.MaxToken)
+	if err != nil {
+		return nil, err
+	}
+	token := strings.TrimSpace(string(text))
+	if token == "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }) {
+		return nil, exit.Usage(fmt.Errorf("%s does not hold one token or secret", show.Path(file)), "a .creds file needs no exchange")
+	}
+	config := &tls.Config{}
+	if f.PlaneCA != "" {
+		pem, err := source.ReadFile(f.PlaneCA)
+		if err != nil {
+			return nil, err
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, exit.Usage(fmt.Errorf("%s holds no certificate in PEM format", show.Path(f.PlaneCA)), "")
+		}
+	}
+	return api.Holder(f.Plane, token, config)
+}
+
+type principalTokenCmd struct {
+	Identity    string `arg:"" help:"File with an OIDC token or an agent's secret; - is standard input." placeholder:"FILE"`
+	Out         string `short:"o" required:"" help:"File to write the bearer to." placeholder:"FILE"`
+	Actor       string `help:"With an OIDC token: which of your principals to be. Default: your only one." placeholder:"NAME"`
+	View        string `help:"With an OIDC token: log in with this profile instead of agent." placeholder:"NAME"`
+	SentinelOut string `help:"Also write the sentinel, which a client presents beside its bearer." placeholder:"FILE"`
+	exchangeFlags
+}
+
+func (principalTokenCmd) Help() string {
+	return examples("cotalctl principal token bob.secret --plane http://127.0.0.1:4280 -o bob.token") + "\n\n" +
+		"It needs no space directory. See cotalctl explain plane for how a client connects with the bearer."
+}
+
+func (c *principalTokenCmd) Run(a *app) error {
+	if err := c.checkFiles(); err != nil {
+		return err
+	}
+	client, err := c.holder(a, c.Identity)
+	if err != nil {
+		return err
+	}
+	bearer, err := api.Exchange.Call(a.ctx, client, api.Login{Actor: c.Actor, View: c.View})
+	if err == nil && c.SentinelOut != "" {
+		err = trust.ReplaceFile(c.SentinelOut, []byte(bearer.Sentinel))
+	}
+	if err == nil {
+		err = trust.ReplaceFile(c.Out, []byte(bearer.Token+"\n"))
+	}
+	if err == nil {
+		fmt.Fprintf(a.stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), escaped(bearer.Principal), bearer.Expires.Format(time.RFC3339))
+	}
+	return err
+}
+
+func (c *principalTokenCmd) checkFiles() error {
+	switch c.Out {
+	case "", "-", "text", "json", c.Identity, c.SentinelOut:
+		return exit.Usage(fmt.Errorf("-o, got %q, want a file for the bearer alone", c.Out), "for example -o bob.token")
+	}
+	switch old, err := target.ReadFile(c.Out); {
+	case err != nil && !errors.Is(err, fs.ErrNotExist):
+		return err
+	case len(old) > 0 && !strings.HasPrefix(string(old), "eyJ"): // how every JWT begins
+		return exit.Refused(fmt.Errorf("%s holds something other than a bearer", show.Path(c.Out)), "name another file, or remove it first")
+	case c.SentinelOut != "":
+		return checkTarget(c.SentinelOut)
+	}
+	return nil
+}

@@ -1,0 +1,103 @@
+package plane
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// Act is the claim of a bearer that names its row in the ledger (§10).
+type Act struct {
+	Owner        string `json:"owner"`
+	Actor        string `json:"actor"`
+	LifecycleUID string `json:"lifecycleUid,omitempty"`
+	CredentialID string `json:"credentialId"`
+	Endpoint     string `json:"endpoint,omitempty"` // as a key has it; with InstanceID in place of LifecycleUID
+	InstanceID   string `json:"instanceId,omitempty"`
+}
+
+func (a Act) holder() wire.Holder {
+	return wire.Holder{Principal: wire.Principal{Owner: a.Owner, Actor: a.Actor}, LifecycleUID: a.LifecycleUID}
+}
+
+// recode converts a value by way of JSON.
+func recode(from, into any) error {
+	text, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(text, into)
+}
+
+// claims returns those of a bearer, without its times, if the logins file admits them as they are.
+func (s *Server) claims(profile string, act Act, params map[string]any) (claims map[string]any, err error) {
+	filled := map[string]any{}
+	for _, rule := range loginRules() {
+		for _, list := range rule.lists {
+			if rule.profile == profile {
+				filled[list] = []any{} // a login needs every claim that its rule names
+			}
+		}
+	}
+	maps.Copy(filled, params)
+	err = recode(map[string]any{"iss": s.url, "aud": audience(s.space.Name), "sub": act.Owner, "act": act, "profile": profile,
+		"params": filled}, &claims)
+	if err != nil {
+		return nil, err
+	}
+	if slices.Contains(views, profile) {
+		claims["view"] = profile
+	}
+	grant, err := s.rules.Decide(&identity.Identity{Issuer: issuerName, Claims: claims}, login.Connection{User: digest()}, time.Now())
+	if err != nil {
+		return nil, api.Errorf(api.FailedPrecondition, "", "no login can carry these grants: %v", err)
+	}
+	for _, name := range contract.SortedKeys(params) {
+		if grant.Rule.Params[name] == nil {
+			return nil, api.Errorf(api.FailedPrecondition, "use a credential file", "a login cannot carry the parameter %s", name)
+		}
+	}
+	return claims, nil
+}
+
+// bearer signs a bearer. Call it only after the ledger has released the credential that act names.
+func (s *Server) bearer(profile string, act Act, params map[string]any, expires time.Time) (api.Bearer, error) {
+	claims, err := s.claims(profile, act, params)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	claims["iat"], claims["exp"] = s.config.Env.Now().Unix(), expires.Unix()
+	payload, err := json.Marshal(claims)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	token, err := s.keys.sign(payload)
+	return api.Bearer{Token: token, Expires: expires.Truncate(time.Second).UTC(), Principal: act.holder().Dot(), UID: act.LifecycleUID,
+		CredentialID: act.CredentialID, Sentinel: s.sentinel}, err
+}
+
+// presenter authenticates the holder who calls, by the bearer of an exchange whose row is still in force.
+func (s *Server) presenter(ctx context.Context) (act Act, err error) {
+	id, err := s.bearers.Verify(ctx, identity.Presented{Token: callOf(ctx).token}, s.config.Env.Now())
+	if err != nil {
+		return Act{}, err
+	}
+	if id.Claims["profile"] != agentProfile || recode(id.Claims["act"], &act) != nil {
+		return Act{}, api.Errorf(api.PermissionDenied, "get one with cotalctl principal token", "this call needs an agent's own bearer")
+	}
+	note(ctx, "principal", act.holder().Dot())
+	claimed := cotal.Credential{ID: act.CredentialID, Principal: act.holder().Dot(), LifecycleUID: act.LifecycleUID}
+	if _, err := s.plane.Verify(ctx, claimed); err != nil {
+		return Act{}, err
+	}
+	return act, nil
+}

@@ -1,0 +1,128 @@
+package plane
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+)
+
+// metrics have no label whose value a client chooses.
+type metrics struct {
+	calls    *prometheus.CounterVec
+	duration *prometheus.HistogramVec
+	failing  *prometheus.GaugeVec
+}
+
+func newMetrics(registry prometheus.Registerer) metrics {
+	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_plane_", registry))
+	return metrics{
+		add.NewCounterVec(prometheus.CounterOpts{Name: "calls_total", Help: "Answered calls."}, []string{"route", "code"}),
+		add.NewHistogramVec(prometheus.HistogramOpts{Name: "duration_seconds", Help: "Time from a call to its answer."}, []string{"route"}),
+		add.NewGaugeVec(prometheus.GaugeOpts{Name: "sweep_failing", Help: "1 if the last sweep left work unfinished."}, []string{"sweep"}),
+	}
+}
+
+// call is one request, in the context of its handler.
+type call struct {
+	route string
+	token string // that a holder presented
+	attrs []any  // for its line in the log
+}
+
+type callKey struct{}
+
+func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
+
+// note adds to the call's line in the log.
+func note(ctx context.Context, attrs ...any) { callOf(ctx).attrs = append(callOf(ctx).attrs, attrs...) }
+
+// answer runs a call, logs it and counts it. The call goes on if its client leaves.
+func (s *Server) answer(c *call, handle func(context.Context) error) (failure *api.Error) {
+	if !s.calls.TryRLock() {
+		return &api.Error{Code: api.Unavailable, Message: "the plane is stopping"}
+	}
+	defer s.calls.RUnlock()
+	ctx, cancel := context.WithTimeout(context.WithValue(s.life, callKey{}, c), api.CallTime)
+	defer cancel()
+	began, level, message, code := time.Now(), slog.LevelInfo, "answered", "ok"
+	err := ctx.Err()
+	if err == nil {
+		err = handle(ctx)
+	}
+	if err != nil {
+		failure = failureOf(err)
+		level, message, code = slog.LevelWarn, "declined", failure.Code
+		note(ctx, "code", code, "detail", fmt.Sprintf("%.2048s", contract.Redact(err.Error())))
+	}
+	took := time.Since(began)
+	s.metrics.calls.WithLabelValues(c.route, code).Inc()
+	s.metrics.duration.WithLabelValues(c.route).Observe(took.Seconds())
+	s.log.Log(ctx, level, message, append([]any{"route", c.route, "took_us", took.Microseconds()}, c.attrs...)...)
+	return failure
+}
+
+func (s *Server) asOperator(r *http.Request, handle func(context.Context) error) *api.Error {
+	return s.answer(&call{route: r.URL.Path}, handle)
+}
+
+func (s *Server) asHolder(r *http.Request, handle func(context.Context) error) *api.Error {
+	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		c.token = token
+	}
+	failure := s.answer(c, handle)
+	if failure != nil && failure.Status() >= http.StatusInternalServerError { // its text may name servers and files
+		return &api.Error{Code: failure.Code, Message: "the plane cannot finish this now", Hint: "try again; the plane's log has the cause"}
+	}
+	return failure
+}
+
+// failureOf gives an error its code and hint.
+func failureOf(err error) *api.Error {
+	if failure, ok := errors.AsType[*api.Error](err); ok {
+		return failure
+	}
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok { // its detail is for the log
+		code := map[string]string{identity.Expired: api.Expired, identity.KeysUnavailable: api.Unavailable}[refusal.Reason]
+		return &api.Error{Code: cmp.Or(code, api.Unauthenticated), Message: "the token is refused: " + refusal.Reason,
+			Hint: "get a new one; the plane's log has the details"}
+	}
+	failure := &api.Error{Code: string(cotal.CodeOf(err)), Message: err.Error(), Hint: cotal.HintOf(err)}
+	switch {
+	case errors.Is(err, evictor.ErrUnavailable):
+		failure.Hint = "start cotalctl plane evictor; the plane then finishes the operation by itself"
+	case errors.Is(err, cotal.ErrUnfinished):
+		failure.Hint = cmp.Or(failure.Hint, "the plane keeps trying; every server must answer, which cotalctl doctor checks")
+	}
+	if errors.Is(err, context.Canceled) {
+		failure.Code, failure.Hint = api.Unavailable, "the plane is stopping; run this again when it is back"
+	}
+	return failure
+}
+
+// badRequest keeps the hint of the compiler or the minter.
+func badRequest(err error) error {
+	hint := ""
+	var problems contract.Problems
+	var hinted interface{ Hint() string }
+	if errors.As(err, &problems) {
+		hint = problems[0].Hint
+	} else if errors.As(err, &hinted) {
+		hint = hinted.Hint()
+	}
+	return api.Errorf(api.BadRequest, hint, "%v", err)
+}

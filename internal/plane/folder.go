@@ -1,0 +1,96 @@
+package plane
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/cotalctl/cotalctl/internal/apply/target"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/loader"
+	"github.com/cotalctl/cotalctl/internal/login/setup"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Files in the plane's folder, beside those of callout provision.
+const (
+	loginsName   = "logins.yaml"
+	keySetName   = "jwks.json"
+	exchangeName = "exchange.json"
+)
+
+// path names a file in the plane's folder.
+func (s *Server) path(name string) string {
+	return filepath.Join(s.space.Dir.Path(), "spaces", s.space.Name, "plane", name)
+}
+
+// prepareFolder writes the keys and the logins file. At the first start it also provisions the callout and, last, marks the space.
+func (s *Server) prepareFolder(ctx context.Context) (err error) {
+	var before trust.SpaceInfo
+	if err := s.space.Edit(ctx, func(info *trust.SpaceInfo) error { before = *info; return s.writeFiles() }); err != nil {
+		return err
+	}
+	if s.rules, err = loader.Load(s.path(loginsName), loader.Options{Dir: s.space.Dir.Path()}); err != nil {
+		return err
+	}
+	if _, err := os.Stat(s.path(keys.KeysFile)); os.IsNotExist(err) && before.Callout {
+		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
+			fmt.Sprintf("replace it, which ends its logins: cotalctl callout provision %s --out %s --dir %s --rotate",
+				show.Path(s.path(loginsName)), show.Path(s.path("")), show.Path(s.space.Dir.Path())))
+	}
+	if before.Plane {
+		return nil
+	}
+	if err := s.provisionCallout(ctx); err != nil {
+		return err
+	}
+	if err := s.space.Edit(ctx, func(info *trust.SpaceInfo) error { info.Plane = true; return nil }); err != nil {
+		return err
+	}
+	s.log.Info("from now on only the plane issues credentials to principals", "space", s.space.Name)
+	return s.warnUnledgered()
+}
+
+func (s *Server) writeFiles() (err error) {
+	if err := os.MkdirAll(s.path(""), 0o700); err != nil {
+		return err
+	}
+	if s.keys, err = loadKeys(s.path(exchangeName)); err != nil {
+		return err
+	}
+	if s.keySet, err = s.keys.keySet(); err != nil {
+		return err
+	}
+	if err := trust.ReplaceFile(s.path(keySetName), s.keySet); err != nil {
+		return err
+	}
+	return trust.ReplaceFile(s.path(loginsName), loginsFile(s.space.Contract.Name, s.space.Name, s.url))
+}
+
+func (s *Server) provisionCallout(ctx context.Context) error {
+	env, at := s.config.Env, s.config.Space
+	rollout, err := space.Target{Dir: at.Dir}.PlanCallout(setup.Request{
+		Request: target.Request{Policy: s.rules.Contract, Out: target.Out(s.path("")), Server: at.Server, Options: at.Options,
+			Timeout: at.Timeout, Context: ctx, Now: env.Now, Rand: env.Rand, Notes: env.Notes},
+		Space: s.space.Name, Topology: s.rules.Topology, Accounts: s.rules.Accounts()})
+	if err != nil {
+		return err
+	}
+	defer rollout.Close()
+	return target.InTurn(rollout.Apply, rollout.Conclude)
+}
+
+// warnUnledgered names the credentials that were minted before the space had a plane.
+func (s *Server) warnUnledgered() error {
+	issued, err := s.space.Dir.Issued(s.space.Name, s.config.Env.Now())
+	for _, i := range issued {
+		if p := s.space.Contract.Profiles[i.Profile]; p != nil && space.Ledgered(p) {
+			s.log.Warn("an earlier credential has no row in the ledger", "profile", i.Profile, "hint", "end it with cotalctl revoke "+i.User)
+		}
+	}
+	return err
+}

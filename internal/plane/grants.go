@@ -1,0 +1,90 @@
+package plane
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/provision"
+)
+
+// viewsKey holds the views among the stored grants of a lifecycle. No parameter can have this name.
+const viewsKey = "cotalctl.views"
+
+func encodeGrants(g api.Grants) cotal.Params {
+	stored := withoutViews(g.Params)
+	if len(g.Views) > 0 {
+		stored[viewsKey] = slices.Compact(slices.Sorted(slices.Values(g.Views)))
+	}
+	return stored
+}
+
+func decodeGrants(stored cotal.Params) api.Grants {
+	g := api.Grants{Params: withoutViews(stored)}
+	if recode(stored[viewsKey], &g.Views) != nil {
+		g.Views = nil
+	}
+	return g
+}
+
+func withoutViews(stored cotal.Params) cotal.Params {
+	params := cotal.Params{}
+	maps.Copy(params, stored)
+	delete(params, viewsKey)
+	return params
+}
+
+// fingerprint is equal for equal grants.
+func fingerprint(stored cotal.Params) string {
+	text, _ := json.Marshal(stored) // they were decoded from JSON
+	return string(text)
+}
+
+func checkViews(in api.Activation) error {
+	for _, view := range in.Views {
+		if !slices.Contains(views, view) {
+			return api.Errorf(api.BadRequest, "", "view, got %q, want one of %s", view, strings.Join(views, ", "))
+		} else if in.Subject == "" {
+			return api.Errorf(api.BadRequest, "add --subject", "only a person can have a view")
+		}
+	}
+	return nil
+}
+
+// loginParams are the parameters that a bearer carries: with their defaults, and without those that no permission depends on.
+func (s *Server) loginParams(g api.Grants) cotal.Params {
+	params := cotal.Params{}
+	for _, p := range s.space.Contract.Profiles[agentProfile].Params {
+		if p.Name == "reads" {
+			params[p.Name] = p.Default
+		}
+	}
+	if joined, ok := g.Params["subscribe"]; ok {
+		params["allowSubscribe"] = joined
+	}
+	maps.Copy(params, g.Params)
+	delete(params, "subscribe")
+	delete(params, "readers")
+	return params
+}
+
+// provisioner keeps the views from the compiler.
+type provisioner struct{ holders provision.Holders }
+
+func (p provisioner) Check(params cotal.Params) error { return p.holders.Check(withoutViews(params)) }
+
+func (p provisioner) Provision(ctx context.Context, params cotal.Params) error {
+	return p.holders.Provision(ctx, withoutViews(params))
+}
+
+func (p provisioner) Frontiers(ctx context.Context, params cotal.Params) (map[string]uint64, error) {
+	return p.holders.Frontiers(ctx, withoutViews(params))
+}
+
+func (p provisioner) Remove(ctx context.Context, params cotal.Params) error {
+	return p.holders.Remove(ctx, withoutViews(params))
+}

@@ -1,0 +1,149 @@
+package plane
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// States of a lifecycle, and kinds of operation.
+const (
+	active, retired                  = "active", "retired"
+	activation, takeover, retirement = "activation", "takeover", "retirement"
+)
+
+// byOperator is who asks over the socket. It has no dot, so it is no principal.
+const byOperator = "operator"
+
+// operationOn derives an operation's id from the state that it leaves, so that asking twice is one operation.
+func operationOn(status cotal.Status, kind string, more ...string) cotal.Op {
+	if pending(status) == kind {
+		return cotal.Op{ID: status.Gate.OpID, By: byOperator}
+	}
+	return cotal.Op{ID: digest(append(more, kind, status.LifecycleUID, strconv.FormatUint(status.Epoch, 10))...), By: byOperator}
+}
+
+func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outcome, err error) {
+	who, err := s.alias(ctx, in.Who)
+	if err != nil {
+		return none, err
+	}
+	note(ctx, "principal", who.Dot())
+	status, err := s.plane.Show(ctx, who)
+	if err != nil && cotal.CodeOf(err) != cotal.NotFound {
+		return none, err
+	}
+	if err := checkViews(in); err != nil {
+		return none, err
+	}
+	grants, h := encodeGrants(in.Grants), wire.Holder{Principal: who, LifecycleUID: status.LifecycleUID}
+	stands := status.State == active && pending(status) != activation
+	if stands {
+		if len(grants) > 0 && fingerprint(grants) != fingerprint(status.Grants) {
+			return none, api.Errorf(api.Conflict, "leave the grants out to keep them; to change them, retire it and activate it again",
+				"%s is active with other grants: %s", who, fingerprint(status.Grants))
+		}
+		grants = status.Grants
+	}
+	if err := s.rehearse(ctx, in.Operation, who, grants); err != nil {
+		return none, err
+	}
+	if stands {
+		return s.issue(ctx, in.Operation, h, status.Epoch, false)
+	}
+	if h, err = s.plane.Activate(ctx, operationOn(status, activation, who.Dot(), fingerprint(grants)), who, grants); err != nil {
+		return none, err
+	}
+	return s.issue(ctx, in.Operation, h, 1, true)
+}
+
+func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outcome, err error) {
+	h, status, err := s.find(ctx, in)
+	if err != nil {
+		return none, err
+	}
+	if err := s.rehearse(ctx, in, h.Principal, status.Grants); err != nil {
+		return none, err
+	}
+	op := operationOn(status, takeover)
+	if in.ID != "" {
+		op.ID = digest(takeover, h.Dot(), in.ID)
+	}
+	epoch, err := s.plane.Takeover(ctx, op, h)
+	if err != nil {
+		return none, err
+	}
+	return s.issue(ctx, in, h, epoch, epoch > status.Epoch || pending(status) != "")
+}
+
+func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome, err error) {
+	h, status, err := s.find(ctx, in)
+	if err != nil {
+		return none, err
+	}
+	changed := status.State != retired
+	status.Gate = cotal.GateStatus{} // a manager's retirement is not the operator's to continue; the plane then names it
+	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {
+		return none, err
+	}
+	status.State, status.Gate.State, status.Credentials = retired, retired, nil // a read could show a successor by now
+	return api.Outcome{Principal: describe(status), Changed: changed}, nil
+}
+
+func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty {
+	params := withoutViews(grants)
+	params["owner"], params["actor"], params["uid"] = h.Owner, h.Actor, h.LifecycleUID
+	return space.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
+}
+
+// rehearse refuses an operation before it begins if what it is to issue cannot be made.
+func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Principal, grants cotal.Params) error {
+	act := Act{Owner: who.Owner, Actor: who.Actor, LifecycleUID: newID(), CredentialID: newID()}
+	if _, err := s.space.Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
+		return badRequest(err)
+	}
+	if !in.Secret && in.Subject == "" {
+		return nil
+	}
+	_, err := s.claims(agentProfile, act, s.loginParams(decodeGrants(grants)))
+	return err
+}
+
+// issue confirms that an incarnation is in force, and makes the credential and the secret that were asked for.
+func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epoch uint64, changed bool) (none api.Outcome, err error) {
+	status, err := s.plane.Show(ctx, h.Principal)
+	if err != nil {
+		return none, err
+	}
+	out := api.Outcome{Principal: describe(status), Changed: changed}
+	switch p := out.Principal; {
+	case p.Pending != "":
+		return none, api.Errorf(api.Conflict, "the plane's log says what it waits for", "the %s of %s is unfinished", p.Pending, h.Dot())
+	case p.UID != h.LifecycleUID || p.Epoch != epoch || p.State != active:
+		return none, api.Errorf(api.Expired, "", "%s has changed since: lifecycle %s is %s at epoch %d", h.Dot(), p.UID, p.State, p.Epoch)
+	case p.Revoked:
+		return none, api.Errorf(api.FailedPrecondition, "cotalctl principal takeover admits it again", "the login of %s is revoked", h.Dot())
+	}
+	if in.Secret {
+		out.Secret = s.keys.secret(incarnation{h.Principal, h.LifecycleUID, epoch})
+	}
+	if !in.Creds {
+		return out, nil
+	}
+	minted, err := s.space.Mint(ctx, agentDuty(h, status.Grants, in.TTL))
+	if err != nil {
+		return none, err
+	}
+	if _, err := s.plane.MintStatic(ctx, h, epoch, minted.JWT); err != nil {
+		return none, err
+	}
+	note(ctx, "credential", minted.PublicKey)
+	out.Creds, out.Inbox, out.Expires = string(minted.Text), minted.Inbox, time.Unix(minted.Expires, 0)
+	return out, nil
+}

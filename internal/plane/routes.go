@@ -1,0 +1,31 @@
+package plane
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+)
+
+// routes is the table of all that the plane serves over HTTP.
+func (s *Server) routes() {
+	s.operator, s.holders = &api.Mux{Around: s.asOperator}, &api.Mux{Around: s.asHolder}
+
+	api.Activate.Handle(s.operator, s.activate)
+	api.Takeover.Handle(s.operator, s.takeover)
+	api.Retire.Handle(s.operator, s.retire)
+	api.Show.Handle(s.operator, s.show)
+
+	api.Exchange.Handle(s.holders, s.exchange)
+	s.holders.Handle("GET /"+keySetName, document(json.RawMessage(s.keySet)))
+	s.holders.Handle("GET /.well-known/openid-configuration", document(map[string]any{
+		"issuer": s.url, "jwks_uri": s.url + "/" + keySetName, "id_token_signing_alg_values_supported": []string{"EdDSA"},
+		"response_types_supported": []string{"id_token"}, "subject_types_supported": []string{"public"}}))
+}
+
+func document(value any) http.HandlerFunc {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(value) // fails only if the client has left
+	}
+}

@@ -1,0 +1,176 @@
+// Package plane is the process of Cotal's authority plane. It holds the claim and the keys of a space, and puts broker/cotal behind
+// three doors: the operator's socket, the holders' exchange, and the rail ep.one.auth. It also runs one auth callout. See ADR 65.
+package plane
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/cotal/claim"
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+const (
+	defaultLifetime = 15 * time.Minute
+	sweepInterval   = 10 * time.Second
+	closeWait       = 5 * time.Second // for calls in flight, and again for the release of the claim
+)
+
+// Config describes a plane.
+type Config struct {
+	Env      *space.Env    // the end of its context interrupts Start
+	Space    space.Request // names the servers
+	Web      Web
+	People   *identity.Issuer // nil admits only managed agents
+	Lifetime time.Duration    // of a bearer; 15 minutes if 0
+	Log      *slog.Logger
+	Buffer   *service.LogBuffer // the one that Log writes to, if any
+}
+
+// Server is a running plane.
+type Server struct {
+	config Config
+	log    *slog.Logger
+	space  *space.Resident
+	claim  *claim.Claim
+	plane  *cotal.Plane
+
+	url             string
+	keys            exchangeKeys
+	keySet          []byte
+	sentinel        string
+	rules           *login.Rules
+	people, bearers *identity.Verifier
+	callout         *service.Service
+	metrics         metrics
+
+	operator, holders *api.Mux
+	socket, port      net.Listener
+	webs              []*http.Server
+
+	life    context.Context // ends with Close, or with the failure that is its cause
+	end     context.CancelCauseFunc
+	work    sync.WaitGroup
+	calls   sync.RWMutex // read-locked by each call
+	closers []func()     // run in reverse
+
+	unreleased error // why the claim could not be released
+}
+
+// Start takes the claim and returns once the plane answers. A plane that does not get the claim changes nothing.
+func Start(c Config) (*Server, error) {
+	if err := c.Web.Check(); err != nil {
+		return nil, err
+	}
+	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
+	s := &Server{config: c, log: c.Log}
+	s.life, s.end = context.WithCancelCause(context.Background())
+	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.listen, s.prepareFolder, s.openVerifiers,
+		s.startCallout, s.serveRail} {
+		if err := step(c.Env.Context); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
+	}
+	s.routes()
+	s.serve(s.socket, s.operator)
+	s.serve(s.port, s.holders)
+	s.sweep("operations", s.plane.Resume)
+	return s, nil
+}
+
+// URL is where holders reach the plane.
+func (s *Server) URL() string { return s.url }
+
+// Endpoints serves /metrics, /healthz and /readyz. The callout ends with the plane, so its readiness is that of both.
+func (s *Server) Endpoints() http.Handler { return s.callout.Endpoints() }
+
+// Wait returns nil when ctx ends, or the reason why the plane cannot go on. Call Close in both cases.
+func (s *Server) Wait(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-s.life.Done():
+		return context.Cause(s.life)
+	}
+}
+
+// Close lets the calls in flight finish for a moment, stops all work, and only then releases the claim. Call it once.
+func (s *Server) Close() error {
+	patience, cancel := context.WithTimeout(s.life, closeWait)
+	defer cancel()
+	for _, web := range s.webs {
+		_ = web.Shutdown(patience) // what is left is cancelled next, and the next plane resumes it
+		defer web.Close()
+	}
+	s.end(nil)
+	s.calls.Lock()
+	defer s.calls.Unlock()
+	s.work.Wait()
+	for _, closer := range slices.Backward(s.closers) {
+		closer()
+	}
+	return s.unreleased
+}
+
+func (s *Server) onClose(closer func()) { s.closers = append(s.closers, closer) }
+
+func (s *Server) listen(ctx context.Context) (err error) {
+	if s.socket, err = api.Listen(ctx, api.SocketPath(s.space.Dir.Path(), s.space.Name)); err != nil {
+		return err
+	}
+	s.onClose(func() { s.socket.Close() })
+	s.port, s.url, err = s.config.Web.listen(func(err error) { s.log.Error("the old certificate stays in use", "error", err) })
+	if err == nil {
+		s.onClose(func() { s.port.Close() })
+	}
+	return err
+}
+
+func (s *Server) serve(listener net.Listener, handler http.Handler) {
+	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: api.CallTime + closeWait,
+		MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
+	s.webs = append(s.webs, web)
+	s.work.Go(func() {
+		if err := web.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+			s.end(err)
+		}
+	})
+}
+
+// sweep runs a job now and then at intervals, until the plane ends. It logs when the job's result changes.
+func (s *Server) sweep(name string, job func(context.Context) error) {
+	s.work.Go(func() {
+		failing, logged := s.metrics.failing.WithLabelValues(name), ""
+		for {
+			ctx, cancel := context.WithTimeout(s.life, api.CallTime)
+			err := job(ctx)
+			cancel()
+			if err != nil && err.Error() != logged && s.life.Err() == nil {
+				logged = err.Error()
+				failing.Set(1)
+				s.log.Error("sweep failed", "sweep", name, "error", logged, "hint", failureOf(err).Hint)
+			} else if err == nil && logged != "" {
+				logged = ""
+				failing.Set(0)
+				s.log.Info("sweep recovered", "sweep", name)
+			}
+			select {
+			case <-s.life.Done():
+				return
+			case <-time.After(sweepInterval):
+			}
+		}
+	})
+}
