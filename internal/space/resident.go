@@ -2,12 +2,14 @@ package space
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
@@ -107,6 +109,50 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 	return m.finish(cred, issuer, nil, r.input(d.Values), nil)
 }
 
+// signSealed signs a JWT without an expiry. Only Dial may call it: its user's key never leaves the connection's memory.
+func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user string) (string, error) {
+	name := r.Topology.Account(p.Name, p.Home)
+	key, account, err := r.Dir.SigningKey(r.Name, trust.AccountID(r.Topology.Accounts, name))
+	if err != nil {
+		return "", err
+	}
+	defer key.Wipe()
+	in := r.input(nil)
+	in.UserKey = user
+	scope, err := issue.NewScope(r.Contract, r.Topology, p, in)
+	if err != nil {
+		return "", err
+	}
+	sets, err := issue.Granted(r.Contract, r.Topology, scope, p, []string{name})
+	if err != nil {
+		return "", err
+	}
+	request := mint.Request{Set: sets[0], Profile: p, Name: p.Name, UserPublic: user}
+	if request.Now, err = r.within(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil {
+		return "", err
+	}
+	if request.Tags, err = scope.Tags(); err != nil {
+		return "", err
+	}
+	return signClaims(key, account.Public, request)
+}
+
+func signClaims(key nkeys.KeyPair, account string, request mint.Request) (string, error) {
+	issuer, err := issue.IssuerFrom(key, account)
+	if err != nil {
+		return "", err
+	}
+	unsigned, err := issuer.Claims(request)
+	if err != nil {
+		return "", err
+	}
+	var claims jwt.UserClaims
+	if err := json.Unmarshal(unsigned.Payload, &claims); err != nil {
+		return "", err
+	}
+	return trust.SignUser(&claims, key, request.Now)
+}
+
 // redialWait is the pause between two attempts to reconnect.
 const redialWait = 100 * time.Millisecond
 
@@ -121,6 +167,9 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		return nil, err
 	}
 	fresh := func() (string, error) {
+		if p := r.Contract.Profiles[d.Profile]; p != nil && p.Trust == contract.TrustSealed {
+			return r.signSealed(context.WithoutCancel(ctx), p, public)
+		}
 		cred, _, err := r.sign(context.WithoutCancel(ctx), d, public)
 		if err != nil {
 			return "", err
