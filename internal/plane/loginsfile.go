@@ -12,7 +12,7 @@ const (
 )
 
 // views are the profiles that a person can be granted beside agent (§10).
-var views = []string{"observer", "admin", "purger", "channel-writer", "deployer"}
+var views = []string{"observer", "admin", "purger", "channel-writer"}
 
 const loginsHead = `# Written by cotalctl plane serve at each start. Edits are lost.
 logins: %[1]q
