@@ -58,6 +58,7 @@ func TestScripts(t *testing.T) {
 			"identities":  identities,
 			"configured":  configuredServer,
 			"encode":      encode,
+			"plane":       servePlane,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {

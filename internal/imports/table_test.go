@@ -434,7 +434,7 @@ var table = map[string]rule{
 			"internal/space", "internal/trust", "wire", jose, natsGo, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
-	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire"}},
+	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire", natsGo}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
 		"internal/subject", jwt}},
