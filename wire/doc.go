@@ -1,7 +1,8 @@
 // Package wire is the public reading of the Cotal wire contract, v0.5, on the side of a client or a reader: subjects and their
 // senders (§3), principals and owner tokens (§2), channels (§3, §7), envelopes and the surfacing boundary (§4, §5, §12), and
 // the presence and channel-configuration records (§6, §7); and of capability handles (§13.6): their closed form, what each confers
-// as the parameters of a profile, and whether one is contained in another.
+// as the parameters of a profile, and whether one is contained in another. [Sign] and [Verifier] make and check the signatures of
+// handles and session grants against trust anchors (§13.10).
 //
 // It reads the two decision facts whose size is bounded by construction (§13.4).
 //

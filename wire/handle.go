@@ -21,8 +21,8 @@ const (
 	ModeHandle Mode = "handle" // the full triple
 )
 
-// Handle is a capability handle (§13.6), parsed closed. It is a claim: nothing here has verified its signature, its issuer, its
-// revocation or its time, so that it confers nothing yet.
+// Handle is a capability handle (§13.6), parsed closed. It confers nothing until a [Verifier] has checked its signature, issuer,
+// revocation and time.
 type Handle struct {
 	ID           string
 	Space        string
@@ -38,6 +38,7 @@ type Handle struct {
 	Digest       string // content digest of the artifact as it was read, sig included: what a child names as its parent
 
 	places map[string]place
+	root   *jsonNode
 }
 
 type place struct{ line, col int }
@@ -89,6 +90,21 @@ func (h *Handle) Place(path string) (line, col int) {
 // ParseHandle reads a handle closed: every key known and given once, every value of its type and grammar, every target of one of
 // the three legal shapes. Everything else is contract-invalid (§13.6) and reported at once, as [Faults].
 func ParseHandle(data []byte) (*Handle, error) {
+	root, err := parseArtifact(data)
+	if err != nil {
+		return nil, err
+	}
+	r := &handleReader{places: map[string]place{}}
+	h := r.handle(root)
+	if err := r.faults.err(); err != nil {
+		return nil, err
+	}
+	h.Digest, h.places, h.root = contentDigest(root), r.places, root
+	return h, nil
+}
+
+// parseArtifact reads the JSON of a handle, a session grant or an anchor.
+func parseArtifact(data []byte) (*jsonNode, error) {
 	if len(data) > MaxHandleBytes {
 		return nil, Faults{{Line: 1, Col: 1, What: "too large", Got: decimal(len(data)) + " bytes", Want: "at most " + decimal(MaxHandleBytes)}}
 	}
@@ -96,11 +112,5 @@ func ParseHandle(data []byte) (*Handle, error) {
 	if fault != nil {
 		return nil, Faults{*fault}
 	}
-	r := &handleReader{places: map[string]place{}}
-	h := r.handle(root)
-	if err := r.faults.err(); err != nil {
-		return nil, err
-	}
-	h.Digest, h.places = contentDigest(root), r.places
-	return h, nil
+	return root, nil
 }

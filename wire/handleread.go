@@ -17,6 +17,7 @@ type handleReader struct {
 	faults          Faults
 	places          map[string]place
 	noun            string // what is read: "" is a handle
+	ceiling         bool   // grants are an anchor's scope: they may name a domain, and the mode any
 	commands, reads int    // in all entries so far
 }
 
@@ -149,7 +150,7 @@ func (r *handleReader) handle(root *jsonNode) *Handle {
 	if issuer := r.object(m["issuer"], "keyId"); issuer != nil {
 		h.Issuer = r.text(issuer["keyId"], keyIDGrammar)
 	}
-	h.Holder = r.holder(m["holder"])
+	h.Holder = r.holder(r.object(m["holder"], "id", "lifecycleUid"))
 	grants := r.list(m["grants"], false)
 	r.once(grants, "each entry")
 	for _, n := range grants {
@@ -161,11 +162,7 @@ func (r *handleReader) handle(root *jsonNode) *Handle {
 	return h
 }
 
-func (r *handleReader) holder(n *jsonNode) (out Holder) {
-	m := r.object(n, "id", "lifecycleUid")
-	if m == nil {
-		return out
-	}
+func (r *handleReader) holder(m map[string]*jsonNode) (out Holder) {
 	out.LifecycleUID = r.text(m["lifecycleUid"], uidGrammar)
 	if id := m["id"]; r.is(id, jsonString) {
 		p, err := ParsePrincipal(id.text)
@@ -209,7 +206,11 @@ func (r *handleReader) grant(n *jsonNode) (out HandleGrant) {
 	if m == nil {
 		return out
 	}
-	out.Endpoint = r.text(m["endpoint"], endpointGrammar)
+	grammar := endpointGrammar
+	if r.ceiling {
+		grammar = domainGrammar
+	}
+	out.Endpoint = r.text(m["endpoint"], grammar)
 	out.Instance = r.text(m["instanceId"], instanceGrammar)
 	for _, c := range r.bounded(m["commands"], m["reads"] != nil, &r.commands, maxCommands, "each command and target") {
 		out.Commands = append(out.Commands, r.command(c))
@@ -253,6 +254,10 @@ func (r *handleReader) command(n *jsonNode) (out HandleCommand) {
 	case len(given) == 2 || len(given) == 1 && given[0] != "targetOwner":
 		r.fail(n, "partial target", strings.Join(given, " and "), shapes, "a partial tuple never weakens into a broader grant")
 	case authz == nil:
+	case out.Authz == "any" && r.ceiling:
+		if len(given) > 0 {
+			r.fail(authz, "stands beside a target", `"any"`, "no target", "any covers every owner")
+		}
 	case out.Authz == "any":
 		r.fail(authz, "is never conferred", `"any"`, "owner, child or ledger",
 			"the any rail is minted under an operator's anchor only; a handle has no case for it")

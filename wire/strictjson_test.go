@@ -79,8 +79,8 @@ func FuzzStrictJSON(f *testing.F) {
 		if err := decodeNumbers([]byte(canonical(root)), &got); err != nil {
 			t.Fatalf("%q: canonical form %q: %v", data, canonical(root), err)
 		}
-		a, _ := json.Marshal(want)
-		b, _ := json.Marshal(got)
+		a, _ := json.Marshal(asDoubles(want))
+		b, _ := json.Marshal(asDoubles(got))
 		if !bytes.Equal(a, b) {
 			t.Fatalf("%q: got %s, want %s", data, b, a)
 		}
@@ -91,4 +91,25 @@ func decodeNumbers(data []byte, dst any) error {
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
 	return d.Decode(dst)
+}
+
+// asDoubles replaces each number by the double that RFC 8785 takes it for, if there is one.
+func asDoubles(v any) any {
+	switch v := v.(type) {
+	case json.Number:
+		if f, err := v.Float64(); f == 0 {
+			return 0 // also for -0
+		} else if err == nil {
+			return f
+		}
+	case []any:
+		for i := range v {
+			v[i] = asDoubles(v[i])
+		}
+	case map[string]any:
+		for k := range v {
+			v[k] = asDoubles(v[k])
+		}
+	}
+	return v
 }

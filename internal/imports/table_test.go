@@ -358,7 +358,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"wire": {
-		may: []string{"internal/subject"},
+		may: []string{"internal/subject", nkeys},
 		never: map[string]string{natsGo: "a client brings its own connection", natsServer: "a client brings its own connection",
 			jwt: "reading a message needs no credential", yaml: whyNoYAML, opa: whyNoOPA},
 		mayNotName: pureIO,
