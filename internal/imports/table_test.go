@@ -351,8 +351,16 @@ var table = map[string]rule{
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
+	"broker/ledger": {
+		may:   []string{natsGo},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
+	"broker/evict": {
+		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/callout": {
 		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
@@ -394,6 +402,7 @@ var table = map[string]rule{
 		may:   []string{"internal/conformance", "internal/contract", "matrix"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA, "os/exec": "it reads the tree and writes one page"},
 	},
+	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire"}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
 		"internal/subject", jwt}},
