@@ -18,7 +18,8 @@ const (
 	PermissionDenied   Code = "permission-denied"
 	NotFound           Code = "not-found"
 	AlreadyExists      Code = "already-exists"
-	Conflict           Code = "conflict" // a compare-and-set was lost, or another operation holds the gate
+	Conflict           Code = "conflict"         // a compare-and-set was lost, or another operation holds the gate
+	ContractInvalid    Code = "contract-invalid" // a signed artifact or an anchor is malformed
 	FailedPrecondition Code = "failed-precondition"
 	DeadlineExceeded   Code = "deadline-exceeded"
 	Cancelled          Code = "cancelled"

@@ -66,6 +66,7 @@ func (p *Plane) kinds() map[string]ledger.Kind {
 		rows.Takeover:          p.kind((*operation).beginTakeover, (*operation).takeover),
 		rows.Retirement:        p.kind((*operation).beginRetirement, (*operation).retirement),
 		kindRevocation:         p.kind((*operation).beginRevocation, (*operation).revocation),
+		kindHandleRevocation:   p.kind((*operation).beginHandleRevocation, (*operation).handleRevocation),
 		rows.Registration:      p.kind((*operation).beginRegistration, (*operation).registration),
 		kindInstanceTakeover:   p.kind((*operation).beginInstance, (*operation).instanceTakeover),
 		kindInstanceRetirement: p.kind((*operation).beginInstance, (*operation).instanceRetirement),

@@ -42,6 +42,8 @@ type Config struct {
 	Rand     io.Reader        // the source of UIDs; crypto/rand if nil
 	MaxSkew  time.Duration    // how far Now may be from the broker's clock for a mint; 30 s if 0
 	Patience time.Duration    // how long one read or write waits for a leader; 15 s if 0
+
+	MaxSturdy time.Duration // the longest validity of a sturdy handle; 30 days if 0
 }
 
 // Claim is the right to be the one plane of a space, with the sealed scanners that come with it (SPEC 13.13).

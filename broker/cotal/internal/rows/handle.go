@@ -11,6 +11,7 @@ type Signer struct {
 	KeyID     string          `json:"keyId"`
 	PublicKey string          `json:"publicKey"`
 	Owner     string          `json:"owner"`
+	OwnerUID  string          `json:"ownerLifecycleUid,omitempty"`
 	Roles     []string        `json:"roles"`
 	Scope     json.RawMessage `json:"scope"`
 	ValidFrom int64           `json:"validFrom"` // Unix milliseconds, as in handles
@@ -19,9 +20,24 @@ type Signer struct {
 
 func (s Signer) valid(key string) error { return at(key, "signer."+s.KeyID+".spec") }
 
+// Anchor parses the row as verifiers do.
+func (s Signer) Anchor() (*wire.Anchor, error) {
+	data, err := json.Marshal(s)
+	if err != nil {
+		return nil, err
+	}
+	return wire.ParseAnchor(data)
+}
+
+// Replaces reports whether s is the same anchor as old, with the same or an earlier end.
+func (s Signer) Replaces(old Signer) bool { return s.follows(old) == nil }
+
 // follows lets a rotation shorten the window.
 func (s Signer) follows(old Signer) error {
 	old.ValidTo = min(old.ValidTo, s.ValidTo)
+	if sameJSON(old.Scope, s.Scope) {
+		old.Scope = s.Scope
+	}
 	return unchanged(old, s)
 }
 

@@ -10,6 +10,8 @@ type Session struct {
 	Epoch         uint64 `json:"epoch"` // of the serving instance
 	Holder        string `json:"holderPrincipal"`
 	UID           string `json:"lifecycleUid"`
+	Target        string `json:"targetPrincipal,omitempty"` // of an interactive session
+	TargetUID     string `json:"targetLifecycleUid,omitempty"`
 	CallerCred    string `json:"callerCredentialId"`
 	ServeCred     string `json:"serveCredentialId"`
 	CallerRevoked bool   `json:"callerRevoked"`
@@ -30,6 +32,7 @@ func (s Session) valid(key string) error {
 	return first(at(key, "session."+s.ID),
 		need(wire.ValidEndpoint(s.Endpoint) && ValidUID(s.Instance), "endpoint or instanceId is malformed"),
 		need(ValidPrincipal(s.Holder) && ValidUID(s.UID), "the holder is malformed"),
+		need(s.Target+s.TargetUID == "" || ValidPrincipal(s.Target) && ValidUID(s.TargetUID), "the target is malformed"),
 		need(ValidID(s.CallerCred) && ValidID(s.ServeCred) && s.Expires > 0, "it needs both credential ids and exp"),
 		need(s.Ended() || !s.CallerRevoked && !s.ServeRevoked, "only an ended session has revocation marks"))
 }
