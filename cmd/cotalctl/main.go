@@ -19,6 +19,7 @@ import (
 	"reflect"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
@@ -95,6 +96,7 @@ type cli struct {
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
 	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
+	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
@@ -131,9 +133,9 @@ func description() string {
 		indented(exampleStart)
 }
 
-// stopSignals end a command in good order. Under nohup a hangup stays ignored, and callout serve reloads on it.
+// stopSignals end a command in good order. Under nohup a hangup stays ignored, and services reload on it.
 func stopSignals(args []string) []os.Signal {
-	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && args[0] == "callout" && args[1] == "serve" {
+	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains([]string{"callout serve", "plane evictor"}, args[0]+" "+args[1]) {
 		return []os.Signal{os.Interrupt, syscall.SIGTERM}
 	}
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
@@ -198,9 +200,15 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		switch {
 		case p.Flag != nil:
 			a.given[p.Flag.Name] = true
+			if p.Flag.Name == "server" {
+				err = checkLogins(p.Flag.Target.String())
+			}
 		case p.Positional != nil:
 			a.given[p.Positional.Summary()] = true
 		}
 	}
-	return a.report(result.complete(command.Run(a)))
+	if err == nil {
+		err = command.Run(a)
+	}
+	return a.report(result.complete(err))
 }

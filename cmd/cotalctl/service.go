@@ -1,0 +1,66 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/http"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// withServiceLog runs a service with a log that never blocks it.
+func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
+	signal.Ignore(syscall.SIGPIPE) // else a closed log ends the process
+	buffer := service.NewLogBuffer(a.stderr)
+	err := serve(a, buffer)
+	if !buffer.Close(time.Second) {
+		a.stderr = io.Discard // printing err would block too
+	}
+	return err
+}
+
+// listenForProbes serves the address of --listen, if there is one. The attributes are for the log line "ready".
+func listenForProbes(address string, handler http.Handler, log *slog.Logger) (attrs []any, stop func(), err error) {
+	if address == "" {
+		return nil, func() {}, nil
+	}
+	listener, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, nil, exit.Failed(err, "give --listen a free address, such as 127.0.0.1:9464")
+	}
+	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
+	go web.Serve(listener)
+	return []any{"listen", listener.Addr().String()}, func() { web.Close() }, nil
+}
+
+// brokerWait is for a broker that was started together with the service.
+const brokerWait = 10 * time.Second
+
+// serviceServers is --server, else the broker of the space directory.
+func serviceServers(ctx context.Context, server, path string) (string, error) {
+	if server != "" {
+		return server, nil
+	}
+	const hint = "name the servers with --server, or start cotalctl broker run"
+	dir, err := trust.OpenRecords(path)
+	if err != nil {
+		return "", exit.Usage(fmt.Errorf("no --server, and %v", err), hint)
+	}
+	ctx, cancel := context.WithTimeout(ctx, brokerWait)
+	defer cancel()
+	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+		if running := dir.Announced(ctx); running != nil {
+			return running.URL, nil
+		}
+	}
+	return "", exit.Failed(fmt.Errorf("no broker runs on %s", path), hint)
+}
