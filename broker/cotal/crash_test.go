@@ -12,11 +12,13 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// operations are all that the plane does to lifecycles and instances, each with its writes in the order of SPEC 13.1.
-var operations = []struct {
+type operation struct {
 	name, writes string
 	scenario     func(*world) pt.Scenario
-}{
+}
+
+// operations are all that the plane does to lifecycles and instances, each with its writes in the order of SPEC 13.1.
+var operations = append([]operation{
 	{"activation", "intent uid gate lifecycle grants acl CREATE CREATE gate intent", func(*world) pt.Scenario {
 		return pt.Scenario{Do: activateAda, Durable: true}
 	}},
@@ -89,7 +91,7 @@ var operations = []struct {
 		return pt.Scenario{Setup: w.withInstance, Check: w.wantDropped, Durable: true,
 			Do: func(p *pt.Process) error { return p.RetireInstance(p.Ctx, opID("op"), billing) }}
 	}},
-}
+}, handleOperations...)
 
 func activateAda(p *pt.Process) error { return errOf(p.Activate(p.Ctx, opID("op"), ada, adaGrants)) }
 

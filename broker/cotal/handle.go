@@ -28,15 +28,24 @@ func (p *Plane) RegisterHandle(ctx context.Context, chain [][]byte) error {
 	if !h.Sturdy {
 		return refuse(BadRequest, "handle %s.%s is live, and a live handle is never stored", h.Issuer, h.ID).hint("redeem it as it is")
 	}
-	for _, link := range links { // a revocation begins at the gate, and writes the status last
-		name := link.Issuer + "." + link.ID
-		if g, _, err := get[rows.SourceGate](ctx, p.auth, "srcgate."+name); err != nil {
+	for _, link := range links {
+		if err := p.checkSources(ctx, link.Issuer+"."+link.ID); err != nil {
 			return explain(err)
+		}
+	}
+	return explain(p.storeHandle(ctx, h, chain[len(chain)-1]))
+}
+
+// checkSources refuses handles whose revocation has begun. That shows at the source gate first, and in the status last.
+func (p *Plane) checkSources(ctx context.Context, handles ...string) error {
+	for _, name := range handles {
+		if g, _, err := get[rows.SourceGate](ctx, p.auth, "srcgate."+name); err != nil {
+			return err
 		} else if g.State == rows.Frozen {
 			return errRecordRevoked("handle " + name)
 		}
 	}
-	return explain(p.storeHandle(ctx, h, chain[len(chain)-1]))
+	return nil
 }
 
 func (p *Plane) storeHandle(ctx context.Context, h *wire.Handle, artifact []byte) error {

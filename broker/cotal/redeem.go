@@ -60,11 +60,21 @@ func (p *Plane) Redeem(ctx context.Context, r Redemption) (Access, error) {
 			return Access{}, refuse(ContractInvalid, "no credential can be made of the handle: %w", err)
 		}
 	}
-	if c, err = p.mint(ctx, who.seen, c); err != nil {
+	if c, err = p.mintRedeemed(ctx, who.seen, c); err != nil {
 		return Access{}, explain(err)
 	}
 	access.Credential = credentialOf(c)
 	return access, nil
+}
+
+// mintRedeemed reads the source gates once more after the mint. Safety does not need that: it keeps the holder of a handle that
+// was revoked meanwhile from getting a dead credential, or the advice to ask again.
+func (p *Plane) mintRedeemed(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
+	stored, err := p.mint(ctx, seen, c)
+	if err != nil && CodeOf(err) != Conflict {
+		return rows.Cred{}, err
+	}
+	return stored, cmp.Or(p.checkSources(ctx, c.Handles()...), err)
 }
 
 // confer verifies the chain and returns the row and the parameters of its credential. It writes nothing.

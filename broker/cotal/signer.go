@@ -116,7 +116,7 @@ func (p *Plane) activateRecord(ctx context.Context, w writer, record string) err
 }
 
 func errRecordRevoked(record string) error {
-	return refuse(PermissionDenied, "%s is revoked", record).hint("a revocation is final: use a new id")
+	return refuse(PermissionDenied, "%s is revoked", record).hint("a revocation is final: a replacement needs a new id")
 }
 
 func (p *Plane) revokeRecord(ctx context.Context, w writer, record string) error {

@@ -1,0 +1,93 @@
+package cotal_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+)
+
+const sessionEnd = "session cred epcred evict evict session"
+
+// handleOperations are the part of operations that concerns signers, handles and sessions.
+var handleOperations = []operation{
+	handleOperation("signer", "signer signer", func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withSigners, Do: func(p *pt.Process) error { return errOf(p.AddSigner(p.Ctx, w.anchor("ben", "local.ben"))) }}
+	}),
+	handleOperation("signer revocation", "signer", func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withSigners, Do: func(p *pt.Process) error { return p.RevokeSigner(p.Ctx, "acme") }}
+	}),
+	handleOperation("handle registration", "handle handle", func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withSigners, Do: func(p *pt.Process) error { return p.RegisterHandle(p.Ctx, [][]byte{w.parent}) }}
+	}),
+	handleOperation("handle redemption", "srcgate srcgate cred bysrc bysrc srcgate srcgate gate", func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withHandles, Do: func(p *pt.Process) error { return errOf(redeem(p, "r", w.ben, w.parent, w.child)) }}
+	}),
+	handleOperation("handle revocation", "intent srcgate cred cred evict evict handle intent", func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withRedeemed, Do: revokeParent, Check: w.wantRevoked, Durable: true}
+	}),
+	handleOperation("session opening", "session cred gate epcred epgate gate session", (*handleWorld).opening),
+	handleOperation("session close", sessionEnd, func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withSession, Do: closeSession, Check: w.ended(rows.Closed)}
+	}),
+	handleOperation("session expiry", sessionEnd, func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Do: sweepSessions, Check: w.ended(rows.Expired), Setup: func(t testing.TB, p *pt.Process) {
+			w.withSession(t, p)
+			w.Advance(sessionLife)
+		}}
+	}),
+	handleOperation("session target retired", sessionEnd, func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Do: sweepSessions, Check: w.ended(rows.Retired), Setup: func(t testing.TB, p *pt.Process) {
+			w.withSession(t, p)
+			pt.OK(t, p.Retire(p.Ctx, opID("end"), w.ann.Holder))
+		}}
+	}),
+	sessionBarrier("holder takeover", rows.Superseded, "intent gate session cred cred epcred evict evict session lifecycle gate intent",
+		(*handleWorld).restartBen),
+	sessionBarrier("holder retirement", rows.Retired,
+		"intent gate lifecycle session cred cred epcred evict evict session frontier DELETE DELETE acl gate lifecycle intent",
+		func(w *handleWorld, p *pt.Process) error { return p.Retire(p.Ctx, opID("op"), w.ben.Holder) }),
+	sessionBarrier("instance takeover", rows.Superseded,
+		"intent epgate session epcred epcred cred keys evict evict evict evict session outcome epgate intent",
+		func(_ *handleWorld, p *pt.Process) error { return restartBilling(p) }),
+	sessionBarrier("instance retirement", rows.Retired,
+		"intent epgate session epcred epcred cred keys evict evict evict evict session epgate intent",
+		func(_ *handleWorld, p *pt.Process) error { return p.RetireInstance(p.Ctx, opID("op"), billing) }),
+}
+
+func handleOperation(name, writes string, scenario func(*handleWorld) pt.Scenario) operation {
+	return operation{name, writes, func(w *world) pt.Scenario { return scenario(&handleWorld{world: w}) }}
+}
+
+// sessionBarrier is a barrier of one party, which must end both halves.
+func sessionBarrier(name, state, writes string, do func(*handleWorld, *pt.Process) error) operation {
+	return handleOperation("session "+name, writes, func(w *handleWorld) pt.Scenario {
+		return pt.Scenario{Setup: w.withSession, Do: func(p *pt.Process) error { return do(w, p) }, Check: w.ended(state), Durable: true}
+	})
+}
+
+// opening is not resumed, since the grant is used up. Both halves are valid or neither is, and the sweep collects the rest.
+func (w *handleWorld) opening() pt.Scenario {
+	var grant []byte
+	open := func(p *pt.Process) error { return errOf(p.OpenSession(p.Ctx, w.ben.root, grant)) }
+	return pt.Scenario{Varies: true, Do: open, Setup: func(t testing.TB, p *pt.Process) {
+		w.withServer(t, p)
+		grant = w.grant(t)
+	}, Recover: func(p *pt.Process) error {
+		if err := open(p); cotal.CodeOf(err) != cotal.Conflict {
+			return err
+		}
+		return nil
+	}, Check: func(t testing.TB, p *pt.Process) {
+		s := pt.Row[rows.Session](w.State(t), "session."+sessionID)
+		caller, server := w.ben.root, w.serving
+		caller.ID, server.ID = s.CallerCred, s.ServeCred
+		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, caller)) == nil)
+		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, server)) == nil)
+		w.Advance(time.Hour)
+		pt.OK(t, sweepSessions(p))
+		w.ended(rows.Expired, rows.Closed)(t, p)
+	}}
+}

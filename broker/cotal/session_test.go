@@ -1,0 +1,153 @@
+package cotal_test
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+)
+
+const (
+	sessionID    = "Session-0123456789abcdef"
+	otherSession = "Another-0123456789abcdef"
+	sessionRail  = "cotal.main.eps.com_acme_billing." + sessionID
+	sessionLife  = 10 * time.Minute
+)
+
+func (w *handleWorld) serve(t testing.TB, p *pt.Process) {
+	w.register(t, p)
+	w.serving = pt.Must(p.MintInstance(p.Ctx, billing, 1, 1, w.server(t, "server", 1).JWT))(t)
+}
+
+// grant lets Ben attach to Ann through the billing instance.
+func (w *handleWorld) grant(t testing.TB, edits ...string) []byte {
+	return signAs(t, "acme", fmt.Sprintf(`{"v":1,"sessionId":%q,"nonce":%[1]q,"space":"main","issuer":{"keyId":"acme"},"window":8,
+		"holder":{"id":"local.ben","lifecycleUid":%q,"processEpoch":1},"target":{"id":"local.ann","lifecycleUid":%q},"iat":%s,"exp":%s,
+		"endpoint":"com.acme.billing","serving":{"instanceId":%q,"epoch":1},"subjects":{"in":"%s.1.in","out":"%[7]s.1.out"}}`,
+		sessionID, w.ben.LifecycleUID, w.ann.LifecycleUID, w.millis(0), w.millis(sessionLife), billing.ID, sessionRail), edits...)
+}
+
+func (w *handleWorld) withServer(t testing.TB, p *pt.Process) {
+	w.withSigners(t, p)
+	w.serve(t, p)
+}
+
+// withSession has both halves connected.
+func (w *handleWorld) withSession(t testing.TB, p *pt.Process) {
+	w.withServer(t, p)
+	w.doom(t, pt.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t)))(t), pt.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t))
+}
+
+// ended checks that the session is in one of these states, with both marks, and that no half is left.
+func (w *handleWorld) ended(states ...string) func(testing.TB, *pt.Process) {
+	return func(t testing.TB, p *pt.Process) {
+		t.Helper()
+		w.wantRevoked(t, p)
+		state := w.State(t)
+		s := pt.Row[rows.Session](state, "session."+sessionID)
+		if !slices.Contains(states, s.State) || !s.CallerRevoked || !s.ServeRevoked {
+			t.Errorf("got %+v, want one of %v with both marks", s, states)
+		}
+		for _, key := range s.Creds() {
+			if stateOf(state, key) == rows.Active {
+				t.Errorf("%s is active", key)
+			}
+		}
+	}
+}
+
+func closeSession(p *pt.Process) error { return p.CloseSession(p.Ctx, sessionID) }
+
+func sweepSessions(p *pt.Process) error { return p.SweepSessions(p.Ctx) }
+
+func (w *handleWorld) restartBen(p *pt.Process) error {
+	return errOf(p.Takeover(p.Ctx, opID("op"), w.ben.Holder))
+}
+
+func restartBilling(p *pt.Process) error {
+	return errOf(p.TakeoverInstance(p.Ctx, opID("op"), billing))
+}
+
+func TestSessionHalves(t *testing.T) {
+	t.Parallel()
+	w := &handleWorld{world: &world{Rig: pt.New(t, "split")}}
+	p := w.Start(t)
+	w.withSession(t, p)
+	caller, server, in, out := w.doomed[0], w.doomed[1], sessionRail+".1.in", sessionRail+".1.out"
+	frames := pt.Must(server.SubscribeSync(in))(t)
+	wantAdmitted(t, server, true, "pub "+out, "sub "+in)
+	wantAdmitted(t, caller, true, "pub "+in, "sub "+out)
+	pt.Must(frames.NextMsg(time.Minute))(t)
+	wantAdmitted(t, caller, false, "pub "+out, "sub "+in, "pub "+sessionRail+".2.in", "sub cotal.main.eps.>")
+	wantAdmitted(t, server, false, "pub "+in, "sub "+out, "pub "+sessionRail+".2.out", "sub cotal.main.eps.>")
+
+	other := pt.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t, sessionID, otherSession)))(t)
+	spared := w.use(t, other)
+	for _, c := range []cotal.Credential{w.ben.root, w.serving, w.issued[0].Credential, w.issued[1].Credential} {
+		pt.OK(t, p.CheckParty(p.Ctx, c, sessionID))
+	}
+	for _, c := range []cotal.Credential{w.ann.root, other.Credential, w.admit(t, p, "biller", biller.Actor).root} {
+		wantRefusal(t, p.CheckParty(p.Ctx, c, sessionID), cotal.PermissionDenied, "no party")
+	}
+	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.ben.root, sessionID)), cotal.PermissionDenied, "only the serving instance")
+
+	pt.OK(t, closeSession(p))
+	pt.OK(t, sweepSessions(p))
+	w.ended(rows.Closed)(t, p)
+	wantSame(t, true, stillConnected(spared))
+	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.serving, sessionID)), cotal.FailedPrecondition, "closed")
+	wantRefusal(t, errOf(p.OpenSession(p.Ctx, w.ben.root, w.grant(t))), cotal.Conflict, "already redeemed")
+	wantRefusal(t, p.CloseSession(p.Ctx, "unknown"), cotal.NotFound, "")
+}
+
+func TestSessionGrantHasOneUse(t *testing.T) {
+	w, p := newHandleWorld(t)
+	grant := w.grant(t)
+	wantRefusal(t, errOf(p.OpenSession(p.Ctx, w.ben.root, grant)), cotal.NotFound, "not registered")
+	w.serve(t, p)
+	wantRefusal(t, errOf(p.OpenSession(p.Ctx, w.ann.root, grant)), cotal.PermissionDenied, "presents it")
+	codes, planes := make([]cotal.Code, 16), []*pt.Process{p, w.Twin(t, p)}
+	var wg sync.WaitGroup
+	for i := range codes {
+		wg.Go(func() { codes[i] = cotal.CodeOf(errOf(planes[i%2].OpenSession(p.Ctx, w.ben.root, grant))) })
+	}
+	wg.Wait()
+	slices.Sort(codes)
+	wantSame(t, append([]cotal.Code{""}, slices.Repeat([]cotal.Code{cotal.Conflict}, 15)...), codes)
+	pt.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t)
+
+	pt.OK(t, w.restartBen(p))
+	pt.Must(p.TakeoverInstance(p.Ctx, opID("restart"), billing))(t)
+	root, edits := pt.Must(p.MintRoot(p.Ctx, w.ben.Holder, 2, w.inAnHour()))(t), []string{sessionID, otherSession}
+	wantRefusal(t, errOf(p.OpenSession(p.Ctx, root, w.grant(t, edits...))), cotal.Expired, "epoch 1 of local.ben")
+	edits = append(edits, `"processEpoch":1`, `"processEpoch":2`)
+	wantRefusal(t, errOf(p.OpenSession(p.Ctx, root, w.grant(t, edits...))), cotal.Expired, "billing is at epoch 2")
+	pt.Must(p.OpenSession(p.Ctx, root, w.grant(t, append(edits, `"epoch":1`, `"epoch":2`, ".1.", ".2.")...)))(t)
+}
+
+// TestSessionEndedWhileOpening puts a close, or a takeover of either side, before each write that follows the session's first.
+func TestSessionEndedWhileOpening(t *testing.T) {
+	t.Parallel()
+	w := &handleWorld{world: &world{Rig: pt.New(t, "split")}}
+	for i, end := range []func(*pt.Process) error{closeSession, w.restartBen, restartBilling} {
+		for n := 1; n <= 6; n++ {
+			if testing.Short() && n != []int{1, 6, 3}[i] {
+				continue
+			}
+			t.Run(fmt.Sprint("end ", i, " before write ", n), func(t *testing.T) {
+				p := w.Prepare(t, pt.Scenario{Setup: w.withServer})
+				rival := w.Twin(t, p)
+				_, err := interleave(t, p, n, func() error { return end(rival) },
+					func() error { return errOf(p.OpenSession(p.Ctx, w.ben.root, w.grant(t))) })
+				wantRefusal(t, err, cotal.Conflict, "")
+				pt.OK(t, sweepSessions(p))
+				w.ended(rows.Closed, rows.Superseded)(t, p)
+			})
+		}
+	}
+}
