@@ -100,6 +100,11 @@ func (p *Plane) confer(ctx context.Context, who presented, r Redemption) (rows.C
 	expires := slices.MinFunc([]time.Time{v.Now.Add(r.TTL), time.UnixMilli(leaf.Expires), who.expires}, time.Time.Compare)
 	c := who.seen.cred(derivedID("handle", r.ID+" "+leaf.Digest), expires, sources...)
 	delete(conferral.Params, "space")
+	for _, name := range []string{"capabilities", "reads"} {
+		if list, _ := conferral.Params[name].([]any); len(list) == 0 {
+			conferral.Params[name] = []any{} // a nil list would be null in a bearer
+		}
+	}
 	conferral.Params["credential"] = c.ID
 	return c, conferral.Params, nil
 }

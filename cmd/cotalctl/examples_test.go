@@ -63,6 +63,8 @@ func TestExamples(t *testing.T) {
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it
+		case "cotalctl signer add", "cotalctl signer revoke", "cotalctl handle register", "cotalctl handle redeem", "cotalctl handle revoke",
+			"cotalctl handle close": // they need a plane; testdata/script/handle_plane.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")

@@ -21,6 +21,12 @@ const redeemedProfile = "redeemed"
 type handleCmd struct {
 	Compile handleCompileCmd `cmd:"" help:"Print what the redemption of a capability handle would mint."`
 	Check   handleCheckCmd   `cmd:"" help:"Hold an attenuation chain of handles against the containment order."`
+
+	Sign     handleSignCmd     `cmd:"" help:"Sign a handle with an issuer's key."`
+	Register handleRegisterCmd `cmd:"" help:"Put a sturdy handle into force."`
+	Redeem   handleRedeemCmd   `cmd:"" help:"Exchange a chain of handles for a short-lived bearer."`
+	Revoke   handleRevokeCmd   `cmd:"" help:"Revoke a handle and all that came from it."`
+	Close    handleCloseCmd    `cmd:"" help:"End the session that a session grant opened."`
 }
 
 type handleCompileCmd struct {

@@ -101,7 +101,8 @@ type cli struct {
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
-	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
+	Handle      handleCmd      `cmd:"" help:"Sign, check, redeem and revoke capability handles."`
+	Signer      signerCmd      `cmd:"" help:"Make, add and revoke the keys that sign handles."`
 	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Diff        diffCmd        `cmd:"" help:"Show what access is gained and lost between two versions."`
 	Learn       learnCmd       `cmd:"" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`

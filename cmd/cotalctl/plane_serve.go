@@ -28,6 +28,9 @@ type planeServeCmd struct {
 	Listen       string   `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Timeout      waitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
+
+	Commands  []string     `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`
+	MaxSturdy lifetimeFlag `help:"Longest lifetime of a sturdy handle. Default: 30d." placeholder:"DURATION"`
 }
 
 func (c *planeServeCmd) Help() string {
@@ -72,6 +75,10 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 		Lifetime: c.Lifetime.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
 	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
 	if err := config.Web.Check(); err != nil {
+		return config, err
+	}
+	config.MaxSturdy = time.Duration(c.MaxSturdy)
+	if config.Commands, err = a.readRegistry(c.Commands); err != nil {
 		return config, err
 	}
 	if config.People, err = c.people(); err != nil {

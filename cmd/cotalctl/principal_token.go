@@ -71,7 +71,14 @@ func (c *principalTokenCmd) Run(a *app) error {
 		return err
 	}
 	bearer, err := api.Exchange.Call(a.ctx, client, api.Login{Actor: c.Actor, View: c.View})
-	if err == nil && c.SentinelOut != "" {
+	if err != nil {
+		return err
+	}
+	return c.store(a, bearer)
+}
+
+func (c *principalTokenCmd) store(a *app, bearer api.Bearer) (err error) {
+	if c.SentinelOut != "" {
 		err = trust.ReplaceFile(c.SentinelOut, []byte(bearer.Sentinel))
 	}
 	if err == nil {

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -95,8 +94,7 @@ func (s *Server) presenter(ctx context.Context) (act Act, err error) {
 		return Act{}, api.Errorf(api.PermissionDenied, "get one with cotalctl principal token", "this call needs an agent's own bearer")
 	}
 	note(ctx, "principal", act.holder().Dot())
-	claimed := cotal.Credential{ID: act.CredentialID, Principal: act.holder().Dot(), LifecycleUID: act.LifecycleUID}
-	if _, err := s.plane.Verify(ctx, claimed); err != nil {
+	if _, err := s.plane.Verify(ctx, act.credential()); err != nil {
 		return Act{}, err
 	}
 	return act, nil

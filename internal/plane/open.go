@@ -73,7 +73,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 		return err
 	}
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
-		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now,
+		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy,
 		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
 			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
 		}})

@@ -16,6 +16,19 @@ func (s *Server) routes() {
 	api.Retire.Handle(s.operator, s.retire)
 	api.Show.Handle(s.operator, s.show)
 
+	api.AddSigner.Handle(s.operator, s.addSigner)
+	api.RevokeSigner.Handle(s.operator, s.revokeSigner)
+	api.RegisterHandle.Handle(s.operator, s.registerHandle(anyKey))
+	api.RevokeHandle.Handle(s.operator, s.revokeHandle(anyKey))
+	api.CloseSession.Handle(s.operator, s.closeSession)
+
+	api.RegisterHandle.Handle(s.holders, s.registerHandle(s.ownKey))
+	api.RevokeHandle.Handle(s.holders, s.revokeHandle(s.ownKey))
+	api.Redeem.Handle(s.holders, s.redeem)
+	api.OpenSession.Handle(s.holders, s.openSession)
+	api.AcceptSession.Handle(s.holders, s.acceptSession)
+	api.CloseSession.Handle(s.holders, s.closeOwnSession)
+
 	api.Exchange.Handle(s.holders, s.exchange)
 	s.holders.Handle("GET /"+keySetName, document(json.RawMessage(s.keySet)))
 	s.holders.Handle("GET /.well-known/openid-configuration", document(map[string]any{

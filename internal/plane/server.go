@@ -20,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
 const (
@@ -37,6 +38,9 @@ type Config struct {
 	Lifetime time.Duration    // of a bearer; 15 minutes if 0
 	Log      *slog.Logger
 	Buffer   *service.LogBuffer // the one that Log writes to, if any
+
+	Commands  wire.Registry // that handles may grant
+	MaxSturdy time.Duration // of a sturdy handle; 30 days if 0
 }
 
 // Server is a running plane.
@@ -87,6 +91,7 @@ func Start(c Config) (*Server, error) {
 	s.serve(s.socket, s.operator)
 	s.serve(s.port, s.holders)
 	s.sweep("operations", s.plane.Resume)
+	s.sweep("sessions", s.plane.SweepSessions)
 	return s, nil
 }
 

@@ -207,7 +207,7 @@ sentences:
     words: "a ledger row holds the whole lineage"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: full chain in every row"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
   - id: "13.1-028"
     digest: "fc5faf10f529"
     must: only
@@ -215,7 +215,8 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {row: LEDGER-GET}
-      - {plugin: "credential ledger: source gates before release"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestRevocationAtEveryWriteOfARedemption}
   - id: "13.1-029"
     digest: "9cf7c8a623f5"
     must: never
@@ -229,13 +230,13 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {row: LEDGER-EVICT}
-      - {plugin: "credential ledger: revoke, verify, evict descendants"}
+      - {test: cotal.TestRevokedHandleReachesDescendants}
   - id: "13.1-031"
     digest: "1755c11293b7"
     must: only
     words: "revocation acknowledged after the eviction"
     answers:
-      - {plugin: "credential ledger: acknowledge after verified eviction"}
+      - {test: cotal.TestOrderOfWrites}
   - id: "13.1-032"
     digest: "90b1a4672974"
     must: MUST NOT

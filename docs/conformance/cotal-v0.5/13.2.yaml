@@ -162,7 +162,8 @@ sentences:
       - {invariant: C376}
       - {profile: redeemed}
       - {variant: conferred-target}
-      - {plugin: "handle redemption: pins the issuer-signed target"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: cotal.TestHandlesAcrossTakeoverAndRetirement}
   - id: "13.2-020"
     digest: "c6c512c70ddb"
     must: Never

@@ -287,7 +287,8 @@ sentences:
     words: "authority comes by redemption"
     answers:
       - {profile: redeemed}
-      - {plugin: "handle redemption: the one way to authority"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: cotal.TestRedemptionRefuses}
   - id: "13.3-046"
     digest: "eb9f0abbdb80"
     must: only

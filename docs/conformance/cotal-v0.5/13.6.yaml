@@ -143,13 +143,14 @@ sentences:
     answers:
       - {profile: redeemed}
       - {test: cotalctl.TestHandleGoldens}
-      - {plugin: "handle redemption: mints the verified intersection"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: wire.TestVerifyChain}
   - id: "13.6-021"
     digest: "8015357952fc"
     must: only
     words: "every link is checked for revocation"
     answers:
-      - {plugin: "handle redemption: fails closed on revoked links"}
+      - {test: cotal.TestRevokedHandleReachesDescendants}
       - {client: "handlers: check every link too"}
   - id: "13.6-022"
     digest: "88ca87141814"
@@ -164,7 +165,8 @@ sentences:
     answers:
       - {test: wire.TestContainmentOfEveryPair}
       - {test: wire.TestContainmentIsAnOrder}
-      - {plugin: "handle redemption: verifies every link"}
+      - {test: wire.TestVerifyChain}
+      - {test: cotal.TestRedemptionRefuses}
   - id: "13.6-024"
     digest: "d67795bc3c7e"
     must: never
@@ -190,7 +192,8 @@ sentences:
     words: "live handles die with the epoch"
     answers:
       - {test: wire.TestParseHandleRefuses}
-      - {plugin: "handle redemption: current epoch, 24 hours at most"}
+      - {test: cotal.TestHandlesAcrossTakeoverAndRetirement}
+      - {test: wire.TestVerifyChain}
       - {client: "holder: persists no live handle"}
   - id: "13.6-028"
     digest: "87f9604ed719"
@@ -206,7 +209,7 @@ sentences:
     words: "verifiers check revocation"
     answers:
       - {kind: handle}
-      - {plugin: "handle redemption: unreadable revocation refuses"}
+      - {test: cotal.TestRedemptionRefuses}
       - {client: "handlers: unreadable revocation refuses"}
   - id: "13.6-030"
     digest: "84d81d09665f"
@@ -237,7 +240,8 @@ sentences:
     words: "a session row outlives the endpoint"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: revoke both session credentials"}
+      - {test: cotal.TestSessionHalves}
+      - {test: cotal.TestOrderOfWrites}
   - id: "13.6-034"
     digest: "daaf8023bfe6"
     must: only
@@ -473,7 +477,7 @@ sentences:
     words: "redemption consumes the grant"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: one create per session"}
+      - {test: cotal.TestSessionGrantHasOneUse}
   - id: "13.6-067"
     digest: "855a9bc9d335"
     must: never

@@ -1420,7 +1420,8 @@ sentences:
     words: "the mode comes of a redeemed artifact"
     answers:
       - {variant: target}
-      - {plugin: "handle redemption: mints from issuer-signed artifacts"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: cotal.TestRedemptionRefuses}
       - {open: "a capabilities file may state a handle target, which is then a standing grant"}
   - id: "13.9-135"
     digest: "8427843e92cc"

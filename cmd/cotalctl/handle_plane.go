@@ -1,0 +1,146 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// askerFlags reach the plane as its operator or, with a bearer, as a principal.
+type askerFlags struct {
+	planeFlags
+	Bearer  string `help:"Ask as the principal of this bearer. Default: as the operator." placeholder:"FILE"`
+	Plane   string `env:"COTALCTL_PLANE" help:"With --bearer: URL of the plane's exchange." placeholder:"URL"`
+	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+}
+
+func (f askerFlags) asker(a *app) (*api.Client, error) {
+	switch {
+	case f.Bearer != "" && f.Plane != "":
+		return exchangeFlags{Plane: f.Plane, PlaneCA: f.PlaneCA}.holder(a, f.Bearer)
+	case a.given["bearer"] || a.given["plane"]:
+		return nil, exit.Usage(errors.New("--bearer and --plane go together"), "the operator needs neither")
+	}
+	return f.client()
+}
+
+// tellPlane calls a route, and prints done once the request is in force.
+func tellPlane[In any](a *app, f askerFlags, route api.Route[In, api.Done], in In, done string) error {
+	client, err := f.asker(a)
+	if err != nil {
+		return err
+	}
+	if _, err = route.Call(a.ctx, client, in); err == nil {
+		fmt.Fprintln(a.stdout, done)
+	}
+	return err
+}
+
+// readChain parses the handles here too, so that a fault has its file and position.
+func (a *app) readChain(files []string) (chain api.Chain, leaf *wire.Handle, err error) {
+	for _, file := range files {
+		text, err := a.files.Text(file, wire.MaxHandleBytes)
+		if err == nil {
+			leaf, err = wire.ParseHandle(text)
+		}
+		if err != nil {
+			return chain, nil, faults(file, err)
+		}
+		chain.Links = append(chain.Links, text)
+	}
+	return chain, leaf, nil
+}
+
+type handleRegisterCmd struct {
+	Chain []string `arg:"" help:"Signed handles, parents first. The last one is registered." placeholder:"CHAIN.json"`
+	askerFlags
+}
+
+func (handleRegisterCmd) Help() string {
+	return examples("cotalctl handle register signed.json") + "\n\n" +
+		"The plane verifies the whole chain. The operator may ask, and the principal who owns the issuing key."
+}
+
+func (c *handleRegisterCmd) Run(a *app) error {
+	chain, leaf, err := a.readChain(c.Chain)
+	if err != nil {
+		return err
+	}
+	done := fmt.Sprintf("handle %s.%s of %s is registered", leaf.Issuer, leaf.ID, leaf.Holder.Principal)
+	return tellPlane(a, c.askerFlags, api.RegisterHandle, chain, done)
+}
+
+type handleRedeemCmd struct {
+	Chain  []string     `arg:"" help:"Signed handles, parents first." placeholder:"CHAIN.json"`
+	Bearer string       `required:"" help:"The holder's own bearer, from principal token." placeholder:"FILE"`
+	Out    string       `short:"o" required:"" help:"File to write the new bearer to." placeholder:"FILE"`
+	TTL    lifetimeFlag `help:"Lifetime, at most 1h. Default: 5m." placeholder:"DURATION"`
+	exchangeFlags
+}
+
+func (handleRedeemCmd) Help() string {
+	return examples("cotalctl handle redeem signed.json --bearer alice.token \\\n  --plane http://127.0.0.1:4280 -o deploy.token") + "\n\n" +
+		"The new bearer has the grants of the last handle and no others. It ends no later than that handle, or the holder's login."
+}
+
+func (c *handleRedeemCmd) Run(a *app) error {
+	ttl := time.Duration(c.TTL)
+	if ttl != 0 && ttl < time.Second || ttl > time.Hour {
+		return exit.Usage(fmt.Errorf("--ttl, got %s, want 1s to 1h", ttl), "")
+	}
+	files := principalTokenCmd{Identity: c.Bearer, Out: c.Out}
+	if err := files.checkFiles(); err != nil {
+		return err
+	}
+	chain, _, err := a.readChain(c.Chain)
+	if err != nil {
+		return err
+	}
+	client, err := c.holder(a, c.Bearer)
+	if err != nil {
+		return err
+	}
+	bearer, err := api.Redeem.Call(a.ctx, client, api.Redemption{Chain: chain, Seconds: uint32(ttl.Seconds())})
+	if err != nil {
+		return err
+	}
+	return files.store(a, bearer)
+}
+
+type handleRevokeCmd struct {
+	Name string `arg:"" help:"KEY.ID: the issuer's keyId and the handle's id."`
+	askerFlags
+}
+
+func (handleRevokeCmd) Help() string {
+	return examples("cotalctl handle revoke acme-1.h-1") + "\n\n" +
+		"It ends once no server has a connection that came from the handle or a descendant. It cannot be undone. " +
+		"The operator may ask, and the principal who owns the issuing key."
+}
+
+func (c *handleRevokeCmd) Run(a *app) error {
+	key, id, ok := strings.Cut(c.Name, ".")
+	if !ok {
+		return exit.Usage(fmt.Errorf("handle, got %q, want KEY.ID", c.Name), "for example acme-1.h-1")
+	}
+	done := "handle " + c.Name + " and its descendants are revoked and disconnected"
+	return tellPlane(a, c.askerFlags, api.RevokeHandle, api.HandleName{KeyID: key, ID: id}, done)
+}
+
+type handleCloseCmd struct {
+	Session string `arg:"" help:"The sessionId of the grant."`
+	askerFlags
+}
+
+func (handleCloseCmd) Help() string {
+	return examples("cotalctl handle close q3Jx0v8TtVb1mKc7Yd2WzA") + "\n\nThe operator may ask, and either party to the session."
+}
+
+func (c *handleCloseCmd) Run(a *app) error {
+	return tellPlane(a, c.askerFlags, api.CloseSession, api.SessionCall{ID: c.Session}, "the session has ended; both sides are disconnected")
+}

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+type handleSignCmd struct {
+	File   string       `arg:"" help:"Handle (JSON); v, iat, exp, parentDigest and sig may be missing." placeholder:"FILE"`
+	Key    string       `required:"" help:"Seed of the issuer's key." placeholder:"FILE"`
+	Parent string       `help:"Signed handle that this one passes on a part of." placeholder:"FILE"`
+	TTL    lifetimeFlag `help:"Lifetime, if the file has no exp. Default: 1h, or until the parent ends." placeholder:"DURATION"`
+}
+
+func (handleSignCmd) Help() string {
+	return examples(exampleSigner, exampleHandle, "cotalctl handle sign handle.json --key acme.nk > signed.json") + "\n\n" +
+		"It prints the signed handle and asks no plane. A sturdy handle counts only after cotalctl handle register.\n\n" +
+		"Exit codes: 0 signed, 1 a file is invalid or cannot be read, 2 usage, 3 the handle exceeds its parent."
+}
+
+func (c *handleSignCmd) Run(a *app) error {
+	key, err := a.readSignerKey(c.Key)
+	if err != nil {
+		return err
+	}
+	defer key.Wipe()
+	now := a.now()
+	end := now.Add(cmp.Or(time.Duration(c.TTL), time.Hour)).UnixMilli()
+	defaults := map[string]any{"v": 1, "iat": now.UnixMilli(), "exp": end, "sig": "unsigned"}
+	var parent *wire.Handle
+	if c.Parent != "" {
+		if parent, err = a.readHandle(c.Parent); err != nil {
+			return err
+		}
+		if defaults["parentDigest"] = parent.Digest; c.TTL == 0 {
+			defaults["exp"] = min(end, parent.Expires)
+		}
+	}
+	text, err := a.readDraft(c.File, defaults)
+	if err == nil {
+		err = c.check(text, parent, end)
+	}
+	if err == nil {
+		text, err = wire.Sign(text, key)
+	}
+	if err == nil {
+		_, err = fmt.Fprintf(a.stdout, "%s\n", text)
+	}
+	return err
+}
+
+func (c *handleSignCmd) check(text []byte, parent *wire.Handle, end int64) error {
+	h, err := wire.ParseHandle(text)
+	switch {
+	case err != nil:
+		return faults(c.File, err)
+	case c.TTL != 0 && h.Expires != end:
+		return exit.Usage(errors.New("the lifetime is given twice, by --ttl and by exp"), "leave one out")
+	case parent == nil:
+		return nil
+	}
+	if found := wire.Widenings(parent, h); len(found) > 0 {
+		return exit.Refused(fmt.Errorf("%s: the handle exceeds its parent: %s", placed(c.File, h, found[0].Path), found[0].What),
+			"a child can only narrow")
+	}
+	return nil
+}
+
+// readDraft reads a JSON object and adds the defaults that it lacks. They go at its end, so that faults keep their positions.
+// Anything but an object with members is returned as it is, for its parser to report.
+func (a *app) readDraft(file string, defaults map[string]any) ([]byte, error) {
+	text, err := a.files.Text(file, wire.MaxHandleBytes)
+	var given map[string]json.RawMessage
+	if err != nil || json.Unmarshal(text, &given) != nil || len(given) == 0 {
+		return text, err
+	}
+	text = slices.Clip(text[:bytes.LastIndexByte(text, '}')])
+	for _, name := range contract.SortedKeys(defaults) {
+		if given[name] == nil {
+			value, _ := json.Marshal(defaults[name]) // a string or a number
+			text = fmt.Appendf(text, ",%q:%s", name, value)
+		}
+	}
+	return append(text, '}'), nil
+}
+
+func (a *app) readSignerKey(file string) (nkeys.KeyPair, error) {
+	text, err := a.files.Read(file, wire.MaxHandleBytes)
+	if err != nil {
+		return nil, err
+	}
+	prefix, raw, err := nkeys.DecodeSeed(bytes.TrimSpace(text))
+	if err != nil || prefix != nkeys.PrefixByteUser {
+		return nil, exit.Failed(fmt.Errorf("%s does not hold the seed of a user nkey", show.Path(file)), "cotalctl signer new makes one")
+	}
+	return nkeys.FromRawSeed(prefix, raw)
+}

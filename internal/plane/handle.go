@@ -1,0 +1,115 @@
+package plane
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+func (s *Server) addSigner(ctx context.Context, anchor json.RawMessage) (api.Done, error) {
+	a, err := s.plane.AddSigner(ctx, anchor)
+	if err == nil {
+		note(ctx, "key", a.KeyID, "owner", a.Owner)
+	}
+	return api.Done{}, err
+}
+
+func (s *Server) revokeSigner(ctx context.Context, in api.SignerName) (api.Done, error) {
+	note(ctx, "key", in.KeyID)
+	return api.Done{}, s.plane.RevokeSigner(ctx, in.KeyID)
+}
+
+// issuerCheck decides whether the caller may act for a key, and says who the caller is.
+type issuerCheck func(ctx context.Context, keyID string) (by string, err error)
+
+func anyKey(context.Context, string) (string, error) { return byOperator, nil }
+
+func (s *Server) ownKey(ctx context.Context, keyID string) (string, error) {
+	act, err := s.presenter(ctx)
+	if err != nil {
+		return "", err
+	}
+	return act.holder().Dot(), s.plane.CheckIssuer(ctx, act.credential(), keyID)
+}
+
+func (s *Server) registerHandle(may issuerCheck) func(context.Context, api.Chain) (api.Done, error) {
+	return func(ctx context.Context, in api.Chain) (done api.Done, err error) {
+		if len(in.Links) == 0 {
+			return done, api.Errorf(api.BadRequest, "", "the chain is empty")
+		}
+		leaf, err := wire.ParseHandle(in.Links[len(in.Links)-1])
+		if err != nil {
+			return done, api.Errorf(string(cotal.ContractInvalid), "", "the last handle: %v", err)
+		}
+		note(ctx, "handle", leaf.Issuer+"."+leaf.ID)
+		if _, err := may(ctx, leaf.Issuer); err != nil {
+			return done, err
+		}
+		return done, s.plane.RegisterHandle(ctx, artifacts(in))
+	}
+}
+
+// revokeHandle derives the operation's id, so that asking again continues it.
+func (s *Server) revokeHandle(may issuerCheck) func(context.Context, api.HandleName) (api.Done, error) {
+	return func(ctx context.Context, in api.HandleName) (done api.Done, err error) {
+		by, err := may(ctx, in.KeyID)
+		if err != nil {
+			return done, err
+		}
+		note(ctx, "handle", in.KeyID+"."+in.ID[:min(len(in.ID), 64)])
+		return done, s.plane.RevokeHandle(ctx, cotal.Op{ID: digest("revoke handle", by, in.KeyID, in.ID), By: by}, in.KeyID, in.ID)
+	}
+}
+
+func (s *Server) redeem(ctx context.Context, in api.Redemption) (api.Bearer, error) {
+	act, err := s.presenter(ctx)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	access, err := s.plane.Redeem(ctx, cotal.Redemption{ID: cmp.Or(in.ID, rand.Text()), Presenter: act.credential(),
+		Chain: artifacts(in.Chain), Commands: s.config.Commands, TTL: time.Duration(in.Seconds) * time.Second,
+		Check: func(a cotal.Access) error {
+			_, err := s.claims(a.Profile, actOf(a.Credential), a.Params)
+			return err
+		}})
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	note(ctx, "sources", access.Credential.Sources)
+	return s.release(ctx, access)
+}
+
+// release signs the bearer of a recorded credential.
+func (s *Server) release(ctx context.Context, a cotal.Access) (api.Bearer, error) {
+	note(ctx, "credential", a.Credential.ID)
+	return s.bearer(a.Profile, actOf(a.Credential), a.Params, a.Credential.Expires)
+}
+
+func artifacts(chain api.Chain) (all [][]byte) {
+	for _, link := range chain.Links {
+		all = append(all, link)
+	}
+	return all
+}
+
+// actOf is the claim that names a row.
+func actOf(c cotal.Credential) Act {
+	owner, actor, _ := strings.Cut(c.Principal, ".")
+	if c.Endpoint == "" {
+		return Act{Owner: owner, Actor: actor, CredentialID: c.ID, LifecycleUID: c.LifecycleUID}
+	}
+	return Act{Owner: owner, Actor: actor, CredentialID: c.ID, Endpoint: strings.ReplaceAll(c.Endpoint, ".", "_"), InstanceID: c.LifecycleUID}
+}
+
+// credential is the row that the claim names.
+func (a Act) credential() cotal.Credential {
+	return cotal.Credential{ID: a.CredentialID, Principal: a.holder().Dot(), LifecycleUID: cmp.Or(a.LifecycleUID, a.InstanceID),
+		Endpoint: strings.ReplaceAll(a.Endpoint, "_", ".")}
+}
