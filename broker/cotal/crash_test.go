@@ -44,7 +44,10 @@ var operations = []struct {
 		}, Check: func(t testing.TB, p *pt.Process) { pt.Must(p.Verify(p.Ctx, w.root))(t) }}
 	}},
 	{"static root", "cred gate", func(w *world) pt.Scenario {
-		return pt.Scenario{Setup: func(t testing.TB, p *pt.Process) { w.activate(t, p); w.static = w.agent(t, "static", "c") },
+		return pt.Scenario{Setup: func(t testing.TB, p *pt.Process) {
+			w.activate(t, p)
+			w.static = w.agent(t, "static", pt.UserKey("static"))
+		},
 			Do: func(p *pt.Process) error { return errOf(p.MintStatic(p.Ctx, w.ada, 1, w.static.JWT)) }}
 	}},
 	{"takeover", "intent gate cred cred keys evict lifecycle gate intent", func(w *world) pt.Scenario {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -79,7 +80,7 @@ func (p *Plane) MintStatic(ctx context.Context, h wire.Holder, epoch uint64, use
 	return p.mintStatic(ctx, seen, userJWT, "uid:"+seen.uid)
 }
 
-func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT, familyTag string) (Credential, error) {
+func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, tags ...string) (Credential, error) {
 	if p.config.RevokeKeys == nil {
 		return Credential{}, errNoKeyRevocation()
 	}
@@ -87,9 +88,14 @@ func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT, familyTa
 	if err != nil || claims.Expires == 0 {
 		return Credential{}, refuse(BadRequest, "a static credential must be a signed user JWT with an expiry")
 	}
-	for _, tag := range []string{"principal:" + seen.principal, familyTag} {
+	for _, tag := range append([]string{"principal:" + seen.principal}, tags...) {
 		if !slices.Contains(claims.Tags, tag) {
 			return Credential{}, refuse(BadRequest, "user %s lacks the tag %s, by which an eviction finds it", claims.Subject, tag)
+		}
+	}
+	for _, tag := range claims.Tags {
+		if id, ok := strings.CutPrefix(tag, "credential:"); ok && id != claims.Subject {
+			return Credential{}, refuse(BadRequest, "user %s has the tag %s, want its own key there", claims.Subject, tag)
 		}
 	}
 	c := seen.cred(claims.Subject, time.Unix(claims.Expires, 0), rows.Root)
@@ -140,5 +146,5 @@ func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
 		}
 	}
 	now, err := p.now(ctx)
-	return cmp.Or(err, checkUnexpired(c, now))
+	return cmp.Or(err, checkUnexpired(c, now), p.held())
 }

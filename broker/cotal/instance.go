@@ -52,7 +52,7 @@ func (p *Plane) observeInstance(ctx context.Context, i Instance, epoch uint64) (
 	return observed{principal: g.Principal, uid: i.ID, endpoint: i.Endpoint, generation: g.Generation, epoch: g.Epoch}, nil
 }
 
-// MintInstance is [Plane.MintStatic] for an instance. The JWT must have the tags instance and principal of the gate.
+// MintInstance is [Plane.MintStatic] for an instance. The JWT must be of the profile endpoint-serve, for the gate's principal.
 // generation is the gate's, read before the registration that the JWT's grants were compiled from.
 func (p *Plane) MintInstance(ctx context.Context, i Instance, epoch, generation uint64, userJWT string) (Credential, error) {
 	seen, err := p.observeInstance(ctx, i, epoch)
@@ -63,7 +63,7 @@ func (p *Plane) MintInstance(ctx context.Context, i Instance, epoch, generation 
 		return Credential{}, refuse(Conflict, "%s is at generation %d, not %d", i.family().Gate, seen.generation, generation).
 			hint("read the registration again")
 	}
-	return p.mintStatic(ctx, seen, userJWT, "instance:"+i.ID)
+	return p.mintStatic(ctx, seen, userJWT, "instance:"+i.ID, "profile:endpoint-serve")
 }
 
 // TakeoverInstance is [Plane.Takeover] for an instance.

@@ -159,7 +159,12 @@ const parallel = 16
 
 // Resume continues every unfinished operation, except registrations that wait for their executor. The error names those
 // that still cannot finish. The plane is usable all the same; call Resume again later.
+//
+// It also proves the shape of both buckets again. After a failed proof the plane refuses until the shape is right.
 func (p *Plane) Resume(ctx context.Context) error {
+	if err := errors.Join(p.auth.Prove(ctx), p.records.Prove(ctx)); err != nil {
+		return explain(err)
+	}
 	intents, err := p.config.Claim.ScanLedger(ctx, rows.Intents)
 	if err != nil {
 		return explain(fmt.Errorf("find unfinished operations: %w", err))

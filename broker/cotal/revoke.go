@@ -222,7 +222,7 @@ func tagsOf(c rows.Cred) string {
 	case c.Endpoint != "" && session:
 		return "profile:session-serve"
 	case c.Endpoint != "":
-		return "instance:" + c.UID
+		return "profile:endpoint-serve instance:" + c.UID
 	case session:
 		return "profile:session-caller uid:" + c.UID
 	case c.Handles() != nil:

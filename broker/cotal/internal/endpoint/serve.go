@@ -69,7 +69,9 @@ func (i Instance) Read(op Op, msg *nats.Msg) (*Request, error) {
 }
 
 // ValidPrincipal reports whether p is in the principal namespace of an authenticated space.
-func ValidPrincipal(p wire.Principal) bool { return p.Validate() == nil && wire.ValidOpenOwner(p.Owner) }
+func ValidPrincipal(p wire.Principal) bool {
+	return p.Validate() == nil && wire.ValidOpenOwner(p.Owner)
+}
 
 func (i Instance) check(op Op, caller wire.Principal, e *envelope) *Error {
 	switch {

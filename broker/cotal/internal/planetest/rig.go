@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -39,7 +40,7 @@ type Rig struct {
 	t         testing.TB
 	accounts  map[string]*natstest.Account
 	serverIDs []string
-	patience  time.Duration // of the plane and the evictor
+	patience  time.Duration
 	admins    map[string]nats.JetStreamContext
 	minted    sync.Map
 	began     time.Time
@@ -79,7 +80,8 @@ func newRig(t testing.TB, topology string, patience time.Duration) *Rig {
 // New starts one server in this process. The topology is "split" or "single".
 func New(t testing.TB, topology string) *Rig {
 	t.Helper()
-	r, server := newRig(t, topology, time.Minute), natstest.Start(t, natstest.FullResolver(t))
+	r := newRig(t, topology, 3*time.Minute)
+	server := natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { o.AuthTimeout = 120 })
 	r.URL, r.serverIDs, r.accounts[contract.SystemAccount] = server.URL(), []string{server.ID()}, server.System
 	for _, name := range r.Topology.Accounts {
 		a := server.NewAccount(t, name)
@@ -96,7 +98,7 @@ func New(t testing.TB, topology string) *Rig {
 	return r
 }
 
-// NewFleet starts three stock servers, which can be frozen. The plane and the evictor wait for an answer as long as patience.
+// NewFleet starts three stock servers, which can be frozen. The plane waits as long as patience, the evictor a tenth of it.
 func NewFleet(t testing.TB, patience time.Duration) *Rig {
 	t.Helper()
 	r := newRig(t, "split", patience)
@@ -125,9 +127,9 @@ func (r *Rig) setUp() {
 		keys = append(keys, r.accounts[name].PublicKey())
 		nc := Must(nats.Connect(r.URL, r.accounts[name].User(t, jwt.Permissions{}).Option(), nats.Timeout(time.Minute)))(t)
 		t.Cleanup(nc.Close)
-		r.admins[name] = Must(nc.JetStream(nats.MaxWait(10 * r.patience)))(t)
+		r.admins[name] = Must(nc.JetStream(nats.MaxWait(r.patience)))(t)
 	}
-	e := Must(evict.New(evict.Config{Accounts: keys, Wait: time.Millisecond, Timeout: r.patience,
+	e := Must(evict.New(evict.Config{Accounts: keys, Wait: time.Millisecond, Timeout: r.patience / 10,
 		Observer: r.standing(contract.SystemAccount, "membership-observer", nil),
 		Kicker:   r.standing(contract.SystemAccount, "connection-evictor", nil)}))(t)
 	nc := r.standing("space", "evictor", cotal.Params{"instance": SomeID, "epoch": "1"})

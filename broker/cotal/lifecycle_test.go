@@ -1,0 +1,166 @@
+package cotal_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+)
+
+// meanwhile calls f once, before p's first write to a family.
+func meanwhile(t *testing.T, p *pt.Process, family string, f func() error) {
+	called := false
+	p.Before(func(write string) {
+		if !called && familiesOf(write) == family {
+			called = true
+			if err := f(); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+func TestRootLastsForAnIncarnation(t *testing.T) {
+	w, p := newWorld(t)
+	later := w.Now().Add(2 * time.Hour)
+	want := cotal.Credential{ID: "root-1", Principal: "local.Ada", LifecycleUID: w.ada.LifecycleUID, Sources: []string{"root"},
+		State: "active", Expires: later}
+	wantSame(t, want, pt.Must(p.MintRoot(p.Ctx, w.ada, 1, later))(t))
+	wantSame(t, want, pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t))
+	wantSame(t, adaGrants, pt.Must(p.Grants(p.Ctx, w.ada))(t))
+
+	other := pt.Must(w.Connect(w.agent(t, "other", "other")))(t)
+	pt.OK(t, p.Revoke(p.Ctx, opID("revoke"), w.root))
+	w.wantDropped(t, p)
+	wantSame(t, true, stillConnected(other))
+	wantRefusal(t, errOf(p.Verify(p.Ctx, w.root)), cotal.PermissionDenied, "revoked")
+	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, later)), cotal.PermissionDenied, "revoked")
+
+	wantSame(t, 2, pt.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
+	wantSame(t, false, stillConnected(other))
+	next := pt.Must(p.MintRoot(p.Ctx, w.ada, 2, later))(t)
+	wantSame(t, next, pt.Must(p.Verify(p.Ctx, next))(t))
+	want.State = "revoked"
+	wantSame(t, cotal.Status{Principal: "local.Ada", LifecycleUID: w.ada.LifecycleUID, State: "active", Epoch: 2, Root: "root-2",
+		Revision: pt.Must(p.Resolve(p.Ctx, ada))(t).Revision, Gate: cotal.GateStatus{State: "open", Generation: 2}, Grants: adaGrants,
+		Credentials: []cotal.Credential{want, next}}, pt.Must(p.Show(p.Ctx, ada))(t))
+}
+
+func TestMintThatLosesTheGate(t *testing.T) {
+	w, p := newWorld(t)
+	twin := w.Twin(t, p)
+	meanwhile(t, p, "gate", func() error { return errOf(twin.MintRoot(twin.Ctx, w.ada, 1, w.inAnHour())) })
+	w.addStatic(t, p) // losing to another mint is no reason to give up
+
+	// The gate was read as open, and the barrier cannot see the row.
+	meanwhile(t, p, "cred", func() error { return w.takeover(twin) })
+	late := w.agent(t, "late", pt.UserKey("late"))
+	wantRefusal(t, errOf(p.MintStatic(p.Ctx, w.ada, 1, late.JWT)), cotal.Conflict, "generation 2, not 1")
+	wantSame(t, "revoked", pt.Row[rows.Cred](w.State(t), "cred."+w.ada.LifecycleUID+"."+late.PublicKey).State)
+
+	meanwhile(t, p, "lifecycle", func() error { return errOf(twin.Takeover(twin.Ctx, opID("again"), w.ada)) })
+	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour())), cotal.Expired, "ended during the mint")
+	wantSame(t, "", pt.Must(p.Show(p.Ctx, ada))(t).Root)
+}
+
+func TestTwoActivationsOfOneAlias(t *testing.T) {
+	t.Parallel()
+	w := &world{Rig: pt.New(t, "single")}
+	p := w.Start(t)
+	twin := w.Twin(t, p)
+	meanwhile(t, p, "lifecycle", func() (err error) { w.ada, err = twin.Activate(twin.Ctx, opID("winner"), ada, nil); return err })
+	wantRefusal(t, activateAda(p), cotal.Conflict, "came first")
+	wantRefusal(t, activateAda(p), cotal.Conflict, "came first")
+	s := w.State(t)
+	burnt := pt.Row[struct{ Basis rows.Grants }](s, "stage.op.intent").Basis.UID
+	wantSame(t, `{"state":"retired","generation":0,"op":{"opId":"op","kind":"activation"}}`, s["gate."+burnt])
+	wantSame(t, `{"owner":"local","actor":"Ada","mintedBy":"local.manager/op"}`, s["uid."+burnt])
+	wantSame(t, "", s["durable dm_local-Ada-"+burnt])
+	wantSame(t, w.ada, pt.Must(p.Resolve(p.Ctx, ada))(t).Holder)
+}
+
+func TestLateAttemptsSpareTheSuccessor(t *testing.T) {
+	w, p := newWorld(t)
+	loser := func(p *pt.Process) error { return errOf(p.Takeover(p.Ctx, opID("loser"), w.ada)) }
+	retirer := func(p *pt.Process) error { return p.Retire(p.Ctx, opID("retirer"), w.ada) }
+	w.Twin(t, p).KillAfter(t, 1, loser)
+	w.Twin(t, p).KillAfter(t, 1, retirer)
+	w.Twin(t, p).KillAfter(t, 6, w.takeover) // all but the end of its intent
+	next := pt.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
+	nc := pt.Must(w.Connect(w.agent(t, "next", next.ID)))(t)
+
+	wantRefusal(t, loser(p), cotal.Conflict, "another operation")
+	wantRefusal(t, retirer(p), cotal.Conflict, "another operation")
+	wantSame(t, 2, pt.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
+	wantSame(t, "op", pt.Row[rows.Head](w.State(t), "lifecycle.local.Ada").LastTakeover)
+	pt.Must(p.Verify(p.Ctx, next))(t)
+	wantSame(t, true, stillConnected(nc))
+}
+
+func TestNoTakeoverWithoutRevocationAndEviction(t *testing.T) {
+	w, p := newWorld(t)
+	w.addStatic(t, p)
+	keyless := w.Twin(t, p, func(c *cotal.Config) { c.RevokeKeys = nil })
+	wantRefusal(t, errOf(keyless.MintStatic(p.Ctx, w.ada, 1, w.static.JWT)), cotal.FailedPrecondition, "cannot revoke")
+	wantRefusal(t, w.takeover(keyless), cotal.FailedPrecondition, "cannot revoke")
+	err := w.takeover(w.Twin(t, p, beforeEviction(func() error { return errors.New("n2 is silent") })))
+	wantRefusal(t, err, cotal.Unavailable, "n2 is silent")
+	wantSame(t, true, errors.Is(err, cotal.ErrUnfinished))
+
+	// Only that operation, asked by the same executor, moves the gate.
+	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.Conflict, "frozen by takeover op")
+	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Conflict, "frozen by takeover op")
+	wantRefusal(t, p.Retire(p.Ctx, opID("other"), w.ada), cotal.Conflict, "frozen by takeover op")
+	wantRefusal(t, errOf(p.Takeover(p.Ctx, cotal.Op{ID: "op", By: "local.other"}, w.ada)), cotal.Conflict, "another operation")
+	wantSame(t, 1, pt.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+
+	pt.OK(t, p.Resume(p.Ctx))
+	wantSame(t, 2, pt.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+	w.wantDropped(t, p)
+}
+
+func TestRetirementWaitsForObligations(t *testing.T) {
+	w, p := newWorld(t)
+	oblig := func(uid string) string { return "oblig." + uid + ".billing.local.bob." + pt.SomeID + ".1" }
+	w.Put(t, "records", oblig(pt.SomeID), `{"state":"provisional"}`) // of another lifecycle
+	for value, code := range map[string]cotal.Code{
+		`{"state":"provisional"}`: cotal.FailedPrecondition, `{"state":"accepted"}`: cotal.FailedPrecondition,
+		`{"stream":"DM","seq":1}`: cotal.Internal, "DEL": cotal.Internal,
+	} {
+		w.Put(t, "records", oblig(w.ada.LifecycleUID), value)
+		wantRefusal(t, w.retire(p), code, oblig(w.ada.LifecycleUID))
+	}
+	w.wantDropped(t, p)
+	wantSame(t, nil, pt.Must(p.Show(p.Ctx, ada))(t).Frontier)
+	wantRefusal(t, errOf(p.Resolve(p.Ctx, ada)), cotal.Expired, "retiring")
+	wantRefusal(t, errOf(p.Activate(p.Ctx, opID("next"), ada, nil)), cotal.Conflict, "being retired by operation op")
+
+	w.Put(t, "records", oblig(w.ada.LifecycleUID), `{"state":"terminal"}`)
+	pt.OK(t, p.Resume(p.Ctx))
+	wantSame(t, cotal.GateStatus{State: "retired", Generation: 1, OpID: "op", OpKind: "retirement"}, pt.Must(p.Show(p.Ctx, ada))(t).Gate)
+	pt.OK(t, w.retire(p))
+	wantSame(t, true, errors.Is(p.Retire(p.Ctx, opID("other"), w.ada), cotal.ErrRetired))
+	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.Expired, "retired")
+	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Expired, "retired")
+}
+
+func TestSuccessorInheritsNothing(t *testing.T) {
+	w, p := newWorld(t)
+	send := func() { pt.Must(w.Admin("DM").Publish("cotal.main.inst.local.Ada.local.bob", nil))(t) }
+	send()
+	w.Twin(t, p).KillAfter(t, 11, w.retire) // all but the end of its intent
+	wantSame(t, map[string]uint64{"DM": 1, "DLV": 0}, pt.Must(p.Show(p.Ctx, ada))(t).Frontier)
+	send()
+	next := pt.Must(p.Activate(p.Ctx, opID("next"), ada, nil))(t)
+	send()
+
+	pt.OK(t, w.retire(p))
+	wantRefusal(t, p.Retire(p.Ctx, opID("stale"), w.ada), cotal.Expired, next.LifecycleUID)
+	wantRefusal(t, errOf(p.Verify(p.Ctx, w.root)), cotal.Expired, next.LifecycleUID)
+	wantSame(t, cotal.Params{}, pt.Must(p.Grants(p.Ctx, next))(t))
+	wantSame(t, 3, pt.Must(w.Admin("DM").ConsumerInfo("DM_main", "dm_local-Ada-"+next.LifecycleUID))(t).Config.OptStartSeq)
+	pt.Must(p.MintRoot(p.Ctx, next, 1, w.inAnHour()))(t)
+}
