@@ -12,7 +12,7 @@ const (
 )
 
 // views are the profiles that a person can be granted beside agent (§10).
-var views = []string{"observer", "admin", "purger", "channel-writer", "deployer"}
+var views = []string{"observer", "admin", "purger", "channel-writer"}
 
 const loginsHead = `# Written by cotalctl plane serve at each start. Edits are lost.
 logins: %[1]q
@@ -75,7 +75,7 @@ func loginsFile(contract, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, contract, space, url, audience(space))
 	for _, r := range loginRules() {
 		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %[2]s\n", r.id, r.profile, r.when)
-		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n"...)
+		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n    credential: \"{act.credentialId}\"\n"...)
 		if strings.HasPrefix(r.must, credentialRow) {
 			text = append(text, "    uid: \"{act.lifecycleUid}\"\n"...)
 		}
