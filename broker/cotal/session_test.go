@@ -1,6 +1,8 @@
 package cotal_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -150,4 +152,40 @@ func TestSessionEndedWhileOpening(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestIssuingSessionConfersNothing kills the plane when only the last write is missing.
+func TestIssuingSessionConfersNothing(t *testing.T) {
+	t.Parallel()
+	w := &handleWorld{world: &world{Rig: pt.New(t, "split")}}
+	s := w.opening()
+	w.Prepare(t, s).KillAfter(t, 6, s.Do)
+	p := w.Start(t)
+	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.serving, sessionID)), cotal.FailedPrecondition, "issuing")
+	wantRefusal(t, s.Do(p), cotal.Conflict, "already redeemed")
+	s.Check(t, p)
+}
+
+type failingEvictor struct{ cotal.Evictor }
+
+func (failingEvictor) Evict(context.Context, string, ...string) (int, error) {
+	return 0, errors.New("a server is silent")
+}
+
+func TestSweepFinishesAFailedClose(t *testing.T) {
+	t.Parallel()
+	w := &handleWorld{world: &world{Rig: pt.New(t, "split")}}
+	p := w.Start(t)
+	w.withSession(t, p)
+	failing := w.Twin(t, p, func(c *cotal.Config) { c.Evictor, c.MaxSkew = failingEvictor{}, time.Hour })
+	w.Advance(24 * time.Hour) // a clock that has jumped expires nothing, and does not hinder a close
+	wantRefusal(t, sweepSessions(failing), cotal.FailedPrecondition, "clocks")
+	wantSame(t, rows.Active, stateOf(w.State(t), "session."+sessionID))
+	wantRefusal(t, closeSession(failing), cotal.Unavailable, "silent")
+	wantRefusal(t, sweepSessions(failing), cotal.Unavailable, "silent")
+	if s := pt.Row[rows.Session](w.State(t), "session."+sessionID); s.CallerRevoked || s.ServeRevoked || !stillConnected(w.doomed[0]) {
+		t.Errorf("got %+v, want no mark while the caller is connected", s)
+	}
+	pt.OK(t, sweepSessions(p))
+	w.ended(rows.Closed)(t, p)
 }

@@ -248,37 +248,37 @@ sentences:
     words: "a finalize CAS releases both credentials"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: release after finalize"}
+      - {test: cotal.TestSessionEndedWhileOpening}
   - id: "13.6-035"
     digest: "3c111d5d6691"
     must: ONLY
     words: "authority once the row is active"
     answers:
-      - {plugin: "credential ledger: an issuing row confers nothing"}
+      - {test: cotal.TestIssuingSessionConfersNothing}
   - id: "13.6-036"
     digest: "586821a50360"
     must: never
     words: "no half of a pair stays alive"
     answers:
-      - {plugin: "credential ledger: terminal row, both revoked"}
+      - {test: cotal.TestSessionEndedWhileOpening}
   - id: "13.6-037"
     digest: "5e20b7bf275a"
     must: only
     words: "a mark follows a successful revoke"
     answers:
-      - {plugin: "credential ledger: mark after success"}
+      - {test: cotal.TestSweepFinishesAFailedClose}
   - id: "13.6-038"
     digest: "f215cfa2e306"
     must: never
     words: "unmarked halves are retried"
     answers:
-      - {plugin: "credential ledger: sweep until both marks stand"}
+      - {test: cotal.TestSweepFinishesAFailedClose}
   - id: "13.6-039"
     digest: "55f0e8bacc0e"
     must: never
     words: "the close frame is advice"
     answers:
-      - {plugin: "credential ledger: close by the ledger"}
+      - {test: cotal.TestSessionHalves}
       - {client: "parties: a close frame revokes nothing"}
   - id: "13.6-040"
     digest: "3c53fbd1c3c1"
