@@ -375,7 +375,8 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/cotal/claim": {
-		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
+		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
+			"broker/evict", "broker/ledger", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/evict": {

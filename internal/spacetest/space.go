@@ -32,6 +32,8 @@ type Space struct {
 	Name     string
 	Servers  []*natstest.Server
 
+	Fleet *natstest.Fleet // in place of Servers, after NewStock
+
 	replicas int
 	settings map[string]string
 	accounts map[string]*natstest.Account
@@ -100,7 +102,7 @@ func (s *Space) Session(t testing.TB) *provision.Session {
 		if err != nil {
 			return nil, err
 		}
-		return provision.Dial(s.Servers[0].URL(), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
+		return provision.Dial(s.URL(0), nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_"+cred.PublicKey),
 			nats.Timeout(Patience), nats.MaxReconnects(0))
 	}
 	session := sp.Open()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
@@ -26,7 +27,7 @@ type Claim struct {
 	store           *ledger.Store // reads with reader and writes with barrier
 	ledger, records *scanner
 	row             ledger.Row
-	record          record
+	record          rows.Plane
 
 	alive context.Context
 	end   context.CancelCauseFunc
@@ -85,6 +86,20 @@ func (c *Claim) Check(ctx context.Context) error {
 	return c.Err()
 }
 
+// read returns the claim, with the errors of [ledger.Store.Get] or [ErrDamaged].
+func (c *Claim) read(ctx context.Context) (row ledger.Row, r rows.Plane, err error) {
+	if row, err = c.store.Get(ctx, "plane"); err == nil {
+		r, err = rows.Parse[rows.Plane](row)
+	}
+	if r.State == rows.Held && !(r.Ledger.Provable() && r.Records.Provable()) {
+		err = errors.New("it does not name two connections")
+	}
+	if err != nil && row.Revision != 0 {
+		err = damaged(c.space, row.Revision, err)
+	}
+	return row, r, err
+}
+
 // watch lets an idle plane notice that it was displaced.
 func (c *Claim) watch() {
 	tick := time.NewTicker(watchEvery)
@@ -106,7 +121,7 @@ func (c *Claim) Release(ctx context.Context) error {
 		c.stop(ErrReleased)
 		defer c.close()
 		next := c.record
-		next.State = released
+		next.State = rows.Released
 		if _, err := c.store.Put(ctx, c.row.With(next)); err != nil && !errors.Is(err, ledger.ErrLost) {
 			c.releaseErr = &refusal{text: fmt.Sprintf("the claim of space %s may still be held: %v", c.space, err), causes: []error{err},
 				hint: "the next plane takes it over; " + startOrder}

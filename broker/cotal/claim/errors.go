@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/evict"
 )
 
@@ -30,8 +31,8 @@ func (r *refusal) Error() string   { return r.text }
 func (r *refusal) Hint() string    { return r.hint }
 func (r *refusal) Unwrap() []error { return r.causes }
 
-func heldBy(space string, r record, ledger, records evictor.Verdict) error {
-	describe := func(c evictor.Connection, v evictor.Verdict) string {
+func heldBy(space string, r rows.Plane, ledger, records evictor.Verdict) error {
+	describe := func(c rows.Connection, v evictor.Verdict) string {
 		return fmt.Sprintf("%s (connection %d of user %s on server %s)", v, c.CID, c.UserNkey, c.ServerID)
 	}
 	return &refusal{causes: []error{ErrHeld}, hint: "stop the other auth process; one that is paused still holds the claim",

@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
@@ -32,7 +32,7 @@ type scanner struct {
 	turn                      chan struct{} // held during a scan
 
 	conn     *nats.Conn
-	identity evictor.Connection
+	identity rows.Connection
 	store    *ledger.Store // reads the same bucket from its leader
 }
 
@@ -48,7 +48,7 @@ func (s *scanner) connect(ctx context.Context, config Config) (err error) {
 		return errors.New("the dial function must apply the given options last, and the server must ask for a user JWT")
 	}
 	s.identity.ServerID = s.conn.ConnectedServerId()
-	if s.identity.CID, err = s.conn.GetClientID(); err == nil && !valid(s.identity) {
+	if s.identity.CID, err = s.conn.GetClientID(); err == nil && !s.identity.Provable() {
 		err = errors.New("the server did not identify the connection")
 	}
 	return err
@@ -108,10 +108,10 @@ func (c *Claim) scan(ctx context.Context, s *scanner, pattern string) ([]ledger.
 	if err := c.Check(ctx); err != nil {
 		return nil, cmp.Or(c.Err(), err)
 	}
-	rows, err := s.enumerate(ctx, pattern)
+	found, err := s.enumerate(ctx, pattern)
 	after := c.Check(ctx)
 	if err := cmp.Or(c.Err(), err, after); err != nil {
 		return nil, err
 	}
-	return rows, nil
+	return found, nil
 }

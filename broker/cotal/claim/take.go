@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
@@ -40,8 +41,8 @@ func Take(ctx context.Context, config Config) (*Claim, error) {
 		return nil, errors.New("claim: a valid space, a dial function and an oracle are required")
 	}
 	c := &Claim{space: config.Space,
-		ledger:  newScanner("auth-scanner", "cotal_auth_"+config.Space, "cotal-ledger-scan", "cred", "epcred", "bysrc", "stage", "session"),
-		records: newScanner("records-scanner", "cotal_records_"+config.Space, "cotal-records-scan", "oblig")}
+		ledger:  newScanner("auth-scanner", rows.AuthBucket(config.Space), "cotal-ledger-scan", "cred", "epcred", "bysrc", "stage", "session"),
+		records: newScanner("records-scanner", rows.RecordsBucket(config.Space), "cotal-records-scan", "oblig")}
 	err := c.open(ctx, config)
 	if err == nil {
 		err = c.win(ctx, config.Oracle)
@@ -66,7 +67,7 @@ func (c *Claim) open(ctx context.Context, config Config) (err error) {
 	if c.reader, err = config.Dial(ctx, "auth-reader"); err != nil {
 		return fmt.Errorf("connect as auth-reader: %w", err)
 	}
-	if c.ledger.store, err = ledger.Open(ctx, c.reader, c.ledger.bucket, table, ledger.NoDirect()); err != nil {
+	if c.ledger.store, err = ledger.Open(ctx, c.reader, c.ledger.bucket, rows.Auth(), ledger.NoDirect()); err != nil {
 		return err
 	}
 	if c.records.store, err = ledger.Open(ctx, c.reader, c.records.bucket, nil); err != nil {
@@ -93,12 +94,12 @@ func (c *Claim) win(ctx context.Context, oracle Oracle) error {
 			return unknown(c.space, err)
 		case err != nil && !errors.Is(err, ledger.ErrAbsent):
 			return err
-		case last.State == held:
+		case last.State == rows.Held:
 			if err := c.proveGone(ctx, oracle, last); err != nil {
 				return err
 			}
 		}
-		c.record = record{V: version, Generation: last.Generation + 1, ClaimID: rand.Text(), State: held,
+		c.record = rows.Plane{V: 1, Generation: last.Generation + 1, ClaimID: rand.Text(), State: rows.Held,
 			Ledger: c.ledger.identity, Records: c.records.identity, OpenedAt: time.Now().UnixMilli()}
 		if c.row, err = c.store.Put(ctx, row.With(c.record)); err == nil {
 			return nil
@@ -109,8 +110,8 @@ func (c *Claim) win(ctx context.Context, oracle Oracle) error {
 	}
 }
 
-func (c *Claim) proveGone(ctx context.Context, oracle Oracle, last record) error {
-	switch first, second, err := oracle.PlaneLiveness(ctx, last.Ledger, last.Records); {
+func (c *Claim) proveGone(ctx context.Context, oracle Oracle, last rows.Plane) error {
+	switch first, second, err := oracle.PlaneLiveness(ctx, evictor.Connection(last.Ledger), evictor.Connection(last.Records)); {
 	case err != nil:
 		return unknown(c.space, err)
 	case first == evictor.Live || second == evictor.Live:

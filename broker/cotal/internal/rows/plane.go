@@ -1,6 +1,8 @@
 package rows
 
-// Plane is the claim row (SPEC 13.13).
+import "github.com/nats-io/nkeys"
+
+// Plane is the claim row (SPEC 13.13). It leaves out the barrier's connection, which cannot scan.
 type Plane struct {
 	V          int        `json:"v"`
 	Generation uint64     `json:"generation"`
@@ -8,7 +10,7 @@ type Plane struct {
 	State      string     `json:"state"`
 	Ledger     Connection `json:"ledger"`
 	Records    Connection `json:"records"`
-	OpenedAt   int64      `json:"openedAt"`
+	OpenedAt   int64      `json:"openedAt"` // Unix milliseconds; for messages only
 }
 
 // Connection identifies a scanner's connection.
@@ -20,8 +22,13 @@ type Connection struct {
 
 func (c Connection) complete() bool { return c.ServerID != "" && c.CID != 0 && c.UserNkey != "" }
 
+// Provable reports whether the evictor can be asked about the connection.
+func (c Connection) Provable() bool {
+	return c.CID != 0 && nkeys.IsValidPublicServerKey(c.ServerID) && nkeys.IsValidPublicUserKey(c.UserNkey)
+}
+
 func (p Plane) valid(string) error {
-	return first(need(p.V == 1, "v must be 1"),
+	return first(need(p.V == 1, "v must be 1"), need(p.Generation < 1<<53, "generation is too large"),
 		need(p.ClaimID != "" && p.Ledger.complete() && p.Records.complete(), "it needs claimId and both connections"))
 }
 
