@@ -55,7 +55,7 @@ func TestExamples(t *testing.T) {
 			continue
 		}
 		switch own {
-		case "cotalctl callout serve": // it does not end; TestCalloutServe runs it
+		case "cotalctl callout serve", "cotalctl plane evictor": // they do not end; their own tests run them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

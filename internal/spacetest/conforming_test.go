@@ -15,7 +15,7 @@ type bodies map[string]func(*testing.T, *spacetest.Space)
 // others.
 var (
 	conforming = []bodies{authPath, callers, controlSurface, host, probes, retirement, runs, sentinels, serving, system}
-	later      = []bodies{authRail}
+	later      = []bodies{authRail, planeHelpers}
 	last       = []bodies{callouts}
 )
 
