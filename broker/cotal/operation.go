@@ -137,7 +137,7 @@ func (p *Plane) run(ctx context.Context, op Op, kind string, r request) error {
 	r.By = op.By
 	err := p.ops.Run(ctx, op.ID, kind, r)
 	if errors.Is(err, ledger.ErrFenced) {
-		p.fenced.Store(true)
+		p.config.Claim.Fence(err)
 	}
 	if err == nil || errors.As(err, new(notBegun)) || errors.Is(err, ledger.ErrAbandoned) || errors.Is(err, ledger.ErrConflict) {
 		return explain(err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/wire"
@@ -103,10 +104,10 @@ func (p *Plane) Reconcile(ctx context.Context, i Instance) error {
 		return err
 	}
 	// SPEC 13.1: "a timeout or an incomplete sweep is unknowability and MUST NOT be read as death"
-	if gone, err := p.config.Evictor.Gone(ctx, o.By); err != nil {
+	if verdict, err := p.config.Evictor.PrincipalLiveness(ctx, o.By); err != nil {
 		return refuse(Unavailable, "cannot tell whether %s is gone: %w", o.By, err).hint("the evictor and every server must answer")
-	} else if !gone {
-		return refuse(FailedPrecondition, "%s, which runs registration %s, is connected", o.By, o.id).hint("let it finish, or stop it")
+	} else if verdict != evictor.Gone {
+		return refuse(FailedPrecondition, "%s, which runs registration %s, is %s", o.By, o.id, verdict).hint("let it finish, or stop it")
 	}
 	if _, err := o.stageOutcome(ctx, keepCoordinates); err != nil {
 		return explain(err)

@@ -348,7 +348,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {
-		may:   []string{"broker/cotal/internal/rows", "broker/ledger", "wire", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
+		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/rows", "broker/ledger", "wire", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/cotal/internal/rows":      {may: []string{"broker/ledger", "wire", nkeys}},
@@ -377,6 +377,7 @@ var table = map[string]rule{
 	"broker/cotal/claim": {
 		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
 			"broker/evict", "broker/ledger", jwt, natsGo},
+		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"internal/evictord": {
