@@ -68,8 +68,8 @@ func (i Instance) Read(op Op, msg *nats.Msg) (*Request, error) {
 	return r, nil
 }
 
-// ValidPrincipal reports whether p is in the principal namespace of an authenticated space.
-func ValidPrincipal(p wire.Principal) bool { return p.Validate() == nil && wire.ValidOwner(p.Owner) }
+// ValidPrincipal reports whether p is in the principal namespace: its owner is local or u_….
+func ValidPrincipal(p wire.Principal) bool { return p.Validate() == nil && wire.ValidOpenOwner(p.Owner) }
 
 func (i Instance) check(op Op, caller wire.Principal, e *envelope) *Error {
 	switch {
