@@ -17,7 +17,7 @@ import (
 
 // mintedLimits are limits that exceedLimits violates.
 var mintedLimits = map[string]func(*jwt.UserClaims){
-	"none":            func(u *jwt.UserClaims) { u.Tags.Add("user:alice") },
+	"none":            func(u *jwt.UserClaims) { u.Tags.Add("user:alice", "principal:web.alice") },
 	"connection type": func(u *jwt.UserClaims) { u.AllowedConnectionTypes.Add(jwt.ConnectionTypeWebsocket) },
 	"source network":  func(u *jwt.UserClaims) { u.Src.Add("192.0.2.0/24") },
 	"payload":         func(u *jwt.UserClaims) { u.Limits.Payload = 64 },

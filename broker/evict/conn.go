@@ -58,6 +58,14 @@ func (e *Evictor) connections(ctx context.Context, servers []server, user string
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
 	}
+	if user == "" {
+		select {
+		case e.scans <- struct{}{}:
+			defer func() { <-e.scans }()
+		case <-ctx.Done():
+			return nil, fmt.Errorf("%w: %w", ErrIncomplete, ctx.Err())
+		}
+	}
 	body, err := json.Marshal(map[string]any{"auth": true, "limit": math.MaxInt32, "user": user})
 	if err != nil {
 		return nil, err

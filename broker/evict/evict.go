@@ -24,8 +24,10 @@ const (
 	DefaultTimeout = 5 * time.Second
 )
 
-// maxRounds bounds the scans after the wait.
-const maxRounds = 8
+const (
+	maxRounds     = 8 // scans after the wait
+	parallelScans = 2 // a page can have megabytes, and a server drops a client that has too much pending
+)
 
 // The reasons why absence could not be verified.
 var (
@@ -48,6 +50,7 @@ type Config struct {
 // Evictor scans the connections of some accounts. It is safe for concurrent use.
 type Evictor struct {
 	config Config
+	scans  chan struct{}
 	pause  func(context.Context, time.Duration) error
 }
 
@@ -68,7 +71,7 @@ func New(c Config) (*Evictor, error) {
 	}
 	c.Accounts = slices.Compact(slices.Sorted(slices.Values(c.Accounts)))
 	c.Wait, c.Timeout = cmp.Or(c.Wait, DefaultWait), cmp.Or(c.Timeout, DefaultTimeout)
-	return &Evictor{config: c, pause: pause}, nil
+	return &Evictor{config: c, scans: make(chan struct{}, parallelScans), pause: pause}, nil
 }
 
 // Sweep returns the connections that match, or all if match is nil. Only a nil error proves that there are no others; with an error

@@ -54,6 +54,7 @@ func TestScripts(t *testing.T) {
 			"exits": exits, "lacks": lacks, "broker": broker, "onlynone": onlyNone, "remap": remap, "sameas": sameAs, "truncate": truncate,
 			"oldserver": oldServer, "holdlock": holdLock, "snapshot": snapshot, "stockserver": stockServerOn, "killstock": killStock, "edit": edit,
 			"nscstore":    nscStore,
+			"unpack":      unpack,
 			"certificate": certificate,
 			"identities":  identities,
 			"configured":  configuredServer,

@@ -275,7 +275,7 @@ sentences:
     must: MUST NOT
     words: "a timeout proves no death"
     answers:
-      - {plugin: "credential ledger: timeout counts as alive"}
+      - {test: broker/cotal/evictor.TestSilenceIsUnknown}
   - id: "13.1-038"
     digest: "4e64577dfd97"
     must: never

@@ -264,7 +264,8 @@ sentences:
     must: never
     words: "an incomplete sweep authorizes nothing"
     answers:
-      - {plugin: "credential ledger: takes unknown for alive"}
+      - {test: broker/cotal/evictor.TestIncompleteScanIsUnknown}
+      - {test: broker/cotal/evictor.TestClientRefusesAnswers}
   - id: "B-024"
     digest: "5887f12ecb31"
     must: ONLY

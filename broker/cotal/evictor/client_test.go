@@ -1,0 +1,85 @@
+package evictor
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/santhosh-tekuri/jsonschema/v6"
+
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
+)
+
+var instance = endpoint.Instance{Space: "main", ID: uid, Epoch: 3}
+
+func TestSilenceIsUnknown(t *testing.T) {
+	r := newRig(t, "split")
+	if v, err := r.client.PrincipalLiveness(t.Context(), alice); v != Unknown || !errors.Is(err, nats.ErrNoResponders) {
+		t.Errorf("without an evictor: got %s, %v", v, err)
+	}
+	silent := must(r.serving.QueueSubscribeSync(instance.Subject(holderOp()), "delivery"))
+	must(0, r.serving.Flush())
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if v, err := r.client.PrincipalLiveness(ctx, alice); v != Unknown || !errors.Is(err, ErrUnavailable) {
+		t.Errorf("with a silent evictor: got %s, %v", v, err)
+	}
+	must(0, silent.Unsubscribe())
+	r.serve()
+	r.want("gone <nil>")(r.client.PrincipalLiveness(t.Context(), alice))
+}
+
+func TestClientRefusesAnswers(t *testing.T) {
+	r := newRig(t, "split")
+	answers := make(chan string, 1)
+	for _, op := range []endpoint.Op{evictOp(), holderOp(), claimOp()} {
+		must(r.serving.QueueSubscribe(instance.Subject(op), "delivery", func(msg *nats.Msg) {
+			must(0, must(instance.Read(op, msg)).Reply(r.serving, json.RawMessage(<-answers), nil))
+		}))
+	}
+	must(0, r.serving.Flush())
+	query := claim{absent(), absent()}
+	good := string(must(json.Marshal(claimState{query, Gone, Gone, scan{Complete: true}})))
+	for _, edit := range [][2]string{
+		{`"complete":true`, `"complete":false`}, {`"complete":true`, `"complete":false,"complete":true`}, {`"complete"`, `"Complete"`},
+		{`"gone"`, `"unknown"`}, {`"gone"`, `"dead"`}, {`"gone"`, `null`}, {`,"reason":""`, ``},
+		{`"cid":7`, `"cid":8`}, {`"cid":7`, `"cid":7,"more":1`},
+	} {
+		answers <- strings.Replace(good, edit[0], edit[1], 1)
+		if a, b, err := r.client.PlaneLiveness(t.Context(), query.Ledger, query.Records); a != Unknown || b != Unknown || err == nil {
+			t.Errorf("%s: got %s, %s, %v", edit, a, b, err)
+		}
+	}
+	answers <- good
+	r.want("gone gone <nil>")(r.client.PlaneLiveness(t.Context(), query.Ledger, query.Records))
+	answers <- `{"query":{"principal":"local.bob"},"verdict":"gone","complete":true,"reason":""}`
+	r.want("unknown " + errForeign.Error())(r.client.PrincipalLiveness(t.Context(), alice))
+	answers <- `{"query":{"principal":"local.alice","only":["uid:x"]},"evicted":0}`
+	r.want("0 " + errForeign.Error())(r.client.Evict(t.Context(), alice))
+}
+
+// The schemas are canonical, describe the Go types, and have the documented digests.
+func TestSchemas(t *testing.T) {
+	page := string(must(os.ReadFile("../../../docs/plane/eviction.md")))
+	h, c := holder{alice, []string{"uid:x"}}, claim{absent(), absent()}
+	for schema, value := range map[string]any{holderSchema: h, claimSchema: c, evictedSchema: evicted{h, 1},
+		holderStateSchema: holderState{h, Live, scan{}}, claimStateSchema: claimState{c, Gone, Unknown, scan{}}} {
+		doc, compiler := must(jsonschema.UnmarshalJSON(strings.NewReader(schema))), jsonschema.NewCompiler()
+		if string(must(json.Marshal(doc))) != schema {
+			t.Errorf("%T: the schema is not canonical", value)
+		}
+		must(0, compiler.AddResource("schema.json", doc))
+		sample := must(jsonschema.UnmarshalJSON(strings.NewReader(string(must(json.Marshal(value))))))
+		if err := must(compiler.Compile("schema.json")).Validate(sample); err != nil {
+			t.Errorf("%T: %v", value, err)
+		}
+		if digest := endpoint.Digest(schema); !strings.Contains(page, digest) {
+			t.Errorf("%T: the page lacks %s", value, digest)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package evict
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+const (
+	patience = time.Minute
+	alice    = "local.Alice"
+	aliceTag = "principal:" + alice
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+type dialer interface {
+	Connect(testing.TB, natstest.Creds, ...nats.Option) *nats.Conn
+}
+
+// evictorAt connects with the permissions of the contract's two profiles.
+func evictorAt(t *testing.T, at dialer, system *natstest.Account, accounts ...*natstest.Account) *Evictor {
+	c := must(matrix.Embedded("cotal-v0.5"))
+	dial := func(profile string) *nats.Conn {
+		return at.Connect(t, system.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) {
+			in := compile.Input{UserKey: u.Subject, Values: map[string]any{"space": "main"}}
+			u.Permissions = must(compile.Compile(must(compile.NewScope(c, c.Topologies[0], c.Profiles[profile], in)), "system")).JWT()
+		}), connect.AllowedInbox)
+	}
+	config := Config{Observer: dial("membership-observer"), Kicker: dial("connection-evictor"), Wait: time.Millisecond, Timeout: patience}
+	for _, a := range accounts {
+		config.Accounts = append(config.Accounts, a.PublicKey())
+	}
+	return must(New(config))
+}
+
+func tagged(t *testing.T, a *natstest.Account, tags ...string) natstest.Creds {
+	return a.User(t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Tags = tags })
+}
+
+func alive(nc *nats.Conn) bool { return nc.FlushTimeout(patience) == nil }
+
+func wantEvicted(t *testing.T, e *Evictor, want int, only ...string) {
+	t.Helper()
+	if got, err := e.Evict(t.Context(), alice, only...); got != want || err != nil {
+		t.Fatalf("got %d, %v, want %d evicted", got, err, want)
+	}
+}
+
+// awaitEviction repeats an eviction while a cluster is electing or spreading subscriptions.
+func awaitEviction(t *testing.T, e *Evictor) {
+	t.Helper()
+	e.config.Timeout = 3 * time.Second
+	natstest.Await(t, func() string {
+		if _, err := e.Evict(t.Context(), alice); err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+}
+
+// wantRefused fails at any success. It repeats until the reason is the expected one, because a slow server gives another.
+func wantRefused(t *testing.T, e *Evictor, want error, text string) {
+	t.Helper()
+	e.config.Timeout = 250 * time.Millisecond
+	natstest.Await(t, func() string {
+		_, err := e.Evict(t.Context(), alice)
+		if err == nil {
+			t.Fatalf("the eviction succeeded, want %v", want)
+		}
+		if errors.Is(err, want) && strings.Contains(err.Error(), text) {
+			return ""
+		}
+		e.config.Timeout += 250 * time.Millisecond
+		return err.Error()
+	})
+}
