@@ -68,7 +68,7 @@ func (i Instance) Read(op Op, msg *nats.Msg) (*Request, error) {
 	return r, nil
 }
 
-// ValidPrincipal reports whether p is in the principal namespace of an authenticated space.
+// ValidPrincipal reports whether p is in the principal namespace: its owner is local or u_….
 func ValidPrincipal(p wire.Principal) bool { return p.Validate() == nil && wire.ValidOpenOwner(p.Owner) }
 
 func (i Instance) check(op Op, caller wire.Principal, e *envelope) *Error {
