@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/wire"
@@ -70,6 +71,18 @@ func (p *Plane) ShowInstance(ctx context.Context, i Instance) (InstanceStatus, e
 	}
 	creds, err := p.credentials(ctx, i.family())
 	return InstanceStatus{g.Principal, g.Epoch, Revisions{g.Registration, g.NameAuthority}, gateStatus(g), creds}, err
+}
+
+// Credential reads the row cred.<lifecycleUid>.<id> or epcred.<endpoint>.<instanceId>.<id>, in any state.
+func (p *Plane) Credential(ctx context.Context, key string) (Credential, error) {
+	if !strings.HasPrefix(key, "cred.") && !strings.HasPrefix(key, "epcred.") {
+		return Credential{}, refuse(BadRequest, "%.200q is not the row of a credential", key)
+	}
+	c, revision, err := get[rows.Cred](ctx, p.auth, key)
+	if err == nil && revision == 0 {
+		err = refuse(NotFound, "the ledger has no row %s", key)
+	}
+	return credentialOf(c), explain(err)
 }
 
 func (p *Plane) credentials(ctx context.Context, f rows.Family) ([]Credential, error) {

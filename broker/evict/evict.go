@@ -103,6 +103,18 @@ func (e *Evictor) Evict(ctx context.Context, principal string, only ...string) (
 	if err != nil {
 		return 0, err
 	}
+	return e.evict(ctx, t)
+}
+
+// EvictFunc is [Evictor.Evict] for the connections that match, where credentials have no principal tag. It calls match from one goroutine.
+func (e *Evictor) EvictFunc(ctx context.Context, match func(Conn) bool) (int, error) {
+	if match == nil {
+		return 0, errors.New("evict: no match function")
+	}
+	return e.evict(ctx, target{principal: "a matching client", match: match})
+}
+
+func (e *Evictor) evict(ctx context.Context, t target) (_ int, err error) {
 	if e.config.Kicker == nil {
 		return 0, errors.New("evict: no kicker connection")
 	}

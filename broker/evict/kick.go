@@ -37,6 +37,9 @@ type eviction struct {
 func (v *eviction) first(ctx context.Context) error {
 	servers, failure := v.roster(ctx)
 	for _, user := range []string{v.target.principal, ""} {
+		if user != "" && v.target.match != nil {
+			continue
+		}
 		found, err := v.target.filter(v.connections(ctx, servers, user))
 		failure = cmp.Or(failure, err, v.drop(ctx, found))
 	}

@@ -11,6 +11,7 @@ import (
 type target struct {
 	principal string
 	only      []string
+	match     func(Conn) bool // if set, it alone decides, and principal is for messages
 }
 
 func newTarget(principal string, only []string) (target, error) {
@@ -22,10 +23,13 @@ func newTarget(principal string, only []string) (target, error) {
 			return target{}, fmt.Errorf("evict: tag, got %q, want name:value", tag)
 		}
 	}
-	return target{principal, only}, nil
+	return target{principal: principal, only: only}, nil
 }
 
 func (t target) matches(c Conn) bool {
+	if t.match != nil {
+		return t.match(c)
+	}
 	if !slices.Contains(c.Tags, "principal:"+t.principal) {
 		return false
 	}

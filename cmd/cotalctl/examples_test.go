@@ -61,6 +61,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it
+		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // they need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")

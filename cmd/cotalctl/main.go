@@ -97,6 +97,7 @@ type cli struct {
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
 	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
 	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
+	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`

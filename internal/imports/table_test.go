@@ -300,6 +300,9 @@ var table = map[string]rule{
 			"internal/space", "matrix"},
 	},
 	"internal/login/check": {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/access": {may: []string{"broker/evict", "compile", "internal/connect", "internal/contract", "internal/exit",
+		"internal/identity", "internal/login", "internal/login/keys", "internal/login/rows", "internal/mint", "internal/show",
+		"internal/source", "internal/space", "internal/trust", jwt, natsGo, nkeys}},
 	"internal/login/rows": {
 		may:   []string{"broker/ledger", "internal/connect", "internal/exit", "internal/identity", "internal/login", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath},
@@ -458,6 +461,7 @@ var everywhere = []struct {
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"broker/cotal/internal/planetest",
 		"internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
+		"internal/login/access",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},

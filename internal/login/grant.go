@@ -93,7 +93,7 @@ func (g *Grant) complete(scope *compile.Scope, rowTags []string) (err error) {
 	if g.Tags, err = scope.Tags(); err != nil {
 		return err
 	}
-	g.Name = userName(g.Profile, g.Tags)
+	g.Name = UserName(g.Profile, g.Tags)
 	id := ""
 	if param := InboxParam(g.Profile); param != nil {
 		id, _ = scope.Param(param.Name)
@@ -144,8 +144,8 @@ func Principal(p *contract.Profile) (contract.Template, bool) {
 	return contract.Template{}, false
 }
 
-// userName is the [Principal], else the profile and the values of its tags, as in web.alice.
-func userName(p *contract.Profile, tags []string) string {
+// UserName is the [Principal], else the profile and the values of its tags, as in web.alice.
+func UserName(p *contract.Profile, tags []string) string {
 	parts, keys := []string{p.Name}, p.Tags
 	named := slices.ContainsFunc(tags, func(tag string) bool { return strings.HasPrefix(tag, principalTag+":") })
 	if _, ok := Principal(p); ok && named {

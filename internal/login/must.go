@@ -168,7 +168,7 @@ func (r *Rules) RowsOf(name string) (refs []Ref) {
 	return refs
 }
 
-// claimsIn undoes [userName] for a profile without a derived principal. It returns nil if the rule gives no such name.
+// claimsIn undoes [UserName] for a profile without a derived principal. It returns nil if the rule gives no such name.
 func (r *Rule) claimsIn(name string) (claims map[string]any) {
 	parts := strings.Split(name, ".")
 	if _, derived := Principal(r.Profile); derived || parts[0] != r.Profile.Name || len(parts) != 1+len(r.Profile.Tags) {

@@ -35,6 +35,23 @@ func SystemCreds(d *trust.Dir, c *contract.Contract, role string) (string, error
 
 // whoMay is the name of a system credential that may do what a role is for.
 func whoMay(d *trust.Dir, role string) (string, error) {
+	name, err := whoPublishes(d, duties[role])
+	if name == "" && err == nil {
+		err = fmt.Errorf("no system credential in %s may do what the role %s is for", show.Path(d.Path()), role)
+	}
+	return name, err
+}
+
+// SystemCredsFor is the file of a system credential that may publish to all the subjects, or "".
+func SystemCredsFor(d *trust.Dir, subjects []string) (string, error) {
+	name, err := whoPublishes(d, subjects)
+	if name == "" {
+		return "", err
+	}
+	return d.Creds("", name)
+}
+
+func whoPublishes(d *trust.Dir, subjects []string) (string, error) {
 	names, err := d.ListCreds("")
 	if err != nil {
 		return "", err
@@ -54,9 +71,9 @@ func whoMay(d *trust.Dir, role string) (string, error) {
 		}
 		pub := cred.Claims.Pub
 		may, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{})
-		if !slices.ContainsFunc(duties[role], func(to string) bool { return !may.CanPublish(to).Allowed }) {
+		if !slices.ContainsFunc(subjects, func(to string) bool { return !may.CanPublish(to).Allowed }) {
 			return name, nil
 		}
 	}
-	return "", fmt.Errorf("no system credential in %s may do what the role %s is for", show.Path(d.Path()), role)
+	return "", nil
 }

@@ -24,7 +24,7 @@ const (
 //
 // reader and writer may be the same connection. changed is false if the row was revoked already.
 func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, ref login.Ref) (changed bool, err error) {
-	bucket, err := revocable(rules, ref)
+	bucket, err := Revocable(rules, ref)
 	if err != nil {
 		return false, err
 	}
@@ -49,7 +49,8 @@ func Revoke(ctx context.Context, reader, writer *nats.Conn, rules *login.Rules, 
 	return changed && err == nil, err
 }
 
-func revocable(rules *login.Rules, ref login.Ref) (bucket string, err error) {
+// Revocable returns the bucket of a row, or why revoking the row would not deny its logins.
+func Revocable(rules *login.Rules, ref login.Ref) (bucket string, err error) {
 	denies := func(c login.Condition) bool {
 		holds, _ := c.Holds(map[string]any{stateField: revoked})
 		return c.Claim[0] == stateField && !holds

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"errors"
+
+	"github.com/cotalctl/cotalctl/internal/login/access"
+)
+
+type loginCmd struct {
+	List   loginListCmd   `cmd:"" help:"Show who is connected, and by which rule and row."`
+	Revoke loginRevokeCmd `cmd:"" help:"Deny the next login of a person, and drop their connections on every server."`
+	Audit  loginAuditCmd  `cmd:"" help:"Name every connection and issued credential that has no valid row."`
+}
+
+type loginListCmd struct {
+	Name string `arg:"" optional:"" help:"Only this name, such as web.alice, or its last part."`
+	All  bool   `help:"Also show services: static users of profiles that no rule gives."`
+	accessFlags
+}
+
+func (loginListCmd) Help() string {
+	return examples("cotalctl login list") + "\n\nExit 1 if a server was silent: the list is then partial."
+}
+
+func (c *loginListCmd) Run(a *app) error {
+	return c.answer(a, access.Config{}, func(s *access.Site) (accessAnswer, error) { return s.List(a.ctx, c.Name, c.All), a.ctx.Err() })
+}
+
+type loginAuditCmd struct {
+	Allow []string `sep:"none" help:"Name, user key or profile:NAME that needs no row; repeatable." placeholder:"NAME"`
+	rowReaderFlag
+	accessFlags
+}
+
+func (loginAuditCmd) Help() string {
+	return examples("cotalctl login audit") + "\n\nExit 0 no finding, 3 findings, 1 the answer is partial."
+}
+
+func (c *loginAuditCmd) Run(a *app) error {
+	return c.answer(a, access.Config{Reader: c.Reader}, func(s *access.Site) (accessAnswer, error) { return s.Audit(a.ctx, c.Allow) })
+}
+
+type rowReaderFlag struct {
+	Reader string `help:"Credential that reads the rows. Default: minted with the directory's key." placeholder:"FILE"`
+}
+
+type loginRevokeCmd struct {
+	Name        string   `arg:"" optional:"" help:"Name as login list shows it."`
+	Row         []string `sep:"none" help:"Revoke this row instead of a name; repeatable." placeholder:"KEY"`
+	AuthTimeout waitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
+	Kicker      string   `help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
+	Writer      string   `help:"Credential that writes the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	rowReaderFlag
+	accessFlags
+}
+
+func (loginRevokeCmd) Help() string {
+	return examples("cotalctl login revoke web.alice") +
+		"\n\nExit 0 in force on every server, 3 refused or another way in remains, 1 not verified. It is safe to repeat."
+}
+
+func (c *loginRevokeCmd) Validate() error {
+	if (c.Name == "") == (len(c.Row) == 0) {
+		return errors.New("give either a name or --row")
+	}
+	return nil
+}
+
+func (c *loginRevokeCmd) Run(a *app) error {
+	config := access.Config{Reader: c.Reader, Writer: c.Writer, Kicker: c.Kicker, AuthTimeout: c.AuthTimeout.duration()}
+	return c.answer(a, config, func(s *access.Site) (accessAnswer, error) { return s.Revoke(a.ctx, c.Name, c.Row) })
+}

@@ -1,0 +1,162 @@
+// Package access compares who is connected with the rows that a logins file requires, and shuts a login out.
+package access
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+// The kinds of [Holder].
+const (
+	kindLogin  = "login"  // admitted by the callout
+	kindStatic = "static" // has a credential of its own
+)
+
+// Holder is a connection or an issued credential, as its signed tags describe it.
+type Holder struct {
+	Name    string      `json:"name"`
+	Kind    string      `json:"kind"`
+	Account string      `json:"account"`
+	Profile string      `json:"profile,omitempty"`
+	UserKey string      `json:"user_key,omitempty"`
+	Rule    string      `json:"rule,omitempty"`
+	Rows    []login.Ref `json:"rows,omitempty"` // its own row is the first
+
+	// Of a connection only.
+	Server   string    `json:"server,omitempty"`
+	ServerID string    `json:"server_id,omitempty"`
+	CID      uint64    `json:"cid,omitempty"`
+	IP       string    `json:"ip,omitempty"`
+	Since    time.Time `json:"since,omitzero"`
+}
+
+// Problem is something that a command found, or could not find out.
+type Problem struct {
+	Reason string  `json:"reason"`
+	Detail string  `json:"detail"`
+	Hint   string  `json:"hint"`
+	Holder *Holder `json:"holder,omitempty"`
+}
+
+// Coverage says whether an answer rests on every server and row.
+type Coverage struct {
+	Partial bool      `json:"partial"`
+	Unknown []Problem `json:"unknown,omitempty"`
+}
+
+func (c *Coverage) miss(p Problem) { c.Partial, c.Unknown = true, append(c.Unknown, p) }
+
+// missServers records the error of a scan, if there is one.
+func (c *Coverage) missServers(err error) {
+	switch {
+	case errors.Is(err, evict.ErrIncomplete):
+		c.miss(Problem{Reason: "servers", Detail: err.Error(), Hint: "run it again when every server answers"})
+	case err != nil:
+		c.miss(Problem{Reason: "servers", Detail: err.Error(), Hint: seeDocs})
+	}
+}
+
+func (c Coverage) exitCode(findings []Problem) int {
+	switch {
+	case len(findings) > 0:
+		return exit.CodeFindings
+	case c.Partial:
+		return exit.CodeFailed
+	}
+	return exit.CodeClean
+}
+
+const seeDocs = "see cotalctl explain plane/logins"
+
+// Listing is the answer of [Site.List].
+type Listing struct {
+	Schema string `json:"schema"`
+	Coverage
+	Connections []Holder `json:"connections"`
+}
+
+// ExitCode is 1 for a partial list.
+func (l *Listing) ExitCode() int { return l.exitCode(nil) }
+
+// List returns the connections with a name, or with that last part of a name; "" is any. all includes services.
+func (s *Site) List(ctx context.Context, name string, all bool) *Listing {
+	l := &Listing{Schema: "cotalctl/login-list/v1"}
+	l.Connections = slices.DeleteFunc(s.connections(ctx, &l.Coverage), func(h Holder) bool {
+		if name != "" {
+			return h.Name != name && !strings.HasSuffix(h.Name, "."+name)
+		}
+		return !all && s.isService(h)
+	})
+	return l
+}
+
+// connections leaves out those of this command, and those that a server cannot identify.
+func (s *Site) connections(ctx context.Context, coverage *Coverage) []Holder {
+	conns, err := s.evictor.Sweep(ctx, func(c evict.Conn) bool { return !s.owns(c) })
+	coverage.missServers(err)
+	holders, old := []Holder{}, map[string]bool{}
+	for _, c := range conns {
+		if !c.TagsUnknown {
+			holders = append(holders, s.holderOf(c))
+		} else if !old[c.ServerID] {
+			old[c.ServerID] = true
+			coverage.miss(Problem{Reason: "servers", Detail: "server " + c.ServerName + " does not show the tags of logins",
+				Hint: "upgrade it to 2.14.11, 2.15.3 or newer"})
+		}
+	}
+	slices.SortFunc(holders, func(a, b Holder) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Server, b.Server), cmp.Compare(a.CID, b.CID))
+	})
+	return holders
+}
+
+func (s *Site) holderOf(c evict.Conn) Holder {
+	h := Holder{Kind: kindStatic, Account: s.accounts[c.Account], Profile: c.Tag("profile"), UserKey: c.UserKey,
+		Server: c.ServerName, ServerID: c.ServerID, CID: c.CID, IP: c.IP, Since: c.Start.UTC().Truncate(time.Second)}
+	if p := s.Rules.Contract.Profiles[h.Profile]; p != nil {
+		h.Name = login.UserName(p, c.Tags)
+	} else if !nkeys.IsValidPublicAccountKey(c.Account) {
+		h.Name = c.User // without JWTs, the server has verified it
+	}
+	h.Name = cmp.Or(h.Name, c.UserKey, "(unnamed)")
+	if c.UserKey == "" && h.Profile != "" && !nkeys.IsValidPublicUserKey(c.User) { // a bearer JWT shows its key as the user
+		h.Kind = kindLogin
+		h.Rule, h.Rows = login.ParseTags(c.Tags)
+	} else if s.Plane != nil && c.UserKey != "" && !s.isService(h) {
+		h.Rows = s.Plane.StaticRows(c.UserKey, c.Tags)
+	}
+	return h
+}
+
+// isService reports whether a holder is static and has a profile of the contract that no login gets. It needs no row.
+func (s *Site) isService(h Holder) bool {
+	return h.Kind == kindStatic && s.Rules.Contract.Profiles[h.Profile] != nil &&
+		!slices.ContainsFunc(s.Rules.List, func(r *login.Rule) bool { return !r.Refuses && r.Profile.Name == h.Profile })
+}
+
+// issued returns the static credentials on record that can still connect to the accounts of logins.
+func (s *Site) issued() (holders []Holder, err error) {
+	if s.dir == nil {
+		return nil, nil
+	}
+	records, err := s.dir.Issued(s.Rules.Space, s.Now())
+	for _, i := range records {
+		account := s.claims[i.Account]
+		if account == nil || account.Revocations.IsRevoked(i.User, time.Unix(i.IssuedAt, 0)) ||
+			i.Issuer != i.Account && !account.SigningKeys.Contains(i.Issuer) {
+			continue
+		}
+		holders = append(holders, s.holderOf(evict.Conn{Account: i.Account, UserKey: i.User, Tags: append(i.Tags, "profile:"+i.Profile)}))
+	}
+	return holders, err
+}

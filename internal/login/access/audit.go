@@ -1,0 +1,160 @@
+package access
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+)
+
+// Counts sorts the holders of one kind. The rest of Total are findings, or could not be checked.
+type Counts struct {
+	Total    int `json:"total"`
+	Resolved int `json:"resolved"`
+	Services int `json:"services"`
+	Allowed  int `json:"allowed"`
+}
+
+// Audit is the answer of [Site.Audit].
+type Audit struct {
+	Schema string `json:"schema"`
+	Coverage
+	Connections Counts    `json:"connections"`
+	Credentials *Counts   `json:"credentials"` // nil without a space directory
+	Findings    []Problem `json:"findings"`
+}
+
+// ExitCode is 3 with findings, and otherwise 1 for a partial audit.
+func (a *Audit) ExitCode() int { return a.exitCode(a.Findings) }
+
+// auditor is the state of one audit.
+type auditor struct {
+	*Site
+	result     *Audit
+	allow      []string
+	rows       *rows.Reader
+	readerKey  string // without JWTs, the service's reader has no tags
+	unreadable bool
+}
+
+// Audit resolves each connection and issued credential to its rows. allow lists the names, user keys and profile:NAME that need none.
+func (s *Site) Audit(ctx context.Context, allow []string) (*Audit, error) {
+	result := &Audit{Schema: "cotalctl/login-audit/v1", Findings: []Problem{}}
+	run := auditor{Site: s, result: result, allow: allow}
+	if s.Rules.Reader != nil {
+		nc, err := s.connectReader(ctx)
+		if err != nil {
+			return nil, err
+		}
+		run.rows, run.readerKey = rows.New(nc), nc.Opts.Nkey
+	}
+	result.Connections = run.count(ctx, s.connections(ctx, &result.Coverage))
+	if s.dir == nil {
+		return result, ctx.Err()
+	}
+	issued, err := s.issued()
+	if err != nil {
+		return nil, err
+	}
+	result.Credentials = new(run.count(ctx, issued))
+	complete, err := s.dir.IssuedComplete(s.Rules.Space)
+	if !complete {
+		result.miss(Problem{Reason: "records", Detail: "the space is older than its records of issued credentials",
+			Hint: "cotalctl rotate ends the credentials that are not on record"})
+	}
+	return result, errors.Join(err, ctx.Err())
+}
+
+func (a *auditor) count(ctx context.Context, holders []Holder) Counts {
+	c := Counts{Total: len(holders)}
+	for _, h := range holders {
+		switch {
+		case a.isService(h) || h.Kind == kindStatic && h.Name == a.readerKey:
+			c.Services++
+		case len(h.Rows) == 0 || !a.unreadable:
+			a.judge(ctx, h, &c)
+		}
+	}
+	return c
+}
+
+func (a *auditor) judge(ctx context.Context, h Holder, c *Counts) {
+	switch p := a.resolve(ctx, h); {
+	case p == nil:
+		c.Resolved++
+	case p.Reason == rows.Unavailable || p.Reason == rows.Shape:
+		a.unreadable, p.Holder = true, nil // each further read would wait as long
+		a.result.miss(*p)
+	case p.Reason == reasonNoRow && slices.ContainsFunc(a.allow, h.answersTo):
+		c.Allowed++
+	default:
+		a.result.Findings = append(a.result.Findings, *p)
+	}
+}
+
+func (h Holder) answersTo(name string) bool {
+	return name == h.Name || h.UserKey != "" && name == h.UserKey || h.Profile != "" && name == "profile:"+h.Profile
+}
+
+// resolve returns nil if the holder has rows and all of them hold.
+func (a *auditor) resolve(ctx context.Context, h Holder) *Problem {
+	if len(h.Rows) == 0 {
+		return new(withoutRow(h))
+	}
+	for _, ref := range h.Rows {
+		r := a.standing(ctx, a.rows, h.Rule, ref)
+		switch {
+		case r == nil:
+			continue
+		case r.Reason == rows.Unavailable || r.Reason == rows.Shape || r.Reason == login.NoRule || r.Reason == rows.FromFuture:
+		case h.Kind == kindStatic && r.Reason == rows.Absent:
+			return new(withoutRow(h))
+		case h.Kind == kindStatic:
+			r.Hint = withoutRow(h).Hint
+		default:
+			r.Hint = "drop it with cotalctl login revoke --row " + h.Rows[0].Key
+		}
+		return &Problem{r.Reason, r.Detail, r.Hint, &h}
+	}
+	return nil
+}
+
+// standing judges a row by a rule, or by the first one that requires it if ruleID is "".
+func (s *Site) standing(ctx context.Context, reader *rows.Reader, ruleID string, ref login.Ref) *identity.Refusal {
+	if rule := s.requiring(ref); ruleID == "" && rule != nil {
+		ruleID = rule.ID
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.Timeout)
+	defer cancel()
+	err := reader.Standing(ctx, s.Rules, ruleID, ref, s.Now())
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok || err == nil {
+		return refusal
+	}
+	return &identity.Refusal{Reason: rows.Unavailable, Detail: err.Error(), Hint: seeDocs}
+}
+
+func (s *Site) requiring(ref login.Ref) *login.Rule {
+	for _, rule := range s.Rules.List {
+		for _, m := range rule.Must {
+			if m.Covers(ref) {
+				return rule
+			}
+		}
+	}
+	return nil
+}
+
+const reasonNoRow = "no_row"
+
+func withoutRow(h Holder) Problem {
+	switch {
+	case h.Kind == kindLogin:
+		return Problem{reasonNoRow, "was admitted without a row", "give its rule a must, and check that every callout serve has reloaded", &h}
+	case h.UserKey != "":
+		return Problem{reasonNoRow, "is a static user that no row denies", "end it with cotalctl revoke " + h.UserKey, &h}
+	}
+	return Problem{reasonNoRow, "is a static user that no row denies", "remove the user from the policy or the server's configuration", &h}
+}

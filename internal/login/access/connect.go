@@ -1,0 +1,141 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// duty is what one connection is for.
+type duty struct {
+	purpose, flag, file string
+	account             string
+	subjects            []string // that it sends requests to
+}
+
+func (s *Site) connectReader(ctx context.Context) (*nats.Conn, error) {
+	var subjects []string
+	for _, bucket := range s.Rules.Buckets() {
+		subjects = append(subjects, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.MSG.GET.KV_"+bucket)
+	}
+	return s.connect(ctx, duty{"read the rows", "--reader", s.Reader, s.Rules.Reader.Account, subjects})
+}
+
+func (s *Site) connect(ctx context.Context, d duty) (*nats.Conn, error) {
+	url, options := s.Server, slices.Concat(s.Options, []nats.Option{nats.Name("cotalctl login"), connect.Quiet(), nats.NoReconnect()})
+	if d.account != contract.SystemAccount || d.file != "" || !strings.Contains(url, "@") {
+		user, err := s.credential(d)
+		if err != nil {
+			return nil, err
+		}
+		url, options = connect.Redacted(url), append(options, user...)
+	}
+	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(url, options...) })
+	if err != nil {
+		return nil, connect.Explained("server "+connect.Redacted(url)+", to "+d.purpose, err)
+	}
+	s.conns = append(s.conns, nc)
+	return nc, nil
+}
+
+// credential reads a .creds file, or an nkey seed for a server without JWTs.
+func (s *Site) credential(d duty) ([]nats.Option, error) {
+	text, err := s.credentialText(d)
+	if err != nil {
+		return nil, err
+	}
+	pair, err := jwt.ParseDecoratedUserNKey(text)
+	if err != nil {
+		return nil, exit.Usage(fmt.Errorf("%s %s is neither a .creds file nor a user's nkey seed", d.flag, show.Path(d.file)), seeDocs)
+	}
+	key, err := pair.PublicKey()
+	if err != nil {
+		return nil, err
+	}
+	creds, err := mint.ReadCreds(text)
+	if err != nil {
+		return []nats.Option{nats.Nkey(key, pair.Sign), nats.CustomInboxPrefix(cmp.Or(s.able(d, key, nil).Inbox, connect.SharedInbox))}, nil
+	}
+	inbox := cmp.Or(s.able(d, key, creds.Claims).Inbox, connect.Inbox(creds.Claims.Sub, key, connect.SharedInbox))
+	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix(cmp.Or(inbox, connect.SharedInbox))}, nil
+}
+
+func (s *Site) credentialText(d duty) ([]byte, error) {
+	switch {
+	case d.file != "":
+		return source.ReadFile(d.file)
+	case s.dir == nil:
+		return nil, exit.Usage(fmt.Errorf("no credential to %s", d.purpose), "give "+d.flag+" FILE; "+seeDocs)
+	case d.account == contract.SystemAccount:
+		if path, err := space.SystemCredsFor(s.dir, d.subjects); err != nil {
+			return nil, err
+		} else if path != "" {
+			return source.ReadFile(path)
+		}
+	}
+	profile := s.able(d, "", nil).Profile
+	if profile == nil {
+		return nil, exit.Failed(fmt.Errorf("no profile of %s may %s", s.Rules.Contract.Name, d.purpose),
+			"add one without parameters, or give "+d.flag+" FILE; "+seeDocs)
+	}
+	return s.mint(profile.Name, d.account)
+}
+
+// able returns the grant of the first profile without parameters that may do a duty, or the zero grant. The rules' reader is tried
+// first. If user is not nil, its tags must name the profile.
+func (s *Site) able(d duty, userKey string, user *jwt.UserClaims) login.Grant {
+	profiles := contract.Sorted(s.Rules.Contract.Profiles)
+	if s.Rules.Reader != nil {
+		profiles = slices.Insert(profiles, 0, s.Rules.Reader.Profile)
+	}
+	for _, p := range profiles {
+		if p.Builtin || user != nil && !slices.Contains(user.Tags, "profile:"+p.Name) ||
+			!slices.Contains(compile.Accounts(s.Rules.Contract, s.Rules.Topology, p), d.account) {
+			continue
+		}
+		g, err := s.Rules.Apply(&login.Rule{ID: d.flag + " " + p.Name, Profile: p, Account: d.account}, nil, login.Connection{UserKey: userKey})
+		if err == nil && g.Inbox != "" && !slices.ContainsFunc(d.subjects, func(subject string) bool { return !g.MayPublish(subject) }) {
+			return g
+		}
+	}
+	return login.Grant{}
+}
+
+// mint makes a short-lived credential that stays in memory.
+func (s *Site) mint(profile, account string) ([]byte, error) {
+	minter, err := space.NewBriefMinter(s.Env, s.Dir, s.Rules.Space)
+	if err != nil {
+		return nil, err
+	}
+	seed := make([]byte, ed25519.SeedSize)
+	if _, err := io.ReadFull(s.Env.Rand, seed); err != nil {
+		return nil, err
+	}
+	pair, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, seed)
+	if err != nil {
+		return nil, err
+	}
+	key, err := pair.PublicKey()
+	if err != nil {
+		return nil, err
+	}
+	return minter.Mint(profile, account, compile.Input{UserKey: key, Values: map[string]any{compile.SpaceParam: s.Rules.Space}}, seed)
+}

@@ -1,0 +1,70 @@
+package access
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+)
+
+const checkName = "cotalctl login list shows names and rows"
+
+// findRows reads KEY or RESOURCE:KEY.
+func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
+	for _, text := range keys {
+		var found []login.Ref
+		for _, resource := range contract.SortedKeys(s.Rules.Contract.Resources) {
+			ref := login.Ref{Resource: resource, Key: strings.TrimPrefix(text, resource+":")}
+			if rule := s.requiring(ref); rule != nil {
+				found = append(found, ref)
+			}
+		}
+		switch {
+		case len(found) == 0:
+			return nil, exit.Refused(fmt.Errorf("no rule requires a row %.200q", text), checkName)
+		case len(found) > 1:
+			return nil, exit.Usage(fmt.Errorf("the key %s is in several buckets", text), "write --row "+found[0].Resource+":"+text)
+		case !slices.Contains(refs, found[0]):
+			refs = append(refs, found[0])
+		}
+	}
+	return refs, nil
+}
+
+// rowsOf returns the own rows of a name. A rule that can admit the name without one is a finding.
+func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err error) {
+	for _, rule := range s.Rules.Granting() {
+		switch ref, own := rule.OwnRow(r.Name); {
+		case own && !slices.Contains(refs, ref):
+			refs = append(refs, ref)
+		case !own && rule.CanName(r.Name):
+			r.Findings = append(r.Findings, openRule(rule, r.Name, connected))
+		}
+	}
+	switch {
+	case len(refs) > 0:
+		return refs, nil
+	case len(r.Findings) > 0:
+		return nil, exit.Refused(fmt.Errorf("%s; nothing was changed", r.Findings[0].Detail), r.Findings[0].Hint)
+	}
+	return nil, exit.Refused(fmt.Errorf("no rule gives the name %.200q", r.Name), checkName+"; cotalctl revoke ends a static user")
+}
+
+func openRule(rule *login.Rule, name string, connected []Holder) Problem {
+	p := Problem{Reason: "open_rule", Detail: fmt.Sprintf("%s: rule %s can admit %s", rule.Pos, rule.ID, name)}
+	if len(rule.Must) == 0 {
+		p.Detail += " and requires no row"
+		p.Hint = "add must to the rule (cotalctl explain callout/must), or put a rule with refuse: true before it"
+		return p
+	}
+	key := "KEY"
+	if i := slices.IndexFunc(connected, func(h Holder) bool { return h.Name == name && h.Rule == rule.ID && h.Rows != nil }); i >= 0 {
+		key = connected[i].Rows[0].Key
+	}
+	p.Detail += " by a row that is shared, or that does not follow from the name"
+	p.Hint = "--row " + key + " shuts out every login with that row; " + checkName
+	return p
+}

@@ -1,0 +1,182 @@
+package access
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+)
+
+// Row is a row that is now revoked.
+type Row struct {
+	login.Ref
+	Changed bool `json:"changed"`
+}
+
+// Revocation is the answer of [Site.Revoke].
+type Revocation struct {
+	Schema string `json:"schema"`
+	Name   string `json:"name,omitempty"`
+	Done   bool   `json:"done"` // every server was verified, and no way back is known
+	Coverage
+	Rows     []Row     `json:"rows"`
+	Dropped  int       `json:"dropped"`
+	Findings []Problem `json:"findings"` // the ways back
+}
+
+// ExitCode is 0 exactly if it is done.
+func (r *Revocation) ExitCode() int { return r.exitCode(r.Findings) }
+
+func (r *Revocation) revoked(ref login.Ref) bool {
+	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Ref == ref })
+}
+
+func (r *Revocation) denies(h Holder) bool   { return slices.ContainsFunc(h.Rows, r.revoked) }
+func (r *Revocation) concerns(h Holder) bool { return h.Name == r.Name || r.denies(h) }
+
+// Revoke shuts out a name, or else the logins that require the rows with some keys. It can be repeated.
+func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocation, error) {
+	refs, err := s.findRows(keys)
+	if err != nil {
+		return nil, err
+	}
+	r := &Revocation{Schema: "cotalctl/login-revoke/v1", Name: name, Rows: []Row{}, Findings: []Problem{}}
+	revoke := s.revokeHere
+	if s.Plane != nil {
+		revoke = s.revokeByPlane
+	}
+	// A silent server does not delay the denial of new logins. The last scan reports it.
+	if err := revoke(ctx, r, refs, s.connections(ctx, new(Coverage))); err != nil {
+		return nil, err
+	}
+	issued, err := s.issued()
+	if err != nil {
+		r.miss(Problem{Reason: "records", Detail: err.Error(), Hint: "repair the space directory and run it again"})
+	}
+	for _, h := range issued {
+		if r.concerns(h) {
+			r.wayBack(h)
+		}
+	}
+	r.Done = r.ExitCode() == exit.CodeClean
+	return r, nil
+}
+
+// wayBack reports a holder that the revoked rows do not keep out, once for each credential.
+func (r *Revocation) wayBack(h Holder) {
+	p := withoutRow(h)
+	if h.Kind == kindLogin && len(h.Rows) > 0 {
+		p = Problem{"other_row", "was admitted by the row " + h.Rows[0].String(), "revoke it with --row " + h.Rows[0].Key, &h}
+	}
+	if !slices.ContainsFunc(r.Findings, func(old Problem) bool { return old.Detail == p.Detail && old.Hint == p.Hint }) {
+		r.Findings = append(r.Findings, p)
+	}
+}
+
+func (s *Site) revokeByPlane(ctx context.Context, r *Revocation, refs []login.Ref, before []Holder) error {
+	name, revoked, err := s.Plane.Revoke(ctx, r.Name, refs)
+	if err != nil {
+		return err
+	}
+	r.Name, r.Rows = name, append(r.Rows, revoked...)
+	after := slices.DeleteFunc(s.connections(ctx, &r.Coverage), func(h Holder) bool { return !r.concerns(h) })
+	for _, h := range after {
+		r.wayBack(h)
+	}
+	for _, h := range before {
+		if r.concerns(h) && !r.denies(h) {
+			r.wayBack(h)
+		} else if r.denies(h) && !slices.ContainsFunc(after, func(a Holder) bool { return a.ServerID == h.ServerID && a.CID == h.CID }) {
+			r.Dropped++
+		}
+	}
+	return nil
+}
+
+func (s *Site) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, before []Holder) (err error) {
+	if r.Name != "" {
+		if refs, err = s.rowsOf(r, before); err != nil {
+			return err
+		}
+	}
+	reader, writer, err := s.prepare(ctx, refs)
+	if err != nil {
+		return err
+	}
+	if err := s.checkKnown(ctx, rows.New(reader), r.Name, refs, before); err != nil {
+		return err
+	}
+	for _, ref := range refs {
+		changed, err := rows.Revoke(ctx, reader, writer, s.Rules, ref)
+		switch {
+		case err == nil:
+			r.Rows = append(r.Rows, Row{ref, changed})
+		case len(r.Rows) == 0:
+			return err
+		default:
+			r.miss(Problem{Reason: "rows", Detail: err.Error(), Hint: "run it again with --row " + ref.Key})
+		}
+	}
+	s.drop(ctx, r)
+	return nil
+}
+
+// prepare finds what would stop a revocation halfway, before the first write.
+func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
+	write := duty{"write the rows", "--writer", s.Writer, s.Rules.Reader.Account, nil}
+	for _, ref := range refs {
+		bucket, err := rows.Revocable(s.Rules, ref)
+		if err != nil {
+			return nil, nil, err
+		}
+		write.subjects = append(write.subjects, "$KV."+bucket+"."+ref.Key)
+	}
+	kick := duty{"drop connections", "--kicker", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
+	if s.scan.Kicker, err = s.connect(ctx, kick); err != nil {
+		return nil, nil, err
+	}
+	if s.evictor, err = evict.New(s.scan); err != nil {
+		return nil, nil, err
+	}
+	if reader, err = s.connectReader(ctx); err == nil {
+		writer, err = s.connect(ctx, write)
+	}
+	return reader, writer, err
+}
+
+// drop evicts the logins. It leaves static users of the same name, which would be back at once.
+func (s *Site) drop(ctx context.Context, r *Revocation) {
+	dropped, err := s.evictor.EvictFunc(ctx, func(c evict.Conn) bool {
+		h := s.holderOf(c)
+		if c.TagsUnknown || !r.concerns(h) || s.owns(c) {
+			return false
+		}
+		if !r.denies(h) {
+			r.wayBack(h)
+		}
+		return h.Kind == kindLogin
+	})
+	r.Dropped = dropped
+	r.missServers(err)
+}
+
+// checkKnown keeps a mistyped name or key from ending in "done".
+func (s *Site) checkKnown(ctx context.Context, reader *rows.Reader, name string, refs []login.Ref, connected []Holder) error {
+	unknown := slices.DeleteFunc(slices.Clone(refs), func(ref login.Ref) bool {
+		refusal := s.standing(ctx, reader, "", ref)
+		return refusal == nil || refusal.Reason != rows.Absent ||
+			slices.ContainsFunc(connected, func(h Holder) bool { return h.Name == name || slices.Contains(h.Rows, ref) })
+	})
+	if len(unknown) == len(refs) || name == "" && len(unknown) > 0 {
+		return exit.Refused(fmt.Errorf("there is no row %s, and no connection was seen with it; nothing was changed", unknown[0]), checkName)
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package access
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+)
+
+// printable keeps a foreign credential's tags from controlling the terminal.
+func printable(text string) string {
+	if strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return cmp.Or(text, "-")
+}
+
+func writeProblems(w io.Writer, label string, problems []Problem) {
+	for _, p := range problems {
+		if h := p.Holder; h != nil && h.CID != 0 {
+			p.Detail = fmt.Sprintf("%s (connection %d on %s): %s", h.Name, h.CID, h.Server, p.Detail)
+		} else if h != nil {
+			p.Detail = h.Name + " (issued credential): " + p.Detail
+		}
+		fmt.Fprintf(w, "%s: %s\n  hint: %s\n", cmp.Or(label, p.Reason), printable(p.Detail), printable(p.Hint))
+	}
+}
+
+// Write prints one line for each connection.
+func (l *Listing) Write(w io.Writer) {
+	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	if len(l.Connections) > 0 {
+		fmt.Fprintln(table, "NAME\tKIND\tRULE\tROW\tSINCE\tADDRESS\tCID\tSERVER")
+	} else if !l.Partial {
+		fmt.Fprintln(w, "no connections")
+	}
+	for _, h := range l.Connections {
+		row := ""
+		if len(h.Rows) > 0 {
+			row = h.Rows[0].Key
+		}
+		for _, cell := range []string{h.Name, h.Kind, h.Rule, row, h.Since.Format(time.RFC3339), h.IP} {
+			fmt.Fprint(table, printable(cell), "\t")
+		}
+		fmt.Fprintf(table, "%d\t%s\n", h.CID, printable(h.Server))
+	}
+	table.Flush()
+	writeProblems(w, "partial", l.Unknown)
+}
+
+func (c Counts) String() string {
+	return fmt.Sprintf("%d (resolved %d, services %d, allowed %d)", c.Total, c.Resolved, c.Services, c.Allowed)
+}
+
+// Write prints the findings and the counts.
+func (a *Audit) Write(w io.Writer) {
+	writeProblems(w, "", a.Findings)
+	issued := "not checked; only a space directory records them"
+	if a.Credentials != nil {
+		issued = a.Credentials.String()
+	}
+	fmt.Fprintf(w, "connections: %s\nissued credentials: %s\nfindings: %d\n", a.Connections, issued, len(a.Findings))
+	writeProblems(w, "partial", a.Unknown)
+}
+
+// Write prints what is in force, and what is not.
+func (r *Revocation) Write(w io.Writer) {
+	for _, row := range r.Rows {
+		state := "revoked"
+		if !row.Changed {
+			state = "already revoked"
+		}
+		fmt.Fprintf(w, "row %s: %s\n", row.Ref, state)
+	}
+	fmt.Fprintf(w, "connections dropped: %d\n", r.Dropped)
+	writeProblems(w, "", r.Findings)
+	writeProblems(w, "partial", r.Unknown)
+	switch who := cmp.Or(r.Name, "the login"); {
+	case r.Done:
+		fmt.Fprintf(w, "done: %s is gone from every server and cannot log in again\n", who)
+	case len(r.Findings) > 0:
+		fmt.Fprintf(w, "not done: %s has another way in\n", who)
+	default:
+		fmt.Fprintf(w, "not done: the revoked rows deny new logins, but %s may still be connected\n", who)
+	}
+}

@@ -1,0 +1,16 @@
+package api
+
+// RevokeLogin is the operator's route that revokes credentials and verifies that their connections are gone.
+const RevokeLogin Route[LoginRevocation, RevokedLogins] = "/v1/login/revoke"
+
+// LoginRevocation names a principal, or else rows of credentials.
+type LoginRevocation struct {
+	Name string   `json:"name,omitempty"`
+	Rows []string `json:"rows,omitempty"`
+}
+
+// RevokedLogins answers a revocation that is in force.
+type RevokedLogins struct {
+	Principal string          `json:"principal,omitempty"`
+	Rows      map[string]bool `json:"rows"` // by key: whether it was active before
+}
