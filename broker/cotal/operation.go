@@ -66,6 +66,7 @@ func (p *Plane) kinds() map[string]ledger.Kind {
 		rows.Takeover:          p.kind((*operation).beginTakeover, (*operation).takeover),
 		rows.Retirement:        p.kind((*operation).beginRetirement, (*operation).retirement),
 		kindRevocation:         p.kind((*operation).beginRevocation, (*operation).revocation),
+		kindHandleRevocation:   p.kind((*operation).beginHandleRevocation, (*operation).handleRevocation),
 		rows.Registration:      p.kind((*operation).beginRegistration, (*operation).registration),
 		kindInstanceTakeover:   p.kind((*operation).beginInstance, (*operation).instanceTakeover),
 		kindInstanceRetirement: p.kind((*operation).beginInstance, (*operation).instanceRetirement),
@@ -159,7 +160,12 @@ const parallel = 16
 
 // Resume continues every unfinished operation, except registrations that wait for their executor. The error names those
 // that still cannot finish. The plane is usable all the same; call Resume again later.
+//
+// It also proves the shape of both buckets again. After a failed proof the plane refuses until the shape is right.
 func (p *Plane) Resume(ctx context.Context) error {
+	if err := errors.Join(p.auth.Prove(ctx), p.records.Prove(ctx)); err != nil {
+		return explain(err)
+	}
 	intents, err := p.config.Claim.ScanLedger(ctx, rows.Intents)
 	if err != nil {
 		return explain(fmt.Errorf("find unfinished operations: %w", err))

@@ -1,91 +1,89 @@
 package plane
 
 import (
-	"fmt"
+	"context"
 	"slices"
 	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
-const (
-	agentProfile = "agent"
-	issuerName   = "plane"
-)
+// parallelRevocations share the evictor's wait.
+const parallelRevocations = 32
 
-// views are the profiles that a person can be granted beside agent (§10).
-var views = []string{"observer", "admin", "purger", "channel-writer", "deployer"}
-
-const loginsHead = `# Written by cotalctl plane serve at each start. Edits are lost.
-logins: %[1]q
-space: %[2]q
-reader: auth-reader
-issuers:
-  plane: {oidc: %[3]q, audience: %[4]q, algorithms: [EdDSA], jwks_file: jwks.json}
-connection: {connId: "{connect.user}"}
-rules:
-`
-
-// The rows that must hold at a login.
-const (
-	credentialRow = `  - resource: auth
-    key: "cred.{act.lifecycleUid}.{act.credentialId}"
-    where: {state: active, holderPrincipal: "{act.owner}.{act.actor}"}
-    until: exp
-`
-	endpointRow = `  - resource: auth
-    key: "epcred.{act.endpoint}.{act.instanceId}.{act.credentialId}"
-    where: {state: active, holderPrincipal: "{act.owner}.{act.actor}"}
-    until: exp
-`
-	headRow = `  - resource: records
-    key: "lifecycle.{act.owner}.{act.actor}"
-    where: {state: active, lifecycleUid: "{act.lifecycleUid}", currentCredentialId: "{act.credentialId}"}
-`
-	sessionRow = `  - resource: auth
-    key: "session.{params.sessionId}"
-    where: {state: active}
-`
-)
-
-// loginRule admits the bearers of one profile.
-type loginRule struct {
-	id, profile, when string
-	texts, lists      []string // parameters that the claim "params" fills; lists may have wildcards
-	must              string
+func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.RevokedLogins, error) {
+	out := api.RevokedLogins{Rows: map[string]bool{}}
+	if (in.Name == "") == (len(in.Rows) == 0) {
+		return out, api.Errorf(api.BadRequest, "", "give a name or rows")
+	}
+	if in.Name != "" {
+		err := s.revokePrincipal(ctx, in.Name, &out)
+		return out, err
+	}
+	var creds []cotal.Credential
+	for _, key := range in.Rows {
+		c, err := s.plane.Credential(ctx, key)
+		if err != nil {
+			return out, err
+		}
+		creds = append(creds, c)
+	}
+	return out, s.revokeCredentials(ctx, creds, out.Rows)
 }
 
-func loginRules() []loginRule {
-	lists, session := []string{"allowSubscribe", "allowPublish", "capabilities"}, []string{"endpoint", "sessionId", "epoch"}
-	rules := []loginRule{
-		{"AGENT-ROLE", agentProfile, ", params.role: {is: present}", []string{"reads", "role"}, lists, credentialRow + headRow},
-		{"AGENT", agentProfile, "", []string{"reads"}, lists, credentialRow + headRow},
-		{"REDEEMED", "redeemed", "", nil, []string{"capabilities", "reads"}, credentialRow},
-		{"SESSION-CALLER", "session-caller", "", session, nil, credentialRow + sessionRow},
-		{"SESSION-SERVE", "session-serve", "", session, nil, endpointRow + sessionRow},
+// revokePrincipal revokes all credentials of a lifecycle, and looks again for those that were issued meanwhile.
+func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.RevokedLogins) error {
+	h, first, err := s.find(ctx, api.Operation{Who: api.Who{Name: name}})
+	if err == nil {
+		err = s.ensureRoot(ctx, h, first)
 	}
-	for _, view := range views {
-		rules = append(rules, loginRule{id: "VIEW-" + strings.ToUpper(view), profile: view, must: credentialRow + headRow})
+	for out.Principal = first.Principal; err == nil; {
+		var status cotal.Status
+		if status, err = s.plane.Show(ctx, h.Principal); err != nil {
+			break
+		}
+		if status.LifecycleUID != first.LifecycleUID || status.Epoch != first.Epoch || pending(status) != "" {
+			return api.Errorf(api.Conflict, "run it again when cotalctl principal show lists nothing pending",
+				"another operation is changing %s", first.Principal)
+		}
+		// A revoked row counts too: its eviction may not have finished.
+		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
+		if len(rest) == 0 {
+			break
+		}
+		err = s.revokeCredentials(ctx, rest, out.Rows)
 	}
-	return rules
+	return err
 }
 
-func audience(space string) string { return "cotal-" + space }
-
-// loginsFile is the logins file that admits the plane's bearers and nothing else.
-func loginsFile(contract, space, url string) []byte {
-	text := fmt.Appendf(nil, loginsHead, contract, space, url, audience(space))
-	for _, r := range loginRules() {
-		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %[2]s\n", r.id, r.profile, r.when)
-		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n"...)
-		if strings.HasPrefix(r.must, credentialRow) {
-			text = append(text, "    uid: \"{act.lifecycleUid}\"\n"...)
-		}
-		for _, name := range slices.Concat(r.texts, r.lists) {
-			text = fmt.Appendf(text, "    %s: \"{params.%[1]s}\"\n", name)
-		}
-		if r.lists != nil {
-			text = fmt.Appendf(text, "  wildcards: [%s]\n  max_items: 64\n  max_bytes: 256\n", strings.Join(r.lists, ", "))
-		}
-		text = append(text, "  must:\n"+r.must...)
+// ensureRoot records the root of an incarnation that has not logged in yet. Only its revoked row refuses a later exchange.
+func (s *Server) ensureRoot(ctx context.Context, h wire.Holder, status cotal.Status) error {
+	if status.State != active || status.Root != "" || pending(status) != "" {
+		return nil
 	}
-	return text
+	_, err := s.plane.MintRoot(ctx, h, status.Epoch, s.config.Env.Now().Add(time.Minute))
+	return err
+}
+
+func (s *Server) revokeCredentials(ctx context.Context, creds []cotal.Credential, wasActive map[string]bool) error {
+	var group errgroup.Group
+	group.SetLimit(parallelRevocations)
+	for _, c := range creds {
+		key := credentialKey(c)
+		wasActive[key] = c.State == active
+		group.Go(func() error { return s.plane.Revoke(ctx, cotal.Op{ID: digest("revocation", key), By: byOperator}, c) })
+	}
+	return group.Wait()
+}
+
+func credentialKey(c cotal.Credential) string {
+	if c.Endpoint != "" {
+		return strings.Join([]string{"epcred", strings.ReplaceAll(c.Endpoint, ".", "_"), c.LifecycleUID, c.ID}, ".")
+	}
+	return strings.Join([]string{"cred", c.LifecycleUID, c.ID}, ".")
 }
