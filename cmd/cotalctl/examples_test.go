@@ -65,6 +65,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it
 		case "cotalctl signer add", "cotalctl signer revoke", "cotalctl handle register", "cotalctl handle redeem", "cotalctl handle revoke",
 			"cotalctl handle close": // they need a plane; testdata/script/handle_plane.txtar runs them
+		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // they need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")

@@ -300,6 +300,9 @@ var table = map[string]rule{
 			"internal/space", "matrix"},
 	},
 	"internal/login/check": {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/access": {may: []string{"broker/evict", "compile", "internal/connect", "internal/contract", "internal/exit",
+		"internal/identity", "internal/login", "internal/login/keys", "internal/login/rows", "internal/mint", "internal/show",
+		"internal/source", "internal/space", "internal/trust", jwt, natsGo, nkeys}},
 	"internal/login/rows": {
 		may:   []string{"broker/ledger", "internal/connect", "internal/exit", "internal/identity", "internal/login", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath},
@@ -375,6 +378,8 @@ var table = map[string]rule{
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/cotal/claim": {
+		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
+			"broker/evict", "broker/ledger", jwt, natsGo},
 		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
@@ -462,6 +467,7 @@ var everywhere = []struct {
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/evictord", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"broker/cotal/internal/planetest",
+		"internal/login/access",
 		"internal/page", "internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 	}},
