@@ -19,7 +19,7 @@ import (
 func Close(grants []Grant) ([]Grant, error) {
 	kept := dropCovered(fold(grants))
 	var probs contract.Problems
-	out := slices.Clone(kept)
+	out := kept // appending leaves kept as it is
 	for i := range kept {
 		g := &kept[i]
 		if g.Dir != Sub || g.Deny {

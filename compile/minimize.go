@@ -47,7 +47,10 @@ func (c coverers) of(k *kept) *kept {
 	p := string(k.entry.Pattern)
 	for end := 0; end >= 0; end = next(p, end) {
 		i, _ := slices.BinarySearchFunc(c, p[:end], func(w *kept, lead string) int { return strings.Compare(w.lead, lead) })
-		for ; i < len(c) && c[i].lead == p[:end]; i++ {
+		if c = c[i:]; len(c) == 0 || !strings.HasPrefix(c[0].lead, p[:end]) {
+			break // no lead is this one or a longer one
+		}
+		for i = 0; i < len(c) && c[i].lead == p[:end]; i++ {
 			if c[i] != k && subject.Covers(c[i].entry.Pattern, k.entry.Pattern) {
 				if first == nil || c[i].entry.Pattern < first.entry.Pattern {
 					first = c[i]
@@ -108,7 +111,13 @@ func maximal(list []*kept) coverers {
 
 // listed returns the entries of one list, sorted, exact repeats joined.
 func listed(grants []Grant, dir Dir, deny bool) []*kept {
-	backing := make([]kept, 0, len(grants))
+	n := 0
+	for i := range grants {
+		if grants[i].Dir == dir && grants[i].Deny == deny {
+			n++
+		}
+	}
+	backing := make([]kept, 0, n)
 	for i := range grants {
 		if g := &grants[i]; g.Dir == dir && g.Deny == deny {
 			backing = append(backing, kept{entry: g.Entry, rows: g.Rows[:len(g.Rows):len(g.Rows)]})

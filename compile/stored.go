@@ -33,6 +33,9 @@ func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 			streams = append(streams, hit.Tokens()[f.at])
 		}
 	}
+	if len(streams) == 0 {
+		return nil, nil
+	}
 	var out []subject.Pattern
 	for _, r := range s.resources() {
 		if stream, err := s.StreamName(r.ID); err == nil && anyMatch(streams, stream) { // an error is reported where a row names it

@@ -104,7 +104,7 @@ func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
 
 // meaningful reports whether a word may be more than a name.
 func (h *Holder) meaningful(word string) bool {
-	if len(word) < 3 || strings.Contains(word, freshWord) || natsWord.MatchString(word) {
+	if ofNATS(word) {
 		return true
 	}
 	c := h.Contract
@@ -113,6 +113,11 @@ func (h *Holder) meaningful(word string) bool {
 		collectWords(c.words, reflect.ValueOf(c.Contract), map[uintptr]bool{})
 	}
 	return c != nil && (c.words[anyWord] || c.words[word] || strings.Contains(h.Space, word) || strings.Contains(h.Spaces[0], word))
+}
+
+// ofNATS reports whether a word may have a meaning in any contract.
+func ofNATS(word string) bool {
+	return len(word) < 3 || strings.Contains(word, freshWord) || natsWord.MatchString(word)
 }
 
 func notLetter(c rune) bool {

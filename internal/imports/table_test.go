@@ -292,7 +292,7 @@ var table = map[string]rule{
 	},
 	"internal/login": {
 		may: []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint",
-			"internal/subject", nkeys},
+			"internal/holder", "internal/subject", nkeys},
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/login/loader": {

@@ -18,11 +18,15 @@ var confined = &Kind{
 	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) {
 		var within []subject.Pattern
 		wide := g.Wide()
-		for _, b := range j.boundaries(r) {
+		own := j.boundaries(r)
+		covers := func(b compile.Boundary) bool { // Overlaps is the quicker to say no
+			return subject.Overlaps(b.Family, wide) && subject.Covers(b.Family, wide) && b.Admits(g.Queue)
+		}
+		if slices.ContainsFunc(own, covers) || slices.ContainsFunc(r.within, covers) {
+			return "", ""
+		}
+		for _, b := range slices.Concat(r.within, own) {
 			if b.Admits(g.Queue) && subject.Overlaps(b.Family, wide) {
-				if subject.Covers(b.Family, wide) {
-					return "", ""
-				}
 				within = append(within, b.Family)
 			}
 		}
@@ -86,14 +90,14 @@ type boundsKey struct {
 	scope *compile.Scope
 }
 
-// boundaries fills the holder's parameters into the boundaries of a rule. If a tag is missing, the boundary that needs it admits nothing.
+// boundaries fills the holder's parameters into the boundaries that name some. One that needs a missing tag admits nothing.
 func (j *run) boundaries(r *Rule) []compile.Boundary {
 	if r.ofHolder == nil {
-		return r.within
+		return nil
 	}
 	key := boundsKey{r, j.Scope}
 	if _, resolved := j.bounds[key]; !resolved {
-		all, known := slices.Clone(r.within), j.known()
+		all, known := make([]compile.Boundary, 0, len(r.ofHolder)), j.known()
 		for _, b := range r.ofHolder {
 			all = append(all, j.Contract.Eval.Boundaries(b, known)...)
 		}

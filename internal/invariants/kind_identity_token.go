@@ -92,9 +92,14 @@ func (rules *Rules) Identity(h *holder.Holder) map[string]string {
 		return h.Identity
 	}
 	carried := map[string][]string{}
+	var near []*Family
 	for g := range h.Allows(subject.Pub, subject.Sub) {
-		for _, f := range rules.near(nil, g) {
+		near = rules.identities.near(near[:0], g)
+		for _, f := range near {
 			for at, param := range f.rule.Tokens {
+				if _, stated := h.Identity[param]; stated {
+					continue
+				}
 				if token := literalAt(at, g.Pattern, f.Pattern); token != "" && subject.Overlaps(g.Pattern, f.Pattern) {
 					carried[param] = deputy.Union(carried[param], token)
 				}

@@ -3,8 +3,6 @@ package invariants
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/checks"
@@ -55,15 +53,15 @@ type Rules struct {
 	*holder.Space
 	All []*Rule
 
-	index    [subject.Sub + 1]index
-	domains  index // families in the API of a domain, which few entries reach
-	families int
-	bounds   map[boundsKey][]compile.Boundary // of confined rules, for holders that were compiled here
+	binding    map[*contract.Profile]*selection // the rules that bind each profile, once it is met
+	identities *selection                       // the rules that say which tokens carry parameters
+	families   int
+	bounds     map[boundsKey][]compile.Boundary // of confined rules, for holders that were compiled here
 }
 
 // Resolve resolves invariants for a space. One that cannot be resolved is a problem of the contract, not a pass.
 func Resolve(c *holder.Contract, space string, invariants ...*contract.Invariant) *Rules {
-	rules := &Rules{Space: c.Space(space), bounds: map[boundsKey][]compile.Boundary{}}
+	rules := &Rules{Space: c.Space(space), binding: map[*contract.Profile]*selection{}, bounds: map[boundsKey][]compile.Boundary{}}
 	for _, inv := range invariants {
 		if rules.Scope == nil || !inv.In(c.Placed.Name) {
 			continue
@@ -74,6 +72,7 @@ func Resolve(c *holder.Contract, space string, invariants ...*contract.Invariant
 			rules.add(r)
 		}
 	}
+	rules.identities = rules.selection(func(r *Rule) bool { return len(r.Tokens) > 0 })
 	return rules
 }
 
@@ -107,68 +106,6 @@ func (rules *Rules) add(r *Rule) {
 	rules.All = append(rules.All, r)
 	for _, f := range r.Subjects {
 		rules.families++
-		switch f.order = rules.families; {
-		case r.kind.entry == nil:
-		case f.Dir == subject.Pub && strings.HasPrefix(string(f.Pattern), subject.DomainAPI):
-			rules.domains.add(f)
-		default:
-			rules.index[f.Dir].add(f)
-		}
+		f.order = rules.families
 	}
-}
-
-// near appends the families that overlap a grant, in the order of the rules.
-func (rules *Rules) near(found []*Family, g subject.Grant) []*Family {
-	found = rules.index[g.Dir].overlapping(found, string(g.Wide()))
-	if g.Dir == subject.Pub && subject.OfDomain(g.Pattern) {
-		found = rules.domains.overlapping(found, string(g.Pattern))
-	}
-	slices.SortFunc(found, func(a, b *Family) int { return a.order - b.order })
-	return found
-}
-
-// index is a tree of the tokens of families.
-type index struct {
-	next map[string]*index
-	star *index
-	rest []*Family // that go on with ">"
-	ends []*Family // that end here
-}
-
-func (x *index) add(f *Family) {
-	for token := range strings.SplitSeq(string(f.Pattern), ".") {
-		if token == ">" {
-			x.rest = append(x.rest, f)
-			return
-		}
-		if x.next == nil {
-			x.next = map[string]*index{}
-		}
-		if x.next[token] == nil {
-			x.next[token] = &index{}
-			x.star = x.next["*"]
-		}
-		x = x.next[token]
-	}
-	x.ends = append(x.ends, f)
-}
-
-// overlapping appends the families that share a subject with what is left of a pattern.
-func (x *index) overlapping(found []*Family, pattern string) []*Family {
-	if x == nil {
-		return found
-	} else if pattern == "" {
-		return append(found, x.ends...)
-	}
-	found = append(found, x.rest...)
-	token, rest, _ := strings.Cut(pattern, ".")
-	if token != "*" && token != ">" {
-		return x.star.overlapping(x.next[token].overlapping(found, rest), rest)
-	}
-	for _, next := range x.next {
-		if found = next.overlapping(found, rest); token == ">" {
-			found = next.overlapping(found, ">")
-		}
-	}
-	return found
 }

@@ -26,14 +26,21 @@ func (rules *Rules) Run(h *holder.Holder) (hits []checks.Hit) {
 	if h.Scope == nil {
 		j.bounds = map[boundsKey][]compile.Boundary{}
 	}
+	binding := rules.binding[h.Profile]
+	if binding == nil {
+		binding = rules.selection(func(r *Rule) bool { return r.Binds(h) })
+		rules.binding[h.Profile] = binding
+	}
 	var near []*Family
 	for g := range h.Allows(subject.Pub, subject.Sub) {
 		var done *Rule
-		near = rules.near(near[:0], g)
+		near = binding.near(near[:0], g)
 		for _, f := range near {
-			if r := f.rule; r == done || !r.Binds(h) {
-				done = r
-			} else if witness, says := r.kind.entry(j, r, g, f); says != "" && !j.excepted(r, g) {
+			r := f.rule
+			if r == done {
+				continue
+			}
+			if witness, says := r.kind.entry(j, r, g, f); says != "" && !j.excepted(r, g) {
 				done, hits = r, append(hits, r.hit(checks.Hit{Grant: g, Witness: witness, Says: says}))
 			}
 		}
@@ -73,7 +80,7 @@ func (rules *Rules) RunDeclared(c *holder.Contract) (hits []checks.Hit) {
 }
 
 // Binds reports whether a rule judges a holder. A holder without a profile is judged by every rule that names some untrusted profile.
-// A confined rule must name all of them, since the holder could be any.
+// A confined rule must name all of them, since the holder could be any. The answer depends on nothing but the profile.
 func (r *Rule) Binds(h *holder.Holder) bool {
 	if h.Profile != nil {
 		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&

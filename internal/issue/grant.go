@@ -27,10 +27,8 @@ func (o Order) granted(scope *compile.Scope, accounts []string) ([]*compile.Perm
 }
 
 // GrantedBy is [Granted] for a caller that compiles many sets of one space and keeps a judge for them.
-func GrantedBy(j *audit.Judge, scope *compile.Scope, profile *contract.Profile, accounts []string) ([]*compile.PermissionSet, error) {
-	return Order{Profile: profile}.judged(scope, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
-		return j.Compiled(scope, profile, set)
-	})
+func GrantedBy(judge judgeFunc, scope *compile.Scope, profile *contract.Profile, accounts []string) ([]*compile.PermissionSet, error) {
+	return Order{Profile: profile}.judged(scope, accounts, judge)
 }
 
 type judgeFunc func(*compile.PermissionSet) ([]audit.Finding, error)

@@ -57,7 +57,7 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 	if err != nil {
 		return Grant{}, rule.refuse(BadClaim, err)
 	}
-	if g.Set, err = r.gatedSet(rule, scope); err == nil {
+	if g.Set, err = r.gatedSet(rule, in, scope); err == nil {
 		err = g.complete(scope, rowTags)
 	}
 	if err == nil {
@@ -73,18 +73,12 @@ func (r *Rules) grant(rule *Rule, in compile.Input, rowTags []string) (Grant, er
 	return g, nil
 }
 
-func (r *Rules) gatedSet(rule *Rule, scope *compile.Scope) (_ *compile.PermissionSet, err error) {
-	judge, ok := r.judges.Get().(*audit.Judge)
-	if !ok {
-		if judge, err = r.NewJudge(); err != nil {
-			return nil, err
-		}
-	}
+func (r *Rules) gatedSet(rule *Rule, in compile.Input, scope *compile.Scope) (_ *compile.PermissionSet, err error) {
+	judge := func(set *compile.PermissionSet) ([]audit.Finding, error) { return r.violations(rule, in, scope, set) }
 	sets, err := issue.GrantedBy(judge, scope, rule.Profile, []string{rule.Account})
 	if err != nil {
-		return nil, err // the judge is dropped: it reports a problem of the contract only once
+		return nil, err
 	}
-	r.judges.Put(judge)
 	return sets[0], nil
 }
 

@@ -5,7 +5,6 @@ package login
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -23,7 +22,7 @@ type Rules struct {
 	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
 	Files    []string // the files and directories that it was loaded from
 
-	judges sync.Pool // of *audit.Judge
+	judges judges
 	cache  cache
 }
 

@@ -19,7 +19,8 @@ func Size(set *compile.PermissionSet, profile *contract.Profile, tags []string) 
 	if profile.Lifetime.Class == contract.LifetimeNone {
 		t.expires = 0
 	}
-	payload, err := i.appendPayload(nil, &Request{Set: set, Profile: profile, Name: profile.Name, Tags: tags}, t, key)
+	buffer := make([]byte, 0, 1024+80*(len(set.Pub.Allow)+len(set.Sub.Allow))) // enough for most sets
+	payload, err := i.appendPayload(buffer, &Request{Set: set, Profile: profile, Name: profile.Name, Tags: tags}, t, key)
 	if err != nil {
 		return 0, err
 	}

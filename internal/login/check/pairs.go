@@ -79,7 +79,9 @@ func naming(rule *login.Rule) (kind string, params []string) {
 		return p.Name, p.Tags
 	}
 	for _, path := range t.Paths() {
-		optional := func(param *contract.Param) bool { return param.Name == path[0] && param.Optional && param.Default == nil }
+		optional := func(param *contract.Param) bool {
+			return param.Name == path[0] && param.Optional && param.Default == nil
+		}
 		if rule.Params[path[0]] == nil && slices.ContainsFunc(p.Params, optional) {
 			return p.Name, nil // the rule gives no principal
 		}

@@ -35,6 +35,15 @@ rules:
   max_bytes: 32
   lifetime: 1m
 - {id: B, issuer: pods, profile: observer}
+- id: C
+  issuer: site
+  profile: observer
+  must:
+  - resource: auth
+    key: "cred.{uid}.{id}"
+    where: {state: active, holder: "{o}.{n}"}
+    until: exp
+reader: auth-reader
 `
 
 var mistakes = []struct {
@@ -77,11 +86,26 @@ var mistakes = []struct {
 	{"[allowPublish]", "[actor]", 14, "admits no wildcards", false},
 	{"max_items: 4", "max_items: 0", 15, "1024", true},
 	{"lifetime: 1m", "lifetime: 0s", 17, "a second or more", false},
-	{"lifetime: 1m", "must: [{resource: auth}]", 17, "not supported", true},
 	{"lifetime: 1m", "account: system", 17, "account", false},
 	{"id: B", "id: A", 18, "two rules", false},
 	{"id: B", "id: B, when: ", 18, "when", true},
 	{"id: B", "id: B, when: {}", 18, "when", true},
+	{"resource: auth", "resource: auht", 23, "not declared", false},
+	{"resource: auth", "resource: CHAT", 23, "not declared", false},
+	{"resource: auth", "resource: presence", 23, "can lose", false},
+	{"{uid}.{id}", "{uid}.*", 24, "without wildcards", false},
+	{"{uid}.{id}", "{uid}..{id}", 24, "between dots", false},
+	{"{uid}.{id}", "{uid}{id}", 24, "separator", false},
+	{"{uid}.{id}", "{connect.user}", 24, "client chooses", false},
+	{`where: {state: active, holder: "{o}.{n}"}`, "", 23, "where", true},
+	{`"{o}.{n}"`, `{in: ["{o}", x]}`, 25, "one claim", false},
+	{"{o}.{n}", "{connect.user}", 25, "client chooses", false},
+	{"until: exp", "untill: exp", 26, "until", true},
+	{"until: exp", `until: "{exp}"`, 26, "field of the row", false},
+	{"reader: auth-reader", "", 23, "add reader:", false},
+	{"auth-reader", "mapping-reader", 23, "cannot read", false},
+	{"auth-reader", "observer", 23, "cannot read", false},
+	{"auth-reader", "agent", 27, "needs parameters", false},
 }
 
 func must[T any](v T, err error) T {

@@ -62,6 +62,10 @@ type rig struct {
 	issuer *local.Issuer
 	lines  chan string
 	stop   func() error
+
+	readers [2][]byte // these are set if the rules require rows
+	admin   *nats.Conn
+	kv      nats.KeyValue
 }
 
 func bothModes(t *testing.T, test func(*testing.T, *rig)) {
@@ -75,6 +79,10 @@ func bothModes(t *testing.T, test func(*testing.T, *rig)) {
 }
 
 func newRig(t *testing.T, operatorMode bool) *rig {
+	return newRigOf(t, operatorMode, policy, logins)
+}
+
+func newRigOf(t *testing.T, operatorMode bool, policy, logins string) *rig {
 	r := &rig{t: t, dir: t.TempDir(), issuer: must(local.Start()), lines: make(chan string, 1<<16)}
 	t.Cleanup(r.issuer.Close)
 	r.save("shop.yaml", policy)
@@ -85,9 +93,17 @@ func newRig(t *testing.T, operatorMode bool) *rig {
 	rules := must(load())
 	r.site = loopback.New(operatorMode, rules.Space, rules.Topology.Name, rules.List[0].Account)
 	r.site.Config += "max_control_line: 2MB\n"
+	var admin nats.Option
+	if rules.Reader != nil {
+		r.readers, admin = r.site.AddRows(rules, t.TempDir())
+	}
 	r.server = must(r.site.Start())
 	t.Cleanup(func() { r.server.Shutdown() })
-	r.Service = must(New(Config{Keys: r.site.Keys, Load: load, Log: slog.New(slog.NewJSONHandler(r, nil))}))
+	if admin != nil {
+		r.makeBucket(admin)
+	}
+	reader := func() ([]byte, error) { return os.ReadFile(filepath.Join(r.dir, "reader")) }
+	r.Service = must(New(Config{Reader: reader, Keys: r.site.Keys, Load: load, Log: slog.New(slog.NewJSONHandler(r, nil))}))
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
 	go func() { ended <- r.Run(ctx, r.server.ClientURL(), nil); close(ended) }()
@@ -102,7 +118,10 @@ func (r *rig) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-type entry struct{ Msg, Reason, Error string }
+type entry struct {
+	Msg, Reason, Error string
+	Expires            time.Time
+}
 
 // await reads the log up to a message. It fails on a refusal before it, and on any JWT.
 func (r *rig) await(message string) (e entry) {

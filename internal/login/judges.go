@@ -1,0 +1,71 @@
+package login
+
+import (
+	"runtime"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/audit"
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/holder"
+)
+
+const (
+	mostJudges = 8       // bounds their memory on large machines
+	mostForms  = 1 << 14 // the list is emptied when it is full
+)
+
+// judges holds compiled sets to the invariants, and remembers the forms of those that passed. See ADR 60.
+type judges struct {
+	once  sync.Once
+	forms *holder.Forms
+	// Making a judge costs as much as dozens of logins, so they are kept: a sync.Pool would lose them at each garbage collection.
+	idle chan *audit.Judge
+	busy chan struct{}
+
+	mu     sync.Mutex
+	passed map[holder.Class]bool
+}
+
+// violations returns what the invariants find in a set that was compiled in scope, from in.
+func (r *Rules) violations(rule *Rule, in compile.Input, scope *compile.Scope, set *compile.PermissionSet) ([]audit.Finding, error) {
+	js := &r.judges
+	js.once.Do(func() {
+		n := min(runtime.GOMAXPROCS(0), mostJudges)
+		js.forms, js.idle, js.busy = holder.NewForms(r.Contract), make(chan *audit.Judge, n), make(chan struct{}, n)
+	})
+	form := js.forms.Of(in, set)
+	js.mu.Lock()
+	passed := js.passed[form]
+	js.mu.Unlock()
+	if passed {
+		return nil, nil
+	}
+	found, err := r.judge(rule, scope, set)
+	if err == nil && len(found) == 0 {
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		if js.passed == nil || len(js.passed) >= mostForms {
+			js.passed = map[holder.Class]bool{}
+		}
+		js.passed[form] = true
+	}
+	return found, err
+}
+
+func (r *Rules) judge(rule *Rule, scope *compile.Scope, set *compile.PermissionSet) (found []audit.Finding, err error) {
+	js := &r.judges
+	js.busy <- struct{}{}
+	defer func() { <-js.busy }()
+	var judge *audit.Judge
+	select {
+	case judge = <-js.idle:
+	default:
+		if judge, err = r.NewJudge(); err != nil {
+			return nil, err
+		}
+	}
+	if found, err = judge.Compiled(scope, rule.Profile, set); err == nil { // else it is dropped: it reports a problem only once
+		js.idle <- judge
+	}
+	return found, err
+}

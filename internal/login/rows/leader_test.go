@@ -1,0 +1,77 @@
+//go:build unix
+
+package rows
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+)
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// verdict gives a read the time that it has at a login.
+func verdict(r *Reader) string {
+	ctx, cancel := context.WithTimeout(context.Background(), 1200*time.Millisecond)
+	defer cancel()
+	return reasonOf(r.Check(ctx, []login.Need{{Ref: login.Ref{Key: "alice"}, Bucket: "b", Where: isActive}}, time.Now()))
+}
+
+func awaitVerdict(t *testing.T, r *Reader, want string) {
+	t.Helper()
+	natstest.Await(t, func() string {
+		if got := verdict(r); got != want {
+			return "got " + got + ", want " + want
+		}
+		return ""
+	})
+}
+
+func TestLongLeaderStallsAndThaws(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it freezes stock servers")
+	}
+	fleet, ctx := natstest.StartProcesses(t, 3), t.Context()
+	user := fleet.Account.User(t, jwt.Permissions{})
+	js := must(fleet.All()[0].Connect(t, user).JetStream(nats.MaxWait(time.Minute)))
+	must(js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b", Replicas: 3}))
+	leader := fleet.Server(t, must(js.StreamInfo("KV_b")).Cluster.Leader)
+	near, far := New(leader.Connect(t, user)), New(fleet.All()[(slices.Index(fleet.All(), leader)+1)%3].Connect(t, user))
+	table := ledger.Table{{Pattern: "*", Born: []string{"active"}, Moves: map[string][]string{"active": {"active", "revoked"}}}}
+	nearStore, farStore := must(ledger.Open(ctx, near.nc, "b", table)), must(ledger.Open(ctx, far.nc, "b", table, ledger.Patience(time.Minute)))
+	active := must(farStore.Put(ctx, ledger.Row{Key: "alice", Value: []byte(`{"state":"active"}`)}))
+	awaitVerdict(t, near, "")
+	awaitVerdict(t, far, "")
+
+	leader.Freeze()
+	if got := []string{verdict(far), verdict(near)}; !slices.Equal(got, []string{Unavailable, Unavailable}) {
+		t.Errorf("without a leader: got %q, want no follower to answer", got)
+	}
+	awaitVerdict(t, far, "")
+	must(farStore.Put(ctx, active.With(map[string]string{"state": "revoked"})))
+	if got := verdict(far); got != Mismatch {
+		t.Errorf("after the revocation: got %q", got)
+	}
+
+	leader.Thaw()
+	t.Logf("the first read after the thaw was old: %v", verdict(near) == "")
+	if _, err := nearStore.Put(ctx, active); !errors.Is(err, ledger.ErrLost) && !errors.Is(err, ledger.ErrUnknown) {
+		t.Errorf("a write on the old row: got %v, want it refused", err)
+	}
+	awaitVerdict(t, near, Mismatch)
+	awaitVerdict(t, far, Mismatch)
+}
