@@ -36,9 +36,12 @@ endpoint-serve:                          # one instance, in one process epoch
           readable: true
           third-party: true
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, principal, endpoint, instance]
+  tags: [owner, actor, principal, endpoint, instance, credential]
   cite: "§13.9 Serve grants"
 
 canonicalizer:                           # the endpoint's singleton
@@ -205,9 +208,12 @@ session-caller:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 session-serve:
@@ -230,9 +236,12 @@ session-serve:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 run-driver:                              # one takeover of one run

@@ -124,9 +124,12 @@ purger:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B Scoped host profiles"
 
 teardown:
@@ -153,9 +156,12 @@ channel-writer:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B Scoped host profiles"
 
 control-caller-privileged:               # creates; reaches no other agent

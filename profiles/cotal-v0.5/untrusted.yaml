@@ -36,10 +36,13 @@ agent:
     readers:                             # durables that the read mediator binds for it: provisioning makes them, no row reads them
       list: reader
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     cT: "{owner}.{actor}.{uid}"          # the caller, as every request and reply subject pins it (§13.2)
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]   # whom a connection sweep attributes the connection to (§13.1)
+  tags: [owner, actor, uid, principal, credential]   # whom a connection sweep attributes the connection to (§13.1)
   cite: "App. B Agent"
 
 observer:
@@ -59,9 +62,12 @@ observer:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B Observer"
 
 admin:
@@ -81,9 +87,12 @@ admin:
     uid:
       grammar: uid
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B Admin"
 
 operator:                                # a human's command line: send, direct message, presence, as oneself
@@ -133,8 +142,11 @@ redeemed:                                # what the redemption of a capability h
         never: "kinds where never-deleted"
         own: [owner, actor, uid]
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Capability handle, Conferral"

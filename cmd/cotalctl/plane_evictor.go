@@ -1,0 +1,90 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/evictord"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+type planeEvictorCmd struct {
+	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	dirFlag
+	Creds       string   `help:"Credential of the profile evictor. Default: minted with the directory's key." placeholder:"FILE"`
+	Observer    string   `help:"Credential of the profile membership-observer. Default: the directory's." placeholder:"FILE"`
+	Kicker      string   `help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
+	Account     []string `help:"Public key of another account of the space; repeatable. Default: the directory's." placeholder:"KEY"`
+	Caller      []string `help:"Principal that may ask; repeatable. Default: local.auth and local.manager." placeholder:"OWNER.ACTOR"`
+	Server      string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
+	Listen      string   `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	AuthTimeout waitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
+	Timeout     waitFlag `default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
+	tlsFlags
+}
+
+func (c *planeEvictorCmd) Help() string {
+	return "Start it before the plane. With --creds, --observer and --kicker it needs no space directory and no signing key. " +
+		"It adopts renewed credential files, and logs each request as JSON on standard error. " +
+		"SIGTERM answers the requests that have arrived and ends. Several instances share the work.\n\n" +
+		examples("cotalctl plane evictor")
+}
+
+func (c *planeEvictorCmd) Validate() error {
+	for _, account := range c.Account {
+		if !nkeys.IsValidPublicAccountKey(account) {
+			return errors.New("--account, want the public key of an account") // the value may be a seed
+		}
+	}
+	if got := c.AuthTimeout.duration(); got > time.Minute {
+		return fmt.Errorf("--auth-timeout, got %s, want at most 1m", got)
+	}
+	return nil
+}
+
+func (c *planeEvictorCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
+
+func (c *planeEvictorCmd) serve(a *app, buffer *service.LogBuffer) error {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	options, err := c.tlsFlags.options()
+	if err != nil {
+		return err
+	}
+	config := evictord.Config{Dir: c.Dir, Space: c.Space, Creds: c.Creds, Observer: c.Observer, Kicker: c.Kicker, Accounts: c.Account,
+		AuthTimeout: c.AuthTimeout.duration(), Timeout: c.Timeout.duration(), Options: append(options, connect.Reach(nats.DefaultTimeout)),
+		Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped, Reload: hangups}
+	for _, name := range c.Caller {
+		caller, err := wire.ParsePrincipal(name)
+		if err != nil {
+			return exit.Usage(fmt.Errorf("--caller: %w", err), "write owner.actor, such as local.auth")
+		}
+		config.Callers = append(config.Callers, caller)
+	}
+	process, err := evictord.New(config)
+	if err != nil {
+		return err
+	}
+	servers, err := serviceServers(a.ctx, c.Server, c.Dir)
+	if err != nil {
+		return err
+	}
+	attrs, stop, err := listenForProbes(c.Listen, process.Endpoints(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	return process.Run(a.ctx, servers, attrs...)
+}
