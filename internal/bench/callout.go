@@ -168,7 +168,8 @@ func settledGoroutines() int {
 func (f calloutFigures) table(b *bytes.Buffer) {
 	b.WriteString("\n## Logins through the auth callout\n\n" +
 		"Operator mode with xkey; server, service and clients share one process. Each login is a new user,\n" +
-		"with an RS256 token. The constant handler signs a set of the same size, and verifies, logs and counts nothing.\n\n" +
+		"with an RS256 token. The constant handler signs a set of the same size, and verifies, logs and counts nothing.\n" +
+		"The users differ only in their names, so the invariants run once ([ADR 60](adr/0060-required-rows.md)).\n\n" +
 		"| profile | clients | p50 ms, constant | service | ratio (at most 1.2) | logins/s, constant | service | ratio (at least 0.85) |\n" +
 		"|---|---|---|---|---|---|---|---|\n")
 	median := func(values []float64) float64 { return quantile(values, 0.5) }

@@ -17,11 +17,16 @@ import (
 // form if renaming words one to one, at equal length, turns the parameters and entries of one into those of the other.
 // No word that the contract or NATS gives a meaning is renamed, so the invariants decide the same for both.
 // It is safe for concurrent use.
-type Forms struct{ words map[string]bool }
+type Forms struct {
+	words         map[string]bool
+	spacePrefixes []string
+}
 
 // NewForms collects the words of a contract.
 func NewForms(c *contract.Contract) *Forms {
-	f := &Forms{map[string]bool{}}
+	known := &Contract{Contract: c}
+	known.findPrefixes()
+	f := &Forms{map[string]bool{}, known.spacePrefixes}
 	collectWords(f.words, reflect.ValueOf(c), map[uintptr]bool{})
 	return f
 }
@@ -42,6 +47,9 @@ func (f *Forms) Of(in compile.Input, set *compile.PermissionSet) Class {
 	for _, list := range [][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {
 		for _, e := range list {
 			text = appendText(appendText(text, e.Pattern), e.Queue)
+			if f.inOtherSpace(e.Pattern, set.Space) { // whether it is judged there depends on the spelling of the name
+				own = nil
+			}
 		}
 		text = append(text, '\n')
 	}
@@ -54,6 +62,14 @@ func (f *Forms) Of(in compile.Input, set *compile.PermissionSet) Class {
 
 func (f *Forms) meaningful(word, space string) bool {
 	return f.words[word] || f.words[anyWord] || strings.Trim(word, "0123456789") == "" || strings.Contains(space, word) || ofNATS(word)
+}
+
+func (f *Forms) inOtherSpace(pattern, own string) bool {
+	return slices.ContainsFunc(f.spacePrefixes, func(prefix string) bool {
+		rest, ok := strings.CutPrefix(pattern, prefix)
+		space, _, _ := strings.Cut(rest, ".")
+		return ok && space != own
+	})
 }
 
 // rename overwrites each own word with zeros and its number.

@@ -24,7 +24,8 @@ func TestRememberedFormsAgreeWithTheJudge(t *testing.T) {
 		rounds = 300
 	}
 	for range rounds {
-		command := map[string]any{"name": pick("evict-principal", "zzzzz-yyyyyyyyy"), "class": "ephemeral", "targets": []any{"none"}}
+		command := map[string]any{"name": pick("evict-principal", "zzzzz-yyyyyyyyy"), "class": "ephemeral",
+			"rails": []any{"one"}, "targets": []any{"none"}}
 		endpoint, channel, actor := pick("delivery", "zzzzzzzz"), name(), name()
 		input := func(actor string) (compile.Input, *compile.Scope) {
 			in := compile.Input{Values: map[string]any{"space": "main", "owner": "local", "actor": actor, "uid": "bbbbbbbbbbbbbbbbbbbbbbbbbb",

@@ -1,0 +1,57 @@
+//go:build unix
+
+package main
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// It runs the example of the page, with a static bearer in place of the issuer.
+func TestCalloutServeWithRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for the service to take up a file")
+	}
+	t.Parallel()
+	page, err := os.ReadFile("../../docs/callout/must.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, blocks := t.TempDir(), regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllStringSubmatch(string(page), 2)
+	issuer := fmt.Sprintf(`{bearers: [{name: alice, sha256: "%x"}]}`, sha256.Sum256([]byte(servedBearer)))
+	paste(t, dir, fmt.Sprintf(`echo '%s' > shop.yaml
+echo '%s' > logins.yaml
+cotalctl apply shop.yaml --yes
+cotalctl mint signup -o signup.creds
+cotalctl callout provision logins.yaml --yes`, blocks[0][1], regexp.MustCompile(`\{oidc.*`).ReplaceAllString(blocks[1][1], issuer)))
+	url := runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1")
+	served := startServed(t, dir, "0")
+	signup, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")), nats.CustomInboxPrefix("_INBOX_signup"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer signup.Close()
+	try := func(state, want string) {
+		if _, err := signup.Request("$KV.logins.user.alice", fmt.Appendf(nil, `{"state":%q}`, state), 20*time.Second); err != nil {
+			t.Fatal(err)
+		}
+		conn, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "callout", "sentinel.creds")), nats.Token(servedBearer))
+		if conn.Close(); (err == nil) != (want == "admitted") {
+			t.Fatalf("%s: got %v", state, err)
+		}
+		served.await(want)
+	}
+	try("active", "admitted")
+	paste(t, dir, "cotalctl callout explain logins.yaml --token "+servedBearer+" --server "+url+" | grep -x 'admitted as web.alice'\n"+
+		"cotalctl mint reader --no-context -o callout/reader.creds")
+	served.await("reader renewed")
+	try("active", "admitted")
+	try("revoked", "refused")
+}
