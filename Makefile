@@ -66,6 +66,7 @@ installed:
 demo: build
 	./$(BIN) demo
 	./$(BIN) demo --login
+	./$(BIN) demo --plane
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop: build

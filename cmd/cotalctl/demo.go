@@ -8,7 +8,8 @@ import (
 )
 
 type demoCmd struct {
-	Login bool `help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
+	Plane bool `xor:"scenario" help:"Run it on three servers with the authority plane: people log in, and one is revoked."`
+	Login bool `xor:"scenario" help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
 	outputFlag
 }
 
@@ -25,6 +26,8 @@ func (c *demoCmd) Run(a *app) error {
 	run := demo.Run
 	if c.Login {
 		run = demo.RunLogin
+	} else if c.Plane {
+		run = demo.RunPlane
 	}
 	doc, err := run(a.env(), text)
 	if err == nil && c.json() {

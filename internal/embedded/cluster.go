@@ -104,6 +104,14 @@ func (c *Cluster) Tagged(tag string) ([]int, error) {
 	return counts, nil
 }
 
+// Interested reports whether every server knows of a subscriber to a subject in an account.
+func (c *Cluster) Interested(account, subject string) bool {
+	return !slices.ContainsFunc(c.nodes, func(node *server.Server) bool {
+		found, err := node.LookupAccount(account)
+		return err != nil || !found.SubscriptionInterest(subject)
+	})
+}
+
 // Shutdown stops the servers and waits for them.
 func (c *Cluster) Shutdown() {
 	for _, node := range c.nodes {

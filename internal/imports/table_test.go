@@ -347,7 +347,8 @@ var table = map[string]rule{
 	"cmd/cotalctl/demo": {
 		may: []string{"compile", "internal/connect", "internal/embedded", "internal/space", "internal/trust", "wire", natsGo,
 			"internal/apply/target", "internal/identity", "internal/identity/local", "internal/login", "internal/login/keys",
-			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix"},
+			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix",
+			"internal/evictord", "internal/plane", "internal/plane/api", nkeys},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {

@@ -24,14 +24,19 @@ type principal struct {
 	read, post              []any
 }
 
+// cast are the principals of a run.
+type cast struct{ alice, bob, carol, rita, ron principal }
+
+func (c *cast) all() []*principal { return []*principal{&c.alice, &c.bob, &c.carol, &c.rita, &c.ron} }
+
 // The principals of §12's vectors, two reviewers, and a late joiner.
-var (
-	alice = principal{ownerA, "alice", "aaaaaaaaaaaaaaaaaaaaaaaaaa", "planner", []any{"team.>"}, []any{"team.backend"}}
-	bob   = principal{ownerB, "bob", "bbbbbbbbbbbbbbbbbbbbbbbbbb", "", []any{"team.>"}, []any{"team.backend"}}
-	carol = principal{ownerA, "carol", "cccccccccccccccccccccccccc", "", []any{"team.backend"}, []any{}}
-	rita  = principal{ownerB, "rita", "dddddddddddddddddddddddddd", "reviewer", []any{}, []any{}}
-	ron   = principal{ownerB, "ron", "eeeeeeeeeeeeeeeeeeeeeeeeee", "reviewer", []any{}, []any{}}
-)
+var vectors = cast{
+	alice: principal{ownerA, "alice", "aaaaaaaaaaaaaaaaaaaaaaaaaa", "planner", []any{"team.>"}, []any{"team.backend"}},
+	bob:   principal{ownerB, "bob", "bbbbbbbbbbbbbbbbbbbbbbbbbb", "", []any{"team.>"}, []any{"team.backend"}},
+	carol: principal{ownerA, "carol", "cccccccccccccccccccccccccc", "", []any{"team.backend"}, []any{}},
+	rita:  principal{ownerB, "rita", "dddddddddddddddddddddddddd", "reviewer", []any{}, []any{}},
+	ron:   principal{ownerB, "ron", "eeeeeeeeeeeeeeeeeeeeeeeeee", "reviewer", []any{}, []any{}},
+}
 
 const (
 	ownerA = "u_aaaaaaaaaaaaaaaaaaaaaaaaaa"
@@ -62,8 +67,8 @@ type participant struct {
 	seen   map[string]bool // message ids that were surfaced
 }
 
-// client mints a credential and connects with it, under the inbox prefix of its connection (§10).
-func (d *demo) client(p principal) (*participant, error) {
+// minted mints a credential and connects with it, under the inbox prefix of its connection (§10).
+func (d *demo) minted(p principal) (*participant, error) {
 	cred, err := d.work.Issue("agent", p.input())
 	if err != nil {
 		return nil, err
@@ -75,7 +80,7 @@ func (d *demo) client(p principal) (*participant, error) {
 	return d.dial(p, "_INBOX_"+cred.PublicKey, opts)
 }
 
-// dial connects a participant until the end of the demo.
+// dial connects a participant until the end of the demo, each to the next server.
 func (d *demo) dial(p principal, inbox string, opts []nats.Option) (c *participant, err error) {
 	c = &participant{principal: p, inbox: inbox, denied: make(chan error, 64), seen: map[string]bool{}}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
@@ -86,7 +91,7 @@ func (d *demo) dial(p principal, inbox string, opts []nats.Option) (c *participa
 			}
 		}
 	})
-	if c.nc, err = nats.Connect(d.broker.ClientURL(), append(opts, listen, nats.Name(p.actor))...); err != nil {
+	if c.nc, err = nats.Connect(d.urls[len(d.clients)%len(d.urls)], append(opts, listen, nats.Name(p.actor))...); err != nil {
 		return nil, err
 	}
 	d.clients = append(d.clients, c)

@@ -43,6 +43,7 @@ func play(env *space.Env, text io.Writer, scenario func(*demo) error) (*Document
 	}
 	defer os.RemoveAll(dir)
 	d := &demo{env: env, dir: filepath.Join(dir, "space"), text: text, doc: Document{Schema: "cotalctl/demo/v1", Steps: []Step{}}}
+	d.cast, d.client = vectors, d.minted
 	defer d.close()
 	if err := scenario(d); err != nil {
 		return nil, err
@@ -60,6 +61,10 @@ type demo struct {
 	work    *space.Space
 	trust   *trust.Dir
 	broker  *embedded.Server
+	cluster *embedded.Cluster // in place of broker
+	urls    []string
+	cast    cast
+	client  func(principal) (*participant, error) // connects a principal
 	clients []*participant
 
 	cleanups []func() // run in reverse, after the clients close and before the broker stops
@@ -143,15 +148,7 @@ func (d *demo) summary() {
 func (d *demo) provision() error {
 	d.step("1. Provision a space and credentials for Alice and Bob")
 	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: "cotal-v0.5"}, Timeout: 10 * time.Second}
-	s, err := space.Prepare(d.env, req)
-	if err != nil {
-		return err
-	}
-	change, err := s.Provision()
-	if err == nil {
-		err = change.Apply()
-	}
-	s.Close()
+	change, err := d.provisionSpace(req)
 	if err != nil {
 		return err
 	}
@@ -159,7 +156,7 @@ func (d *demo) provision() error {
 	if err := d.start(req); err != nil {
 		return err
 	}
-	for _, p := range []*principal{&alice, &bob, &carol, &rita, &ron} {
+	for _, p := range d.cast.all() {
 		change, err := d.work.ProvisionInput(space.Principal, p.input())
 		if err == nil {
 			err = change.Apply()
@@ -177,11 +174,27 @@ func (d *demo) provision() error {
 	return nil
 }
 
+func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
+	s, err := space.Prepare(d.env, req)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	change, err := s.Provision()
+	if err != nil {
+		return nil, err
+	}
+	return change, change.Apply()
+}
+
 func (d *demo) startBroker() (err error) {
 	if d.trust, err = trust.Open(d.dir); err != nil {
 		return err
 	}
 	d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: trust.ServerOptions{Port: -1}})
+	if err == nil {
+		d.urls = []string{d.broker.ClientURL()}
+	}
 	return err
 }
 

@@ -31,7 +31,7 @@ func (d *demo) lateJoiner() error {
 			return nil
 		}
 	}
-	c, err := d.client(carol)
+	c, err := d.client(d.cast.carol)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (d *demo) checkLate(shown []surfaced, dropped int) {
 }
 
 func (d *demo) lateRefusals(c *participant) {
-	name := carol.durable("chathist_")
+	name := d.cast.carol.durable("chathist_")
 	answer, err := c.tryPublish("$JS.API.CONSUMER.CREATE.CHAT_main."+name+".cotal.main.chat.*.*.ops", []byte("{}"))
 	d.refused("carol reads the history of ops, outside her read ACL", answer, err)
 	answer, err = c.tryPublish("$JS.API.DIRECT.GET.CHAT_main", []byte("{}"))
@@ -164,18 +164,18 @@ func (d *demo) residual() error {
 	d.step("Residual REDIRECT-ACK: what a single account does not confine")
 	ctx, cancel := context.WithTimeout(d.env.Context, answerWait)
 	defer cancel()
-	row := "$KV." + presence + "." + alice.id().Dot()
+	row := "$KV." + presence + "." + d.cast.alice.id().Dot()
 	answer, err := d.b().tryPublish(row, []byte("{}"))
 	d.refused("bob writes alice's presence row", answer, err)
 	kv, err := d.a().js.KeyValue(ctx, presence)
 	if err != nil {
 		return err
 	}
-	watch, err := kv.Watch(ctx, alice.id().Dot(), jetstream.UpdatesOnly())
+	watch, err := kv.Watch(ctx, d.cast.alice.id().Dot(), jetstream.UpdatesOnly())
 	if err != nil {
 		return err
 	}
-	own := "cotal.main.inst." + bob.owner + ".bob." + bob.owner + ".bob"
+	own := "cotal.main.inst." + d.cast.bob.owner + ".bob." + d.cast.bob.owner + ".bob"
 	if err := d.b().nc.PublishRequest(own, row, []byte("{}")); err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func (d *demo) b() *participant { return d.clients[1] }
 
 func (d *demo) connect() error {
 	d.step("2. Alice and Bob connect with inbox prefixes of their connections")
-	for _, p := range []principal{alice, bob} {
+	for _, p := range []principal{d.cast.alice, d.cast.bob} {
 		c, err := d.client(p)
 		if err != nil {
 			return err
@@ -64,7 +64,7 @@ func (d *demo) join() error {
 	}
 	answer, err := d.seePresence(ctx)
 	d.accepted("bob watches presence", answer, err)
-	answer, err = d.b().tryPublish("$KV."+presence+"."+alice.id().Dot(), presenceOf(d.b()))
+	answer, err = d.b().tryPublish("$KV."+presence+"."+d.cast.alice.id().Dot(), presenceOf(d.b()))
 	d.refused("bob writes alice's presence", answer, err)
 	answer, err = d.b().trySubscribe("cotal.main.chat.*.*.ops")
 	d.refused("bob joins ops, outside his read ACL", answer, err)
@@ -111,6 +111,9 @@ func (d *demo) seePresence(ctx context.Context) (string, error) {
 func (d *demo) multicast() error {
 	d.step("4. Alice multicasts on " + channel + "; Bob receives it")
 	sub, err := d.b().join(channel)
+	if err == nil {
+		err = d.awaitInterest("cotal.main.chat." + d.a().id().Dot() + "." + channel)
+	}
 	d.accepted("bob joins "+channel, "subscribed cotal.main.chat.*.*."+channel, err)
 	if err != nil {
 		return nil
@@ -125,9 +128,9 @@ func (d *demo) multicast() error {
 	d.accepted("alice multicasts", fmt.Sprintf("stored as %s sequence %d", ack.Stream, ack.Sequence), nil)
 	got, err := d.b().receive(sub)
 	d.accepted("bob receives", described(got, err), check(err, got.Kind == "channel" && got.Message.ID == m.ID, "another delivery"))
-	answer, err := d.b().tryPublish("cotal.main.chat."+alice.owner+".alice."+channel, []byte("{}"))
+	answer, err := d.b().tryPublish("cotal.main.chat."+d.cast.alice.owner+".alice."+channel, []byte("{}"))
 	d.refused("bob multicasts as alice", answer, err)
-	answer, err = d.a().tryPublish("cotal.main.chat."+alice.owner+".alice.ops", []byte("{}"))
+	answer, err = d.a().tryPublish("cotal.main.chat."+d.cast.alice.owner+".alice.ops", []byte("{}"))
 	d.refused("alice multicasts on ops, outside her post ACL", answer, err)
 	return nil
 }
@@ -150,17 +153,17 @@ func check(err error, ok bool, otherwise string) error {
 func (d *demo) unicast() error {
 	d.step("5. Alice unicasts to Bob")
 	m := text(2, "Direct note.")
-	m.To = bob.id().Dot()
+	m.To = d.cast.bob.id().Dot()
 	ack, err := d.a().post(m)
 	d.accepted("alice sends a direct message", stored(ack), err)
-	got, err := d.b().pull("DM_main", bob.durable("dm_"), answerWait)
+	got, err := d.b().pull("DM_main", d.cast.bob.durable("dm_"), answerWait)
 	d.accepted("bob pulls his durable", described(got, err), check(err, got.Kind == "dm", "another delivery"))
 	for _, attempt := range []struct{ tried, subject string }{
-		{"alice pulls bob's durable", "$JS.API.CONSUMER.MSG.NEXT.DM_main." + bob.durable("dm_")},
+		{"alice pulls bob's durable", "$JS.API.CONSUMER.MSG.NEXT.DM_main." + d.cast.bob.durable("dm_")},
 		{"alice creates a consumer on DM", "$JS.API.CONSUMER.CREATE.DM_main"},
 		{"alice creates a filtered consumer on DM", "$JS.API.CONSUMER.CREATE.DM_main.mine.cotal.main.inst.>"},
 		{"alice creates a durable on DM", "$JS.API.CONSUMER.DURABLE.CREATE.DM_main.mine"},
-		{"bob sends a direct message as alice", "cotal.main.inst." + bob.owner + ".bob." + alice.owner + ".alice"},
+		{"bob sends a direct message as alice", "cotal.main.inst." + d.cast.bob.owner + ".bob." + d.cast.alice.owner + ".alice"},
 	} {
 		c := d.a()
 		if attempt.tried[0] == 'b' {
@@ -169,7 +172,7 @@ func (d *demo) unicast() error {
 		answer, err := c.tryPublish(attempt.subject, []byte("{}"))
 		d.refused(attempt.tried, answer, err)
 	}
-	answer, err := d.a().trySubscribe("cotal.main.inst." + bob.owner + ".bob.>")
+	answer, err := d.a().trySubscribe("cotal.main.inst." + d.cast.bob.owner + ".bob.>")
 	d.refused("alice subscribes bob's direct messages", answer, err)
 	return nil
 }
@@ -184,7 +187,7 @@ func stored(ack *jetstream.PubAck) string {
 func (d *demo) anycast() error {
 	d.step("6. Alice anycasts to reviewer; exactly one of two reviewers receives it")
 	var reviewers []*participant
-	for _, p := range []principal{rita, ron} {
+	for _, p := range []principal{d.cast.rita, d.cast.ron} {
 		c, err := d.client(p)
 		if err != nil {
 			return err

@@ -331,7 +331,7 @@ sentences:
     must: never
     words: "an opId grants nothing"
     answers:
-      - {plugin: "credential ledger: the resumer authenticates anew"}
+      - {test: plane.TestRailAuthorizesEveryRequest}
   - id: "13.1-047"
     digest: "46bb4ff7d7e9"
     must: never

@@ -281,8 +281,8 @@ sentences:
     must: only
     words: "per-user spaces mint no static user credential"
     answers:
-      - {plugin: "callout: identities per connection"}
-      - {open: "mint writes static agents whatever the space's onboarding"}
+      - {test: plane.TestExchange}
+      - {script: plane_serve}
   - id: "B-026"
     digest: "eba62b443d39"
     must: never

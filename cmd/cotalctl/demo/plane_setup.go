@@ -1,0 +1,160 @@
+package demo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/evictord"
+	"github.com/cotalctl/cotalctl/internal/identity/local"
+	"github.com/cotalctl/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+const (
+	nodes       = 3
+	clusterWait = time.Minute
+)
+
+var commands = wire.Registry{
+	"com.acme.deploy": {"status": {Class: wire.ClassEphemeral, Rails: []string{"one"}, Targets: []string{"untargeted"}}},
+}
+
+// awaitInterest waits until a subscription has reached every server. A flush proves that only of the subscriber's own.
+func (d *demo) awaitInterest(subject string) error {
+	account, err := d.trust.Account("main", "")
+	if err != nil || d.cluster == nil {
+		return err
+	}
+	for began := time.Now(); !d.cluster.Interested(account.Public, subject); time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > answerWait {
+			return errors.New("the subscription has not reached every server")
+		}
+	}
+	return nil
+}
+
+func (d *planeDemo) startCluster() error {
+	d.step("1. Start three servers, the evictor and the plane, and activate the principals")
+	d.space = space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: "cotal-v0.5"}, Timeout: clusterWait}
+	keys, err := space.Prepare(d.env, d.space) // makes the directory that the servers trust
+	if err != nil {
+		return err
+	}
+	keys.Close()
+	if d.trust, err = trust.Open(d.dir); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(d.env.Context, clusterWait)
+	defer cancel()
+	if d.cluster, err = embedded.StartCluster(ctx, d.trust, filepath.Dir(d.dir), nodes); err != nil {
+		return err
+	}
+	d.cleanups, d.urls = append(d.cleanups, d.cluster.Shutdown), d.cluster.URLs()
+	d.space.Server, d.space.Replicas = strings.Join(d.urls, ","), nodes
+	change, err := d.provisionSpace(d.space)
+	if err == nil {
+		d.accepted("provision space main with three replicas", fmt.Sprintf("%d changes", change.Plan.Pending()), nil)
+	}
+	return err
+}
+
+func (d *planeDemo) startEvictor() error {
+	evictor, err := evictord.New(evictord.Config{Dir: d.dir, Timeout: answerWait, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancelCause(d.env.Context)
+	ended := make(chan struct{})
+	go func() {
+		stop(evictor.Run(ctx, d.space.Server))
+		close(ended)
+	}()
+	d.cleanups = append(d.cleanups, func() { stop(nil); <-ended })
+	for deadline := time.After(clusterWait); !evictor.Ready(); {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-deadline:
+			return errors.New("the evictor did not get ready")
+		case <-time.After(20 * time.Millisecond):
+		}
+	}
+	return nil
+}
+
+func (d *planeDemo) startPlane() (err error) {
+	if d.issuer, err = local.Start(); err != nil {
+		return err
+	}
+	d.cleanups = append(d.cleanups, d.issuer.Close)
+	d.plane, err = plane.Start(plane.Config{Env: d.env, Space: d.space, Web: plane.Web{Address: "127.0.0.1:0"},
+		People: new(d.issuer.Issuer("sso")), Log: slog.New(slog.NewJSONHandler(d.log, &slog.HandlerOptions{Level: slog.LevelWarn})),
+		Commands: commands})
+	if err != nil {
+		return err
+	}
+	d.cleanups = append(d.cleanups, func() { _ = d.plane.Close() }) // its claim goes with the servers
+	d.operator = api.Operator(d.dir, "main")
+	for _, p := range d.cast.all() {
+		if err := d.activate(p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// activate gives a principal its owner and its UID. The reviewers are managed agents, the others people.
+func (d *planeDemo) activate(p *principal) error {
+	in := api.Activation{Grants: api.Grants{Params: map[string]any{"allowSubscribe": p.read, "allowPublish": p.post}}}
+	if in.Name = p.actor; p.role != "" {
+		in.Params["role"] = p.role
+	}
+	claims, proof := d.issuer.Keycloak(p.actor, nil, time.Now(), time.Hour), "a secret"
+	if in.Secret = p.role == "reviewer"; !in.Secret {
+		in.Subject, proof = fmt.Sprint(claims["sub"]), "an OIDC token"
+	}
+	out, err := api.Activate.Call(d.env.Context, d.operator, in)
+	if err != nil {
+		return fmt.Errorf("activate %s: %w", p.actor, err)
+	}
+	p.owner, p.uid = strings.TrimSuffix(out.Principal.Principal, "."+p.actor), out.Principal.UID
+	d.accepted("activate "+p.actor+", who logs in with "+proof, p.id().Dot()+", lifecycle "+p.uid, nil)
+	if d.proofs[p.actor] = out.Secret; !in.Secret {
+		d.proofs[p.actor], err = d.issuer.Sign(claims)
+	}
+	return err
+}
+
+// ask calls the plane as the holder of a token.
+func ask[In any](d *planeDemo, route api.Route[In, api.Bearer], token string, in In) (api.Bearer, error) {
+	client, err := api.Holder(d.plane.URL(), token, nil)
+	if err != nil {
+		return api.Bearer{}, err
+	}
+	return route.Call(d.env.Context, client, in)
+}
+
+func (d *planeDemo) logIn(p principal) (*participant, error) {
+	bearer, err := ask(d, api.Exchange, d.proofs[p.actor], api.Login{})
+	if err != nil {
+		return nil, err
+	}
+	d.bearers[p.actor] = bearer
+	return d.connectWith(p, bearer)
+}
+
+func (d *planeDemo) connectWith(p principal, bearer api.Bearer) (*participant, error) {
+	inbox, options := bearer.Login()
+	return d.dial(p, inbox, append(options, nats.NoReconnect(), nats.Timeout(answerWait)))
+}
