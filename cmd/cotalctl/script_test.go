@@ -57,8 +57,9 @@ func TestScripts(t *testing.T) {
 			"unpack":      unpack,
 			"certificate": certificate,
 			"identities":  identities,
-			"configured":  configuredServer,
-			"encode":      encode,
+			"daemon":      daemon, "visitor": visitor, "putrow": putRow,
+			"configured": configuredServer,
+			"encode":     encode,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {

@@ -153,15 +153,10 @@ func (r *Rules) Buckets() (names []string) {
 	return slices.Compact(names)
 }
 
-// RowsOf returns the first required row of each rule that can admit a principal, such as web.alice. It leaves out a
-// row whose key has a claim that the name does not show, or no claim at all.
+// RowsOf returns the [Rule.OwnRow] of each rule that has one for a name.
 func (r *Rules) RowsOf(name string) (refs []Ref) {
 	for _, rule := range r.List {
-		if len(rule.Must) == 0 || len(rule.Must[0].Key.Claims) == 0 {
-			continue
-		}
-		key, err := filler{rule: rule, claims: rule.claimsIn(name)}.key(rule.Must[0].Key)
-		if ref := (Ref{rule.Must[0].Resource, key}); err == nil && !slices.Contains(refs, ref) {
+		if ref, own := rule.OwnRow(name); own && !slices.Contains(refs, ref) {
 			refs = append(refs, ref)
 		}
 	}

@@ -37,14 +37,11 @@ func (s *Site) findRows(keys []string) (refs []login.Ref, err error) {
 // rowsOf returns the own rows of a name. A rule that can admit the name without one is a finding.
 func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err error) {
 	for _, rule := range s.Rules.Granting() {
-		switch ref, own := rule.OwnRow(r.Name); {
-		case own && !slices.Contains(refs, ref):
-			refs = append(refs, ref)
-		case !own && rule.CanName(r.Name):
+		if _, own := rule.OwnRow(r.Name); !own && rule.CanName(r.Name) {
 			r.Findings = append(r.Findings, openRule(rule, r.Name, connected))
 		}
 	}
-	switch {
+	switch refs = s.Rules.RowsOf(r.Name); {
 	case len(refs) > 0:
 		return refs, nil
 	case len(r.Findings) > 0:

@@ -79,6 +79,8 @@ func (r *Revocation) Write(w io.Writer) {
 	writeProblems(w, "", r.Findings)
 	writeProblems(w, "partial", r.Unknown)
 	switch who := cmp.Or(r.Name, "the login"); {
+	case r.Done && r.Name == "":
+		fmt.Fprintln(w, "done: the logins with these rows are gone from every server and cannot return")
 	case r.Done:
 		fmt.Fprintf(w, "done: %s is gone from every server and cannot log in again\n", who)
 	case len(r.Findings) > 0:
