@@ -436,7 +436,7 @@ var table = map[string]rule{
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "internal/plane/api", "internal/provision", "internal/show", "internal/source",
-			"internal/space", "internal/trust", "wire", jose, natsGo, "github.com/prometheus/client_golang"},
+			"internal/space", "internal/trust", "wire", jose, natsGo, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire"}},

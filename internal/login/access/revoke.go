@@ -30,6 +30,8 @@ type Revocation struct {
 	Rows     []Row     `json:"rows"`
 	Dropped  int       `json:"dropped"`
 	Findings []Problem `json:"findings"` // the ways back
+
+	StaticChecked bool `json:"static_checked"` // whether a space directory listed the issued credentials
 }
 
 // ExitCode is 0 exactly if it is done.
@@ -58,6 +60,7 @@ func (s *Site) Revoke(ctx context.Context, name string, keys []string) (*Revocat
 		return nil, err
 	}
 	issued, err := s.issued()
+	r.StaticChecked = s.dir != nil && err == nil
 	if err != nil {
 		r.miss(Problem{Reason: "records", Detail: err.Error(), Hint: "repair the space directory and run it again"})
 	}

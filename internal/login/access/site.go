@@ -86,12 +86,12 @@ func (s *Site) findAccounts() (err error) {
 		return err
 	}
 	for _, name := range s.Rules.Accounts() {
-		id := ""
+		id, stored := "", trust.AccountID(s.Rules.Topology.Accounts, name)
 		if s.Keys != nil {
 			id = s.Keys.Accounts[name].Account
 		}
 		if s.dir != nil {
-			if account, err := s.dir.Account(s.Rules.Space, name); err == nil && (id == "" || id == account.Public) {
+			if account, err := s.dir.Account(s.Rules.Space, stored); err == nil && (id == "" || id == account.Public) {
 				id, s.claims[account.Public] = account.Public, account.Claims
 			} else if s.dir = nil; id == "" {
 				return err

@@ -78,6 +78,9 @@ func (r *Revocation) Write(w io.Writer) {
 	fmt.Fprintf(w, "connections dropped: %d\n", r.Dropped)
 	writeProblems(w, "", r.Findings)
 	writeProblems(w, "partial", r.Unknown)
+	if r.Name != "" && !r.StaticChecked {
+		fmt.Fprintln(w, "note: static credentials were not checked; cotalctl users lists them")
+	}
 	switch who := cmp.Or(r.Name, "the login"); {
 	case r.Done && r.Name == "":
 		fmt.Fprintln(w, "done: the logins with these rows are gone from every server and cannot return")
