@@ -126,11 +126,14 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 		name := fmt.Sprint("r", round)
 		r := &race{world: w, p: p, login: login, who: pt.Must(p.Activate(p.Ctx, opID(name), wire.Principal{Owner: "local", Actor: name}, nil))(t)}
 		current.Store(r)
-		answered := callers
-		if round > 0 {
-			answered = random.IntN(callers / 2)
+		switch {
+		case round == 0:
+			r.start(callers, callers)
+		case round%2 == 0:
+			r.start(callers, random.IntN(callers/10))
+		default: // the freeze waits on the wire
+			meanwhile(t, barriers[1], "gate", func() error { r.start(callers, random.IntN(callers/10)); return nil })
 		}
-		r.start(callers, answered)
 		pt.Must(barriers[round%2].Takeover(p.Ctx, opID("t"+name), r.who))(t)
 		if lost += r.judge(t); round > 0 {
 			released, logins, split = released+len(r.released), logins+len(r.conns), split+min(1, len(r.released), len(r.refused))

@@ -55,34 +55,6 @@ func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred
 	return creds, nil
 }
 
-// revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all that derives from it.
-// Like revokeFamily it lists until it finds nothing new.
-func (p *Plane) revokeSource(ctx context.Context, handle string) error {
-	_, err := update(ctx, p, "srcgate."+handle, func(g *rows.SourceGate, _ uint64) (bool, error) {
-		was := g.State
-		g.State = rows.Frozen
-		return was != rows.Frozen, nil
-	})
-	for done := map[string]bool{}; err == nil; {
-		var index []rows.BySource
-		if index, err = list[rows.BySource](ctx, p.auth, "bysrc."+handle+".*.*"); err != nil {
-			break
-		}
-		var keys []string
-		for _, entry := range index {
-			if !done[entry.Cred] {
-				keys, done[entry.Cred] = append(keys, entry.Cred), true
-			}
-		}
-		var creds []rows.Cred
-		if creds, err = p.existing(ctx, keys...); len(creds) == 0 {
-			break
-		}
-		err = p.revoke(ctx, revocation{creds: creds})
-	}
-	return err
-}
-
 // revocation is what one call of revoke takes back.
 type revocation struct {
 	creds        []rows.Cred

@@ -30,7 +30,7 @@ const Space = "main"
 // SomeID is a valid lifecycle UID and instance id.
 const SomeID = "aaaaaaaaaaaaaaaaaaaaaaaaaa"
 
-// Rig is a provisioned space with a running evictor.
+// Rig is a space with the streams and buckets that a plane uses, and a running evictor.
 type Rig struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
@@ -121,7 +121,9 @@ func (r *Rig) setUp() {
 	t := r.t
 	session := r.space(time.Minute).Open()
 	defer session.Close()
-	OK(t, Must(session.Plan(t.Context(), nil))(t).Apply(t.Context(), nil))
+	plan := Must(session.Plan(t.Context(), nil))(t)
+	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool { return !used(a.Name) })
+	OK(t, plan.Apply(t.Context(), nil))
 	var keys []string
 	for _, name := range slices.Compact([]string{"space", r.Home("auth")}) {
 		keys = append(keys, r.accounts[name].PublicKey())

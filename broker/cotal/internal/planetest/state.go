@@ -3,6 +3,7 @@ package planetest
 import (
 	"encoding/json"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,6 +20,10 @@ var (
 )
 
 func bucket(resource string) string { return "cotal_" + resource + "_" + Space }
+
+func used(name string) bool {
+	return slices.ContainsFunc(slices.Concat(buckets, streams), func(r string) bool { return strings.HasSuffix(name, r+"_"+Space) })
+}
 
 // State is all that planes have changed, but for the claim: rows by key, and the entries "TTL <key>", "durable <name>"
 // and "revoked <user key>".
@@ -89,7 +94,7 @@ func (r *Rig) Reset(t testing.TB) {
 
 // Row decodes a row of a state. An absent one is the zero value.
 func Row[T any](s State, key string) (v T) {
-	_ = json.Unmarshal([]byte(s[key]), &v) // see above
+	_ = json.Unmarshal([]byte(s[key]), &v) // fails for an absent row
 	return v
 }
 
