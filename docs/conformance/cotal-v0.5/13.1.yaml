@@ -65,7 +65,8 @@ sentences:
     words: "one takeover stamps the epoch it advanced"
     answers:
       - {row: HEAD-PUT}
-      - {plugin: "lifecycle barrier: epoch and opId in one CAS"}
+      - {test: cotal.TestLateAttemptsSpareTheSuccessor}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-009"
     digest: "14b1e18af255"
     must: only
@@ -118,7 +119,7 @@ sentences:
     words: "the loser burns its UID, deletes nothing"
     answers:
       - {kind: uid}
-      - {plugin: "credential ledger: terminalize the orphan gate"}
+      - {test: cotal.TestTwoActivationsOfOneAlias}
   - id: "13.1-016"
     digest: "7ed18210a081"
     must: never
@@ -175,14 +176,16 @@ sentences:
       - {row: LEDGER-EVICT}
       - {row: OBSERVER-CONNZ}
       - {row: EVICT}
-      - {plugin: "lifecycle barrier: takeover in this order"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
   - id: "13.1-023"
     digest: "6a2009dc103f"
     must: only
     words: "epoch advances after verified eviction"
     answers:
       - {row: HEAD-PUT}
-      - {plugin: "lifecycle barrier: epoch CAS last"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
   - id: "13.1-024"
     digest: "ff144dae3509"
     must: only
@@ -194,7 +197,8 @@ sentences:
     must: MUST
     words: "no takeover without verified eviction"
     answers:
-      - {plugin: "lifecycle barrier: refuse where eviction is unprovable"}
+      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: cotal.TestLongEachServerFrozenAtEveryWrite}
   - id: "13.1-026"
     digest: "0691c8c30f61"
     must: only
@@ -243,34 +247,36 @@ sentences:
     words: "no unledgered mint, and an audit of it"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: row before release"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestMintsAgainstAFreeze}
       - {open: "the audit does not compare issued credentials with ledger rows, and `mint` writes no row"}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST
     words: "a frozen gate names its operation"
     answers:
-      - {plugin: "credential ledger: intent in a frozen gate"}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-034"
     digest: "6e53fb22caa3"
     must: MUST NOT
     words: "nobody but its executor moves a gate"
     answers:
       - {invariant: C273}
-      - {plugin: "credential ledger: intent decides who advances"}
+      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-035"
     digest: "bbf63aab2857"
     must: ONLY
     words: "a reconciler proves the holder gone"
     answers:
       - {row: LEDGER-EVICT}
-      - {plugin: "credential ledger: liveness proof before reconciling"}
+      - {test: cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-036"
     digest: "f97ae7e5cad2"
     must: MUST
     words: "unproven liveness refuses"
     answers:
-      - {plugin: "credential ledger: refuse unless proven dead"}
+      - {test: cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-037"
     digest: "e0ce5a79d823"
     must: MUST NOT
@@ -282,50 +288,52 @@ sentences:
     must: never
     words: "liveness beside eviction, not instead"
     answers:
-      - {plugin: "credential ledger: verified eviction all the same"}
+      - {test: cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-039"
     digest: "f09dfa4bd500"
     must: only
     words: "a retired gate keeps its intent"
     answers:
-      - {plugin: "credential ledger: retry for the same operation"}
+      - {test: cotal.TestRetirementWaitsForObligations}
   - id: "13.1-040"
     digest: "b229003aa4fd"
     must: never
     words: "successors derive from the operation's kind"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: no successor in two kinds"}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-041"
     digest: "00a9ed4c52e9"
     must: MUST NOT
     words: "a summary needs the staged rows"
     answers:
-      - {plugin: "credential ledger: staged rows decide"}
+      - {test: cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-042"
     digest: "b09927c29f25"
     must: only
     words: "a gate is born frozen at activation"
     answers:
-      - {plugin: "credential ledger: birth under activation alone"}
+      - {test: rows.TestEveryMoveOfAGate}
+      - {test: cotal.TestOrderOfWrites}
+      - {decision: "0062"}
   - id: "13.1-043"
     digest: "68d69c59facc"
     must: NEVER
     words: "a retirement freeze stays"
     answers:
-      - {plugin: "credential ledger: no reopen after retirement"}
+      - {test: rows.TestEveryMoveOfAGate}
   - id: "13.1-044"
     digest: "5c3fc2c56a1a"
     must: NEVER
     words: "takeover and registration retire no gate"
     answers:
-      - {plugin: "credential ledger: transitions per kind"}
+      - {test: rows.TestEveryMoveOfAGate}
   - id: "13.1-045"
     digest: "eeb5cfc4a384"
     must: MUST
     words: "other transitions refused before any CAS"
     answers:
-      - {plugin: "credential ledger: refuse other transitions first"}
+      - {test: rows.TestEveryMoveOfAGate}
   - id: "13.1-046"
     digest: "0fcb60c56c15"
     must: never
@@ -338,14 +346,15 @@ sentences:
     words: "a retired lifecycle mints no more"
     answers:
       - {script: principal}
-      - {plugin: "credential ledger: retired gate refuses"}
+      - {test: cotal.TestRetirementWaitsForObligations}
       - {open: "`mint` does not know which lifecycles are retired"}
   - id: "13.1-048"
     digest: "fb1ad8c54bc2"
     must: only
     words: "reopened at the next generation"
     answers:
-      - {plugin: "credential ledger: reopen is the barrier's last step"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: rows.TestEveryMoveOfAGate}
   - id: "13.1-049"
     digest: "be4be8e76cb6"
     must: never
@@ -358,7 +367,8 @@ sentences:
     words: "endpoint ledger under the same rules"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: epcred as cred"}
+      - {test: cotal.TestLifeOfAnInstance}
+      - {test: cotal.TestOrderOfWrites}
   - id: "13.1-051"
     digest: "9d23ed1a374d"
     must: never
@@ -367,21 +377,23 @@ sentences:
       - {profile: endpoint-serve}
       - {profile: delivery}
       - {profile: supervisor}
-      - {plugin: "credential ledger: holder from the gate's principal"}
+      - {test: cotal.TestLifeOfAnInstance}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-052"
     digest: "c9c2545b3339"
     must: never
     words: "endpoint name and eviction target disjoint"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: name in a field apart"}
+      - {test: cotal.TestLifeOfAnInstance}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-053"
     digest: "f45cd42f6afa"
     must: ONLY
     words: "ledger prefixes hold ledger rows alone"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: staging under its own prefix"}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-054"
     digest: "122aa475010f"
     must: never
@@ -394,27 +406,30 @@ sentences:
     words: "reading fences nothing"
     answers:
       - {resource: auth, setting: allow_direct}
-      - {plugin: "credential ledger: fences by CAS"}
+      - {test: cotal.TestMintThatLosesTheGate}
   - id: "13.1-056"
     digest: "da0ce8518b10"
     must: only
     words: "a CAS write fences"
     answers:
       - {resource: auth, setting: allow_direct}
-      - {plugin: "credential ledger: fences by CAS"}
+      - {test: cotal.TestMintThatLosesTheGate}
+      - {test: cotal.TestMintsAgainstAFreeze}
   - id: "13.1-057"
     digest: "b25a2090846b"
     must: only
     words: "a mint ends by CAS of the gate"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: release after the gate's CAS"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestMintThatLosesTheGate}
   - id: "13.1-058"
     digest: "862a64f5faef"
     must: never
     words: "a lost CAS releases nothing"
     answers:
-      - {plugin: "credential ledger: abort and mark the row"}
+      - {test: cotal.TestMintThatLosesTheGate}
+      - {decision: "0062"}
   - id: "13.1-059"
     digest: "86d9042c0d11"
     must: only
@@ -422,7 +437,8 @@ sentences:
     answers:
       - {row: SCAN-AUTH}
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: freeze, then enumerate"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestMintsAgainstAFreeze}
   - id: "13.1-060"
     digest: "f25853bf7a5e"
     must: never
@@ -450,7 +466,8 @@ sentences:
       - {row: UID-PUT}
       - {row: LEDGER-PUT}
       - {row: HEAD-PUT}
-      - {plugin: "lifecycle barrier: activation in this order"}
+      - {test: cotal.TestOrderOfWrites}
+      - {decision: "0062"}
       - {open: "`provision principal` reserves no UID, makes no gate and no head"}
   - id: "13.1-064"
     digest: "f05f4c150d99"
@@ -458,13 +475,13 @@ sentences:
     words: "the loser's gate and UID stay"
     answers:
       - {kind: uid}
-      - {plugin: "credential ledger: terminalize, delete nothing"}
+      - {test: cotal.TestTwoActivationsOfOneAlias}
   - id: "13.1-065"
     digest: "043c1a5af9eb"
     must: never
     words: "a crash resumes the same activation"
     answers:
-      - {plugin: "lifecycle barrier: resume under the same opId"}
+      - {test: cotal.TestLongKilledAtEveryWrite}
   - id: "13.1-066"
     digest: "024b7df9563b"
     must: only
@@ -507,7 +524,7 @@ sentences:
       - {lifecycle: principal}
       - {script: principal}
       - {row: FRONTIER-PUT}
-      - {plugin: "lifecycle barrier: cutoffs before the alias is free"}
+      - {test: cotal.TestSuccessorInheritsNothing}
   - id: "13.1-071"
     digest: "3a8d478668a0"
     must: Only
@@ -523,7 +540,8 @@ sentences:
       - {row: DEPROV-ACL-PUT}
       - {test: compile.TestHostProfiles}
       - {test: provision.TestRemovalIsExact}
-      - {plugin: "lifecycle barrier: alias reserved until cleanup ends"}
+      - {test: cotal.TestSuccessorInheritsNothing}
+      - {test: cotal.TestRetirementWaitsForObligations}
   - id: "13.1-073"
     digest: "a4bac671856f"
     must: MUST
@@ -582,13 +600,15 @@ sentences:
     must: never
     words: "retirement reopens no gate"
     answers:
-      - {plugin: "credential ledger: frozen to retired"}
+      - {test: rows.TestEveryMoveOfAGate}
+      - {test: cotal.TestOrderOfWrites}
   - id: "13.1-080"
     digest: "448d58ea17c3"
     must: only
     words: "the same operation resumes"
     answers:
-      - {plugin: "lifecycle barrier: resume under the same intent"}
+      - {test: cotal.TestLongKilledAtEveryWrite}
+      - {test: cotal.TestRetirementWaitsForObligations}
   - id: "13.1-081"
     digest: "b004fb30e87b"
     must: only

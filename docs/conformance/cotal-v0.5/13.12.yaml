@@ -184,14 +184,16 @@ sentences:
       - {resource: auth, setting: allow_msg_ttl}
       - {resource: auth, setting: max_age}
       - {residual: LEDGER-WRITE}
-      - {plugin: "credential ledger: sets TTLs on credential rows"}
+      - {test: cotal.TestWhichRowsExpire}
+      - {decision: "0062"}
   - id: "13.12-019"
     digest: "16ae12195eaa"
     must: never
     words: "staging rows live with their operation"
     answers:
       - {row: LEDGER-PUT}
-      - {plugin: "credential ledger: removes staging rows"}
+      - {test: cotal.TestWhichRowsExpire}
+      - {decision: "0062"}
   - id: "13.12-020"
     digest: "58d565bdf3a1"
     must: only
@@ -256,7 +258,7 @@ sentences:
     answers:
       - {resource: auth, setting: allow_msg_ttl}
       - {residual: LEDGER-WRITE}
-      - {plugin: "credential ledger: gives gates no TTL"}
+      - {test: cotal.TestWhichRowsExpire}
   - id: "13.12-025"
     digest: "54bae7fea10a"
     must: only

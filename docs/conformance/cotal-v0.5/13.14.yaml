@@ -30,7 +30,8 @@ sentences:
       - {row: LEDGER-EVICT}
       - {row: EVICT}
       - {residual: INGRESS-EPOCH}
-      - {plugin: "lifecycle barrier: revokes and verifies the eviction"}
+      - {test: cotal.TestOrderOfWrites}
+      - {test: cotal.TestLifeOfAnInstance}
   - id: "13.14-004"
     digest: "230d6460de9d"
     must: only

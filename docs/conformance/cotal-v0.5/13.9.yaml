@@ -86,7 +86,7 @@ sentences:
       - {row: RECW-GET}
       - {row: LEDGER-EVICT}
       - {row: EVICT}
-      - {plugin: "lifecycle barrier: revokes and evicts"}
+      - {test: cotal.TestLifeOfAnInstance}
   - id: "13.9-008"
     digest: "8837dc9a622f"
     must: only
@@ -818,7 +818,7 @@ sentences:
       - {invariant: C273}
       - {residual: LEDGER-WRITE}
       - {residual: KV-BLIND}
-      - {plugin: "credential ledger: writes with expected revisions"}
+      - {test: rows.TestClosedSchemas}
   - id: "13.9-070"
     digest: "1f323353c38e"
     must: never
@@ -826,7 +826,8 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {invariant: C273}
-      - {plugin: "credential ledger: fences minting by revision"}
+      - {test: rows.TestFamilies}
+      - {test: cotal.TestMintThatLosesTheGate}
   - id: "13.9-071"
     digest: "3ff199bf3b1a"
     must: NEVER

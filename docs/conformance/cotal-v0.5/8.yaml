@@ -39,7 +39,7 @@ sentences:
       - {consumer: dlvD, setting: filter}
       - {test: provision.TestFrontierSurvives}
       - {row: FRONTIER-PUT}
-      - {plugin: "lifecycle barrier: records the retirement frontier before reuse"}
+      - {test: cotal.TestSuccessorInheritsNothing}
   - id: "8-005"
     digest: "0c241c22c787"
     must: never
