@@ -15,21 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
-// daemon [-url] ARGS...: run cotalctl until the script ends, and return when it is ready. -url puts its first line into $DAEMON.
+// daemon ARGS...: run cotalctl until the script ends, and return when it logs that it is ready.
 func daemon(ts *testscript.TestScript, _ bool, args []string) {
-	t, printsURL := ts.Value("T").(testing.TB), args[0] == "-url"
-	if printsURL {
-		args = args[1:]
-	}
-	var stdout, stderr natstest.Log
+	var log natstest.Log
 	cmd := exec.Command("cotalctl", args...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = ts.MkAbs("."), &stdout, &stderr
+	cmd.Dir, cmd.Stderr = ts.MkAbs("."), &log
 	ts.Check(cmd.Start())
 	ts.Defer(func() { _, _ = cmd.Process.Kill(), cmd.Wait() })
-	if stderr.Await(t, `"msg":"ready"`); printsURL {
-		stdout.Await(t, "\n")
-		ts.Setenv("DAEMON", strings.TrimSpace(stdout.String()))
-	}
+	log.Await(ts.Value("T").(testing.TB), `"msg":"ready"`)
 }
 
 // visitors are the connections of all scripts, by the absolute path of their file.

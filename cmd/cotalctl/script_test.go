@@ -57,9 +57,12 @@ func TestScripts(t *testing.T) {
 			"unpack":      unpack,
 			"certificate": certificate,
 			"identities":  identities,
-			"daemon":      daemon, "visitor": visitor, "putrow": putRow,
-			"configured": configuredServer,
-			"encode":     encode,
+			"daemon":      daemon,
+			"visitor":     visitor,
+			"putrow":      putRow,
+			"configured":  configuredServer,
+			"encode":      encode,
+			"plane":       servePlane,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {
