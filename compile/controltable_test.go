@@ -118,7 +118,7 @@ var controls = []control{
 		neverIn: []string{"P.eps.<e>.<sid>.<epoch>.out", "P.ep.>"}},
 
 	{profile: "auth",
-		space: held{pub: []string{"P.ep.one.delivery.<evict-principal|principal-liveness>.<cT>.*"},
+		space: held{pub: []string{"P.ep.one.delivery.<evict-principal|principal-liveness|plane-liveness>.<cT>.*"},
 			sub: []string{"P.ep.reply.*.*.*.<cT>.*"}},
 		authority: held{pub: []string{"auth.session.*", "auth.cred.*.*", "auth.gate.*", "auth.epgate.*.*", "auth.epcred.*.*.*",
 			"auth.stage.>", "auth.srcgate.*.*", "auth.bysrc.*.*.*.*",
@@ -143,6 +143,8 @@ var controls = []control{
 		authority: held{pub: []string{"records.lifecycle.<owner>.<actor>", "records.uid.<uid>", "records.frontier.<uid>",
 			"API.STREAM.<MSG.GET|INFO>.<REC>"}},
 		never: []string{"records.frontier.z1b2c3d4e5f6g7h8i9j0k1l2m3", "records.frontier.<uid>.>"}},
+	{profile: "auth-reader", authority: held{pub: []string{"API.STREAM.<MSG.GET|INFO>.<KV_cotal_records_main|KV_cotal_auth_main>"}},
+		never: slices.Concat(manage, []string{"$KV.>", "API.DIRECT.GET.>", "API.CONSUMER.>"})},
 	{profile: "mapping-reader", authority: held{pub: []string{"API.STREAM.<MSG.GET|INFO>.<REC>"}},
 		never: slices.Concat(manage, []string{"records.>", "API.DIRECT.GET.>", "API.CONSUMER.>",
 			"API.STREAM.MSG.GET.<EPF_main|KV_cotal_auth_main>"})},

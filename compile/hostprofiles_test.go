@@ -31,7 +31,8 @@ const (
 	whoDash    = owner + "-alice-" + uid
 	instance   = "i1b2c3d4e5f6g7h8i9j0k1l2m3"
 	managerAll = "<describe|cancel|spawn|stop|despawn|attach|list>"
-	serveAll   = "<describe|join|leave|list|reload-creds|evict-principal|principal-liveness>"
+	serveAll   = "<describe|join|leave|list|reload-creds>"
+	evictAll   = "<evict-principal|principal-liveness|plane-liveness>"
 )
 
 var applications = []string{"cotal.main.chat.>", "cotal.main.inst.>", "cotal.main.svc.>"}
@@ -68,13 +69,17 @@ var holders = []holder{
 			"cotal.main.ep.inst.delivery." + instance + "." + serveAll + ".>"},
 		never: append([]string{"$JS.API.CONSUMER.<CREATE|DELETE|DURABLE>.>", "$JS.API.STREAM.<CREATE|UPDATE|DELETE|PURGE>.>", "$KV.cotal_acl_main.>", "$KV.cotal_channels_main.>",
 			"$JS.API.CONSUMER.MSG.NEXT.DM_main.>", "cotal.main.ep.one.>"}, applications...),
-		neverIn: append([]string{"cotal.main.ep.one.manager.>", "cotal.main.ep.reply.>"}, applications...)},
+		neverIn: append([]string{"cotal.main.ep.one.manager.>", "cotal.main.ep.reply.>", "cotal.main.ep.one.delivery." + evictAll + ".>"},
+			applications...)},
+	{profile: "evictor", pub: []string{"cotal.main.ep.reply.delivery." + instance + ".3.*.*.*.*"},
+		sub: []string{"cotal.main.ep.one.delivery." + evictAll + ".> delivery"}, only: true},
 	{profile: "membership-rw",
 		pub:  []string{"$JS.API.STREAM.<INFO|MSG.GET>.KV_cotal_members_main", "$JS.API.STREAM.INFO.KV_cotal_membership_main", "$KV.cotal_membership_main.>"},
 		only: true},
 	{profile: "membership-observer",
-		pub: []string{"$SYS.REQ.ACCOUNT." + accountKey + ".CONNZ"}, sub: []string{"$SYS.ACCOUNT." + accountKey + ".<CONNECT|DISCONNECT>"}, only: true,
-		never: []string{"$SYS.REQ.SERVER.>"}},
+		pub: []string{"$SYS.REQ.ACCOUNT." + accountKey + ".CONNZ", "$SYS.REQ.SERVER.PING.<JSZ|STATSZ>"},
+		sub: []string{"$SYS.ACCOUNT." + accountKey + ".<CONNECT|DISCONNECT>"}, only: true,
+		never: []string{"$SYS.REQ.SERVER.*.<KICK|CONNZ|RELOAD|LDM>"}},
 	{profile: "connection-evictor", pub: []string{"$SYS.REQ.SERVER.*.KICK"}, only: true, neverIn: []string{"$SYS.>"}},
 	{profile: "operator",
 		pub:  []string{"cotal.main.chat." + owner + ".alice.general", "cotal.main.inst.*.*." + owner + ".alice", "cotal.main.svc.*." + owner + ".alice", "$KV.cotal_presence_main." + owner + ".alice"},
@@ -245,7 +250,7 @@ func TestSoleHolders(t *testing.T) {
 		"$KV.cotal_members_main.>":                     {"delivery"},
 		"cotal.main.ep.one.delivery.evict-principal.>": {"auth", "supervisor"},
 		"cotal.main.ep.one.delivery.reload-creds.>":    {"supervisor"},
-		"cotal.main.ep.reply.delivery.>":               {"delivery"},
+		"cotal.main.ep.reply.delivery.>":               {"delivery", "evictor"},
 		"cotal.main.ep.reply.manager.>":                {"supervisor"},
 		"$SYS.REQ.SERVER.*.KICK":                       {"connection-evictor"},
 		"$SYS.REQ.CLAIMS.>":                            {"claims-pusher"},
