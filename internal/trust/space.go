@@ -29,6 +29,7 @@ type SpaceInfo struct {
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
 	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
 	Plane    bool              `yaml:"plane,omitempty"`    // only the authority plane issues to principals; stops older releases too
+	CutAt    int64             `yaml:"cut_at,omitempty"`   // Unix seconds at which it left an earlier contract
 }
 
 func (s SpaceInfo) check() error {

@@ -106,7 +106,7 @@ func (d *planeDemo) startPlane() (err error) {
 	}
 	d.cleanups = append(d.cleanups, func() { _ = d.plane.Close() }) // its claim goes with the servers
 	d.operator = api.Operator(d.dir, "main")
-	for _, p := range d.cast.all() {
+	for _, p := range cast() {
 		if err := d.activate(p); err != nil {
 			return err
 		}
@@ -114,9 +114,10 @@ func (d *planeDemo) startPlane() (err error) {
 	return nil
 }
 
-// activate gives a principal its owner and its UID. The reviewers are managed agents, the others people.
-func (d *planeDemo) activate(p *principal) error {
-	in := api.Activation{Grants: api.Grants{Params: map[string]any{"allowSubscribe": p.read, "allowPublish": p.post}}}
+// activate gives a principal its owner, its UID and a bearer. The reviewers are managed agents, the others people.
+func (d *planeDemo) activate(p principal) error {
+	var in api.Activation
+	in.Params = map[string]any{"allowSubscribe": append([]any{}, p.read...), "allowPublish": append([]any{}, p.post...)}
 	if in.Name = p.actor; p.role != "" {
 		in.Params["role"] = p.role
 	}
@@ -129,10 +130,15 @@ func (d *planeDemo) activate(p *principal) error {
 		return fmt.Errorf("activate %s: %w", p.actor, err)
 	}
 	p.owner, p.uid = strings.TrimSuffix(out.Principal.Principal, "."+p.actor), out.Principal.UID
-	d.accepted("activate "+p.actor+", who logs in with "+proof, p.id().Dot()+", lifecycle "+p.uid, nil)
+	d.version.identify(&p, "")
+	d.accepted("activate "+p.actor+", who logs in with "+proof, p.id+", lifecycle "+p.uid, nil)
 	if d.proofs[p.actor] = out.Secret; !in.Secret {
 		d.proofs[p.actor], err = d.issuer.Sign(claims)
 	}
+	if err == nil {
+		d.bearers[p.actor], err = ask(d, api.Exchange, d.proofs[p.actor], api.Login{})
+	}
+	d.enrolled[p.actor] = p.with(d.bearers[p.actor])
 	return err
 }
 
@@ -145,16 +151,9 @@ func ask[In any](d *planeDemo, route api.Route[In, api.Bearer], token string, in
 	return route.Call(d.env.Context, client, in)
 }
 
-func (d *planeDemo) logIn(p principal) (*participant, error) {
-	bearer, err := ask(d, api.Exchange, d.proofs[p.actor], api.Login{})
-	if err != nil {
-		return nil, err
-	}
-	d.bearers[p.actor] = bearer
-	return d.connectWith(p, bearer)
-}
-
-func (d *planeDemo) connectWith(p principal, bearer api.Bearer) (*participant, error) {
-	inbox, options := bearer.Login()
-	return d.dial(p, inbox, append(options, nats.NoReconnect(), nats.Timeout(answerWait)))
+// with returns the principal, ready for one connection with a bearer.
+func (p principal) with(bearer api.Bearer) principal {
+	p.inbox, p.login = bearer.Login()
+	p.login = append(p.login, nats.NoReconnect(), nats.Timeout(answerWait))
+	return p
 }
