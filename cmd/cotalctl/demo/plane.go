@@ -186,7 +186,7 @@ func (d *planeDemo) succeed() error {
 	answer, err := heir.tryPublish("$JS.API.CONSUMER.MSG.NEXT.DLV_main."+d.b().durable("dlv_"), nil)
 	d.refused("he pulls his predecessor's backlog", answer, err)
 	_, err = ask(d, api.Redeem, d.bearers["bob"].Token, d.handle)
-	d.declined("he redeems his predecessor's handle", err, api.PermissionDenied)
+	d.declined("he redeems his predecessor's handle", err, api.Expired)
 	d.keptOut("the old bearer is tried again, now that the name is active", d.urls[0], old)
 	d.writeToBob(9, "alice sends the new bob a direct message")
 	got, err := heir.pull("DM_main", heir.durable("dm_"), answerWait)
