@@ -1,0 +1,144 @@
+package plane
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+const stopLocal = `{"name":"stop","targetOwner":"local"}`
+
+// issuer adds the signer acme, and returns what signs the given members as an artifact.
+func (r *rig) issuer() func(format string, args ...any) json.RawMessage {
+	t, now := r.t, time.Now().Add(-time.Minute)
+	key, from, to := must(nkeys.CreateUser())(t), now.UnixMilli(), now.Add(23*time.Hour).UnixMilli()
+	must(api.AddSigner.Call(t.Context(), r.admin, fmt.Appendf(nil, `{"keyId":"acme","publicKey":%q,"owner":"com.acme",
+		"roles":["handles","sessions"],"validFrom":%d,"validTo":%d,"scope":{"sessions":["com.acme.ci"],
+		"handles":[{"endpoint":"com.acme.ci","commands":[{"name":"stop","authz":"any"}],"reads":["ev","svc"]}]}}`,
+		must(key.PublicKey())(t), from, to)))(t)
+	return func(format string, args ...any) json.RawMessage {
+		return must(wire.Sign(fmt.Appendf(nil, `{"v":1,"space":"main","issuer":{"keyId":"acme"},"iat":%d,"exp":%d,%s}`,
+			from, to, fmt.Sprintf(format, args...)), key))(t)
+	}
+}
+
+func (r *rig) presenting(b api.Bearer) *api.Client {
+	return must(api.Holder(r.URL(), b.Token, nil))(r.t)
+}
+
+func publishes(t *testing.T, nc *nats.Conn, subject string) bool {
+	before := nc.LastError()
+	ok(t, nc.Publish(subject, nil))
+	ok(t, nc.FlushTimeout(time.Minute))
+	return nc.LastError() == before
+}
+
+// TestRedeemedBearerLogsIn goes through the exchange, the callout and the evictor.
+func TestRedeemedBearerLogsIn(t *testing.T) {
+	long(t)
+	r, ctx := newRig(t, "split"), t.Context()
+	config := r.config
+	config.Commands = wire.Registry{"com.acme.ci": {"stop": {Class: "ephemeral", Rails: []string{"one"}, Targets: []string{"self", "owner"}}}}
+	ok(t, r.stop())
+	r.start(config)
+	sign, ann := r.issuer(), must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t)
+	redeem := func(as api.Bearer, id, grant string) (api.Bearer, error) {
+		h := sign(`"id":%q,"holder":{"id":%q,"lifecycleUid":%q},"sturdy":false,"epoch":1,"grants":[{"endpoint":"com.acme.ci",%s}]`,
+			id, ann.Principal, ann.UID, grant)
+		return api.Redeem.Call(ctx, r.presenting(as), api.Redemption{Chain: api.Chain{Links: []json.RawMessage{h}}})
+	}
+	stop := `"commands":[` + stopLocal + `]`
+	b := must(redeem(ann, "h", stop))(t)
+	nc, call := r.admitted(withBearer(b)), "cotal.main.ep.one.com_acme_ci.stop.%s."+ann.Principal+"."+ann.UID+".n"
+	want(t, "the granted call", publishes(t, nc, fmt.Sprintf(call, "owner.local")), true)
+	want(t, "another mode", publishes(t, nc, fmt.Sprintf(call, "self")), false)
+	spared := []*nats.Conn{r.admitted(withBearer(ann))}
+	want(t, "the call without the handle", publishes(t, spared[0], fmt.Sprintf(call, "owner.local")), false)
+	for _, grant := range []string{`"commands":[{"name":"stop"}],"reads":["ev.a"]`, `"commands":[],"reads":["ev"]`,
+		`"commands":[],"reads":["svc.com_acme_ci"]`} {
+		spared = append(spared, r.admitted(withBearer(must(redeem(ann, "other", grant))(t))))
+	}
+	var many []string
+	for i := range 100 {
+		many = append(many, fmt.Sprintf(`"ev.%060d"`, i))
+	}
+	want(t, "too many grants", code(redeem(ann, "big", stop+`,"reads":[`+strings.Join(many, ",")+`]`)), "contract-invalid")
+	want(t, "no bearer", code(redeem(api.Bearer{}, "h", stop)), api.Unauthenticated)
+	want(t, "a redeemed bearer", code(redeem(b, "h", stop)), api.PermissionDenied)
+
+	must(api.RevokeHandle.Call(ctx, r.admin, api.HandleName{KeyID: "acme", ID: "h"}))(t)
+	await(t, "the eviction", nc.IsClosed)
+	r.denied(withBearer(b))
+	for _, nc := range spared {
+		ok(t, nc.FlushTimeout(time.Minute))
+	}
+}
+
+// instance registers an instance of com.acme.ci, and returns its id and what makes its proofs.
+func (r *rig) instance() (string, func(route, session string, age time.Duration) api.SessionCall) {
+	t, i, op := r.t, cotal.Instance{Endpoint: "com.acme.ci", ID: newID()}, cotal.Op{ID: newID(), By: "local.manager"}
+	ok(t, r.plane.BeginRegistration(t.Context(), op, i, wire.Principal{Owner: "local", Actor: "ci"}))
+	ok(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
+	c := must(r.space.Sign(t.Context(), space.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
+		"instance": i.ID, "epoch": "1", "commands": []any{cotal.Params{"name": "attach", "class": "ephemeral"}}}}))(t)
+	must(r.plane.MintInstance(t.Context(), i, 1, 1, c.JWT))(t)
+	key := must(nkeys.ParseDecoratedNKey(must(c.Creds())(t)))(t)
+	return i.ID, func(route, session string, age time.Duration) api.SessionCall {
+		at := time.Now().Add(-age).UnixMilli()
+		sig := base64.RawURLEncoding.EncodeToString(must(key.Sign(api.ProofText(route, "main", session, at)))(t))
+		return api.SessionCall{ID: session,
+			Proof: &api.InstanceProof{Endpoint: i.Endpoint, Instance: i.ID, Principal: "local.ci", User: c.PublicKey, Time: at, Signature: sig}}
+	}
+}
+
+func TestSessionOverTheExchange(t *testing.T) {
+	long(t)
+	r, ctx, id := newRig(t, "single"), t.Context(), "A-session_0123456789abcdef"
+	ann, rail := must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"
+	instance, prove := r.instance()
+	_, proveOther := r.instance()
+	grant := r.issuer()(`"sessionId":%q,"nonce":%[1]q,"window":8,"holder":{"id":%q,"lifecycleUid":%q,"processEpoch":1},
+		"endpoint":"com.acme.ci","serving":{"instanceId":%q,"epoch":1},"subjects":{"in":"%s.in","out":"%[5]s.out"}`,
+		id, ann.Principal, ann.UID, instance, rail)
+	caller := must(api.OpenSession.Call(ctx, r.presenting(ann), grant))(t)
+	want(t, "a replay", code(api.OpenSession.Call(ctx, r.presenting(ann), grant)), api.Conflict)
+
+	route := string(api.AcceptSession)
+	accept := func(in api.SessionCall) (api.Bearer, error) {
+		return api.AcceptSession.Call(ctx, r.presenting(api.Bearer{}), in)
+	}
+	want(t, "no proof", code(accept(api.SessionCall{ID: id})), api.Unauthenticated)
+	want(t, "a proof for another route", code(accept(prove(string(api.CloseSession), id, 0))), api.Unauthenticated)
+	want(t, "an old proof", code(accept(prove(route, id, time.Hour))), api.Expired)
+	other := proveOther(route, id, 0)
+	want(t, "another instance", code(accept(other)), api.PermissionDenied)
+	other.Proof.Instance = instance
+	want(t, "another instance's key", code(accept(other)), api.Unauthenticated)
+	server := must(accept(prove(route, id, 0)))(t)
+
+	in, out := r.admitted(withBearer(caller)), r.admitted(withBearer(server))
+	frames := must(out.SubscribeSync(rail + ".in"))(t)
+	want(t, "the server sends out", publishes(t, out, rail+".out"), true)
+	want(t, "the caller sends out", publishes(t, in, rail+".out"), false)
+	want(t, "the caller sends in", publishes(t, in, rail+".in"), true)
+	must(frames.NextMsg(time.Minute))(t)
+
+	bob := must(r.exchanged(r.agent("bob").Secret, api.Login{}))(t)
+	want(t, "a stranger's close", code(api.CloseSession.Call(ctx, r.presenting(bob), api.SessionCall{ID: id})), api.PermissionDenied)
+	must(api.CloseSession.Call(ctx, r.presenting(server), api.SessionCall{ID: id}))(t)
+	await(t, "both evictions", func() bool { return in.IsClosed() && out.IsClosed() })
+	r.denied(withBearer(caller))
+	r.denied(withBearer(server))
+	must(api.CloseSession.Call(ctx, r.admin, api.SessionCall{ID: id}))(t)
+}
