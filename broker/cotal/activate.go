@@ -95,7 +95,7 @@ func (o *operation) activation() []ledger.Step {
 	return []ledger.Step{
 		{Name: "reserve the UID", Do: o.reserve},
 		{Name: "create the gate", Do: o.createGate},
-		o.whileFrozen("move the head", o.activateHead),
+		{Name: "move the head", Done: o.gateOpened, Do: o.activateHead},
 		o.whileFrozen("provision", o.provision),
 		{Name: "open the gate", Do: o.openGate},
 	}
@@ -111,11 +111,17 @@ func (o *operation) reserve(ctx context.Context) error {
 }
 
 func (o *operation) createGate(ctx context.Context) error {
-	g, err := update(ctx, o.p, o.family().Gate, ifAbsent(rows.Gate{State: rows.Frozen, Op: o.stamp()}))
-	if err == nil && g.State == rows.Retired && o.owns(g) {
-		return o.lostAlias()
-	}
+	_, err := update(ctx, o.p, o.family().Gate, ifAbsent(rows.Gate{State: rows.Frozen, Op: o.stamp()}))
 	return err
+}
+
+// gateOpened tells a finished activation from a lost one, whose gate is retired at generation 0.
+func (o *operation) gateOpened(ctx context.Context) (bool, error) {
+	g, _, err := get[rows.Gate](ctx, o.p.auth, o.family().Gate)
+	if err == nil && g.State == rows.Retired && o.owns(g) {
+		err = o.lostAlias()
+	}
+	return g.Generation > 0, err
 }
 
 func (o *operation) lostAlias() error {
