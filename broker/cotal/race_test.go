@@ -140,9 +140,11 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 		} else if len(r.released) != callers || len(r.conns) != callers/5 {
 			t.Fatalf("without a freeze %d of %d were released: %v", len(r.released), callers, r.refused)
 		}
+		if round%10 == 0 || round == rounds {
+			t.Logf("%d calls: %d came before the freeze (%d logins), %d lost the gate after writing rows; the freeze split %d of %d rounds",
+				callers*round, released, logins, lost, split, round)
+		}
 	}
-	t.Logf("%d calls: %d came before the freeze (%d logins), %d lost the gate after writing rows; the freeze split %d of %d rounds",
-		callers*rounds, released, logins, lost, split, rounds)
 	return released, lost
 }
 

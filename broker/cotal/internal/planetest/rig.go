@@ -81,7 +81,9 @@ func newRig(t testing.TB, topology string, patience time.Duration) *Rig {
 func New(t testing.TB, topology string) *Rig {
 	t.Helper()
 	r := newRig(t, topology, 3*time.Minute)
-	server := natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { o.AuthTimeout = 120 })
+	server := natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) {
+		o.AuthTimeout, o.DisableShortFirstPing = 120, true // either would end a login that takes 2 s on a busy machine
+	})
 	r.URL, r.serverIDs, r.accounts[contract.SystemAccount] = server.URL(), []string{server.ID()}, server.System
 	for _, name := range r.Topology.Accounts {
 		a := server.NewAccount(t, name)
