@@ -282,7 +282,7 @@ sentences:
     must: MUST NOT
     words: "a timeout proves no death"
     answers:
-      - {plugin: "credential ledger: timeout counts as alive"}
+      - {test: broker/cotal/evictor.TestSilenceIsUnknown}
   - id: "13.1-038"
     digest: "4e64577dfd97"
     must: never
@@ -339,7 +339,7 @@ sentences:
     must: never
     words: "an opId grants nothing"
     answers:
-      - {plugin: "credential ledger: the resumer authenticates anew"}
+      - {test: plane.TestRailAuthorizesEveryRequest}
   - id: "13.1-047"
     digest: "46bb4ff7d7e9"
     must: never

@@ -264,7 +264,8 @@ sentences:
     must: never
     words: "an incomplete sweep authorizes nothing"
     answers:
-      - {plugin: "credential ledger: takes unknown for alive"}
+      - {test: broker/cotal/evictor.TestIncompleteScanIsUnknown}
+      - {test: broker/cotal/evictor.TestClientRefusesAnswers}
   - id: "B-024"
     digest: "5887f12ecb31"
     must: ONLY
@@ -280,8 +281,8 @@ sentences:
     must: only
     words: "per-user spaces mint no static user credential"
     answers:
-      - {plugin: "callout: identities per connection"}
-      - {open: "mint writes static agents whatever the space's onboarding"}
+      - {test: plane.TestExchange}
+      - {script: plane_serve}
   - id: "B-026"
     digest: "eba62b443d39"
     must: never
