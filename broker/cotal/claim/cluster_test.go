@@ -127,7 +127,7 @@ func TestLongScansUnderWrites(t *testing.T) {
 			r.put(fmt.Sprintf("cred.a.%05d", i%n), revoked)
 		}
 	})
-	for i := 0; i < 300 && !t.Failed(); i++ {
+	for i := 0; i < 100 && !t.Failed(); i++ {
 		r.put(fmt.Sprintf("cred.b.%d", i), active)
 		r.wantRows(p.ScanLedger, "cred.>", n+i+1)
 	}

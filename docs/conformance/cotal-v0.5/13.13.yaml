@@ -12,7 +12,8 @@ sentences:
       - {invariant: C334}
       - {resource: auth, setting: deny_delete}
       - {resource: auth, setting: deny_purge}
-      - {plugin: "plane claim: barrier deletes no claim row"}
+      - {test: claim.TestReleaseOrder}
+      - {test: claim.TestRowNamesOnlyTheScanners}
   - id: "13.13-002"
     digest: "14334e6765af"
     must: never
@@ -26,13 +27,13 @@ sentences:
     must: only
     words: "the barrier itself is not in the row"
     answers:
-      - {plugin: "plane claim: leaves the barrier out"}
+      - {test: claim.TestRowNamesOnlyTheScanners}
   - id: "13.13-004"
     digest: "8846fb9dfe61"
     must: Only
     words: "the winner makes the scanners"
     answers:
-      - {plugin: "plane claim: scans after winning the claim"}
+      - {test: claim.TestTwoAtOnce}
       - {row: SCAN-AUTH}
       - {row: SCAN-RECORDS}
   - id: "13.13-005"
@@ -51,7 +52,7 @@ sentences:
     must: only
     words: "reclaiming looks at liveness"
     answers:
-      - {plugin: "plane claim: reclaims by liveness"}
+      - {test: claim.TestFrozenHolder}
   - id: "13.13-007"
     digest: "2355c6b71e9b"
     must: only
@@ -59,14 +60,15 @@ sentences:
     answers:
       - {invariant: C407}
       - {residual: PLANE-SEIZE}
-      - {plugin: "plane claim: reclaims on two gone verdicts"}
-      - {open: "the oracle's command has no row, since the text names none, and principal-liveness asks about one principal"}
+      - {test: claim.TestReclaimNeedsTwoGone}
+      - {row: LEDGER-EVICT}
   - id: "13.13-008"
     digest: "c255f9b283cc"
     must: ONLY
     words: "gone counts on a single server alone"
     answers:
-      - {client: "delivery: proves a single server"}
+      - {decision: "0063"}
+      - {test: claim.TestLongServerFrozenDeadRestarted}
       - {check: D040}
       - {test: doctor.TestLiveProof}
   - id: "13.13-009"
@@ -88,25 +90,25 @@ sentences:
     words: "the claim is checked around each scan"
     answers:
       - {row: LEDGER-GET}
-      - {plugin: "plane claim: rereads its claim around scans"}
+      - {test: claim.TestClaimIsReadAroundScans}
   - id: "13.13-012"
     digest: "6d795a46fd0e"
     must: never
     words: "close the scanners, then the row"
     answers:
-      - {plugin: "plane claim: releases after closing its scanners"}
+      - {test: claim.TestReleaseOrder}
   - id: "13.13-013"
     digest: "94fd066fb5f4"
     must: never
     words: "three refusals, three wordings"
     answers:
-      - {plugin: "plane claim: words its refusals apart"}
+      - {test: claim.TestThreeMessages}
   - id: "13.13-014"
     digest: "c474224f55de"
     must: never
     words: "an unreadable claim is left alone"
     answers:
-      - {plugin: "plane claim: refuses an unparseable claim"}
+      - {test: claim.TestDamagedClaim}
   - id: "13.13-015"
     digest: "1821018b5340"
     must: never

@@ -894,14 +894,17 @@ sentences:
       - {consumer: ledgerScanD, setting: ack}
       - {consumer: ledgerScanD, setting: mem_storage}
       - {consumer: ledgerScanD, setting: inactive_threshold}
-      - {plugin: "sealed scanner: verifies, serializes and deletes"}
+      - {test: claim.TestForcedConsumer}
+      - {test: claim.TestTamperedConsumer}
+      - {test: claim.TestScansTakeTurns}
+      - {test: claim.TestScannerIsBonded}
   - id: "13.9-078"
     digest: "0b9d1867f1d1"
     must: never
     words: "a scan sees what is overwritten meanwhile"
     answers:
       - {resource: auth, setting: history}
-      - {plugin: "sealed scanner: asks last-per-subject, drains to zero"}
+      - {test: claim.TestOverwriteIsSeen}
   - id: "13.9-079"
     digest: "4b4dc8ed0570"
     must: NEVER
@@ -951,7 +954,7 @@ sentences:
     words: "scans of a space do not interleave"
     answers:
       - {consumer: recordsScanD, setting: name}
-      - {plugin: "sealed scanner: serializes scans per space"}
+      - {test: claim.TestScansTakeTurns}
   - id: "13.9-083"
     digest: "60453794f53e"
     must: only
@@ -1120,7 +1123,8 @@ sentences:
       - {consumer: recordsScanD, setting: mem_storage}
       - {invariant: C338}
       - {test: spacetest.TestConforming}
-      - {plugin: "sealed scanner: verifies, bonds and deletes"}
+      - {test: claim.TestForcedConsumer}
+      - {test: claim.TestScannerIsBonded}
   - id: "13.9-101"
     digest: "84d5b91a2fa3"
     must: never

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
@@ -149,9 +150,17 @@ func (s *Site) issued() (holders []Holder, err error) {
 	if s.dir == nil {
 		return nil, nil
 	}
+	claims := map[string]*jwt.AccountClaims{} // read now, because a plane revokes keys
+	for id, name := range s.accounts {
+		account, err := s.storedAccount(name)
+		if err != nil {
+			return nil, err
+		}
+		claims[id] = account.Claims
+	}
 	records, err := s.dir.Issued(s.Rules.Space, s.Now())
 	for _, i := range records {
-		account := s.claims[i.Account]
+		account := claims[i.Account]
 		if account == nil || account.Revocations.IsRevoked(i.User, time.Unix(i.IssuedAt, 0)) ||
 			i.Issuer != i.Account && !account.SigningKeys.Contains(i.Issuer) {
 			continue

@@ -75,7 +75,8 @@ func TestLongSilentServer(t *testing.T) {
 	sp := spacetest.New(t, rules.Contract, rules.Topology.Name, 3)
 	file := func(profile string) string { return sp.Credential(t, profile, nil).File(t) }
 	must(sp.Admin(t, "logins").Publish("$KV.logins.u.alice", []byte(`{"state":"active"}`)))
-	sp.Servers[1].Connect(t, sp.Credential(t, "web", map[string]any{"team": "red", "user": "bob"}))
+	sp.Servers[1].Connect(t, sp.Account(t, "main").Rewrite(t, sp.Credential(t, "web", map[string]any{"team": "red", "user": "bob"}),
+		func(claims map[string]any) { claims["tags"] = []string{"profile:web", "team:red", "user:bob"} }))
 	s := must(Open(ctx, Config{Rules: rules, Dir: filepath.Join(t.TempDir(), "none"), Server: sp.URL(0), Now: time.Now,
 		Keys:     &keys.Keys{Space: rules.Space, Accounts: map[string]keys.Signer{"main": {Account: sp.Account(t, "main").PublicKey()}}},
 		Observer: file("operator"), Reader: file("reader"), Writer: file("writer"), Timeout: 2 * time.Second, AuthTimeout: time.Millisecond}))

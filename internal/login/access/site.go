@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/evict"
@@ -44,9 +43,8 @@ type Config struct {
 // Site is the servers of one logins file.
 type Site struct {
 	Config
-	dir      *trust.Dir                    // nil if no directory has the accounts
-	accounts map[string]string             // the contract's names, by the server's
-	claims   map[string]*jwt.AccountClaims // of the directory, by public key
+	dir      *trust.Dir        // nil if no directory has the accounts
+	accounts map[string]string // the contract's names, by the server's
 	conns    []*nats.Conn
 	scan     evict.Config
 	evictor  *evict.Evictor
@@ -54,7 +52,7 @@ type Site struct {
 
 // Open connects to the system account.
 func Open(ctx context.Context, c Config) (_ *Site, err error) {
-	s := &Site{Config: c, accounts: map[string]string{}, claims: map[string]*jwt.AccountClaims{}}
+	s := &Site{Config: c, accounts: map[string]string{}}
 	if err := s.findAccounts(); err != nil {
 		return nil, err
 	}
@@ -86,13 +84,13 @@ func (s *Site) findAccounts() (err error) {
 		return err
 	}
 	for _, name := range s.Rules.Accounts() {
-		id, stored := "", trust.AccountID(s.Rules.Topology.Accounts, name)
+		id := ""
 		if s.Keys != nil {
 			id = s.Keys.Accounts[name].Account
 		}
 		if s.dir != nil {
-			if account, err := s.dir.Account(s.Rules.Space, stored); err == nil && (id == "" || id == account.Public) {
-				id, s.claims[account.Public] = account.Public, account.Claims
+			if account, err := s.storedAccount(name); err == nil && (id == "" || id == account.Public) {
+				id = account.Public
 			} else if s.dir = nil; id == "" {
 				return err
 			}
@@ -103,6 +101,10 @@ func (s *Site) findAccounts() (err error) {
 		s.accounts[id] = name
 	}
 	return nil
+}
+
+func (s *Site) storedAccount(name string) (*trust.Account, error) {
+	return s.dir.Account(s.Rules.Space, trust.AccountID(s.Rules.Topology.Accounts, name))
 }
 
 // Close closes the connections.
