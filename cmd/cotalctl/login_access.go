@@ -82,7 +82,8 @@ func (f accessFlags) readFiles(a *app, c *access.Config) (err error) {
 	if err != nil || record.Callout && f.Keys == "" {
 		return err
 	}
-	if c.Keys, err = keys.Read(cmp.Or(f.Keys, filepath.Join("callout", keys.KeysFile))); err == nil && c.Keys.Topology != c.Rules.Topology.Name {
+	c.Keys, err = keys.Read(cmp.Or(f.Keys, filepath.Join("callout", keys.KeysFile)))
+	if err == nil && c.Keys.Topology != c.Rules.Topology.Name {
 		file.Topology = c.Keys.Topology
 		c.Rules, err = file.load(a)
 	}

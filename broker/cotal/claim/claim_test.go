@@ -175,7 +175,9 @@ func TestReleaseOrder(t *testing.T) {
 	want := r.stored()
 	want.State = rows.Released
 	var closed atomic.Bool
-	p.before(1, "PUB "+authPrefix+"plane", func() { closed.Store(p.conns["auth-scanner"].IsClosed() && p.conns["records-scanner"].IsClosed()) })
+	p.before(1, "PUB "+authPrefix+"plane", func() {
+		closed.Store(p.conns["auth-scanner"].IsClosed() && p.conns["records-scanner"].IsClosed())
+	})
 	r.want(p.Release(t.Context()), nil)
 	if diff := cmp.Diff(want, r.stored()); diff != "" || !closed.Load() || !p.conns["auth-barrier"].IsClosed() {
 		t.Errorf("scanners closed first: %v, barrier %s, row %s", closed.Load(), p.conns["auth-barrier"].Status(), diff)

@@ -131,13 +131,14 @@ type plane struct {
 
 func (r *rig) candidate(server int) *plane {
 	p := &plane{rig: r, conns: map[string]*nats.Conn{}}
-	p.config = claim.Config{Space: "main", Oracle: r.oracle, Dial: func(_ context.Context, profile string, o ...nats.Option) (*nats.Conn, error) {
+	p.config = claim.Config{Space: "main", Oracle: r.oracle}
+	p.config.Dial = func(_ context.Context, profile string, o ...nats.Option) (*nats.Conn, error) {
 		nc, err := nats.Connect(r.space.URL(server), slices.Concat(r.space.Options(r, r.space.Home(r, profile), profile, nil),
 			[]nats.Option{nats.SetCustomDialer(p), connect.Quiet()}, o)...)
 		p.conns[profile] = nc
 		r.Cleanup(nc.Close)
 		return nc, err
-	}}
+	}
 	return p
 }
 
