@@ -65,6 +65,7 @@ installed:
 
 demo: build
 	./$(BIN) demo
+	./$(BIN) demo --contract cotal-v0.3
 	./$(BIN) demo --login
 	./$(BIN) demo --plane
 

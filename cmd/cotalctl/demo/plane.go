@@ -39,7 +39,7 @@ type planeDemo struct {
 func RunPlane(env *space.Env, text io.Writer) (*Document, error) {
 	return play(env, text, func(base *demo) error {
 		d := &planeDemo{demo: base, log: make(serviceLog, 256), proofs: map[string]string{}, bearers: map[string]api.Bearer{}}
-		d.client = d.logIn
+		d.version, d.enrolled = versions[0], map[string]principal{}
 		return target.InTurn(d.startCluster, d.startEvictor, d.startPlane, d.connect, d.join, d.multicast, d.unicast, d.anycast,
 			d.lateJoiner, d.signHandle, d.spread, d.leaveBacklog, d.retire, d.succeed)
 	})
@@ -59,7 +59,7 @@ func (d *planeDemo) signHandle() error {
 		return err
 	}
 	signed, err := wire.Sign(fmt.Appendf(nil, `{"v": 1, "id": "h1", "space": "main", "issuer": {"keyId": "acme"}, "sturdy": true,
-		"holder": {"id": %q, "lifecycleUid": %q}, "iat": %d, "exp": %d, "grants": %s}`, d.b().id().Dot(), d.b().uid, from, until, grants), key)
+		"holder": {"id": %q, "lifecycleUid": %q}, "iat": %d, "exp": %d, "grants": %s}`, d.b().id, d.b().uid, from, until, grants), key)
 	if err != nil {
 		return err
 	}
@@ -75,7 +75,8 @@ func (d *planeDemo) spread() (err error) {
 	}
 	d.accepted("bob redeems a handle for com.acme.deploy", "credential "+d.redeemed.CredentialID, nil)
 	for _, bearer := range []api.Bearer{d.bearers["bob"], d.bearers["bob"], d.redeemed} {
-		if _, err := d.connectWith(d.cast.bob, bearer); err != nil {
+		bob := d.enrolled["bob"].with(bearer)
+		if _, err := d.dial(bob, bob.login); err != nil {
 			return err
 		}
 	}
@@ -85,14 +86,14 @@ func (d *planeDemo) spread() (err error) {
 
 // countBob asks the servers themselves, not the evictor.
 func (d *planeDemo) countBob(expected func([]int) bool) {
-	counts, err := d.cluster.Tagged("principal:" + d.b().id().Dot())
+	counts, err := d.cluster.Tagged("principal:" + d.b().id)
 	answer := fmt.Sprint(counts)
 	d.accepted("count bob's connections on each server", answer, check(err, err == nil && expected(counts), answer))
 }
 
 func (d *planeDemo) writeToBob(n int, tried string) {
 	m := text(n, "For your eyes only.")
-	m.To = d.b().id().Dot()
+	m.To = d.b().id
 	ack, err := d.a().post(m)
 	d.accepted(tried, stored(ack), err)
 }
@@ -104,12 +105,12 @@ func (d *planeDemo) leaveBacklog() error {
 	if err != nil {
 		return err
 	}
-	nc, err := host.Dial(d.env.Context, space.Duty{Profile: "delivery", Values: map[string]any{"instance": vectors.alice.uid, "epoch": "1"}})
+	nc, err := host.Dial(d.env.Context, space.Duty{Profile: "delivery", Values: map[string]any{"instance": cast()[0].uid, "epoch": "1"}})
 	if err != nil {
 		return err
 	}
 	defer nc.Close()
-	if _, err := nc.Request("cotal.main.dlv."+d.b().id().Dot()+"."+d.b().uid, []byte("{}"), answerWait); err != nil {
+	if _, err := nc.Request("cotal.main.dlv."+d.b().id+"."+d.b().uid, []byte("{}"), answerWait); err != nil {
 		return err
 	}
 	d.waiting("look at what waits for bob", d.b(), 1, 1)
@@ -174,10 +175,10 @@ func (d *planeDemo) declined(tried string, err error, code string) {
 func (d *planeDemo) succeed() error {
 	d.step("10. A successor with the same name inherits nothing")
 	old := d.bearers["bob"]
-	if err := d.activate(&d.cast.bob); err != nil {
+	if err := d.activate(d.enrolled["bob"]); err != nil {
 		return err
 	}
-	heir, err := d.logIn(d.cast.bob)
+	heir, err := d.client("bob")
 	if err != nil {
 		return err
 	}
