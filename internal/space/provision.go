@@ -19,7 +19,10 @@ func (s *Space) Provision() (*Change, error) {
 	if err := s.inspectAccounts(); err != nil {
 		return nil, err
 	}
-	var head []provision.Action
+	head, err := s.cutRefusals()
+	if err != nil {
+		return nil, err
+	}
 	for _, acc := range s.accounts {
 		head = append(head, s.accountActions(&acc)...)
 	}
@@ -113,7 +116,7 @@ func (s *Space) writeRecord() error {
 // record joins what was recorded of the space with what is asked for now. A choice once made is not silently made anew.
 func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
-		Callout: old.Callout}
+		Callout: old.Callout, Plane: old.Plane}
 	var err error
 	if old.applied() {
 		info.Contract = old.Contract
@@ -126,7 +129,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	if s.req.Replicas != 0 {
 		info.Replicas = s.req.Replicas
 	}
-	if err := s.sameContract(old); err != nil {
+	if info.CutAt, err = s.cutAt(old); err != nil {
 		return info, err
 	}
 	if old.Topology != "" && old.Topology != s.topology.Name {
