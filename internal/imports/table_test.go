@@ -382,7 +382,6 @@ var table = map[string]rule{
 	"broker/cotal/claim": {
 		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
 			"broker/evict", "broker/ledger", jwt, natsGo},
-		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"internal/evictord": {
