@@ -99,6 +99,7 @@ type cli struct {
 	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
+	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
 	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
 	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
@@ -114,7 +115,7 @@ type cli struct {
 	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
 	Explain     explainCmd     `cmd:"" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
-	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal v0.5 §12 on an embedded broker."`
+	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
 	VersionFlag versionFlag    `name:"version" help:"Print the version."`
 	Version     versionCmd     `cmd:"" help:"Print the versions of the tool, its contracts and its libraries."`
 	Completion  completionCmd  `cmd:"" help:"Print what completes command lines in a shell."`
