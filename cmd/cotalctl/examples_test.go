@@ -56,11 +56,16 @@ func TestExamples(t *testing.T) {
 		}
 		switch own {
 		case "cotalctl callout serve", "cotalctl plane evictor": // they do not end; their own tests run them
+		case "cotalctl plane serve", "cotalctl principal activate", "cotalctl principal takeover", "cotalctl principal retire",
+			"cotalctl principal show", "cotalctl principal token": // a plane ends mint agent; TestLongPlanePage runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it
+		case "cotalctl signer add", "cotalctl signer revoke", "cotalctl handle register", "cotalctl handle redeem", "cotalctl handle revoke",
+			"cotalctl handle close": // they need a plane; testdata/script/handle_plane.txtar runs them
+		case "cotalctl login list", "cotalctl login revoke", "cotalctl login audit": // they need a callout; login.txtar runs them
 		case "cotalctl broker run":
 			other := t.TempDir()
 			paste(t, other, "cotalctl provision space main")

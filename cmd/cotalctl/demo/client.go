@@ -87,7 +87,7 @@ func (d *demo) client(name string) (*participant, error) {
 	return d.dial(d.enrolled[name], d.enrolled[name].login)
 }
 
-// dial connects a participant until the end of the demo.
+// dial connects a participant until the end of the demo, each to the next server.
 func (d *demo) dial(p principal, opts []nats.Option) (c *participant, err error) {
 	c = &participant{principal: p, version: d.version, denied: make(chan error, 64), seen: map[string]bool{}}
 	listen := nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
@@ -98,7 +98,7 @@ func (d *demo) dial(p principal, opts []nats.Option) (c *participant, err error)
 			}
 		}
 	})
-	if c.nc, err = nats.Connect(d.broker.ClientURL(), append(opts, listen, nats.Name(p.actor))...); err != nil {
+	if c.nc, err = nats.Connect(d.urls[len(d.clients)%len(d.urls)], append(opts, listen, nats.Name(p.actor))...); err != nil {
 		return nil, err
 	}
 	d.clients = append(d.clients, c)
@@ -177,7 +177,7 @@ func (c *participant) post(m wire.CotalMessage) (*jetstream.PubAck, error) {
 	return c.js.PublishMsg(ctx, &nats.Msg{Subject: subject, Data: data}, jetstream.WithMsgID(m.ID))
 }
 
-// receive takes the next message of a subscription as a got, rejected where it is none (§5).
+// receive takes the next message of a subscription as a delivery, rejected where it is none (§5).
 func (c *participant) receive(sub *nats.Subscription) (delivery, error) {
 	msg, err := sub.NextMsg(answerWait)
 	if err != nil {

@@ -111,6 +111,9 @@ func (d *demo) seePresence(ctx context.Context) (string, error) {
 func (d *demo) multicast() error {
 	d.step("4. Alice multicasts on " + channel + "; Bob receives it")
 	sub, err := d.b().join(channel)
+	if err == nil {
+		err = d.awaitInterest("cotal.main.chat." + d.a().id + "." + channel)
+	}
 	d.accepted("bob joins "+channel, "subscribed "+d.version.chat(channel), err)
 	if err != nil {
 		return nil

@@ -1,0 +1,245 @@
+package space
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Resident is a space as a long-running service uses it. It locks the directory only while it edits it, reads the signing keys anew
+// for each credential, and is safe for concurrent use.
+type Resident struct {
+	Name     string
+	Dir      *trust.Dir
+	Contract *contract.Contract
+	Topology *contract.Topology
+
+	env    Env
+	req    Request
+	record Record
+
+	revoking sync.Mutex // waiting here has no timeout, unlike waiting for the directory
+}
+
+// Reside opens a provisioned space. The request must name its servers.
+func Reside(env *Env, req Request) (r *Resident, err error) {
+	r = &Resident{env: *env, req: req}
+	r.env.Applied = nil
+	if r.Dir, r.record, err = OpenRecorded(req.Dir, req.Name); err != nil {
+		return nil, err
+	}
+	r.Name, r.req.Name = r.record.Space, r.record.Space
+	r.Contract, r.Topology, err = req.Load(r.record)
+	return r, err
+}
+
+func (r *Resident) within(ctx context.Context) *Env {
+	env := r.env
+	env.Context = ctx
+	return &env
+}
+
+func (r *Resident) input(values map[string]any) compile.Input {
+	in := compile.Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
+	maps.Copy(in.Values, values)
+	in.Values[compile.SpaceParam] = r.Name
+	return in
+}
+
+// Duty names a credential that a service mints.
+type Duty struct {
+	Profile  string
+	Account  string // of the topology; "" is the profile's own
+	Values   map[string]any
+	TTL      time.Duration // 0 is the profile's
+	KeyParam string        // if set, the parameter that gets the user's public key
+}
+
+func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credential, *mint.Issuer, error) {
+	p, err := FindProfile(r.Contract, d.Profile)
+	if err != nil {
+		return nil, nil, err
+	}
+	account, err := AccountOf(r.Contract, r.Topology, p, d.Account)
+	if err != nil {
+		return nil, nil, err
+	}
+	o := issue.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Input: r.input(d.Values), TTL: d.TTL, Key: key}
+	if key == "" {
+		if o.Seed, o.Key, err = r.env.Minter().NewUserKey(); err != nil {
+			return nil, nil, err
+		}
+	}
+	if d.KeyParam != "" {
+		o.Input.Values[d.KeyParam] = o.Key
+	}
+	return r.within(ctx).IssueIn(r.Dir, r.Name, account, o)
+}
+
+// Sign mints a credential that is put on no record.
+func (r *Resident) Sign(ctx context.Context, d Duty) (*mint.Credential, error) {
+	cred, _, err := r.sign(ctx, d, "")
+	return cred, err
+}
+
+// Mint mints a credential for a holder and puts it on the directory's record.
+func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
+	cred, issuer, err := r.sign(ctx, d, "")
+	if err != nil {
+		return nil, err
+	}
+	m := &minting{env: r.within(ctx), dir: r.Dir, record: r.record, contract: r.Contract, topology: r.Topology,
+		profile: r.Contract.Profiles[d.Profile]}
+	return m.finish(cred, issuer, nil, r.input(d.Values), nil)
+}
+
+// signSealed signs a JWT without an expiry. Only Dial may call it: its user's key never leaves the connection's memory.
+func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user string) (string, error) {
+	name := r.Topology.Account(p.Name, p.Home)
+	key, account, err := r.Dir.SigningKey(r.Name, trust.AccountID(r.Topology.Accounts, name))
+	if err != nil {
+		return "", err
+	}
+	defer key.Wipe()
+	in := r.input(nil)
+	in.UserKey = user
+	scope, err := issue.NewScope(r.Contract, r.Topology, p, in)
+	if err != nil {
+		return "", err
+	}
+	sets, err := issue.Granted(r.Contract, r.Topology, scope, p, []string{name})
+	if err != nil {
+		return "", err
+	}
+	request := mint.Request{Set: sets[0], Profile: p, Name: p.Name, UserPublic: user}
+	if request.Now, err = r.within(ctx).Minter().IssueTime(account.Claims.Revocations[jwt.All]); err != nil {
+		return "", err
+	}
+	if request.Tags, err = scope.Tags(); err != nil {
+		return "", err
+	}
+	return signClaims(key, account.Public, request)
+}
+
+func signClaims(key nkeys.KeyPair, account string, request mint.Request) (string, error) {
+	issuer, err := issue.IssuerFrom(key, account)
+	if err != nil {
+		return "", err
+	}
+	unsigned, err := issuer.Claims(request)
+	if err != nil {
+		return "", err
+	}
+	var claims jwt.UserClaims
+	if err := json.Unmarshal(unsigned.Payload, &claims); err != nil {
+		return "", err
+	}
+	return trust.SignUser(&claims, key, request.Now)
+}
+
+// redialWait is the pause between two attempts to reconnect.
+const redialWait = 100 * time.Millisecond
+
+// Dial connects for a duty. Each reconnect presents a new JWT for the same key, so the connection outlives the expiry of one.
+func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats.Conn, error) {
+	key, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, r.env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	public, err := key.PublicKey()
+	if err != nil {
+		return nil, err
+	}
+	fresh := func() (string, error) {
+		if p := r.Contract.Profiles[d.Profile]; p != nil && p.Trust == contract.TrustSealed {
+			return r.signSealed(context.WithoutCancel(ctx), p, public)
+		}
+		cred, _, err := r.sign(context.WithoutCancel(ctx), d, public)
+		if err != nil {
+			return "", err
+		}
+		return cred.JWT, nil
+	}
+	options := slices.Concat([]nats.Option{nats.UserJWT(fresh, key.Sign), nats.CustomInboxPrefix(connect.OwnInbox(public)),
+		nats.Name(clientName + " " + d.Profile), nats.Timeout(r.req.Timeout), connect.Reach(r.req.Timeout), connect.Quiet(),
+		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
+	}, r.req.Options, more)
+	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(r.req.Server, options...) })
+	if err != nil {
+		return nil, connect.Explained("server "+connect.Redacted(r.req.Server), err)
+	}
+	return nc, nil
+}
+
+// Holders provisions the holders of a lifecycle.
+func (r *Resident) Holders(lifecycle string) provision.Holders {
+	s := &Space{name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
+	on := s.space()
+	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
+		d := &dialer{env: r.within(ctx), dir: r.Dir, contract: r.Contract, topology: r.Topology, space: r.Name, url: r.req.Server,
+			opts: r.req.Options, timeout: r.req.Timeout}
+		return d.connect(ctx, account, profile, in)
+	}
+	return provision.Holders{Space: on, Lifecycle: lifecycle, Mintable: func(in compile.Input) error { return s.mintable(lifecycle, in) }}
+}
+
+// Revoke revokes users in their accounts, and fails unless every server holds the revocation.
+func (r *Resident) Revoke(ctx context.Context, records []trust.Issued) error {
+	r.revoking.Lock()
+	defer r.revoking.Unlock()
+	s, err := OpenTrust(r.within(ctx), r.req, 0)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	var users []string
+	for _, i := range records {
+		users = append(users, i.User)
+	}
+	if s.edit.revoke, err = s.revocations(users, records, s.topology.Accounts); err != nil {
+		return err
+	}
+	if err := s.inspectAccounts(); err != nil {
+		return err
+	}
+	if err := s.dir.RecordRevoked(s.name, users, records, s.env.Now()); err != nil {
+		return err
+	}
+	return errors.Join(s.settle(), s.unproven)
+}
+
+// Edit runs change with the directory locked, and stores what it does to the space's record.
+func (r *Resident) Edit(ctx context.Context, change func(*trust.SpaceInfo) error) error {
+	ctx, cancel := context.WithTimeout(ctx, r.req.Timeout)
+	defer cancel()
+	unlock, err := r.Dir.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	info, err := r.Dir.Space(r.Name)
+	if err != nil {
+		return err
+	}
+	if err := change(&info); err != nil {
+		return err
+	}
+	_, err = r.Dir.WriteSpace(r.Name, info)
+	return err
+}
