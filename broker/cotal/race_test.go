@@ -126,20 +126,25 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 		name := fmt.Sprint("r", round)
 		r := &race{world: w, p: p, login: login, who: pt.Must(p.Activate(p.Ctx, opID(name), wire.Principal{Owner: "local", Actor: name}, nil))(t)}
 		current.Store(r)
-		answered := callers
-		if round > 0 {
-			answered = random.IntN(callers / 2)
+		switch {
+		case round == 0:
+			r.start(callers, callers)
+		case round%2 == 0:
+			r.start(callers, random.IntN(callers/10))
+		default: // the freeze waits on the wire
+			meanwhile(t, barriers[1], "gate", func() error { r.start(callers, random.IntN(callers/10)); return nil })
 		}
-		r.start(callers, answered)
 		pt.Must(barriers[round%2].Takeover(p.Ctx, opID("t"+name), r.who))(t)
 		if lost += r.judge(t); round > 0 {
 			released, logins, split = released+len(r.released), logins+len(r.conns), split+min(1, len(r.released), len(r.refused))
 		} else if len(r.released) != callers || len(r.conns) != callers/5 {
 			t.Fatalf("without a freeze %d of %d were released: %v", len(r.released), callers, r.refused)
 		}
+		if round%10 == 0 || round == rounds {
+			t.Logf("%d calls: %d came before the freeze (%d logins), %d lost the gate after writing rows; the freeze split %d of %d rounds",
+				callers*round, released, logins, lost, split, round)
+		}
 	}
-	t.Logf("%d calls: %d came before the freeze (%d logins), %d lost the gate after writing rows; the freeze split %d of %d rounds",
-		callers*rounds, released, logins, lost, split, rounds)
 	return released, lost
 }
 

@@ -97,9 +97,11 @@ type cli struct {
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
 	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
 	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
+	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`
 	Principal   principalCmd   `cmd:"" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
+	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
 	Handle      handleCmd      `cmd:"" help:"Sign, check, redeem and revoke capability handles."`
 	Signer      signerCmd      `cmd:"" help:"Make, add and revoke the keys that sign handles."`
@@ -116,7 +118,7 @@ type cli struct {
 	Init        initCmd        `cmd:"" help:"Write a policy file to start from, or a contract directory."`
 	Explain     explainCmd     `cmd:"" help:"Explain an error, what a call needs, a credential, a rule or a page of the documentation."`
 	Broker      brokerCmd      `cmd:"" help:"Run a broker on a space directory, or print its configuration."`
-	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal v0.5 §12 on an embedded broker."`
+	Demo        demoCmd        `cmd:"" help:"Run the interop scenario of Cotal (§12) on an embedded broker."`
 	VersionFlag versionFlag    `name:"version" help:"Print the version."`
 	Version     versionCmd     `cmd:"" help:"Print the versions of the tool, its contracts and its libraries."`
 	Completion  completionCmd  `cmd:"" help:"Print what completes command lines in a shell."`

@@ -206,7 +206,8 @@ var table = map[string]rule{
 	},
 	"internal/answer/site": {
 		may: []string{"audit", "compile", "internal/apply", "internal/checks", "internal/contract", "internal/deputy", "internal/holder",
-			"internal/inventory", "internal/source", "internal/subject"},
+			"internal/inventory", "internal/source", "internal/subject",
+			"matrix"},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/report": {
@@ -292,7 +293,7 @@ var table = map[string]rule{
 	},
 	"internal/login": {
 		may: []string{"audit", "compile", "internal/connect", "internal/contract", "internal/identity", "internal/issue", "internal/mint",
-			"internal/subject", nkeys},
+			"internal/holder", "internal/subject", nkeys},
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/login/loader": {
@@ -300,6 +301,9 @@ var table = map[string]rule{
 			"internal/space", "matrix"},
 	},
 	"internal/login/check": {may: []string{"audit", "compile", "internal/contract", "internal/identity", "internal/login"}},
+	"internal/login/access": {may: []string{"broker/evict", "compile", "internal/connect", "internal/contract", "internal/exit",
+		"internal/identity", "internal/login", "internal/login/keys", "internal/login/rows", "internal/mint", "internal/show",
+		"internal/source", "internal/space", "internal/trust", jwt, natsGo, nkeys}},
 	"internal/login/rows": {
 		may:   []string{"broker/ledger", "internal/connect", "internal/exit", "internal/identity", "internal/login", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath},
@@ -344,7 +348,8 @@ var table = map[string]rule{
 	"cmd/cotalctl/demo": {
 		may: []string{"compile", "internal/connect", "internal/embedded", "internal/space", "internal/trust", "wire", natsGo,
 			"internal/apply/target", "internal/identity", "internal/identity/local", "internal/login", "internal/login/keys",
-			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix"},
+			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix",
+			"internal/evictord", "internal/plane", "internal/plane/api", nkeys},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {
@@ -375,7 +380,8 @@ var table = map[string]rule{
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/cotal/claim": {
-		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/evict", "broker/ledger", jwt, natsGo, nkeys},
+		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
+			"broker/evict", "broker/ledger", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"internal/evictord": {
@@ -431,10 +437,14 @@ var table = map[string]rule{
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "internal/plane/api", "internal/provision", "internal/show", "internal/source",
-			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang"},
+			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/plane/api": {may: []string{"broker/cotal", "internal/exit", "internal/show", "wire", natsGo}},
+	"internal/cutover": {may: []string{"compile", "internal/connect", "internal/contract", "internal/deputy", "internal/describe",
+		"internal/exit", "internal/holder", "internal/inventory", "internal/probe", "internal/probe/live", "internal/probe/raw",
+		"internal/probe/sandbox", "internal/provision", "internal/show", "internal/source", "internal/space", "internal/subject",
+		"internal/trust", jwt, natsGo}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
 		"internal/subject", jwt}},
@@ -462,8 +472,11 @@ var everywhere = []struct {
 		"internal/audittest", "internal/bench", "internal/checks", "internal/checkup", "internal/embedded", "internal/evictord", "internal/holder",
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/mutants", "internal/natsconf", "internal/natstest",
 		"broker/cotal/internal/planetest",
+		"internal/login/access",
 		"internal/page", "internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
+		"internal/cutover", "internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
+		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},

@@ -15,6 +15,7 @@ func (s *Server) routes() {
 	api.Takeover.Handle(s.operator, s.takeover)
 	api.Retire.Handle(s.operator, s.retire)
 	api.Show.Handle(s.operator, s.show)
+	api.RevokeLogin.Handle(s.operator, s.revokeLogin)
 
 	api.AddSigner.Handle(s.operator, s.addSigner)
 	api.RevokeSigner.Handle(s.operator, s.revokeSigner)

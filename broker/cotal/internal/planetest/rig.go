@@ -30,7 +30,7 @@ const Space = "main"
 // SomeID is a valid lifecycle UID and instance id.
 const SomeID = "aaaaaaaaaaaaaaaaaaaaaaaaaa"
 
-// Rig is a provisioned space with a running evictor.
+// Rig is a space with the streams and buckets that a plane uses, and a running evictor.
 type Rig struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
@@ -81,7 +81,9 @@ func newRig(t testing.TB, topology string, patience time.Duration) *Rig {
 func New(t testing.TB, topology string) *Rig {
 	t.Helper()
 	r := newRig(t, topology, 3*time.Minute)
-	server := natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) { o.AuthTimeout = 120 })
+	server := natstest.Start(t, natstest.FullResolver(t), func(o *server.Options) {
+		o.AuthTimeout, o.DisableShortFirstPing = 120, true // either would end a login that takes 2 s on a busy machine
+	})
 	r.URL, r.serverIDs, r.accounts[contract.SystemAccount] = server.URL(), []string{server.ID()}, server.System
 	for _, name := range r.Topology.Accounts {
 		a := server.NewAccount(t, name)
@@ -121,7 +123,9 @@ func (r *Rig) setUp() {
 	t := r.t
 	session := r.space(time.Minute).Open()
 	defer session.Close()
-	OK(t, Must(session.Plan(t.Context(), nil))(t).Apply(t.Context(), nil))
+	plan := Must(session.Plan(t.Context(), nil))(t)
+	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool { return !used(a.Name) })
+	OK(t, plan.Apply(t.Context(), nil))
 	var keys []string
 	for _, name := range slices.Compact([]string{"space", r.Home("auth")}) {
 		keys = append(keys, r.accounts[name].PublicKey())
