@@ -118,7 +118,8 @@ func TestMarkersAndJunk(t *testing.T) {
 	must(kv.PutString(ctx, "cred.empty", ""))
 	must(r.Put(ctx, row("gate.a", "open")))
 	must(r.Put(ctx, row("cred.good", "active")))
-	wanted := map[string]error{"cred.deleted": ledger.ErrMarker, "cred.ack": ledger.ErrCorrupt, "cred.empty": ledger.ErrCorrupt, "cred.good": nil}
+	wanted := map[string]error{"cred.deleted": ledger.ErrMarker, "cred.ack": ledger.ErrCorrupt, "cred.empty": ledger.ErrCorrupt,
+		"cred.good": nil}
 	listed := 0
 	for got, err := range r.List(ctx, "cred.*") {
 		listed++

@@ -59,7 +59,7 @@ func (c *calloutExplainCmd) Run(a *app) error {
 			return err
 		}
 	}
-	if r := e.Refusal; r != nil && (r.Reason == identity.KeysUnavailable || r.Reason == rows.Unavailable) { // this says nothing about the token
+	if r := e.Refusal; r != nil && (r.Reason == identity.KeysUnavailable || r.Reason == rows.Unavailable) { // no verdict on the token
 		return exit.Failed(errors.New(e.Refusal.Detail), e.Refusal.Hint)
 	}
 	if _, err := os.Stat(c.Token); err == nil && e.Issuer == "" {

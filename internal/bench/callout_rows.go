@@ -115,7 +115,8 @@ func (f calloutFigures) rowsTable(b *bytes.Buffer) {
 	b.WriteString("\n### With two required rows\n\n" +
 		"The service also reads two rows from the leader at each login; the constant handler reads none. The clients have a process\n" +
 		"of their own, so CPU is the time of server and service for one login.\n\n" +
-		"| profile | clients | CPU ms, constant | service | ratio (at most 1.35) | p50 ms, constant | service | logins/s, constant | service |\n" +
+		"| profile | clients | CPU ms, constant | service | ratio (at most 1.35) | " +
+		"p50 ms, constant | service | logins/s, constant | service |\n" +
 		"|---|---|---|---|---|---|---|---|---|\n")
 	for _, s := range f.withRows {
 		ratio := "not measured"

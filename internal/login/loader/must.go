@@ -130,7 +130,8 @@ func (l *loader) readable(row *login.Must, scope *compile.Scope, g *login.Grant)
 		l.report.Add(source.Error{Pos: row.Pos, What: "account of bucket " + row.Resource, Got: scope.Account(row.Resource),
 			Want: reader.Account, Hint: "keep all required rows in one account: the service has one reader"})
 	case g.Inbox == "" || !g.MayPublish("$JS.API.STREAM.INFO.KV_"+row.Bucket) || !g.MayPublish("$JS.API.STREAM.MSG.GET.KV_"+row.Bucket):
-		l.report.Add(source.Error{Pos: row.Pos, What: "reader " + reader.Profile.Name + " cannot read bucket " + row.Resource + " from its leader",
+		l.report.Add(source.Error{Pos: row.Pos,
+			What: "reader " + reader.Profile.Name + " cannot read bucket " + row.Resource + " from its leader",
 			Hint: "it needs STREAM.INFO and STREAM.MSG.GET; in a policy, give it kv: " + row.Resource + " without keys"})
 	}
 }

@@ -52,7 +52,8 @@ func TestLongLeaderStallsAndThaws(t *testing.T) {
 	leader := fleet.Server(t, must(js.StreamInfo("KV_b")).Cluster.Leader)
 	near, far := New(leader.Connect(t, user)), New(fleet.All()[(slices.Index(fleet.All(), leader)+1)%3].Connect(t, user))
 	table := ledger.Table{{Pattern: "*", Born: []string{"active"}, Moves: map[string][]string{"active": {"active", "revoked"}}}}
-	nearStore, farStore := must(ledger.Open(ctx, near.nc, "b", table)), must(ledger.Open(ctx, far.nc, "b", table, ledger.Patience(time.Minute)))
+	nearStore := must(ledger.Open(ctx, near.nc, "b", table))
+	farStore := must(ledger.Open(ctx, far.nc, "b", table, ledger.Patience(time.Minute)))
 	active := must(farStore.Put(ctx, ledger.Row{Key: "alice", Value: []byte(`{"state":"active"}`)}))
 	awaitVerdict(t, near, "")
 	awaitVerdict(t, far, "")
