@@ -192,3 +192,22 @@ func TestLongPlaneKilled(t *testing.T) {
 	s.ok(broker.Process.Kill())
 	s.ends(plane, 1, "cotalctl: error:")
 }
+
+func TestLongPlaneNewSigningKey(t *testing.T) {
+	s := newPlaneShell(t)
+	s.run("cotalctl provision space main")
+	s.service("cotalctl broker run")
+	plane := s.service("cotalctl plane serve")
+	s.run("cotalctl principal activate ann -o old.creds --secret-out secret")
+	old := s.online("old.creds")
+	s.run("cotalctl rotate signing-key")
+	s.ok(plane.Process.Signal(syscall.SIGTERM))
+	s.ends(plane, 0, "")
+	s.service("cotalctl plane serve")
+	s.run("cotalctl principal activate ann -o ann.creds")
+	s.run("cotalctl rotate signing-key --remove-old")
+	s.run("cotalctl principal token secret --sentinel-out sentinel.creds -o ann.token --plane " + s.exchange)
+	s.online("ann.token")
+	s.online("ann.creds")
+	s.lockedOut(old, "old.creds")
+}

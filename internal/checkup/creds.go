@@ -35,6 +35,8 @@ func credentials(dir string, d *trust.Dir, accounts []*trust.Account, more strin
 		c := doctor.Credential{File: f.Name}
 		if f.Parsed == nil {
 			c.Unread = f.Err.Error()
+		} else if signers.isSentinel(f.Parsed.Claims) {
+			continue
 		} else {
 			signers.judge(&c, f.Parsed.Claims)
 		}
@@ -45,6 +47,13 @@ func credentials(dir string, d *trust.Dir, accounts []*trust.Account, more strin
 
 // signers are the accounts of a directory by public key: which keys may sign their users, and what they revoke. nil: not known.
 type signers map[string]*jwt.AccountClaims
+
+// isSentinel reports whether a user permits nothing and only leads to a callout. A sentinel must not expire.
+func (s signers) isSentinel(user *jwt.UserClaims) bool {
+	account := s[user.IssuerAccount]
+	return account != nil && account.HasExternalAuthorization() && account.SigningKeys.Contains(user.Issuer) &&
+		!account.IsClaimRevoked(user) && user.Expires == 0 && user.Pub.Deny.Contains(">") && user.Sub.Deny.Contains(">")
+}
 
 func signersOf(d *trust.Dir, accounts []*trust.Account) (signers, error) {
 	if d == nil {

@@ -25,7 +25,7 @@ type held struct {
 }
 
 // generations are the tags that differ between two credentials of one holder.
-var generations = []string{"uid:", "instance:"}
+var generations = []string{"uid:", "instance:", "credential:"}
 
 // holderOf names the holder of a credential: its tags, without those that differ between two credentials of one holder.
 func holderOf(i trust.Issued) string {
