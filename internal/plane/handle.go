@@ -76,8 +76,10 @@ func (s *Server) redeem(ctx context.Context, in api.Redemption) (api.Bearer, err
 	access, err := s.plane.Redeem(ctx, cotal.Redemption{ID: cmp.Or(in.ID, rand.Text()), Presenter: act.credential(),
 		Chain: artifacts(in.Chain), Commands: s.config.Commands, TTL: time.Duration(in.Seconds) * time.Second,
 		Check: func(a cotal.Access) error {
-			_, err := s.claims(a.Profile, actOf(a.Credential), a.Params)
-			return err
+			if _, err := s.claims(a.Profile, actOf(a.Credential), a.Params); err != nil {
+				return api.Errorf(string(cotal.ContractInvalid), "ask the issuer for a narrower handle", "%s", failureOf(err).Message)
+			}
+			return nil
 		}})
 	if err != nil {
 		return api.Bearer{}, err
