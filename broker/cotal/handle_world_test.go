@@ -77,9 +77,11 @@ func (w *handleWorld) doom(t testing.TB, all ...cotal.Access) {
 	}
 }
 
-// use connects with the permissions and tags that a login would give.
+// use connects with the permissions and tags that a login would give. It signs by the real clock, since the rig's stands still.
 func (w *handleWorld) use(t testing.TB, a cotal.Access) *nats.Conn {
-	return pt.Must(w.Connect(w.Sign(t, a.Credential.ID, a.Profile, a.Params)))(t)
+	nc := pt.Must(w.Dial("space", a.Profile, a.Params))(t)
+	t.Cleanup(nc.Close)
+	return nc
 }
 
 func (w *handleWorld) wantRevoked(t testing.TB, p *pt.Process) {
