@@ -74,7 +74,8 @@ func TestReconcilerNeedsProofOfDeath(t *testing.T) {
 
 	pt.OK(t, p.Reconcile(p.Ctx, billing))
 	w.wantDropped(t, p)
-	wantSame(t, `{"state":"open","generation":2,"processEpoch":1,"registrationRevision":1,"nameAuthorityRevision":1,"principal":"local.biller"}`,
+	wantSame(t,
+		`{"state":"open","generation":2,"processEpoch":1,"registrationRevision":1,"nameAuthorityRevision":1,"principal":"local.biller"}`,
 		w.State(t)[key])
 	wantRefusal(t, registerBilling(p, "op", 2), cotal.Conflict, "already ended")
 }

@@ -134,7 +134,11 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 		default: // the freeze waits on the wire
 			meanwhile(t, barriers[1], "gate", func() error { r.start(callers, random.IntN(callers/10)); return nil })
 		}
-		pt.Must(barriers[round%2].Takeover(p.Ctx, opID("t"+name), r.who))(t)
+		_, err := barriers[round%2].Takeover(p.Ctx, opID("t"+name), r.who)
+		if errors.Is(err, ledger.ErrUnknown) { // the freeze was held back for longer than the store waits
+			err = p.Resume(p.Ctx)
+		}
+		pt.OK(t, err)
 		if lost += r.judge(t); round > 0 {
 			released, logins, split = released+len(r.released), logins+len(r.conns), split+min(1, len(r.released), len(r.refused))
 		} else if len(r.released) != callers || len(r.conns) != callers/5 {

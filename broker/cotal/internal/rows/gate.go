@@ -14,7 +14,8 @@ type Op struct {
 }
 
 func (o Op) wellFormed() bool {
-	return ValidID(o.ID) && (o.Kind == Takeover || o.Kind == Registration || o.Successor == "" && (o.Kind == Activation || o.Kind == Retirement))
+	return ValidID(o.ID) &&
+		(o.Kind == Takeover || o.Kind == Registration || o.Successor == "" && (o.Kind == Activation || o.Kind == Retirement))
 }
 
 // Gate is gate.<lifecycleUid> or, with Coordinates, epgate.<endpoint>.<instanceId>.
