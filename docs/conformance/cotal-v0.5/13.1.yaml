@@ -282,7 +282,7 @@ sentences:
     must: MUST NOT
     words: "a timeout proves no death"
     answers:
-      - {test: broker/cotal/evictor.TestSilenceIsUnknown}
+      - {test: evictor.TestSilenceIsUnknown}
   - id: "13.1-038"
     digest: "4e64577dfd97"
     must: never

@@ -264,8 +264,8 @@ sentences:
     must: never
     words: "an incomplete sweep authorizes nothing"
     answers:
-      - {test: broker/cotal/evictor.TestIncompleteScanIsUnknown}
-      - {test: broker/cotal/evictor.TestClientRefusesAnswers}
+      - {test: evictor.TestIncompleteScanIsUnknown}
+      - {test: evictor.TestClientRefusesAnswers}
   - id: "B-024"
     digest: "5887f12ecb31"
     must: ONLY
