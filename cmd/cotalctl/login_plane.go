@@ -4,10 +4,10 @@ import (
 	"context"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/access"
-	"github.com/cotalctl/cotalctl/internal/plane/api"
 )
 
 // ledgerResource is the bucket of Cotal's credential rows.

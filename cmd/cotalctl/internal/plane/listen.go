@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/plane/api"
 )
 
 // Web is where holders reach the plane.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
-	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )

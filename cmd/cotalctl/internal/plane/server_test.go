@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
-	"github.com/cotalctl/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/identity"
-	"github.com/cotalctl/cotalctl/internal/plane/api"
 )
 
 func (s *Server) openSession(ctx context.Context, grant json.RawMessage) (api.Bearer, error) {
