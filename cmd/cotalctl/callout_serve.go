@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
-	"net/http"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"runtime"
 	"syscall"
 	"time"
@@ -17,16 +15,16 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 type calloutServeCmd struct {
 	loginsFlags
 	Keys    string        `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
+	Reader  string        `help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
 	Server  string        `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
 	Listen  string        `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int           `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
@@ -55,15 +53,7 @@ func (c *calloutServeCmd) Validate() error {
 	return nil
 }
 
-func (c *calloutServeCmd) Run(a *app) error {
-	signal.Ignore(syscall.SIGPIPE) // else a closed log ends the process
-	buffer := service.NewLogBuffer(a.stderr)
-	err := c.serve(a, buffer)
-	if !buffer.Close(time.Second) {
-		a.stderr = io.Discard // printing err would block too
-	}
-	return err
-}
+func (c *calloutServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
 func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 	hangups := make(chan os.Signal, 1)
@@ -79,22 +69,15 @@ func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 		return err
 	}
 	defer s.Drain()
-	servers, err := c.servers(a.ctx)
+	servers, err := serviceServers(a.ctx, c.Server, c.Dir)
 	if err != nil {
 		return err
 	}
-	var attrs []any
-	if c.Listen != "" {
-		listener, err := net.Listen("tcp", c.Listen)
-		if err != nil {
-			return exit.Failed(err, "give --listen a free address, such as 127.0.0.1:9464")
-		}
-		web := &http.Server{Handler: s.Endpoints(), ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
-			ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
-		defer web.Close()
-		go web.Serve(listener)
-		attrs = []any{"listen", listener.Addr().String()}
+	attrs, stop, err := listenForProbes(c.Listen, s.Endpoints(), log)
+	if err != nil {
+		return err
 	}
+	defer stop()
 	ctx, cancel := context.WithCancel(a.ctx)
 	defer cancel()
 	go s.Watch(ctx, hangups, time.Tick(c.Watch))
@@ -111,29 +94,8 @@ func (c *calloutServeCmd) service(a *app, log *slog.Logger, buffer *service.LogB
 		log.Warn("the keys are open to all users", "file", c.Keys, "hint", "chmod 600 the file; in Kubernetes set defaultMode: 0440 and fsGroup")
 	}
 	c.Topology = cmp.Or(c.Topology, k.Topology)
+	reader := cmp.Or(c.Reader, filepath.Join(filepath.Dir(c.Keys), keys.ReaderFile))
 	return service.New(service.Config{Keys: k, Load: func() (*login.Rules, error) { return c.load(a) }, Log: log, Buffer: buffer,
+		Reader:  func() ([]byte, error) { return source.ReadFile(reader) },
 		Workers: c.Workers, Queue: c.Queue, Timeout: c.Timeout.duration()})
-}
-
-// brokerWait is for a broker that was started together with the service.
-const brokerWait = 10 * time.Second
-
-// servers is --server, else the broker of the space directory.
-func (c *calloutServeCmd) servers(ctx context.Context) (string, error) {
-	if c.Server != "" {
-		return c.Server, nil
-	}
-	const hint = "name the servers with --server, or start cotalctl broker run"
-	dir, err := trust.OpenRecords(c.Dir)
-	if err != nil {
-		return "", exit.Usage(fmt.Errorf("no --server, and %v", err), hint)
-	}
-	ctx, cancel := context.WithTimeout(ctx, brokerWait)
-	defer cancel()
-	for ; ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-		if running := dir.Announced(ctx); running != nil {
-			return running.URL, nil
-		}
-	}
-	return "", exit.Failed(fmt.Errorf("no broker runs on %s", c.Dir), hint)
 }

@@ -13,6 +13,7 @@ import (
 
 type demoCmd struct {
 	Login    bool   `help:"Show the auth callout instead: two people log in with OIDC tokens, talk, and renew one."`
+	Plane    bool   `help:"Run it on three servers with the authority plane: people log in, and one is revoked."`
 	Contract string `help:"Play the scenario of this contract: cotal-v0.5 (the default) or cotal-v0.3." placeholder:"NAME"`
 	outputFlag
 }
@@ -39,6 +40,10 @@ func (c *demoCmd) Run(a *app) error {
 
 func (c *demoCmd) play(a *app, text io.Writer) (*demo.Document, error) {
 	switch known := demo.Contracts(); {
+	case c.Plane && (c.Login || c.Contract != ""):
+		return nil, exit.Usage(errors.New("--plane goes without --login and --contract"), "")
+	case c.Plane:
+		return demo.RunPlane(a.env(), text)
 	case c.Login && c.Contract != "":
 		return nil, exit.Usage(errors.New("--login goes without --contract"), "the login demo has a policy of its own")
 	case c.Login:

@@ -19,6 +19,7 @@ import (
 	"reflect"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"syscall"
 	"time"
 
@@ -95,11 +96,15 @@ type cli struct {
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
 	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
+	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
+	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`
+	Principal   principalCmd   `cmd:"" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
-	Handle      handleCmd      `cmd:"" help:"Compile a capability handle, or check a chain of them."`
+	Handle      handleCmd      `cmd:"" help:"Sign, check, redeem and revoke capability handles."`
+	Signer      signerCmd      `cmd:"" help:"Make, add and revoke the keys that sign handles."`
 	Audit       auditCmd       `cmd:"" help:"Find what a policy, contract, credential or server configuration allows and should not."`
 	Diff        diffCmd        `cmd:"" help:"Show what access is gained and lost between two versions."`
 	Learn       learnCmd       `cmd:"" help:"Watch a program, or read a server's log, and write the policy lines that it needs."`
@@ -132,9 +137,9 @@ func description() string {
 		indented(exampleStart)
 }
 
-// stopSignals end a command in good order. Under nohup a hangup stays ignored, and callout serve reloads on it.
+// stopSignals end a command in good order. Under nohup a hangup stays ignored, and services reload on it.
 func stopSignals(args []string) []os.Signal {
-	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && args[0] == "callout" && args[1] == "serve" {
+	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains([]string{"callout serve", "plane evictor"}, args[0]+" "+args[1]) {
 		return []os.Signal{os.Interrupt, syscall.SIGTERM}
 	}
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}

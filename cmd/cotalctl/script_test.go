@@ -54,10 +54,15 @@ func TestScripts(t *testing.T) {
 			"exits": exits, "lacks": lacks, "broker": broker, "onlynone": onlyNone, "remap": remap, "sameas": sameAs, "truncate": truncate,
 			"oldserver": oldServer, "holdlock": holdLock, "snapshot": snapshot, "stockserver": stockServerOn, "killstock": killStock, "edit": edit,
 			"nscstore":    nscStore,
+			"unpack":      unpack,
 			"certificate": certificate,
 			"identities":  identities,
+			"daemon":      daemon,
+			"visitor":     visitor,
+			"putrow":      putRow,
 			"configured":  configuredServer,
 			"encode":      encode,
+			"plane":       servePlane,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {

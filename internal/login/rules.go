@@ -5,7 +5,6 @@ package login
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -20,9 +19,10 @@ type Rules struct {
 	Topology *contract.Topology
 	Issuers  []identity.Issuer
 	List     []*Rule
+	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
 	Files    []string // the files and directories that it was loaded from
 
-	judges sync.Pool // of *audit.Judge
+	judges judges
 	cache  cache
 }
 
@@ -42,6 +42,7 @@ type Rule struct {
 	MaxBytes  int            // of each text in such a claim; some grammars have no bound
 	ClientID  bool           // the client chooses the value of [InboxParam]
 	Lifetime  time.Duration  // 0 is the profile's default
+	Must      []*Must
 }
 
 // The bounds of a rule that states none.

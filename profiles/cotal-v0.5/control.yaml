@@ -36,9 +36,12 @@ endpoint-serve:                          # one instance, in one process epoch
           readable: true
           third-party: true
       optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
   derive:
     principal: "{owner}.{actor}"
-  tags: [owner, actor, principal, endpoint, instance]
+  tags: [owner, actor, principal, endpoint, instance, credential]
   cite: "§13.9 Serve grants"
 
 canonicalizer:                           # the endpoint's singleton
@@ -196,6 +199,21 @@ session-caller:
     endpoint: endpoint
     sessionId: id
     epoch: epoch                         # of the serving instance
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 session-serve:
@@ -209,6 +227,21 @@ session-serve:
     endpoint: endpoint
     sessionId: id
     epoch: epoch
+    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+      grammar: owner
+      optional: true
+    actor:
+      grammar: actor
+      optional: true
+    uid:
+      grammar: uid
+      optional: true
+    credential:                          # its ID in the ledger, so that it can be evicted alone
+      grammar: id
+      optional: true
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Session; §13.9 Session .in, .out"
 
 run-driver:                              # one takeover of one run

@@ -74,6 +74,8 @@ type demo struct {
 	work    *space.Space
 	trust   *trust.Dir
 	broker  *embedded.Server
+	cluster *embedded.Cluster // in place of broker
+	urls    []string
 	clients []*participant
 
 	version  version
@@ -160,15 +162,7 @@ func (d *demo) summary() {
 func (d *demo) provision() error {
 	d.step("1. Provision a space and credentials for Alice and Bob")
 	req := space.Request{Dir: d.dir, Name: "main", Choice: space.Choice{Contract: d.version.contract}, Timeout: 10 * time.Second}
-	s, err := space.Prepare(d.env, req)
-	if err != nil {
-		return err
-	}
-	change, err := s.Provision()
-	if err == nil {
-		err = change.Apply()
-	}
-	s.Close()
+	change, err := d.provisionSpace(req)
 	if err != nil {
 		return err
 	}
@@ -189,11 +183,27 @@ func (d *demo) provision() error {
 	return nil
 }
 
+func (d *demo) provisionSpace(req space.Request) (*space.Change, error) {
+	s, err := space.Prepare(d.env, req)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	change, err := s.Provision()
+	if err != nil {
+		return nil, err
+	}
+	return change, change.Apply()
+}
+
 func (d *demo) startBroker() (err error) {
 	if d.trust, err = trust.Open(d.dir); err != nil {
 		return err
 	}
 	d.broker, err = embedded.Start(d.env.Context, embedded.Options{Dir: d.trust, Announce: true, Config: trust.ServerOptions{Port: -1}})
+	if err == nil {
+		d.urls = []string{d.broker.ClientURL()}
+	}
 	return err
 }
 

@@ -86,7 +86,7 @@ sentences:
       - {row: RECW-GET}
       - {row: LEDGER-EVICT}
       - {row: EVICT}
-      - {plugin: "lifecycle barrier: revokes and evicts"}
+      - {test: cotal.TestLifeOfAnInstance}
   - id: "13.9-008"
     digest: "8837dc9a622f"
     must: only
@@ -818,7 +818,7 @@ sentences:
       - {invariant: C273}
       - {residual: LEDGER-WRITE}
       - {residual: KV-BLIND}
-      - {plugin: "credential ledger: writes with expected revisions"}
+      - {test: rows.TestClosedSchemas}
   - id: "13.9-070"
     digest: "1f323353c38e"
     must: never
@@ -826,7 +826,8 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {invariant: C273}
-      - {plugin: "credential ledger: fences minting by revision"}
+      - {test: rows.TestFamilies}
+      - {test: cotal.TestMintThatLosesTheGate}
   - id: "13.9-071"
     digest: "3ff199bf3b1a"
     must: NEVER
@@ -893,14 +894,17 @@ sentences:
       - {consumer: ledgerScanD, setting: ack}
       - {consumer: ledgerScanD, setting: mem_storage}
       - {consumer: ledgerScanD, setting: inactive_threshold}
-      - {plugin: "sealed scanner: verifies, serializes and deletes"}
+      - {test: claim.TestForcedConsumer}
+      - {test: claim.TestTamperedConsumer}
+      - {test: claim.TestScansTakeTurns}
+      - {test: claim.TestScannerIsBonded}
   - id: "13.9-078"
     digest: "0b9d1867f1d1"
     must: never
     words: "a scan sees what is overwritten meanwhile"
     answers:
       - {resource: auth, setting: history}
-      - {plugin: "sealed scanner: asks last-per-subject, drains to zero"}
+      - {test: claim.TestOverwriteIsSeen}
   - id: "13.9-079"
     digest: "4b4dc8ed0570"
     must: NEVER
@@ -950,7 +954,7 @@ sentences:
     words: "scans of a space do not interleave"
     answers:
       - {consumer: recordsScanD, setting: name}
-      - {plugin: "sealed scanner: serializes scans per space"}
+      - {test: claim.TestScansTakeTurns}
   - id: "13.9-083"
     digest: "60453794f53e"
     must: only
@@ -1119,7 +1123,8 @@ sentences:
       - {consumer: recordsScanD, setting: mem_storage}
       - {invariant: C338}
       - {test: spacetest.TestConforming}
-      - {plugin: "sealed scanner: verifies, bonds and deletes"}
+      - {test: claim.TestForcedConsumer}
+      - {test: claim.TestScannerIsBonded}
   - id: "13.9-101"
     digest: "84d5b91a2fa3"
     must: never
@@ -1420,7 +1425,8 @@ sentences:
     words: "the mode comes of a redeemed artifact"
     answers:
       - {variant: target}
-      - {plugin: "handle redemption: mints from issuer-signed artifacts"}
+      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: cotal.TestRedemptionRefuses}
       - {open: "a capabilities file may state a handle target, which is then a standing grant"}
   - id: "13.9-135"
     digest: "8427843e92cc"
