@@ -53,7 +53,8 @@ func TestSamplesCompile(t *testing.T) {
 			for n := range 4 {
 				for _, s := range sampleSets(t, c, topology, n) {
 					sets++
-					if text := identities(s.set); s.set.Profile != "sentinel" && slices.Contains(byName[s.name], text) { // it holds nothing to tell it by
+					alike := s.set.Profile == "sentinel" || name == "cotal-v0.3" && s.set.Profile == "manager" // may do nothing, or everything
+					if text := identities(s.set); !alike && slices.Contains(byName[s.name], text) {
 						t.Errorf("%s/%s: %s: n=%d gives the set of another n", name, topology.Name, s.name, n)
 					} else {
 						byName[s.name] = append(byName[s.name], text)

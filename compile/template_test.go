@@ -35,7 +35,7 @@ func templateCases(t *testing.T, c *contract.Contract, topology *contract.Topolo
 			for _, by := range []compile.Fix{compile.FixLeast, compile.FixLists, compile.FixAll} {
 				in := compile.Input{Values: map[string]any{}, UserKey: userKey}
 				for name, v := range sample.Input.Values {
-					if at := slices.IndexFunc(p.Params, func(q *contract.Param) bool { return q.Name == name }); by == compile.FixAll || at < 0 || p.Params[at].Default != contract.DefaultUserKey {
+					if at := slices.IndexFunc(p.Params, func(q *contract.Param) bool { return q.Name == name }); by == compile.FixAll && name != contract.KeyParam(p) || at < 0 || p.Params[at].Default != contract.DefaultUserKey {
 						in.Values[name] = v
 					}
 				}

@@ -155,7 +155,8 @@ func (b *bundle) findBase() error {
 		name, names := f.Value.Text(), EmbeddedNames()
 		if !slices.Contains(names, name) {
 			if name != "" {
-				f.Value.Fail(fmt.Sprintf("contract %q does not ship with the tool", name), "", "one of "+strings.Join(names, ", "), source.Suggest(name, names))
+				f.Value.Fail(fmt.Sprintf("contract %q does not ship with the tool", name), "", "one of "+strings.Join(names, ", "),
+					source.Suggest(name, OverlayNames()))
 			}
 			return b.r.Err()
 		}

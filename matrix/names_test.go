@@ -25,7 +25,8 @@ func words() []string {
 		out, level = append(out, next...), next
 	}
 	a := strings.Repeat("a", 26)
-	return append(out, "1", "10", "local", "u_"+a, a, a[1:]+"b", strings.Repeat("a", 27), strings.Repeat("a", 43))
+	return append(out, "1", "10", "local", "u_"+a, a, a[1:]+"b", strings.Repeat("a", 27), strings.Repeat("a", 43),
+		"U"+strings.Repeat("A", 55), "U"+strings.Repeat("B", 55))
 }
 
 // candidates are texts of a grammar as they stand in a name.

@@ -105,7 +105,7 @@ func documents(c *contract.Contract, t *contract.Topology, scope *compile.Scope,
 	}
 	out := []*compile.Document{}
 	for _, set := range sets {
-		doc, err := issue.Document(set, profile, scope)
+		doc, err := issue.Document(c, set, profile, scope)
 		if err != nil {
 			return nil, err
 		}

@@ -40,7 +40,7 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		doc, err := issue.Document(set, p, scope)
+		doc, err := issue.Document(c, set, p, scope)
 		if err != nil {
 			return err
 		}

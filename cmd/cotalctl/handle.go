@@ -81,7 +81,7 @@ func (c *handleCompileCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	doc, err := issue.Document(set, profile, scope)
+	doc, err := issue.Document(ct, set, profile, scope)
 	if err != nil {
 		return err
 	}

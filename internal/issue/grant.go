@@ -56,13 +56,13 @@ func (o Order) judged(scope *compile.Scope, accounts []string, judge judgeFunc) 
 }
 
 // Document adds the sizes that the set would have as a credential.
-func Document(set *compile.PermissionSet, profile *contract.Profile, scope *compile.Scope) (*compile.Document, error) {
+func Document(c *contract.Contract, set *compile.PermissionSet, profile *contract.Profile, scope *compile.Scope) (*compile.Document, error) {
 	doc := set.Document()
 	tags, err := scope.Tags()
 	if err != nil {
 		return nil, err
 	}
-	if doc.JWTBytes, err = mint.Size(set, profile, tags); err != nil {
+	if _, doc.JWTBytes, err = Measure(c, profile, set, tags); err != nil {
 		return nil, err
 	}
 	doc.ConnectBytes = mint.ConnectBytes(doc.JWTBytes, "")

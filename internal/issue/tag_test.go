@@ -35,7 +35,7 @@ func TestWithContractTag(t *testing.T) {
 		"own tag":   {Order{Contract: c, Profile: &contract.Profile{Tags: []string{"contract"}}}, nil},
 		"template":  {Order{Contract: c, Profile: p, Template: &compile.Template{Tags: []*compile.Tag{{Name: "contract"}}}}, nil},
 	} {
-		if diff := cmp.Diff(tc.want, tc.order.WithContractTag(nil)); diff != "" {
+		if diff := cmp.Diff(tc.want, tc.order.withContractTag(nil)); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", name, diff)
 		}
 	}

@@ -104,12 +104,7 @@ func (g *Grant) complete(scope *compile.Scope) (err error) {
 func (g *Grant) measure(c *contract.Contract) (err error) {
 	named := *g.Profile
 	named.Name = g.Name // Size counts the profile's name as the user's
-	tagged := issue.Order{Contract: c, Profile: g.Profile}.WithContractTag(g.Tags)
-	if g.JWTBytes, err = mint.Size(g.Set, &named, tagged); err == nil && g.JWTBytes <= g.Gate {
-		g.Tags = tagged
-		return nil
-	}
-	g.JWTBytes, err = mint.Size(g.Set, &named, g.Tags)
+	g.Tags, g.JWTBytes, err = issue.Measure(c, &named, g.Set, g.Tags)
 	return err
 }
 

@@ -84,7 +84,11 @@ func (d drawnRule) compiled(c *contract.Contract, claims map[string]any, id stri
 	topology, _ := c.Topology("")
 	scope := must(compile.NewScope(c, topology, d.profile, compile.Input{Values: values}))
 	set := must(compile.Compile(scope, "")).JWT()
-	return minted{must(json.Marshal(set.Pub)), must(json.Marshal(set.Sub)), must(scope.Tags())}
+	tags := must(scope.Tags())
+	if !c.Policy {
+		tags = append(tags, "contract:"+c.Name)
+	}
+	return minted{must(json.Marshal(set.Pub)), must(json.Marshal(set.Sub)), tags}
 }
 
 func serve(t *testing.T, rules *login.Rules) *service.Service {

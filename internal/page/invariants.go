@@ -104,4 +104,6 @@ var violations = map[string]string{
 	audit.KindPlacement: "a topology that places one of these in another account than is named",
 	audit.KindSetting:   "a resource that is configured otherwise, or whose setting is not protected",
 	audit.KindSize:      "a credential whose JWT is larger than the bytes that are named",
+
+	audit.KindDenyPresent: "a credential whose denies do not cover these subjects",
 }

@@ -52,7 +52,7 @@ func largestSample(ct *contract.Contract, t *contract.Topology) (int, error) {
 			if err != nil {
 				return err
 			}
-			doc, err := issue.Document(set, p, scope)
+			doc, err := issue.Document(ct, set, p, scope)
 			if err != nil {
 				return err
 			}
