@@ -35,7 +35,7 @@ sentences:
       - {kind: uid}
       - {invariant: C260}
       - {client: "minting authority: create-only write"}
-      - {open: "`provision principal` begins a lifecycle without a reservation"}
+      - {open: "in a space without a plane, `provision principal` begins a lifecycle without a reservation"}
   - id: "13.1-005"
     digest: "d2e12e2cb093"
     must: never
@@ -52,7 +52,7 @@ sentences:
       - {row: HEAD-PUT}
       - {kind: lifecycle-head}
       - {client: "minting authority: reserve, map, then mint"}
-      - {open: "`provision principal` writes no mapping"}
+      - {open: "in a space without a plane, `provision principal` writes no mapping"}
   - id: "13.1-007"
     digest: "d22cd9c67a29"
     must: MUST
@@ -249,7 +249,7 @@ sentences:
       - {row: LEDGER-PUT}
       - {test: cotal.TestOrderOfWrites}
       - {test: cotal.TestMintsAgainstAFreeze}
-      - {open: "the audit does not compare issued credentials with ledger rows, and `mint` writes no row"}
+      - {open: "in a space without a plane, `mint` writes no row"}
   - id: "13.1-033"
     digest: "73ec162b721d"
     must: MUST
@@ -347,7 +347,7 @@ sentences:
     answers:
       - {script: principal}
       - {test: cotal.TestRetirementWaitsForObligations}
-      - {open: "`mint` does not know which lifecycles are retired"}
+      - {open: "in a space without a plane, `mint` does not know which lifecycles are retired"}
   - id: "13.1-048"
     digest: "fb1ad8c54bc2"
     must: only
@@ -468,7 +468,7 @@ sentences:
       - {row: HEAD-PUT}
       - {test: cotal.TestOrderOfWrites}
       - {decision: "0062"}
-      - {open: "`provision principal` reserves no UID, makes no gate and no head"}
+      - {open: "in a space without a plane, `provision principal` reserves no UID, makes no gate and no head"}
   - id: "13.1-064"
     digest: "f05f4c150d99"
     must: never

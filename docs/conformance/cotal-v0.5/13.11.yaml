@@ -9,7 +9,8 @@ sentences:
       - {invariant: C130}
       - {test: wire.TestParseVectors}
       - {test: compile.TestSoleHolders}
-      - {open: "captured old credentials are not replayed against the new contract"}
+      - {test: cutover.TestWholeMatricesAreDisjoint}
+      - {script: cutover}
   - id: "13.11-002"
     digest: "1ad0732284ca"
     must: MUST
