@@ -13,7 +13,7 @@ import (
 const registryShape = "endpoint: manager and commands: [{name: stop, class: ephemeral, rails: [one], targets: [self, owner]}]"
 
 // serveKeys are what else a serve file says: of the instance, what does not matter to a caller.
-var serveKeys = []string{"owner", "actor", "instance", "epoch", "connId", "pools", "timers", "kinds"}
+var serveKeys = []string{"owner", "actor", "instance", "epoch", "connId", "credential", "pools", "timers", "kinds"}
 
 // targetForms are what a registered command may have: the untargeted form, or the modes of §13.2 that a handle can confer.
 var targetForms = []string{wire.Untargeted, "self", "owner", "child", "ledger", "handle"}
