@@ -9,6 +9,9 @@ import (
 // too short to hold one. A seed in a tag is in lower case.
 var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
 
+// agentSecret is the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
+var agentSecret = regexp.MustCompile(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
+
 // In URLs a secret stands before the host, or is the content of data:. A password may hold / and @, unless it reads as a port.
 var (
 	userInfo   = regexp.MustCompile(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
@@ -22,6 +25,7 @@ func Redact(text string) string {
 		return text
 	}
 	text = userInfo.ReplaceAllString(dataOfURLs.ReplaceAllString(text, "${1}[redacted]"), "$1")
+	text = agentSecret.ReplaceAllString(text, "[key material]")
 	return keyMaterial.ReplaceAllString(text, "[key material]")
 }
 
@@ -43,7 +47,7 @@ func mayHoldKeys(text string) bool {
 				return true
 			}
 		case ':':
-			if text[i+1] == '/' && text[i+2] == '/' || i >= 4 && strings.EqualFold(text[i-4:i], "data") {
+			if text[i+1] == '/' && text[i+2] == '/' || i >= 4 && strings.EqualFold(text[i-4:i], "data") || strings.HasSuffix(text[:i], "-secret") {
 				return true
 			}
 		}
