@@ -29,11 +29,12 @@ func TestCalloutServeWithRows(t *testing.T) {
 	paste(t, dir, fmt.Sprintf(`echo '%s' > shop.yaml
 echo '%s' > logins.yaml
 cotalctl apply shop.yaml --yes
-cotalctl mint signup -o signup.creds
+cotalctl mint login-writer -o signup.creds
 cotalctl callout provision logins.yaml --yes`, blocks[0][1], regexp.MustCompile(`\{oidc.*`).ReplaceAllString(blocks[1][1], issuer)))
 	url := runBroker(t, dir, "cotalctl broker run --listen 127.0.0.1:-1")
 	served := startServed(t, dir, "0")
-	signup, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")), nats.CustomInboxPrefix("_INBOX_signup"))
+	signup, err := nats.Connect(url, nats.UserCredentials(filepath.Join(dir, "signup.creds")),
+		nats.CustomInboxPrefix("_INBOX_login-writer"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -50,8 +51,10 @@ cotalctl callout provision logins.yaml --yes`, blocks[0][1], regexp.MustCompile(
 	}
 	try("active", "admitted")
 	paste(t, dir, "cotalctl callout explain logins.yaml --token "+servedBearer+" --server "+url+" | grep -x 'admitted as web.alice'\n"+
-		"cotalctl mint reader --no-context -o callout/reader.creds")
+		"cotalctl mint login-reader --no-context -o callout/reader.creds")
 	served.await("reader renewed")
 	try("active", "admitted")
 	try("revoked", "refused")
+	try("active", "admitted")
+	paste(t, dir, "cotalctl login revoke web.alice --auth-timeout 1ms --timeout 1m")
 }

@@ -78,6 +78,9 @@ func (s *Site) credential(d duty) ([]nats.Option, error) {
 	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix(cmp.Or(inbox, connect.SharedInbox))}, nil
 }
 
+// exampleProfiles are the manual's profiles for the flags outside the system account.
+var exampleProfiles = map[string]string{"--reader": "login-reader", "--writer": "login-writer"}
+
 func (s *Site) credentialText(d duty) ([]byte, error) {
 	switch {
 	case d.file != "":
@@ -94,7 +97,7 @@ func (s *Site) credentialText(d duty) ([]byte, error) {
 	profile := s.able(d, "", nil).Profile
 	if profile == nil {
 		return nil, exit.Failed(fmt.Errorf("no profile of %s may %s", s.Rules.Contract.Name, d.purpose),
-			"add one without parameters, or give "+d.flag+" FILE; "+seeDocs)
+			"copy "+cmp.Or(exampleProfiles[d.flag], "login-admin")+" from cotalctl explain plane/logins and apply it, or give "+d.flag+" FILE")
 	}
 	return s.mint(profile.Name, d.account)
 }

@@ -47,7 +47,14 @@ func (s *Site) rowsOf(r *Revocation, connected []Holder) (refs []login.Ref, err 
 	case len(r.Findings) > 0:
 		return nil, exit.Refused(fmt.Errorf("%s; nothing was changed", r.Findings[0].Detail), r.Findings[0].Hint)
 	}
-	return nil, exit.Refused(fmt.Errorf("no rule gives the name %.200q", r.Name), checkName+"; cotalctl revoke ends a static user")
+	hint := checkName + "; cotalctl revoke ends a static user"
+	for _, profile := range contract.SortedKeys(s.Rules.Contract.Profiles) {
+		if full := profile + "." + r.Name; len(s.Rules.RowsOf(full)) > 0 {
+			hint = "did you mean " + full + "? " + hint
+			break
+		}
+	}
+	return nil, exit.Refused(fmt.Errorf("no rule gives the name %.200q", r.Name), hint)
 }
 
 func openRule(rule *login.Rule, name string, connected []Holder) Problem {

@@ -28,7 +28,8 @@ func judge(n login.Need, row ledger.Row, now time.Time) (end time.Time, err erro
 		if ok, err := c.Holds(fields); err != nil {
 			return end, refuse(Corrupt, n.Ref, "has the wrong type in "+c.Claim.String(), corruptHint)
 		} else if !ok {
-			return end, refuse(Mismatch, n.Ref, "fails the condition: "+c.String(), "the login was revoked or replaced, or the row is another's")
+			return end, refuse(Mismatch, n.Ref, "is refused: the rule requires that "+c.String(),
+				"the login was revoked or replaced, or the row is another's")
 		}
 	}
 	if n.Until == nil {
