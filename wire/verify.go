@@ -168,7 +168,7 @@ func (v Verifier) inForce(h *Handle) *Denial {
 	case revoked:
 		return deny(codeDenied, "it is revoked")
 	case digest == "":
-		return deny(codeNotYet, "it is sturdy and not registered")
+		return deny(codeNotYet, "it is sturdy and not registered; its issuer or the operator must register it first")
 	case digest != h.Digest:
 		return deny(codeDenied, "another handle is registered under this id")
 	}

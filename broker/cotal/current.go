@@ -113,7 +113,8 @@ func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) 
 func (p *Plane) observeAt(ctx context.Context, who wire.Holder, epoch uint64) (observed, error) {
 	seen, err := p.observe(ctx, who)
 	if err == nil && seen.epoch != epoch {
-		err = refuse(Expired, "%s is at epoch %d, not %d", who.Principal, seen.epoch, epoch)
+		err = refuse(Expired, "%s is at epoch %d, not %d", who.Principal, seen.epoch, epoch).
+			hint("a takeover has ended what was issued before; cotalctl principal activate writes a new file or secret")
 	}
 	return seen, err
 }

@@ -11,6 +11,9 @@ const (
   "holder": {"id": "local.alice", "lifecycleUid": "aaaaaaaaaaaaaaaaaaaaaaaaaa"},
   "grants": [{"endpoint": "com.acme.deploy", "commands": [{"name": "status"}]}],
   "iat": 1790000000000, "exp": 1790086400000, "sturdy": true, "sig": "c2ln"}' > handle.json`
+	exampleDraft = `echo '{"id": "h-1", "space": "main", "issuer": {"keyId": "acme-1"}, "sturdy": true,
+  "holder": {"id": "local.alice", "lifecycleUid": "aaaaaaaaaaaaaaaaaaaaaaaaaa"},
+  "grants": [{"endpoint": "com.acme.deploy", "commands": [{"name": "status"}]}]}' > draft.json`
 )
 
 // policyStart takes a newcomer from an empty folder to a running server.

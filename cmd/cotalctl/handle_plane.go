@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -26,7 +27,7 @@ func (f askerFlags) asker(a *app) (*api.Client, error) {
 	case a.given["bearer"] || a.given["plane"]:
 		return nil, exit.Usage(errors.New("--bearer and --plane go together"), "the operator needs neither")
 	}
-	return f.client()
+	return f.client(a)
 }
 
 // tellPlane calls a route, and prints done once the request is in force.
@@ -124,6 +125,12 @@ func (handleRevokeCmd) Help() string {
 }
 
 func (c *handleRevokeCmd) Run(a *app) error {
+	// A file is not taken for its name: nothing has verified it, and a revocation is final.
+	if text, err := source.ReadFile(c.Name); err == nil {
+		if h, err := wire.ParseHandle(text); err == nil && c.Name != h.Issuer+"."+h.ID {
+			return exit.Usage(fmt.Errorf("handle, got the file %q, want KEY.ID", c.Name), "cotalctl handle revoke "+h.Issuer+"."+h.ID)
+		}
+	}
 	key, id, ok := strings.Cut(c.Name, ".")
 	if !ok {
 		return exit.Usage(fmt.Errorf("handle, got %q, want KEY.ID", c.Name), "for example acme-1.h-1")

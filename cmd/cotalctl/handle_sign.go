@@ -25,9 +25,9 @@ type handleSignCmd struct {
 }
 
 func (handleSignCmd) Help() string {
-	return examples(exampleSigner, exampleHandle, "cotalctl handle sign handle.json --key acme.nk > signed.json") + "\n\n" +
+	return examples(exampleSigner, exampleDraft, "cotalctl handle sign draft.json --key acme.nk > signed.json") + "\n\n" +
 		"It prints the signed handle and asks no plane. A sturdy handle counts only after cotalctl handle register.\n\n" +
-		"Exit codes: 0 signed, 1 a file is invalid or cannot be read, 2 usage, 3 the handle exceeds its parent."
+		"Exit codes: 0 signed, 1 a file is invalid or cannot be read, 2 usage, 3 the handle has expired or exceeds its parent."
 }
 
 func (c *handleSignCmd) Run(a *app) error {
@@ -50,7 +50,7 @@ func (c *handleSignCmd) Run(a *app) error {
 	}
 	text, err := a.readDraft(c.File, defaults)
 	if err == nil {
-		err = c.check(text, parent, end)
+		err = c.check(text, parent, now.UnixMilli(), end)
 	}
 	if err == nil {
 		text, err = wire.Sign(text, key)
@@ -61,13 +61,16 @@ func (c *handleSignCmd) Run(a *app) error {
 	return err
 }
 
-func (c *handleSignCmd) check(text []byte, parent *wire.Handle, end int64) error {
+func (c *handleSignCmd) check(text []byte, parent *wire.Handle, now, end int64) error {
 	h, err := wire.ParseHandle(text)
 	switch {
 	case err != nil:
 		return faults(c.File, err)
 	case c.TTL != 0 && h.Expires != end:
 		return exit.Usage(errors.New("the lifetime is given twice, by --ttl and by exp"), "leave one out")
+	case h.Expires <= now:
+		return exit.Refused(fmt.Errorf("%s: the handle expired at %s", show.Path(c.File), time.UnixMilli(h.Expires).UTC().Format(time.RFC3339)),
+			"leave out iat and exp, and give --ttl; a child needs a parent that has not expired")
 	case parent == nil:
 		return nil
 	}

@@ -122,5 +122,6 @@ func (c holderFlags) open(a *app, fit *space.FitRequest) (*space.Space, error) {
 		return nil, err
 	}
 	req.Fit, req.PlanOnly = fit, c.Plan
+	req.AskPlane = func(values map[string]any) error { return planeFlags{c.Space, c.dirFlag}.checkNotOfPlane(a, values) }
 	return space.Open(a.env(), req)
 }

@@ -14,7 +14,10 @@ import (
 const ledgerResource = "auth"
 
 // planeLedger is Cotal's plane as an [access.Plane].
-type planeLedger struct{ planeFlags }
+type planeLedger struct {
+	planeFlags
+	app *app
+}
 
 func (planeLedger) StaticRows(userKey string, tags []string) []login.Ref {
 	for _, tag := range tags {
@@ -26,7 +29,7 @@ func (planeLedger) StaticRows(userKey string, tags []string) []login.Ref {
 }
 
 func (p planeLedger) Revoke(ctx context.Context, name string, refs []login.Ref) (_ string, rows []access.Row, _ error) {
-	client, err := p.client()
+	client, err := p.client(p.app)
 	if err != nil {
 		return "", nil, err
 	}

@@ -11,17 +11,17 @@ type planeFlags struct {
 	dirFlag
 }
 
-func (f planeFlags) client() (*api.Client, error) {
+func (f planeFlags) client(a *app) (*api.Client, error) {
 	dir, record, err := space.OpenRecorded(f.Dir, f.Space)
 	if err != nil {
 		return nil, err
 	}
-	return api.Operator(dir.Path(), record.Space), nil
+	return api.Operator(dir.Path(), record.Space).Noting(a.stderr), nil
 }
 
 // askPlane calls a route on the operator's socket.
 func askPlane[In, Out any](a *app, f planeFlags, route api.Route[In, Out], in In) (out Out, err error) {
-	client, err := f.client()
+	client, err := f.client(a)
 	if err != nil {
 		return out, err
 	}

@@ -211,3 +211,27 @@ func TestLongPlaneNewSigningKey(t *testing.T) {
 	s.online("ann.creds")
 	s.lockedOut(old, "old.creds")
 }
+
+func TestLongPlaneDamagedFiles(t *testing.T) {
+	const folder = ".cotal/spaces/main/plane"
+	const repair = "cotalctl callout provision " + folder + "/logins.yaml --out " + folder + " --dir .cotal"
+	s := newPlaneShell(t)
+	s.run("cotalctl provision space main")
+	s.service("cotalctl broker run")
+	plane := s.service("cotalctl plane serve")
+	s.run("cotalctl principal activate ann --secret-out secret")
+	for _, c := range []struct{ file, repair string }{{"sentinel.creds", repair}, {"keys.json", repair + " --rotate"}} {
+		s.ok(plane.Process.Signal(syscall.SIGTERM))
+		s.ends(plane, 0, "")
+		path := filepath.Join(s.work, folder, c.file)
+		s.ok(os.Truncate(path, 70))
+		s.ends(s.start("cotalctl plane serve --exchange 127.0.0.1:0"), 1, c.repair)
+		if c.file == "keys.json" {
+			s.ok(os.Remove(path))
+		}
+		s.run(c.repair + " --yes")
+		plane = s.service("cotalctl plane serve")
+		s.run("cotalctl principal token secret --sentinel-out sentinel.creds -o ann.token --plane " + s.exchange)
+		s.online("ann.token")
+	}
+}

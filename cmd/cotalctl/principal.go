@@ -61,6 +61,10 @@ func (c *principalActivateCmd) Run(a *app) error {
 		return err
 	}
 	printOutcome(a, out, "active")
+	if out.Changed && len(out.Principal.Params) == 0 {
+		fmt.Fprintln(a.stderr, "cotalctl: note: it has no channel; to give it one, retire it and activate it with --channel")
+	}
+	c.noteNoFile(a, out, c.Subject)
 	return c.store(a, out)
 }
 
@@ -127,6 +131,7 @@ func (c *principalTakeoverCmd) Run(a *app) error {
 		return err
 	}
 	printOutcome(a, out, "taken over")
+	c.noteNoFile(a, out, c.Subject)
 	return c.store(a, out)
 }
 

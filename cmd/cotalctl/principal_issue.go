@@ -71,9 +71,17 @@ func (f issueFlags) store(a *app, out api.Outcome) error {
 			continue
 		}
 		if err := trust.ReplaceFile(file.path, []byte(file.text)); err != nil {
-			return exit.Failed(err, "get the file again with cotalctl principal activate "+out.Principal.Principal)
+			return exit.Failed(err, "get the file again with cotalctl principal activate "+out.Principal.Principal+" and -o or --secret-out")
 		}
 		fmt.Fprintf(a.stdout, "%s: %s\n", show.Path(file.path), file.about)
 	}
 	return nil
+}
+
+// noteNoFile gives the next step if an operation leaves an agent with nothing to connect with.
+func (f issueFlags) noteNoFile(a *app, out api.Outcome, subject string) {
+	if out.Changed && f.Out+f.SecretOut+subject == "" {
+		fmt.Fprintf(a.stderr, "cotalctl: note: unless it logs in by OIDC, it needs a new file: "+
+			"cotalctl principal activate %s with -o FILE or --secret-out FILE\n", out.Principal.Principal)
+	}
 }

@@ -1,14 +1,18 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/alecthomas/kong"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
@@ -45,7 +49,11 @@ func (f exchangeFlags) holder(a *app, file string) (*api.Client, error) {
 			return nil, exit.Usage(fmt.Errorf("%s holds no certificate in PEM format", show.Path(f.PlaneCA)), "")
 		}
 	}
-	return api.Holder(f.Plane, token, config)
+	client, err := api.Holder(f.Plane, token, config)
+	if err != nil {
+		return nil, err
+	}
+	return client.Noting(a.stderr), nil
 }
 
 type principalTokenCmd struct {
@@ -86,13 +94,16 @@ func (c *principalTokenCmd) store(a *app, bearer api.Bearer) (err error) {
 	}
 	if err == nil {
 		fmt.Fprintf(a.stdout, "%s: bearer of %s, expires %s\n", show.Path(c.Out), escaped(bearer.Principal), bearer.Expires.Format(time.RFC3339))
+		fmt.Fprintln(a.stdout, "connect with the sentinel (principal token --sentinel-out), a random user ID and the inbox prefix _INBOX_<ID>")
+		fmt.Fprintf(a.stdout, "  nats --creds %s -s \"nats://$(openssl rand -hex 16):$(cat %s)@HOST:PORT\"\n",
+			show.Path(cmp.Or(c.SentinelOut, "sentinel.creds")), show.Path(c.Out))
 	}
 	return err
 }
 
 func (c *principalTokenCmd) checkFiles() error {
-	switch c.Out {
-	case "", "-", "text", "json", c.Identity, c.SentinelOut:
+	same := func(other string) bool { return other != "" && kong.ExpandPath(other) == kong.ExpandPath(c.Out) }
+	if slices.Contains([]string{"", "-", "text", "json"}, c.Out) || same(c.Identity) || same(c.SentinelOut) {
 		return exit.Usage(fmt.Errorf("-o, got %q, want a file for the bearer alone", c.Out), "for example -o bob.token")
 	}
 	switch old, err := target.ReadFile(c.Out); {

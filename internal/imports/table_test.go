@@ -437,7 +437,7 @@ var table = map[string]rule{
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
-			"internal/provision", "internal/show", "internal/source",
+			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
 	},

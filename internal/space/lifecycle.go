@@ -95,6 +95,9 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 		}
 	}
 	_, err = issue.NewScope(s.contract, s.topology, profile, in)
+	if err == nil && s.info.Plane && lifecycle == Principal && s.req.AskPlane != nil {
+		err = s.req.AskPlane(in.Values)
+	}
 	return in, err
 }
 

@@ -92,8 +92,7 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 		return nil, err
 	}
 	if m.record.Plane && Ledgered(m.profile) {
-		return nil, exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no row in its ledger",
-			m.record.Space, m.profile.Name), "ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
+		return nil, onlyByPlane(m.record.Space, m.profile)
 	}
 	if r.KeyFile != "" {
 		if err := m.readKey(); err != nil {
@@ -115,6 +114,11 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 // Ledgered reports whether only the plane may issue a profile, in a space that has one: an untrusted profile that names a principal.
 func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
+}
+
+func onlyByPlane(space string, p *contract.Profile) error {
+	return exit.Refused(fmt.Errorf("space %s has an authority plane, and a minted %s would have no row in its ledger", space, p.Name),
+		"ask the plane: cotalctl principal activate NAME -o FILE; see cotalctl explain plane")
 }
 
 // plain mints a credential that carries its permissions.

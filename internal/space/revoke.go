@@ -95,7 +95,9 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.info.Callout {
+	if s.info.Plane { // it overwrites its logins file at each start, so a rule there would not last
+		fmt.Fprintln(s.env.Notes, "cotalctl: note: this ends no secret or bearer of a principal; cotalctl login revoke NAME does")
+	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
 	}
 	t, err := s.findTarget(arg, names, recordsNamed(arg, records, roster))

@@ -35,6 +35,10 @@ func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	known := slices.ContainsFunc(s.info.Scoped, func(k trust.ScopedKey) bool { return k.Name == r.Name && k.Profile == profile.Name })
+	if s.info.Plane && Ledgered(profile) && !known {
+		return nil, onlyByPlane(s.name, profile)
+	}
 	account, err := AccountOf(s.contract, s.topology, profile, r.Account)
 	if err != nil {
 		return nil, err

@@ -36,6 +36,9 @@ type Request struct {
 	Fit      *FitRequest       // the doctor is asked first; nil: it is not
 	CutFrom  string            // the contract that the space leaves for the chosen one
 	Unread   bool              // it is worked on also where its contract cannot be loaded
+
+	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
+	AskPlane func(values map[string]any) error
 }
 
 // Space is an opened space: its directory, its contract, and the broker that it is worked on with.

@@ -9,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/service"
-	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -21,11 +20,7 @@ const (
 
 // startCallout runs one instance of callout serve on the plane's logins file, and waits until it takes logins.
 func (s *Server) startCallout(ctx context.Context) error {
-	secrets, err := keys.Read(s.path(keys.KeysFile))
-	if err != nil {
-		return err
-	}
-	sentinel, err := source.ReadFile(s.path(keys.SentinelFile))
+	secrets, sentinel, err := s.readCalloutFiles()
 	if err != nil {
 		return err
 	}

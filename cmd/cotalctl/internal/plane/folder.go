@@ -2,6 +2,7 @@ package plane
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,7 +12,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
+	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -39,9 +42,9 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	}
 	if _, err := os.Stat(s.path(keys.KeysFile)); os.IsNotExist(err) && before.Callout {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
-			fmt.Sprintf("replace it, which ends its logins: cotalctl callout provision %s --out %s --dir %s --rotate",
-				show.Path(s.path(loginsName)), show.Path(s.path("")), show.Path(s.space.Dir.Path())))
+			"replace it, which ends its logins: "+s.provisionCommand()+" --rotate")
 	}
+	s.warnUnledgered(before)
 	if before.Plane {
 		return nil
 	}
@@ -52,7 +55,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 		return err
 	}
 	s.log.Info("from now on only the plane issues credentials to principals", "space", s.space.Name)
-	return s.warnUnledgered()
+	return nil
 }
 
 func (s *Server) writeFiles() (err error) {
@@ -84,13 +87,25 @@ func (s *Server) provisionCallout(ctx context.Context) error {
 	return target.InTurn(rollout.Apply, rollout.Conclude)
 }
 
-// warnUnledgered names the credentials that were minted before the space had a plane.
-func (s *Server) warnUnledgered() error {
-	issued, err := s.space.Dir.Issued(s.space.Name, s.config.Env.Now())
-	for _, i := range issued {
-		if p := s.space.Contract.Profiles[i.Profile]; p != nil && space.Ledgered(p) {
-			s.log.Warn("an earlier credential has no row in the ledger", "profile", i.Profile, "hint", "end it with cotalctl revoke "+i.User)
-		}
+// provisionCommand writes the callout's files again.
+func (s *Server) provisionCommand() string {
+	return fmt.Sprintf("cotalctl callout provision %s --out %s --dir %s",
+		show.Path(s.path(loginsName)), show.Path(s.path("")), show.Path(s.space.Dir.Path()))
+}
+
+// readCalloutFiles refuses a damaged sentinel, which the exchange would hand to every holder.
+func (s *Server) readCalloutFiles() (*keys.Keys, []byte, error) {
+	secrets, err := keys.Read(s.path(keys.KeysFile))
+	if err != nil { // its own hint is for callout serve
+		return nil, nil, exit.Failed(errors.New(err.Error()), "restore it, or remove it and run "+s.provisionCommand()+" --rotate")
 	}
-	return err
+	sentinel, err := source.ReadFile(s.path(keys.SentinelFile))
+	if err == nil {
+		_, err = mint.ReadCreds(sentinel)
+	}
+	if err != nil {
+		return nil, nil, exit.Failed(fmt.Errorf("%s is unusable: %v", show.Path(s.path(keys.SentinelFile)), err),
+			"restore it, or run "+s.provisionCommand())
+	}
+	return secrets, sentinel, nil
 }

@@ -57,6 +57,9 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if stands {
 		return s.issue(ctx, in.Operation, h, status.Epoch, false)
 	}
+	if err := s.checkNoEarlierCredential(who); err != nil {
+		return none, err
+	}
 	if h, err = s.plane.Activate(ctx, operationOn(status, activation, who.Dot(), fingerprint(grants)), who, grants); err != nil {
 		return none, err
 	}

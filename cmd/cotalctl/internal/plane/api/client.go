@@ -27,6 +27,7 @@ const (
 	CallTime     = 2 * time.Minute
 	operatorWait = CallTime + 10*time.Second
 	holderWait   = time.Minute
+	slowAfter    = 10 * time.Second
 )
 
 // ErrNoPlane means that the request reached no plane, so nothing was done.
@@ -36,6 +37,30 @@ var ErrNoPlane = errors.New("no plane answers")
 type Client struct {
 	transport          *http.Transport
 	base, token, where string
+	notes              io.Writer
+}
+
+// Noting makes the client say on w when an answer is overdue.
+func (c *Client) Noting(w io.Writer) *Client {
+	c.notes = w
+	return c
+}
+
+// noteSlow writes nothing once stop has returned.
+func (c *Client) noteSlow() (stop func()) {
+	written := make(chan struct{})
+	timer := time.AfterFunc(slowAfter, func() {
+		defer close(written)
+		if c.notes != nil {
+			fmt.Fprintf(c.notes, "cotalctl: note: waiting up to %.0fs for the plane %s; it, its evictor or a server may be stalled. "+
+				"Interrupting does not cancel the request\n", c.transport.ResponseHeaderTimeout.Seconds(), c.where)
+		}
+	})
+	return func() {
+		if !timer.Stop() {
+			<-written
+		}
+	}
 }
 
 // Operator returns a client for the socket of a space.
@@ -61,7 +86,7 @@ func Holder(address, token string, config *tls.Config) (*Client, error) {
 func CheckURL(address string) error {
 	u, err := url.Parse(address)
 	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
-		return exit.Usage(errors.New("the plane's URL must have the form https://HOST[:PORT]"), "")
+		return exit.Usage(errors.New("the plane's URL must have the form https://HOST[:PORT]"), "on loopback, http://HOST:PORT works too")
 	}
 	if u.Scheme != "https" && (u.Scheme != "http" || !Loopback(u.Hostname())) {
 		return exit.Usage(fmt.Errorf("%s would carry secrets unencrypted", address), "use https; http is accepted on loopback only")
@@ -77,6 +102,7 @@ func Loopback(host string) bool {
 
 // Call asks the plane and follows no redirect. Its errors have an exit code and a hint; those of the plane wrap an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {
+	defer c.noteSlow()()
 	err = c.call(ctx, string(route), in, &out)
 	return out, err
 }
@@ -131,6 +157,9 @@ func (c *Client) unanswered(err error) error {
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return exit.Failed(err, "trust the CA of the plane's certificate")
+	}
+	if strings.Contains(err.Error(), "malformed HTTP") { // net/http has no type for it
+		return exit.Failed(fmt.Errorf("%w %s: that port does not speak HTTP", ErrNoPlane, c.where), "give the URL that plane serve prints")
 	}
 	return exit.Failed(fmt.Errorf("the plane %s gave no answer, so the outcome is unknown: %v", c.where, err),
 		"run the same command again once the plane is up")
