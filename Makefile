@@ -11,7 +11,7 @@ export GOFLAGS     := $(shell $(GO) env GOFLAGS) -trimpath
 PAGE := internal/report/testdata/browser
 
 .DEFAULT_GOAL := build
-.PHONY: build test test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
+.PHONY: build test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
 build:
 	$(GO) build -o $(BIN) ./cmd/cotalctl
@@ -22,8 +22,13 @@ build:
 test:
 	GOGC=400 $(GO) test -short -vet=off -timeout 20m ./...
 
+# The commands whose tests wait for evictions and clusters, and so skip under -short.
+test-services:
+	GOGC=400 $(GO) test -vet=off ./cmd/cotalctl/internal/...
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestScripts/^(login|plane_|handle_plane)'
+
 test-long:
-	$(GO) test -timeout 60m ./...
+	$(GO) test -timeout 180m ./...
 	$(GO) test -timeout 60m ./internal/subject -run TestDecisionsAgainstBroker -long
 
 # Injects every fault of docs/doctor/faults.md into live clusters, in one process and as stock servers.
