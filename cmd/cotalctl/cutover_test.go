@@ -150,6 +150,9 @@ func cutTable() map[string]string {
 }
 
 func TestCutoverInPlace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("part of make test-services")
+	}
 	t.Parallel()
 	s := newOldSite(t)
 	id := s.start()
@@ -174,6 +177,9 @@ func TestCutoverInPlace(t *testing.T) {
 }
 
 func TestCutoverBeside(t *testing.T) {
+	if testing.Short() {
+		t.Skip("part of make test-services")
+	}
 	t.Parallel()
 	s := newOldSite(t)
 	s.start()
