@@ -112,7 +112,10 @@ func lasting(name string, log *slog.Logger) []nats.Option {
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.ReconnectJitter(retryWait/2, retryWait/2),
 		nats.ReconnectBufSize(-1), // a buffered answer would be logged as admitted and come too late
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
-		nats.ReconnectHandler(func(conn *nats.Conn) { log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl())) }),
+		nats.ReconnectHandler(func(conn *nats.Conn) {
+			_ = conn.FlushTimeout(pingInterval) // until the server has the subscription again; a lost connection is logged next
+			log.Info("reconnected", "url", connect.Redacted(conn.ConnectedUrl()))
+		}),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) { log.Error("connection error", "error", err) }),
 	}
 }
