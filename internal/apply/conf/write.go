@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/fileowner"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -108,7 +109,7 @@ func (r *rollout) stage(path string) (file staged, err error) {
 		return file, err
 	}
 	_, err = f.WriteString(r.change.texts[path])
-	return file, cmp.Or(err, keepOwner(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
+	return file, cmp.Or(err, fileowner.Keep(f, info), copyAttributes(file.path, file.temporary), f.Chmod(info.Mode()), f.Sync(), f.Close())
 }
 
 // unchanged fails if a file is not as it was read. Editors do not take the lock.

@@ -11,6 +11,8 @@ import (
 	"os"
 	"path/filepath"
 	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/internal/fileowner"
 )
 
 // ErrChanged is returned if another program wrote the file after it was read.
@@ -67,7 +69,11 @@ func fill(tmp *os.File, path string, data []byte) error {
 		if !info.Mode().IsRegular() || info.Mode().Perm()&0o200 == 0 {
 			return errors.New("it is not a writable regular file")
 		}
-		if err := cmp.Or(keepOwner(tmp, info), tmp.Chmod(info.Mode().Perm())); err != nil {
+		err := fileowner.Keep(tmp, info)
+		if _, chown := errors.AsType[*fs.PathError](err); chown { // it would name the temporary file
+			return errors.New("its owner or group cannot be kept")
+		}
+		if err := cmp.Or(err, tmp.Chmod(info.Mode().Perm())); err != nil {
 			return err
 		}
 	}

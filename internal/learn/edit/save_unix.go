@@ -9,18 +9,6 @@ import (
 	"time"
 )
 
-// keepOwner gives a new file the owner and group of the old one.
-func keepOwner(f *os.File, old os.FileInfo) error {
-	stat := old.Sys().(*syscall.Stat_t)
-	if stat.Nlink > 1 {
-		return errors.New("it has other hard links, which would keep the old text")
-	}
-	if f.Chown(int(stat.Uid), int(stat.Gid)) != nil {
-		return errors.New("its owner or group cannot be kept")
-	}
-	return nil
-}
-
 // lock keeps two runs from comparing and renaming at the same time. It goes on without the lock if the file system has none, or if
 // another program holds it for five seconds.
 func lock(dir string) (unlock func()) {

@@ -1,6 +1,6 @@
 //go:build unix
 
-package conf
+package fileowner
 
 import (
 	"errors"
@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// keepOwner gives a new file the owner and group of the old one.
-func keepOwner(f *os.File, old fs.FileInfo) error {
+// Keep gives a new file the owner and group of the old one.
+func Keep(f *os.File, old fs.FileInfo) error {
 	stat := old.Sys().(*syscall.Stat_t)
 	if stat.Nlink > 1 {
 		return errors.New("it has other hard links, which would keep the old text")
