@@ -2,8 +2,6 @@ package compile
 
 import (
 	"encoding/json"
-	"fmt"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -61,10 +59,11 @@ func (s *Scope) sole(part contract.Part) (any, bool, error) {
 	case v.isList:
 		out := make([]any, 0, len(v.list))
 		for _, e := range v.list {
-			if e.isList || e.fields != nil {
-				return nil, false, fmt.Errorf("placeholder {%s} is a list of records, want one of texts", strings.Join(part.Path, "."))
+			if e.record == nil {
+				out = append(out, e.text)
+				continue
 			}
-			out = append(out, e.text)
+			out = append(out, e.written())
 		}
 		return out, true, nil
 	case v.number:
@@ -77,4 +76,28 @@ func (s *Scope) sole(part contract.Part) (any, bool, error) {
 		return v.text == "true", true, nil
 	}
 	return v.text, true, nil
+}
+
+// written is a value as a parameter file gives it, with its defaults.
+func (v *value) written() any {
+	switch {
+	case v.isList:
+		out := make([]any, len(v.list))
+		for i, e := range v.list {
+			out[i] = e.written()
+		}
+		return out
+	case v.boolean:
+		return v.text == "true"
+	case v.record == nil, v.branch != "" && len(v.fields) == 0:
+		return v.text
+	}
+	fields := make(map[string]any, len(v.fields))
+	for name, f := range v.fields {
+		fields[name] = f.written()
+	}
+	if v.branch != "" {
+		return map[string]any{v.branch: fields}
+	}
+	return fields
 }

@@ -77,7 +77,7 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 
 // lifecycleRecord reads a bucket row of a lifecycle; "frontier.<stream id>" is bound in its templates.
 func (l *loader) lifecycleRecord(n source.Node, e *env, known bool) contract.LifecycleRecord {
-	m := n.Map("bucket", "key", "value")
+	m := n.Map("bucket", "key", "value", "added")
 	r := contract.LifecycleRecord{Bucket: declared(m.Need("bucket"), l.c.Resources, "resource")}
 	if res := l.c.Resources[r.Bucket]; res != nil && !res.Bucket {
 		m.Get("bucket").Fail(fmt.Sprintf("resource %q is a stream", r.Bucket), "", "a bucket", "")
@@ -96,5 +96,6 @@ func (l *loader) lifecycleRecord(n source.Node, e *env, known bool) contract.Lif
 	if value := m.Need("value"); value.Given() {
 		r.Value = l.node(value, at)
 	}
+	r.Added = declaredList(m.Get("added"), r.Value.Map, "entry")
 	return r
 }

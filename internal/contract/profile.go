@@ -111,4 +111,5 @@ type LifecycleRecord struct {
 	Bucket string
 	Key    Template
 	Value  Node
+	Added  []string // lists of Value that rows written under an earlier edition of the contract lack
 }

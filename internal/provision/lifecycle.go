@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -149,11 +150,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 	if err != nil {
 		return Action{}, err
 	}
-	v, err := l.scope.WithNumbers(frontierName, frontiers).Node(r.Value)
-	if err != nil {
-		return Action{}, err
-	}
-	data, err := json.Marshal(v)
+	data, err := l.recordValue(r, frontiers)
 	if err != nil {
 		return Action{}, err
 	}
@@ -169,19 +166,50 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 		return a, nil
 	}
 	if existing.exists() {
-		var old, want shape.Config
-		if err := shape.Unmarshal(existing.value, &old); err != nil {
+		if a.Diff, err = recordDiff(r, existing.value, data); err != nil {
 			return Action{}, err
 		}
-		if err := shape.Unmarshal(data, &want); err != nil {
-			return Action{}, err
-		}
-		a.Action = None
-		for _, c := range shape.Diff(old, want) {
+		if a.Action = None; len(a.Diff) > 0 {
 			a.Action = Update
-			a.Diff = append(a.Diff, c.String())
 		}
 	}
 	a.apply = func(ctx context.Context) error { return conn.put(ctx, bucket, key, data, existing) }
 	return a, nil
+}
+
+// recordValue is the row as it is written now. An added list stands in it even if it is empty: only an older row lacks it.
+func (l *lifecycle) recordValue(r *contract.LifecycleRecord, frontiers map[string]uint64) ([]byte, error) {
+	v, err := l.scope.WithNumbers(frontierName, frontiers).Node(r.Value)
+	if err != nil {
+		return nil, err
+	}
+	if row, ok := v.(map[string]any); ok {
+		for _, key := range r.Added {
+			if row[key] == nil {
+				row[key] = []any{}
+			}
+		}
+	}
+	return json.Marshal(v)
+}
+
+// recordDiff lists what a write would change. That an older row lacks the added lists is no reason to write it.
+func recordDiff(r *contract.LifecycleRecord, stored, data []byte) ([]string, error) {
+	var old, want shape.Config
+	if err := shape.Unmarshal(stored, &old); err != nil {
+		return nil, err
+	}
+	if err := shape.Unmarshal(data, &want); err != nil {
+		return nil, err
+	}
+	diff, changed := []string{}, false
+	for _, c := range shape.Diff(old, want) {
+		_, has := old[c.Field]
+		changed = changed || has || !slices.Contains(r.Added, c.Field)
+		diff = append(diff, c.String())
+	}
+	if !changed {
+		return []string{}, nil
+	}
+	return diff, nil
 }

@@ -204,12 +204,31 @@ records:
           never: "kinds where never-deleted"
           own: [owner, actor, uid]
           optional: true
-  caller-readers:
+  bound-reader:                          # a reader as the read mediator names it: its subtree is its caller's, never the mediator's own
+    one-of:
+      dec: {endpoint: endpoint}
+      goal: {endpoint: endpoint}
+      events: {endpoint: endpoint, gid: gid, n: index, topic: eventTopic}
+      progress: {endpoint: endpoint, gid: gid, n: index}
+      record:
+        gid: gid
+        n: index
+        subtree: {pattern: records, within: "kinds where readable", never: "kinds where never-deleted", optional: true}
+  caller-readers:                        # one lifecycle that the read mediator reads for
     owner: owner
     actor: actor
     uid: uid
     readers:
-      list: reader
+      list: bound-reader
+      optional: true
+    messages:                            # also its history, direct messages, durable copies and anycast work
+      bool: false
+    role:
+      grammar: role
+      optional: true
+    allowSubscribe:                      # its read ACL: the channels whose history is read
+      list: channel
+      optional: true
   commit-key:                            # §13.9 Drain commit applier: the closed class of records that a self-class commit may name
     one-of:
       svc-status:
@@ -516,6 +535,9 @@ lifecycles:
           activationFrontier:            # §8: the open end of this lifecycle's interval, per stream
             DM: "{frontier.DM}"
             DLV: "{frontier.DLV}"
+          capabilities: "{capabilities}" # capabilities, readers: what a mediated read is authorized against (§13.9)
+          readers: "{readers}"
+        added: [capabilities, readers]
 
   # What stands with one endpoint: eff_ and pool_ are all of its instances', fire_ is one's. The service spec and the governance
   # head are not written here: a spec names the digests of cluster documents, and every registration contends on the head under the
@@ -924,6 +946,13 @@ residuals:
     can: "read every caller's decisions, results, events and records that it has a durable for, and answer any caller whose nonce
       it holds"
     bound: "literal durables, filtered; never a kind that decides; it writes nothing"
+    probe: [consumer.next]
+    cite: "§13.9 Mediated reads"
+  READER-MESSAGES:
+    who: read-mediator
+    can: "read the history, the direct messages, the durable copies and the anycast work of the callers that it was minted for, and
+      acknowledge what they have not seen"
+    bound: "those callers' literal consumers, and the channels of their read ACL; it writes no message"
     probe: [consumer.next]
     cite: "§13.9 Mediated reads"
   READER-DELETE:

@@ -383,7 +383,7 @@
   severity: error
   verb: stream.info
   on: [CHAT, presence, channels]
-  by: [agent, observer, admin, delivery, channel-writer, provisioner, inspector]
+  by: [agent, observer, admin, delivery, channel-writer, provisioner, inspector, read-mediator]
   cite: "App. B Agent, Observer, Admin; §8 durable frontier"
 
 - code: C626
@@ -446,7 +446,7 @@
   severity: error
   verb: stream.msg-get
   on: [channels]
-  by: [agent, observer, admin, delivery, channel-writer, provisioner]
+  by: [agent, observer, admin, delivery, channel-writer, provisioner, read-mediator]
   cite: "App. B Agent, Observer; §7"
 
 - code: C633
@@ -473,7 +473,7 @@
   severity: error
   verb: stream.msg-get
   on: [presence]
-  by: [delivery]
+  by: [delivery, read-mediator]
   cite: "§8 Durable backstop (fixed here)"
 
 - code: C637
@@ -491,7 +491,7 @@
   severity: error
   verb: consumer.next
   on: [CHAT]
-  by: [agent, observer, admin, delivery]
+  by: [agent, observer, admin, delivery, read-mediator]
   cite: "§9 item 4; App. B"
 
 - code: C640
@@ -500,7 +500,7 @@
   severity: error
   verbs: [consumer.next, consumer.ack]
   on: [DM]
-  by: [agent, admin]
+  by: [agent, admin, read-mediator]
   cite: "§9 item 3; App. B Agent, Admin"
 
 - code: C641
@@ -509,7 +509,7 @@
   severity: error
   verbs: [consumer.next, consumer.ack]
   on: [TASK, DLV]
-  by: [agent]
+  by: [agent, read-mediator]
   cite: "App. B Agent"
 
 - code: C642
@@ -527,7 +527,7 @@
   severity: error
   verb: consumer.delete
   on: [CHAT]
-  by: [agent, observer, admin]
+  by: [agent, observer, admin, read-mediator]
   cite: "App. B Agent, Observer"
 
 - code: C646

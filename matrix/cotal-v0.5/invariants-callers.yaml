@@ -17,6 +17,8 @@
     - "{P}.ep.one.delivery.join.self.{cT}.*"
     - "{P}.ep.one.delivery.leave.self.{cT}.*"
     - "{P}.ep.one.delivery.list.self.{cT}.*"
+    - "{P}.ep.one.delivery.read.self.{cT}.*"
+    - "{P}.ep.one.delivery.settle.self.{cT}.*"
     - "{P}.ep.one.manager.stop.self.{cT}.*"
     - family: "{P}.ep.one.{c.endpoint}.{k.name}.{t...}.{cT}.*"
       each: [capabilities as c, c.commands as k, k.targets as t]

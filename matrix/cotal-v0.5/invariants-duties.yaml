@@ -32,6 +32,12 @@
     - {family: "{P}.ep.one.{endpoint}.cancel.>", queue: "{endpoint}", when: {commands: {any: {action: true}}}}
     - {family: "{P}.ep.all.{endpoint}.cancel.>", when: {commands: {any: {action: true}}}}
     - {family: "{P}.ep.inst.{endpoint}.{instance}.cancel.>", when: {commands: {any: {action: true}}}}
+    - {family: "{P}.ep.one.{endpoint}.resume.>", queue: "{endpoint}", when: {commands: {any: {action: true}}}}
+    - {family: "{P}.ep.all.{endpoint}.resume.>", when: {commands: {any: {action: true}}}}
+    - {family: "{P}.ep.inst.{endpoint}.{instance}.resume.>", when: {commands: {any: {action: true}}}}
+    - {family: "{P}.ep.one.{endpoint}.{command}.>", queue: "{endpoint}", each: ["[lease, commit] as command"], when: {pools: present}}
+    - {family: "{P}.ep.all.{endpoint}.{command}.>", each: ["[lease, commit] as command"], when: {pools: present}}
+    - {family: "{P}.ep.inst.{endpoint}.{instance}.{command}.>", each: ["[lease, commit] as command"], when: {pools: present}}
     - {family: "{P}.ept.{endpoint}.{instance}.{epoch}.*.fire", when: {timers: true}}
   cite: "§13.9 Serve subscribe, Timer fire consume"
 

@@ -111,7 +111,7 @@
     - "{P}.epe.manager.{instance}.{epoch}.>"
     - {family: "{P}.epr.manager.{instance}.{epoch}.{kind}.>", each: ["[svc, goal, cp] as kind"]}
     - "{P}.ept.manager.{instance}.{epoch}.*.schedule"
-    - {family: "{P}.ep.one.delivery.{command}.{cT}.*", each: ["[describe, reload-creds, evict-principal] as command"]}
+    - {family: "{P}.ep.one.delivery.{command}.{cT}.*", each: ["[describe, reload-creds, evict-principal, live-channels] as command"]}
     - {family: "$JS.API.CONSUMER.{verb}.{EPF}.eff_manager", each: ["[INFO, MSG.NEXT] as verb"]}
     - "$JS.ACK.{EPF}.eff_manager.>"
     - {family: "$JS.API.CONSUMER.{verb}.{EPT}.fire_{instance}-manager", each: ["[INFO, MSG.NEXT] as verb"]}
@@ -172,11 +172,11 @@
     - "_INBOX_{connId}.>"
     - family: "{P}.ep.one.delivery.{command}.>"
       queue: delivery
-      each: ["[describe, join, leave, list, reload-creds] as command"]
+      each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
     - family: "{P}.ep.all.delivery.{command}.>"
-      each: ["[describe, join, leave, list, reload-creds] as command"]
+      each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
     - family: "{P}.ep.inst.delivery.{instance}.{command}.>"
-      each: ["[describe, join, leave, list, reload-creds] as command"]
+      each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
 # ---- one verb, one store --------------------------------------------------------------------------------------------------------
@@ -272,7 +272,7 @@
 
 - code: C859
   kind: confined
-  title: the evictor serves its three commands
+  title: the evictor serves its four commands
   severity: error
   direction: subscribe
   profiles: [evictor]
@@ -280,7 +280,7 @@
     - "_INBOX_{connId}.>"
     - family: "{P}.ep.one.delivery.{command}.>"
       queue: delivery
-      each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
+      each: ["[evict-principal, principal-liveness, plane-liveness, live-channels] as command"]
   cite: "App. B evictPrincipal; §13.13 (fixed here)"
 
 # ---- read mediator --------------------------------------------------------------------------------------------------------------
@@ -311,6 +311,26 @@
       each: [callers as c, c.readers as r, "[INFO, MSG.NEXT] as verb"]
       when: {r: record}
     - {family: "$JS.ACK.{records}.rec_{c.uid}-{r.gid}-{r.n}.>", each: [callers as c, c.readers as r], when: {r: record}}
+    - family: "$JS.API.CONSUMER.CREATE.{CHAT}.chathist_{c.owner}-{c.actor}-{c.uid}.{P}.chat.*.*.{channel}"
+      each: [callers as c, c.allowSubscribe as channel]
+      when: {c.messages: true}
+    - family: "$JS.API.CONSUMER.{verb}.{CHAT}.chathist_{c.owner}-{c.actor}-{c.uid}"
+      each: [callers as c, "[INFO, MSG.NEXT, DELETE] as verb"]
+      when: {c.messages: true}
+    - family: "$JS.API.CONSUMER.{verb}.{DM}.dm_{c.owner}-{c.actor}-{c.uid}"
+      each: [callers as c, "[INFO, MSG.NEXT] as verb"]
+      when: {c.messages: true}
+    - {family: "$JS.ACK.{DM}.dm_{c.owner}-{c.actor}-{c.uid}.>", each: [callers as c], when: {c.messages: true}}
+    - family: "$JS.API.CONSUMER.{verb}.{DLV}.dlv_{c.owner}-{c.actor}-{c.uid}"
+      each: [callers as c, "[INFO, MSG.NEXT] as verb"]
+      when: {c.messages: true}
+    - {family: "$JS.ACK.{DLV}.dlv_{c.owner}-{c.actor}-{c.uid}.>", each: [callers as c], when: {c.messages: true}}
+    - family: "$JS.API.CONSUMER.{verb}.{TASK}.svc_{c.role}"
+      each: [callers as c, "[INFO, MSG.NEXT] as verb"]
+      when: {c.messages: true, c.role: present}
+    - {family: "$JS.ACK.{TASK}.svc_{c.role}.>", each: [callers as c], when: {c.messages: true, c.role: present}}
+    - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, channels] as s"]}
+    - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[presence, channels, acl] as s"]}
   cite: "§13.9 Mediated reads, Caller durable reads, Contract-artifact read, Reply publish"
 
 # ---- who hears the rails of the two host endpoints ------------------------------------------------------------------------------
@@ -340,7 +360,7 @@
   severity: error
   verb: any
   on: [CHAT]
-  by: [agent, observer, admin, provisioner, delivery, purger, teardown, inspector]
+  by: [agent, observer, admin, provisioner, delivery, purger, teardown, inspector, read-mediator]
   cite: "App. B"
 
 - code: C861
@@ -349,7 +369,7 @@
   severity: error
   verb: any
   on: [DM]
-  by: [agent, admin, provisioner, deprovisioner, purger, teardown, inspector]
+  by: [agent, admin, provisioner, deprovisioner, purger, teardown, inspector, read-mediator]
   cite: "App. B"
 
 - code: C862
@@ -358,7 +378,7 @@
   severity: error
   verb: any
   on: [TASK]
-  by: [agent, provisioner, teardown, inspector]
+  by: [agent, provisioner, teardown, inspector, read-mediator]
   cite: "App. B"
 
 - code: C863                             # the mixed store before re-authorization: no agent
@@ -376,7 +396,7 @@
   severity: error
   verb: any
   on: [DLV]
-  by: [agent, provisioner, deprovisioner, teardown, inspector]
+  by: [agent, provisioner, deprovisioner, teardown, inspector, read-mediator]
   cite: "App. B; §8 Durable backstop"
 
 - code: C865
@@ -385,7 +405,7 @@
   severity: error
   verb: any
   on: [presence]
-  by: [agent, observer, admin, delivery, provisioner, teardown, inspector]
+  by: [agent, observer, admin, delivery, provisioner, teardown, inspector, read-mediator]
   cite: "App. B"
 
 - code: C866
@@ -394,7 +414,7 @@
   severity: error
   verb: any
   on: [channels]
-  by: [agent, observer, admin, delivery, channel-writer, provisioner, teardown, inspector]
+  by: [agent, observer, admin, delivery, channel-writer, provisioner, teardown, inspector, read-mediator]
   cite: "App. B"
 
 - code: C867
@@ -421,7 +441,7 @@
   severity: error
   verb: any
   on: [acl]
-  by: [delivery, provisioner, replica-scaler, teardown, inspector]
+  by: [delivery, provisioner, replica-scaler, teardown, inspector, read-mediator]
   cite: "§9 item 5; App. B"
 
 - code: C870

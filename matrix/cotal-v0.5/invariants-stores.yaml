@@ -620,7 +620,7 @@
   severity: error
   verb: consumer.info
   on: [CHAT]
-  by: [agent, observer, admin, delivery, provisioner, inspector]
+  by: [agent, observer, admin, delivery, provisioner, inspector, read-mediator]
   cite: "App. B Agent, Observer; §8 Durable backstop"
 
 - code: C567
@@ -629,7 +629,7 @@
   severity: error
   verb: consumer.info
   on: [DM]
-  by: [agent, admin, provisioner, inspector]
+  by: [agent, admin, provisioner, inspector, read-mediator]
   cite: "App. B Agent, Admin"
 
 - code: C568
@@ -638,7 +638,7 @@
   severity: error
   verb: consumer.info
   on: [TASK, DLV]
-  by: [agent, provisioner, inspector]
+  by: [agent, provisioner, inspector, read-mediator]
   cite: "App. B Agent"
 
 - code: C569

@@ -225,7 +225,7 @@
   kind: exclusive-write
   severity: error
   family: "{P}.ep.reply.delivery.>"
-  by: [delivery, evictor]
+  by: [delivery, evictor, read-mediator]
   cite: "§13.9 Serve grants, Reply publish"
 
 # The one wildcard for the endpoint is describe's (§13.9): an untargeted request on the class rail. No other form has one, and
@@ -349,7 +349,7 @@
   severity: error
   verb: consumer.create
   on: [CHAT]
-  by: [agent, observer, admin, provisioner]
+  by: [agent, observer, admin, provisioner, read-mediator]
   cite: "§9 item 4; App. B"
 
 - code: C388                             # the body of such a request chooses the filter
@@ -390,7 +390,7 @@
   severity: error
   verb: stream.msg-get
   on: [acl]
-  by: [provisioner, delivery]
+  by: [provisioner, delivery, read-mediator]
   cite: "§13.9 Mediated reads"
 
 - code: C160

@@ -251,7 +251,7 @@
 
 - id: DELIVERY-SELF
   profile: agent
-  each: ["[join, leave, list] as command"]
+  each: ["[join, leave, list, read, settle] as command"]
   publish: "{P}.ep.one.delivery.{command}.self.{cT}.*"
   class: direct
   residuals: [REQUEST-UNTRUSTED]

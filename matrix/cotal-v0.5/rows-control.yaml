@@ -212,7 +212,7 @@
 
 - id: RECW-PUT
   profile: record-writer
-  each: ["[spec, status] as half"]
+  each: ["['*'] as owner", "['*'] as actor", "['*'] as uid", "[spec, status] as half"]   # every caller's keys, not the writer's own
   kv:
     bucket: records
     put: "{kind.key}.{half}"

@@ -297,7 +297,7 @@
 # Untargeted: the principal to evict is an argument. It need not be mapped any more, and mode any would resolve it (§13.2).
 - id: DELIVERY-ADMIN
   profile: supervisor
-  each: ["[describe, reload-creds, evict-principal] as command"]
+  each: ["[describe, reload-creds, evict-principal, live-channels] as command"]
   publish: "{P}.ep.one.delivery.{command}.{cT}.*"
   class: direct
   residuals: [EVICT-CALL, REQUEST-UNTRUSTED]
@@ -326,7 +326,7 @@
 
 - id: DELIVERY-SERVE-ONE
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds] as command"]
+  each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
   serve:
     subject: "{P}.ep.one.delivery.{command}.>"
     queue: delivery
@@ -336,7 +336,7 @@
 
 - id: DELIVERY-SERVE-ALL
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds] as command"]
+  each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
   subscribe: "{P}.ep.all.delivery.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
@@ -344,7 +344,7 @@
 
 - id: DELIVERY-SERVE-INST
   profile: delivery
-  each: ["[describe, join, leave, list, reload-creds] as command"]
+  each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
   subscribe: "{P}.ep.inst.delivery.{instance}.{command}.>"
   class: direct
   residuals: [INGRESS-EPOCH]
@@ -353,7 +353,7 @@
 # These commands need the system credentials. A queue member without them would take requests that it cannot answer (ADR 61).
 - id: EVICTOR-SERVE
   profile: evictor
-  each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
+  each: ["[evict-principal, principal-liveness, plane-liveness, live-channels] as command"]
   serve:
     subject: "{P}.ep.one.delivery.{command}.>"
     queue: delivery

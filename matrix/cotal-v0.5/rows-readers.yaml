@@ -74,6 +74,100 @@
   residuals: [READER-ALL, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Caller durable reads"
 
+# What an agent with direct reads does itself (App. B), for a caller whose reads are mediated.
+
+- id: READER-HISTORY
+  profile: read-mediator
+  each: [callers as c, "['{c.owner}'] as owner", "['{c.actor}'] as actor", "['{c.uid}'] as uid", c.allowSubscribe as channel]
+  when:
+    c.messages: true
+  consume:
+    durable: chatHistD
+    filter: "{P}.chat.*.*.{channel}"
+    verbs: [create, info, next, delete]
+  class: mediated
+  residuals: [READER-MESSAGES, EXHAUST, REDIRECT-STORED, REDIRECT-STATUS, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 item 4"
+
+- id: READER-DM-BIND
+  profile: read-mediator
+  each: [callers as c, "['{c.owner}'] as owner", "['{c.actor}'] as actor", "['{c.uid}'] as uid"]
+  when:
+    c.messages: true
+  consume:
+    durable: dmD
+    verbs: [info, next, ack]
+  class: mediated
+  residuals: [READER-MESSAGES, REDIRECT-STATUS, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 item 3"
+
+- id: READER-DLV-BIND
+  profile: read-mediator
+  each: [callers as c, "['{c.owner}'] as owner", "['{c.actor}'] as actor", "['{c.uid}'] as uid"]
+  when:
+    c.messages: true
+  consume:
+    durable: dlvD
+    verbs: [info, next, ack]
+  class: mediated
+  residuals: [READER-MESSAGES, REDIRECT-STATUS, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 items 3 and 5"
+
+- id: READER-TASK-BIND
+  profile: read-mediator
+  each: [callers as c]
+  when:
+    c.messages: true
+    c.role: present
+  consume:
+    stream: TASK
+    name: "svc_{c.role}"                 # svcD
+    filter: "{P}.svc.{c.role}.>"
+    verbs: [info, next, ack]
+  class: mediated
+  residuals: [READER-MESSAGES, ROLE-SHARED, REDIRECT-STATUS, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 item 3"
+
+# What is the same for every caller: the mediator holds it with callers and without.
+
+- id: READER-INFO
+  profile: read-mediator
+  each: ["[CHAT, presence, channels] as s"]
+  api: "STREAM.INFO.{s.name}"            # the join watermark, and the keys of the roster and of the registry
+  class: mediated
+  residuals: [META, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 metadata bound"
+
+- id: READER-PRESENCE-GET
+  profile: read-mediator
+  read:
+    bucket: presence
+    how: msg-get
+    why: data
+  class: mediated
+  residuals: [BODY-READ, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §6"
+
+- id: READER-CHANNELS-GET
+  profile: read-mediator
+  read:
+    bucket: channels
+    how: msg-get
+    why: data
+  class: mediated
+  residuals: [BODY-READ, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §7"
+
+- id: READER-CALLER-ACL-GET
+  profile: read-mediator
+  read:
+    bucket: acl
+    how: msg-get
+    why: fencing                         # authorizes each read, so it is the leader's answer
+  class: mediated
+  residuals: [BODY-READ, REDIRECT-API]
+  cite: "§13.9 Mediated reads; §9 item 5"
+
 # ---- provisioner: create, verify, delete. Full literal names and filters --------------------------------------------------------
 
 - id: PROV-DEC

@@ -88,6 +88,73 @@
   residuals: [INGRESS-EPOCH]
   cite: "§13.6 Action; §13.9 Serve subscribe"
 
+- id: SERVE-ONE-POOL                     # a pool's owner issues its leases and takes their commits
+  profile: endpoint-serve
+  each: ["[lease, commit] as command"]
+  when:
+    pools: present
+  serve:
+    subject: "{P}.ep.one.{endpoint}.{command}.>"
+    queue: "{endpoint}"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.5 claim; §13.9 Serve subscribe"
+
+- id: SERVE-ALL-POOL
+  profile: endpoint-serve
+  each: ["[lease, commit] as command"]
+  when:
+    pools: present
+  subscribe: "{P}.ep.all.{endpoint}.{command}.>"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.5 claim; §13.9 Serve subscribe"
+
+- id: SERVE-INST-POOL
+  profile: endpoint-serve
+  each: ["[lease, commit] as command"]
+  when:
+    pools: present
+  subscribe: "{P}.ep.inst.{endpoint}.{instance}.{command}.>"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.5 claim; §13.9 Serve subscribe"
+
+- id: SERVE-ONE-RESUME                   # reserved, as cancel is: an action may wait at a checkpoint
+  profile: endpoint-serve
+  when:
+    commands:
+      any:
+        action: true
+  serve:
+    subject: "{P}.ep.one.{endpoint}.resume.>"
+    queue: "{endpoint}"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.6 Awaitable checkpoint; §13.9 Serve subscribe"
+
+- id: SERVE-ALL-RESUME
+  profile: endpoint-serve
+  when:
+    commands:
+      any:
+        action: true
+  subscribe: "{P}.ep.all.{endpoint}.resume.>"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.6 Awaitable checkpoint; §13.9 Serve subscribe"
+
+- id: SERVE-INST-RESUME
+  profile: endpoint-serve
+  when:
+    commands:
+      any:
+        action: true
+  subscribe: "{P}.ep.inst.{endpoint}.{instance}.resume.>"
+  class: direct
+  residuals: [INGRESS-EPOCH]
+  cite: "§13.6 Awaitable checkpoint; §13.9 Serve subscribe"
+
 - id: SERVE-REPLY
   profile: endpoint-serve
   publish: "{P}.ep.reply.{endpoint}.{instance}.{epoch}.*.*.*.*"
@@ -104,10 +171,11 @@
   residuals: [EVENT-FORGE, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Events"
 
+# The subject repeats the record's key, then spec or status (§13.7): an instance asks for its own records alone.
 - id: RECORD-INGRESS
   profile: [endpoint-serve, supervisor]
-  each: ["[svc, goal, cp] as kind"]
-  publish: "{P}.epr.{endpoint}.{instance}.{epoch}.{kind}.>"
+  each: ["['svc.{endpoint}.{instance}', 'goal.{endpoint}', 'cp.{endpoint}'] as key"]
+  publish: "{P}.epr.{endpoint}.{instance}.{epoch}.{key}.>"
   class: direct
   residuals: [INGRESS-JUNK, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Record write ingress; §13.2"
@@ -122,7 +190,7 @@
 
 - id: RECORD-INGRESS-SVC                 # delivery has no action and no checkpoint
   profile: delivery
-  publish: "{P}.epr.{endpoint}.{instance}.{epoch}.svc.>"
+  publish: "{P}.epr.{endpoint}.{instance}.{epoch}.svc.{endpoint}.{instance}.>"
   class: direct
   residuals: [INGRESS-JUNK, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Record write ingress; §13.2"

@@ -20,7 +20,8 @@ endpoint-serve:                          # one instance, in one process epoch
       also: name                         # as a serve file calls it: it is the service's own name there
     instance: instance
     epoch: epoch
-    commands:                            # the registered ones; describe comes of itself, and cancel where one is an action
+    commands:                            # the registered ones; describe comes of itself, cancel and resume with an action, lease and
+                                         # commit with a pool
       list: serve-command
       unique: name                       # §13.6: a command name is declared once
     pools:
@@ -53,6 +54,13 @@ canonicalizer:                           # the endpoint's singleton
     pools:                               # of a virtual endpoint: whose occupancy an admission counts (§13.6)
       list: pool
       optional: true
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.4; §13.9 Canonicalizer consume"
 
 commit:
@@ -61,6 +69,13 @@ commit:
   lifetime: 24h
   params:
     endpoint: endpoint
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Result facts, Claim / action / checkpoint commits"
 
 goal-writer:                             # commit and bind, where an endpoint accepts actions itself
@@ -69,6 +84,13 @@ goal-writer:                             # commit and bind, where an endpoint ac
   lifetime: 24h
   params:
     endpoint: endpoint
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.7 goalidx; §13.9"
 
 admission-mediator:
@@ -77,6 +99,13 @@ admission-mediator:
   lifetime: 24h
   params:
     endpoint: endpoint
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.8; §13.9 Acceptance obligation"
 
 activator:                               # watches one pool's occupancy; the start of an instance is no broker grant
@@ -86,6 +115,13 @@ activator:                               # watches one pool's occupancy; the sta
   params:
     endpoint: endpoint
     pool: pool
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.6 Virtual endpoints; §13.9 Virtual-endpoint activation watch"
 
 registration:
@@ -97,6 +133,13 @@ registration:
   params:
     endpoint: endpoint
     instance: instance
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Governance head"
 
 run-records:                             # the standing half of a run driver (D14)
@@ -105,6 +148,13 @@ run-records:                             # the standing half of a run driver (D1
   lifetime: 24h
   params:
     endpoint: endpoint
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§14.6; §13.9 Writer table"
 
 # ---- one per space ----------------------------------------------------------------------------------------------------------------
@@ -113,12 +163,28 @@ contract-publisher:
   account: authority
   trust: single-purpose
   lifetime: 24h
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Contract-artifact publication"
 
 timer-writer:
   account: authority
   trust: single-purpose
   lifetime: 24h
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Timer request consume"
 
 # Split and readable are exactly the kinds that instances write through their ingress rail: svc, goal, cp, and what a contract of
@@ -133,6 +199,14 @@ record-writer:
   account: authority
   trust: single-purpose
   lifetime: 24h
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Record writer consume"
 
 # Reads for callers and answers on their reply rails. It hears their requests with a serve credential of the same endpoint,
@@ -149,7 +223,13 @@ read-mediator:
       list: caller-readers
       unique: uid                        # §13.1: of one lifecycle; the durables of events and records carry no more
       optional: true
-  tags: [endpoint, instance]
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential, endpoint, instance]
   cite: "§13.9 Mediated reads, Caller durable reads"
 
 space-operator:
@@ -170,6 +250,14 @@ mapping-reader:
   account: authority
   trust: single-purpose
   lifetime: 24h
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Mediated reads; §13.12 records"
 
 # ---- one lifecycle, session, run --------------------------------------------------------------------------------------------------
@@ -251,6 +339,13 @@ run-driver:                              # one takeover of one run
   params:
     runId: runId
     takeoverId: takeoverId
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§14.6"
 
 run-purger:

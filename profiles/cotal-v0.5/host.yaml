@@ -64,11 +64,12 @@ supervisor:                              # serves the endpoint manager; calls th
     uid: uid
     instance: instance
     epoch: epoch
+    credential: {optional: id}           # its ID in the ledger, so that it can be evicted alone
   derive:
     endpoint: manager                    # the serve rows that it shares with every endpoint
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B supervisor"
 
 delivery:                                # serves the endpoint delivery: fan-out, trusted reader, membership
@@ -84,10 +85,12 @@ delivery:                                # serves the endpoint delivery: fan-out
       default: delivery
     instance: instance
     epoch: epoch
+    uid: {optional: uid}
+    credential: {optional: id}           # its ID in the ledger, so that it can be evicted alone
   derive:
     endpoint: delivery                   # the serve rows that it shares with every endpoint
     principal: "{owner}.{actor}"
-  tags: [owner, actor, principal]
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B delivery"
 
 evictor:                                 # serves the commands of delivery that need the system credentials
@@ -106,6 +109,14 @@ membership-rw:
   account: space
   trust: single-purpose
   lifetime: 24h
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "App. B membership-rw"
 
 purger:
@@ -218,6 +229,14 @@ inspector:                               # the half of a doctor's view that only
   lifetime:
     class: one-shot
     default: 5m
+  params:
+    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    actor: {optional: actor}
+    uid: {optional: uid}
+    credential: {optional: id}
+  derive:
+    principal: "{owner}.{actor}"
+  tags: [owner, actor, uid, principal, credential]
   cite: "§13.12 operator assertion (fixed here)"
 
 replica-scaler:                          # raises the number of replicas of what takes no other update (ADR 39)
