@@ -1,0 +1,36 @@
+package ep
+
+import "encoding/json"
+
+// Fingerprint digests what defines the effect of a submission (§13.4). body is any I-JSON object: fields that it lacks are left out.
+func Fingerprint(a Address, body []byte) (string, error) {
+	var in struct {
+		ID     json.RawMessage `json:"id"`
+		Op     json.RawMessage `json:"op"`
+		Class  json.RawMessage `json:"class"`
+		Target json.RawMessage `json:"target"`
+		Args   json.RawMessage `json:"args"`
+		Auth   json.RawMessage `json:"auth"`
+		GoalID json.RawMessage `json:"goalId"`
+	}
+	if err := Unmarshal(body, &in); err != nil {
+		return "", err
+	}
+	var op map[string]json.RawMessage
+	_ = Unmarshal(in.Op, &op) // an op that is no object carries no digests
+	object := map[string]any{"endpoint": a.Endpoint, "command": a.Command, "caller": a.Caller}
+	for name, value := range map[string]json.RawMessage{"id": in.ID, "class": in.Class, "target": in.Target, "args": in.Args,
+		"goalId": in.GoalID, "inputDigest": op["inputDigest"], "outputDigest": op["outputDigest"]} {
+		if value != nil && string(value) != "null" {
+			object[name] = value
+		}
+	}
+	if a.Mode != Untargeted {
+		object["authz"] = a.Mode
+	}
+	var auth *string
+	if Unmarshal(in.Auth, &auth) == nil && auth != nil {
+		object["authDigest"] = Digest([]byte(*auth))
+	}
+	return DigestOf(object)
+}

@@ -1,0 +1,92 @@
+package ep
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
+)
+
+// Void is the schema of a side without a payload.
+const Void = `{"type":"null"}`
+
+// maxPayloadDepth bounds how far a validation recurses.
+const maxPayloadDepth = 128
+
+// Schema is a compiled JSON Schema 2020-12.
+type Schema struct {
+	Document json.RawMessage // the root, in canonical form
+	compiled *jsonschema.Schema
+}
+
+// compile resolves references to the bundle's members, by digest, and to nothing else.
+func compile(b bundle) (*Schema, error) {
+	c := jsonschema.NewCompiler()
+	c.DefaultDraft(jsonschema.Draft2020)
+	c.UseLoader(jsonschema.SchemeURLLoader{})
+	for digest, document := range b.documents {
+		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(document))
+		if err == nil {
+			err = c.AddResource(digest, value)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	compiled, err := c.Compile(b.root)
+	if err != nil {
+		return nil, errors.New(oneLine(err))
+	}
+	if compiled.DraftVersion != 2020 {
+		return nil, fmt.Errorf("$schema, got draft %d, want 2020-12", compiled.DraftVersion)
+	}
+	return &Schema{b.documents[b.root], compiled}, nil
+}
+
+// Validate checks a payload. An absent one counts as null.
+func (s *Schema) Validate(payload []byte) error {
+	if len(payload) == 0 {
+		payload = []byte("null")
+	}
+	if string(s.Document) == "{}" || string(s.Document) == `{"type":"object"}` && payload[0] == '{' {
+		return nil // reading or writing the envelope has checked the syntax
+	}
+	var value any
+	if err := Unmarshal(payload, &value); err != nil {
+		return err
+	}
+	if deeper(value, maxPayloadDepth) {
+		return fmt.Errorf("it nests more than %d levels deep", maxPayloadDepth)
+	}
+	err := s.compiled.Validate(value)
+	if failure, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
+		for len(failure.Causes) > 0 {
+			failure = failure.Causes[0]
+		}
+		return errors.New(oneLine(failure))
+	}
+	return err
+}
+
+func deeper(value any, levels int) bool {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, member := range v {
+			if levels == 0 || deeper(member, levels-1) {
+				return true
+			}
+		}
+	case []any:
+		for _, item := range v {
+			if levels == 0 || deeper(item, levels-1) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func oneLine(err error) string { return strings.Join(strings.Fields(Cut(err.Error(), 800)), " ") }
