@@ -10,7 +10,7 @@ import (
 )
 
 // mayNameProtocol are the trees that may know which protocol a contract describes. Everywhere else contracts are data.
-var mayNameProtocol = []string{"cmd", "broker", "wire"}
+var mayNameProtocol = []string{"cmd", "broker", "wire", "cotal"}
 
 // protocolWords are names of one protocol. The module path and the command's name are the project's, not the protocol's.
 var protocolWords = []*regexp.Regexp{

@@ -53,6 +53,7 @@ const (
 	whyNoJWT      = "jwt.Subject.IsContainedIn says that foo.> lies in foo.*"
 	whyAuthPath   = "the authentication path must not link a policy engine"
 	whyAuthYAML   = "a broker-side service takes compiled values; at run time no file may change authority"
+	whyClient     = "the programs of agents link it, and need only a client"
 	whyTestServer = "it starts servers for tests and fails through testing.TB"
 )
 
@@ -121,6 +122,7 @@ var table = map[string]rule{
 	"matrix": {
 		may: []string{"internal/codec", "internal/source", "internal/subject", "internal/contract", "profiles"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA,
+			jsonschema:          "the schema serves editors and tests; the loader is stricter than any schema",
 			module + "/compile": "loading precedes compiling; the loader hands over values and decides nothing"},
 		mayNotName: map[string]string{"os/exec": whyPureIO, "net": whyPureIO, "net/http": whyPureIO},
 	},
@@ -404,6 +406,27 @@ var table = map[string]rule{
 			jwt: "reading a message needs no credential", yaml: whyNoYAML, opa: whyNoOPA},
 		mayNotName: pureIO,
 	},
+	"wire/ep": {
+		may:        []string{"wire", "github.com/go-json-experiment/json", jsonschema},
+		never:      map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML},
+		mayNotName: pureIO,
+	},
+	"cotal": {
+		may:   []string{"cotal/creds", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo, nkeys},
+		never: map[string]string{natsServer: whyClient, jwt: whyClient, yaml: whyClient, opa: whyClient},
+	},
+	"cotal/creds": {may: []string{nkeys}},
+	"cotal/rail":  {may: []string{"wire", "wire/ep", natsGo}},
+	"cotal/store": {may: []string{natsGo}},
+
+	"broker/services": {
+		may:   []string{"broker/services/duty"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
+	},
+	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+
+	"cmd/cotalctl/cotaltest": {may: []string{all}, test: true},
+
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
 	"internal/bench": {
 		may: []string{"audit", "audit/rego", "internal/answer", "internal/answer/site", "internal/answer/who", "internal/contract",
@@ -478,6 +501,7 @@ var everywhere = []struct {
 		"internal/login/access",
 		"internal/page", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
+		"cmd/cotalctl/cotaltest",
 		"internal/cutover", "internal/page", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader",
 	}},
@@ -485,11 +509,11 @@ var everywhere = []struct {
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
 	{cmpM, "it panics on unexported fields; a comparison for tests only", []string{"broker/cotal/internal/planetest"}},
 	{rapid, "property tests only", nil},
-	{jsonschema, "the schema serves editors and tests; the loader is stricter than any schema", nil},
 	{testscript, "script tests only", nil},
 	{staticcheck, "a tool, never a library", nil},
 	{apidiff, "a tool, never a library", nil},
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
-	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest"}},
+	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
+		"cmd/cotalctl/cotaltest"}},
 }

@@ -1,0 +1,57 @@
+package duty
+
+import (
+	"context"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Limits of the endpoint delivery. A waiting read is a call in flight, and every agent may have a few.
+const maxCalls, maxCallsOfOne = 16_384, 128
+
+// Delivery is the endpoint that the services serve to agents. Each service adds its commands while it starts.
+type Delivery struct {
+	Conn     *nats.Conn // of the profile delivery, in the space's account
+	handlers map[string]rail.Handler
+	server   *rail.Server
+}
+
+// OpenDelivery logs in for the group. It hears no call before [Delivery.Listen].
+func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
+	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
+	d := &Delivery{nc, map[string]rail.Handler{}, &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
+		Self: ep.Incarnation{Instance: g.Self.UID, Epoch: g.Epoch}, MaxInFlight: maxCalls, MaxPerCaller: maxCallsOfOne}}
+	d.server.Observe = func(a ep.Address, failure *ep.Error, _ time.Duration) {
+		if failure == nil {
+			g.Count(a.Command, "ok")
+		} else if g.Count(a.Command, string(failure.Code)); failure.Code == ep.Internal {
+			g.Log.Error("failed", "service", a.Command, "caller", a.Caller.ID, "error", failure.Message)
+		}
+	}
+	d.Handle(ep.Describe, func(context.Context, *rail.Request) (any, error) {
+		c := ep.DeliveryContract()
+		return ep.Descriptor{Endpoint: ep.Delivery, Owner: g.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
+			Public: true, Commands: c.Names()}, nil
+	})
+	return d, err
+}
+
+// Handle sets the handler of one of the commands in [ep.DeliveryContract].
+func (d *Delivery) Handle(command string, h rail.Handler) { d.handlers[command] = h }
+
+// Listen returns when the broker has the subscriptions. Handlers get contexts below ctx.
+func (d *Delivery) Listen(ctx context.Context) error {
+	for name, h := range d.handlers {
+		if err := d.server.Listen(ctx, ep.DeliveryContract().Commands[name], h, ep.All, ep.Inst); err != nil {
+			return err
+		}
+	}
+	return d.Conn.Flush()
+}
+
+// Drain is [rail.Server.Drain].
+func (d *Delivery) Drain(ctx context.Context) { d.server.Drain(ctx) }

@@ -1,0 +1,105 @@
+package duty
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// pollInterval is how often the registry is asked for new registrations. No profile may watch the records.
+const pollInterval = 200 * time.Millisecond
+
+// StartFunc starts the work for one endpoint in a group of its own.
+type StartFunc func(ctx context.Context, g *Group, e *Endpoint) error
+
+// endpoints runs a group for each registered endpoint, and a new one when the endpoint's contract changes.
+type endpoints struct {
+	parent  *Group
+	start   StartFunc
+	seen    uint64 // the last revision of a governance head
+	running map[string]*endpointGroup
+}
+
+type endpointGroup struct {
+	*Group
+	digests []string
+}
+
+// EachEndpoint calls start for every registered endpoint, now and later. It fails if one that is registered now cannot be
+// started. A later failure is logged, and start is called again.
+func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFunc) error {
+	all := &endpoints{parent: g, start: start, running: map[string]*endpointGroup{}}
+	err := all.update(ctx)
+	g.running.Go(func() {
+		for logged := ""; err == nil && store.Sleep(g.ctx, pollInterval) == nil; {
+			if err := all.update(g.ctx); err != nil && g.ctx.Err() == nil {
+				if g.Count(service, "failed"); err.Error() != logged {
+					logged = err.Error()
+					g.Log.Error("failed", "service", service, "error", logged)
+				}
+				_ = store.Sleep(g.ctx, time.Second)
+			}
+		}
+		<-g.ctx.Done()
+		for _, group := range all.running {
+			if group != nil {
+				group.Stop()
+			}
+		}
+	})
+	return err
+}
+
+// update starts what is new, changed or has failed. One endpoint's failure does not hold up the others.
+func (all *endpoints) update(ctx context.Context) (failures error) {
+	var names []string
+	for name, group := range all.running {
+		if group == nil || group.ctx.Err() != nil {
+			names = append(names, name)
+		}
+	}
+	for head, err := range all.parent.Registry.Records.List(ctx, "govern.*", all.seen) {
+		if head.Seq == 0 {
+			failures = err
+			break
+		}
+		all.seen, names = head.Seq, append(names, ep.Name(strings.TrimPrefix(head.Key, "govern.")))
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		if err := all.restart(ctx, name); err != nil {
+			failures = errors.Join(failures, fmt.Errorf("endpoint %s: %w", name, err))
+		}
+	}
+	return failures
+}
+
+func (all *endpoints) restart(ctx context.Context, name string) error {
+	old := all.running[name]
+	e, err := all.parent.Registry.Lookup(ctx, name)
+	if err == nil && old != nil && old.ctx.Err() == nil && slices.Equal(old.digests, e.ClusterDigests) {
+		return nil
+	}
+	if all.running[name] = nil; old != nil {
+		old.Stop()
+	}
+	if ep.CodeOf(err) == ep.NotFound {
+		delete(all.running, name)
+		return nil
+	} else if err != nil {
+		return err
+	}
+	group := NewGroup(all.parent.ctx, all.parent.Env)
+	if err := all.start(ctx, group, e); err != nil {
+		group.Stop()
+		return err
+	}
+	all.running[name] = &endpointGroup{group, e.ClusterDigests}
+	return nil
+}

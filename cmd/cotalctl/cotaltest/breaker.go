@@ -1,0 +1,150 @@
+package cotaltest
+
+import (
+	"bytes"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+)
+
+// Breaker stands between a process and the servers, and stops all its connections just before a chosen write. The servers
+// then see what they see of a killed or a frozen process.
+//
+// A write is any publish but a JetStream read, an answer to a call, and a -NAK or +WPI. An acknowledgement is one.
+type Breaker struct {
+	mu      sync.Mutex
+	conns   []net.Conn
+	writes  []string
+	left    int // writes until it trips; 0 is never
+	freeze  bool
+	tripped chan struct{}
+	thawed  chan struct{}
+}
+
+// NewBreaker returns a breaker that lets everything pass until it is set.
+func NewBreaker() *Breaker {
+	return &Breaker{tripped: make(chan struct{}), thawed: make(chan struct{})}
+}
+
+// Option sends a connection through the breaker.
+func (b *Breaker) Option() nats.Option { return nats.SetCustomDialer(b) }
+
+// KillBefore closes every connection in place of the nth write from now, and refuses new ones.
+func (b *Breaker) KillBefore(n int) { b.set(n, false) }
+
+// FreezeBefore holds the nth write from now, and all that is sent after it, until [Breaker.Thaw].
+func (b *Breaker) FreezeBefore(n int) { b.set(n, true) }
+
+func (b *Breaker) set(n int, freeze bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.left, b.freeze, b.writes = n, freeze, nil
+}
+
+// Thaw sends what was held.
+func (b *Breaker) Thaw() { close(b.thawed) }
+
+// Tripped is closed when the chosen write has come.
+func (b *Breaker) Tripped() <-chan struct{} { return b.tripped }
+
+// Writes returns the subjects of the writes since the breaker was made or set, up to the one that tripped it.
+func (b *Breaker) Writes() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.writes)
+}
+
+// Dial is for nats.go.
+func (b *Breaker) Dial(network, address string) (net.Conn, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if closed(b.tripped) && !b.freeze {
+		return nil, net.ErrClosed
+	}
+	conn, err := net.Dial(network, address)
+	if err != nil {
+		return nil, err
+	}
+	b.conns = append(b.conns, conn)
+	return &breakerConn{conn, b}, nil
+}
+
+func closed(ch chan struct{}) bool {
+	select {
+	case <-ch:
+		return true
+	default:
+		return false
+	}
+}
+
+type breakerConn struct {
+	net.Conn
+	b *Breaker
+}
+
+// Write relies on nats.go, which writes whole operations.
+func (c *breakerConn) Write(data []byte) (int, error) {
+	n, err := c.b.pass(c.Conn, data)
+	if err != nil || n == len(data) {
+		return n, err
+	}
+	<-c.b.thawed
+	rest, err := c.Conn.Write(data[n:])
+	return n + rest, err
+}
+
+// pass sends what comes before the chosen write.
+func (b *Breaker) pass(conn net.Conn, data []byte) (int, error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if closed(b.tripped) && b.freeze && !closed(b.thawed) {
+		return 0, nil
+	}
+	for at := 0; at < len(data) && !closed(b.tripped); {
+		size, subject := nextOp(data[at:])
+		if subject != "" {
+			b.writes = append(b.writes, subject)
+			if b.left--; b.left == 0 {
+				return b.trip(conn, data[:at])
+			}
+		}
+		at += size
+	}
+	return conn.Write(data)
+}
+
+func (b *Breaker) trip(conn net.Conn, before []byte) (int, error) {
+	n, err := conn.Write(before)
+	if close(b.tripped); b.freeze {
+		return n, err
+	}
+	for _, conn := range b.conns {
+		conn.Close()
+	}
+	return n, net.ErrClosed
+}
+
+// nextOp returns the length of the first operation, and its subject if it is a write.
+func nextOp(data []byte) (size int, subject string) {
+	line, rest, _ := bytes.Cut(data, []byte("\r\n"))
+	fields := strings.Fields(string(line))
+	if len(fields) < 3 || fields[0] != "PUB" && fields[0] != "HPUB" {
+		return len(line) + 2, ""
+	}
+	payload, _ := strconv.Atoi(fields[len(fields)-1])
+	size, subject = len(line)+2+payload+2, fields[1]
+	for _, read := range []string{".MSG.GET.", ".DIRECT.GET.", ".INFO.", ".MSG.NEXT.", ".ep.reply."} {
+		if strings.Contains(subject, read) {
+			return size, ""
+		}
+	}
+	if bytes.HasPrefix(rest, []byte("-NAK")) || bytes.HasPrefix(rest, []byte("+WPI")) {
+		return size, ""
+	}
+	return size, subject
+}

@@ -1,0 +1,48 @@
+package cotaltest
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Env is that of a copy of the services that needs no lease and no takeover. Its connections get the options.
+func (s *Space) Env(options ...nats.Option) duty.Env {
+	self := ep.Caller{ID: "local.manager", UID: "servicesofthetestspace00000"}
+	own := map[string]string{"owner": "local", "actor": "manager", "uid": self.UID, "instance": self.UID, "epoch": "1"}
+	return duty.Env{Space: Name, Self: self, Epoch: 1, Log: Log(s.t), Now: time.Now, Count: func(string, string) {},
+		Connect: func(ctx context.Context, l duty.Login) (*nats.Conn, error) {
+			params := map[string]any{}
+			for _, p := range s.resident.Contract.Profiles[l.Profile].Params {
+				if value, ok := own[p.Name]; ok {
+					params[p.Name] = value
+				}
+			}
+			maps.Copy(params, l.Params)
+			return s.dial(ctx, l.Profile, l.Account, params, append([]nats.Option{nats.ReconnectBufSize(-1)}, options...)...)
+		}}
+}
+
+// Services runs the services until stop, or the end of the test. With none named it runs all.
+func (s *Space) Services(only ...services.Service) (stop func()) {
+	s.t.Helper()
+	return s.ServicesIn(s.Env(), only...)
+}
+
+// ServicesIn is [Space.Services] in an environment that the test has changed.
+func (s *Space) ServicesIn(env duty.Env, only ...services.Service) (stop func()) {
+	s.t.Helper()
+	if only == nil {
+		only = services.All()
+	}
+	stop = sync.OnceFunc(Must(services.Start(s.env.Context, env, only...))(s.t).Stop)
+	s.t.Cleanup(stop)
+	return stop
+}

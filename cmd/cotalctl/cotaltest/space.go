@@ -1,0 +1,145 @@
+// Package cotaltest starts a whole Cotal space inside a test: real servers on loopback, the evictor, the authority plane and
+// the services, each with the credentials of its profiles.
+package cotaltest
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Name is the name of every test's space.
+const Name ep.Space = "main"
+
+// patience is how long a test waits for what must happen, on a busy machine.
+const patience = time.Minute
+
+// Options describe a space.
+type Options struct {
+	Servers  int    // 1 if 0; with more, every stream has that many replicas
+	Topology string // "split" if empty
+}
+
+// Space is a provisioned space with its evictor and its plane. All of it ends with the test.
+type Space struct {
+	URL string // of all servers
+	Dir string
+
+	t        testing.TB
+	env      *space.Env
+	request  space.Request
+	resident *space.Resident
+	operator *api.Client
+	plane    *plane.Server
+}
+
+// Must returns v, and fails the test on an error: Must(f())(t).
+func Must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T { t.Helper(); OK(t, err); return v }
+}
+
+// OK fails the test on an error.
+func OK(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// Await waits until done, and fails the test if that takes too long.
+func Await(t testing.TB, what string, done func() bool) {
+	t.Helper()
+	natstest.Await(t, func() string {
+		if done() {
+			return ""
+		}
+		return what
+	})
+}
+
+// Log writes warnings and errors to the test's log.
+func Log(t testing.TB) *slog.Logger {
+	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+// New starts a space without its services.
+func New(t testing.TB, o Options) *Space {
+	t.Helper()
+	life, end := context.WithCancel(context.Background()) // the test's own context ends before the cleanups that need the space
+	t.Cleanup(end)
+	s := &Space{t: t, Dir: filepath.Join(t.TempDir(), "D"), env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
+	s.request = space.Request{Dir: s.Dir, Name: string(Name), Timeout: patience,
+		Choice: space.Choice{Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split")}}
+	s.startServers(o)
+	s.startEvictor()
+	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: s.request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: Log(t)}))(t)
+	t.Cleanup(func() { _ = s.plane.Close() }) // its claim goes with the servers
+	s.resident, s.operator = Must(space.Reside(s.env, s.request))(t), api.Operator(s.Dir, string(Name))
+	return s
+}
+
+func (s *Space) startServers(o Options) {
+	t := s.t
+	if o.Servers > 1 {
+		Must(space.Prepare(s.env, s.request))(t).Close() // makes the directory that the servers trust
+		cluster := Must(embedded.StartCluster(s.env.Context, Must(trust.Open(s.Dir))(t), t.TempDir(), o.Servers))(t)
+		t.Cleanup(cluster.Shutdown)
+		s.URL, s.request.Replicas = strings.Join(cluster.URLs(), ","), o.Servers
+		s.request.Server = s.URL
+		s.provision()
+		return
+	}
+	s.provision()
+	server := Must(embedded.Start(s.env.Context,
+		embedded.Options{Dir: Must(trust.Open(s.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1}}))(t)
+	t.Cleanup(func() { OK(t, server.Shutdown()) })
+	s.URL, s.request.Server = server.ClientURL(), server.ClientURL()
+}
+
+func (s *Space) provision() {
+	prepared := Must(space.Prepare(s.env, s.request))(s.t)
+	defer prepared.Close()
+	OK(s.t, Must(prepared.Provision())(s.t).Apply())
+}
+
+func (s *Space) startEvictor() {
+	evictor := Must(evictord.New(evictord.Config{Dir: s.Dir, AuthTimeout: time.Millisecond, Timeout: patience, Log: slog.New(slog.DiscardHandler)}))(s.t)
+	ctx, stop := context.WithCancel(s.env.Context)
+	var running sync.WaitGroup
+	running.Go(func() { _ = evictor.Run(ctx, s.URL) }) // a failure shows in what needs it
+	s.t.Cleanup(func() { stop(); running.Wait() })
+	Await(s.t, "the evictor", evictor.Ready)
+}
+
+// Dial connects with a credential of a profile that no ledger knows. account is "space" or "authority".
+func (s *Space) Dial(profile, account string, params map[string]any) *nats.Conn {
+	s.t.Helper()
+	nc := Must(s.dial(s.env.Context, profile, account, params))(s.t)
+	s.t.Cleanup(nc.Close)
+	return nc
+}
+
+func (s *Space) dial(ctx context.Context, profile, account string, params map[string]any, more ...nats.Option) (*nats.Conn, error) {
+	if s.request.Topology == "single" {
+		account = "space"
+	}
+	return s.resident.Dial(ctx, space.Duty{Profile: profile, Account: account, Values: params}, more...)
+}

@@ -1,0 +1,150 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Error is a refusal or a failure, with a code of the catalog and an outcome.
+type Error = ep.Error
+
+// Option configures [Connect].
+type Option func(*options) error
+
+type options struct {
+	file creds.File
+	nats []nats.Option
+}
+
+// CredentialsFile names the file that "principal activate" or "endpoint add" has written.
+func CredentialsFile(path string) Option {
+	return func(o *options) error {
+		f, err := os.Open(path)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		text, err := io.ReadAll(io.LimitReader(f, creds.MaxBytes+1))
+		if err != nil {
+			return err
+		} else if err := Credentials(text)(o); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		return nil
+	}
+}
+
+// Credentials is [CredentialsFile] for the content of such a file.
+func Credentials(text []byte) Option {
+	return func(o *options) (err error) { o.file, err = creds.Parse(text); return err }
+}
+
+// NATS adds options of nats.go, such as those for TLS, to every connection.
+func NATS(more ...nats.Option) Option {
+	return func(o *options) error { o.nats = append(o.nats, more...); return nil }
+}
+
+// Conn is an agent's connection to its space. It is safe for concurrent use.
+type Conn struct {
+	options
+	url    string
+	space  ep.Space
+	self   ep.Caller
+	agent  creds.User
+	nc     *nats.Conn
+	caller *rail.Caller
+
+	life    context.Context // ends with Close, or when the broker has closed the connection for good
+	end     context.CancelCauseFunc
+	mu      sync.Mutex
+	closers []func()
+}
+
+// Connect connects as the credential's principal. If url is empty, it is the one that the file names, else nats.DefaultURL.
+func Connect(url string, opts ...Option) (*Conn, error) {
+	c := new(Conn)
+	for _, opt := range opts {
+		if err := opt(&c.options); err != nil {
+			return nil, err
+		}
+	}
+	if len(c.file.Users) == 0 {
+		return nil, errors.New("a connection needs the option CredentialsFile or Credentials")
+	}
+	c.url, c.agent = cmp.Or(url, c.file.Server, nats.DefaultURL), c.file.Users[0]
+	c.space, c.self = ep.Space(c.agent.Tag("space")), ep.Caller{ID: c.agent.Tag("principal"), UID: c.agent.Tag("uid")}
+	if c.space == "" || !c.self.Valid() {
+		return nil, fmt.Errorf("the credential has the profile %.40q and names no principal: want an agent's or an endpoint's", c.agent.Tag("profile"))
+	}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	var err error
+	if c.nc, err = c.dial(c.agent); err == nil {
+		c.caller, err = rail.NewCaller(c.nc, c.space, c.self)
+	}
+	if err != nil {
+		c.Close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// dial opens a connection for a user of the file. It is closed with c, and c ends if the broker closes it.
+func (c *Conn) dial(u creds.User) (*nats.Conn, error) {
+	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
+		[]nats.Option{nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())})...)
+	if err != nil {
+		return nil, err
+	}
+	next := nc.ClosedHandler()
+	nc.SetClosedHandler(func(nc *nats.Conn) {
+		if c.end(fmt.Errorf("the connection has ended: %w", cmp.Or(nc.LastError(), nats.ErrConnectionClosed))); next != nil {
+			next(nc)
+		}
+	})
+	c.onClose(nc.Close)
+	return nc, nil
+}
+
+// onClose adds to what Close does. The last addition runs first.
+func (c *Conn) onClose(closer func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closers = append(c.closers, closer)
+}
+
+// Close ends all that runs on the connection.
+func (c *Conn) Close() {
+	c.end(nats.ErrConnectionClosed)
+	c.mu.Lock()
+	closers := c.closers
+	c.closers = nil
+	c.mu.Unlock()
+	for _, closer := range slices.Backward(closers) {
+		closer()
+	}
+}
+
+// Done is closed when the connection has ended for good. [Conn.Err] then says why.
+func (c *Conn) Done() <-chan struct{} { return c.life.Done() }
+
+// Err is nil until the connection has ended.
+func (c *Conn) Err() error { return context.Cause(c.life) }
+
+// Space is the name of the space.
+func (c *Conn) Space() string { return string(c.space) }
+
+// Self is the principal and its lifecycle.
+func (c *Conn) Self() ep.Caller { return c.self }

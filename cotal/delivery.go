@@ -1,0 +1,55 @@
+package cotal
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// askServices calls a command of the endpoint delivery. result may be nil.
+func (c *Conn) askServices(ctx context.Context, command string, args, result any) error {
+	answer, err := c.caller.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.Unavailable && answer.Error == nil && c.nc.IsConnected() {
+		return ep.Errorf(ep.Unavailable, failure.Outcome, "the services of space %s are not running", c.space)
+	}
+	if err != nil || result == nil {
+		return err
+	}
+	if err := ep.Unmarshal(answer.Data, result); err != nil {
+		return ep.Errorf(ep.Internal, ep.Executed, "the answer to %s is unreadable: %v", command, err)
+	}
+	return nil
+}
+
+// Read asks the space's read service for one page. The service compares the query with what the principal may read.
+func (c *Conn) Read(ctx context.Context, q ep.Query) (page ep.Page, err error) {
+	err = c.askServices(ctx, ep.ReadCommand, q, &page)
+	return page, err
+}
+
+// readOne reads one fact or record into value, and returns its sequence: 0 if there is none.
+func (c *Conn) readOne(ctx context.Context, of, name string, value any) (uint64, error) {
+	page, err := c.Read(ctx, ep.Query{Of: of, Name: name})
+	if err != nil || len(page.Items) == 0 {
+		return 0, err
+	}
+	if err := ep.Unmarshal(page.Items[0].Data, value); err != nil {
+		return 0, ep.Errorf(ep.Internal, ep.NotExecuted, "%s %s is unreadable: %v", of, name, err)
+	}
+	return page.Items[0].Seq, nil
+}
+
+// resolve fetches and verifies the contract of those clusters.
+func (c *Conn) resolve(ctx context.Context, clusterDigests []string) (*ep.Contract, error) {
+	return ep.Resolve(clusterDigests, func(digest string) ([]byte, error) {
+		page, err := c.Read(ctx, ep.Query{Of: ep.OfArtifact, Name: digest})
+		if err != nil {
+			return nil, err
+		} else if len(page.Items) == 0 {
+			return nil, ep.Refuse(ep.ContractInvalid, "the space has no artifact %s", digest)
+		}
+		return ep.Canonical(page.Items[0].Data)
+	})
+}

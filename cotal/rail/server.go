@@ -1,0 +1,221 @@
+package rail
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxBudget   = time.Hour // of a cast without a deadline, and of a call with a later one
+	maxBytes    = 64 << 20  // of all requests in flight
+	maxInFlight = 1024      // §13.8
+)
+
+// Request is a call that has passed the checks of its envelope and its schema.
+type Request struct {
+	ep.Request
+	Address ep.Address // authenticated by the broker
+	Command *ep.Command
+}
+
+// Handler runs a command. Its context ends at the call's deadline. An [*ep.Error] is answered as it is, with the outcome
+// executed if it has none. Any other error is answered as internal.
+type Handler func(ctx context.Context, r *Request) (any, error)
+
+// Server answers the calls of one incarnation. Set its fields, then call [Server.Listen].
+type Server struct {
+	Conn     *nats.Conn
+	Space    ep.Space
+	Endpoint string
+	Self     ep.Incarnation
+
+	// A call beyond these gets resource-exhausted. If 0: 1,024, and no lower limit for one caller.
+	MaxInFlight, MaxPerCaller int
+	// Observe, if set, is told of each request that has a sender. failure is nil for a success.
+	Observe func(a ep.Address, failure *ep.Error, took time.Duration)
+
+	mu       sync.Mutex
+	subs     []*nats.Subscription
+	byCaller map[ep.Caller]int
+	calls    int
+	bytes    int
+	stopped  bool
+	running  sync.WaitGroup
+}
+
+// Listen subscribes to a command on the class rail and on further rails. Handlers get contexts below ctx.
+// The broker has the subscriptions after the connection's next flush.
+func (s *Server) Listen(ctx context.Context, c *ep.Command, handle Handler, more ...ep.Rail) error {
+	name := ep.Token(s.Endpoint)
+	for _, rail := range append([]ep.Rail{ep.One}, more...) {
+		route, queue := name, ""
+		if rail == ep.One {
+			queue = name
+		} else if rail == ep.Inst {
+			route += "." + s.Self.Instance
+		}
+		sub, err := s.Conn.QueueSubscribe(s.Space.Subject("ep", string(rail), route, c.Name, ">"), queue,
+			func(msg *nats.Msg) { s.receive(ctx, c, handle, msg) })
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		s.subs = append(s.subs, sub)
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// Drain stops listening, and returns when the calls that had arrived are answered or ctx ends.
+func (s *Server) Drain(ctx context.Context) {
+	s.mu.Lock()
+	subs := s.subs
+	s.subs = nil
+	s.mu.Unlock()
+	var closing []<-chan nats.SubStatus
+	for _, sub := range subs {
+		if closed := sub.StatusChanged(nats.SubscriptionClosed); sub.Drain() == nil {
+			closing = append(closing, closed)
+		}
+	}
+	for _, closed := range closing {
+		select {
+		case <-closed:
+		case <-ctx.Done():
+		}
+	}
+	s.mu.Lock()
+	s.stopped = true
+	s.mu.Unlock()
+	idle := make(chan struct{})
+	go func() { s.running.Wait(); close(idle) }()
+	select {
+	case <-idle:
+		_ = s.Conn.FlushTimeout(time.Second) // if the broker is away, the callers wait for their deadlines
+	case <-ctx.Done():
+	}
+}
+
+func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg *nats.Msg) {
+	a, err := ep.ParseAddress(msg.Subject)
+	// A push consumer can deliver another stored subject to this subscription.
+	if err != nil || replayed(msg) || a.Space != s.Space || a.Endpoint != s.Endpoint || a.Command != c.Name || a.Rail == ep.Journal {
+		return
+	}
+	began, r := time.Now(), &Request{Address: a, Command: c}
+	if refusal := s.admit(a.Caller, len(msg.Data)); refusal != nil {
+		_ = ep.Unmarshal(msg.Data, &r.Request) // for the id
+		s.answer(r, began, nil, refusal)
+		return
+	}
+	go func() {
+		defer s.running.Done()
+		data, failure := s.run(ctx, r, handle, msg.Data)
+		s.release(a.Caller, len(msg.Data))
+		s.answer(r, began, data, failure)
+	}()
+}
+
+func (s *Server) admit(caller ep.Caller, size int) *ep.Error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case s.stopped:
+		return ep.Refuse(ep.Unavailable, "%s is stopping", s.Endpoint)
+	case s.calls >= cmp.Or(s.MaxInFlight, maxInFlight) || s.bytes+size > maxBytes:
+		return ep.Refuse(ep.ResourceExhausted, "%s has %d calls in flight", s.Endpoint, s.calls)
+	case s.MaxPerCaller > 0 && s.byCaller[caller] >= s.MaxPerCaller:
+		return ep.Refuse(ep.ResourceExhausted, "%s has %d calls of this caller in flight", s.Endpoint, s.MaxPerCaller)
+	case s.byCaller == nil:
+		s.byCaller = map[ep.Caller]int{}
+	}
+	s.calls, s.bytes = s.calls+1, s.bytes+size
+	s.byCaller[caller]++
+	s.running.Add(1)
+	return nil
+}
+
+func (s *Server) release(caller ep.Caller, size int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.calls, s.bytes = s.calls-1, s.bytes-size
+	if s.byCaller[caller]--; s.byCaller[caller] == 0 {
+		delete(s.byCaller, caller)
+	}
+}
+
+func (s *Server) run(ctx context.Context, r *Request, handle Handler, body []byte) ([]byte, *ep.Error) {
+	if err := ep.Unmarshal(body, &r.Request); err != nil {
+		return nil, ep.Refuse(ep.BadRequest, "the envelope is unreadable: %v", err)
+	}
+	if refusal := r.Check(r.Address, r.Command, s.Self); refusal != nil {
+		return nil, refusal
+	}
+	budget := maxBudget
+	if r.DeadlineMs > 0 && r.DeadlineMs < uint64(maxBudget.Milliseconds()) {
+		budget = time.Duration(r.DeadlineMs) * time.Millisecond
+	}
+	ctx, cancel := context.WithTimeout(ctx, budget)
+	defer cancel()
+	return Run(r.Command, func() (any, error) { return handle(ctx, r) })
+}
+
+// Run runs the handler of a command, and returns its result as JSON that fits the output schema, or its failure with an outcome.
+func Run(c *ep.Command, handle func() (any, error)) (data []byte, failure *ep.Error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			data, failure = nil, ep.Errorf(ep.Internal, ep.Unknown, "the handler of %s has panicked: %v", c.Name, cause)
+		}
+	}()
+	result, err := handle()
+	if err != nil {
+		return nil, failureOf(err)
+	}
+	if data, err = ep.Marshal(result); err == nil {
+		err = c.Output.Validate(data)
+	}
+	if err != nil {
+		return nil, ep.Errorf(ep.Internal, ep.Executed, "the result of %s breaks its contract: %v", c.Name, err)
+	}
+	return data, nil
+}
+
+func failureOf(err error) *ep.Error {
+	switch failure, ok := errors.AsType[*ep.Error](err); {
+	case ok && failure.Code.Valid():
+		own := *failure
+		own.Outcome = cmp.Or(own.Outcome, ep.Executed)
+		if failure != err && own.Outcome == ep.NotExecuted { // wrapped: it is about a call that the handler has made
+			own.Outcome = ep.Unknown
+		}
+		return &own
+	case errors.Is(err, context.DeadlineExceeded):
+		return ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "%v", err)
+	case errors.Is(err, context.Canceled):
+		return ep.Errorf(ep.Cancelled, ep.Unknown, "%v", err)
+	}
+	return ep.Errorf(ep.Internal, ep.Executed, "%v", err)
+}
+
+// answer replies on the subject that follows from the request's, never on one that the transport or the body names (§13.2).
+func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Error) {
+	if r.ReplyExpected == nil || *r.ReplyExpected {
+		reply := ep.Reply{V: 1, ID: ep.Cut(r.ID, 64), OK: failure == nil, Data: data, Error: failure}
+		body, err := ep.Marshal(reply)
+		if limit := s.Conn.MaxPayload(); err != nil || int64(len(body)) > limit {
+			failure = ep.Errorf(ep.ResourceExhausted, ep.Executed, "the answer is no JSON within the broker's %d bytes", limit)
+			body, _ = ep.Marshal(ep.Reply{V: 1, ID: reply.ID, Error: failure})
+		}
+		_ = s.Conn.Publish(r.Address.Reply(s.Self), body) // if it fails, the caller's outcome is unknown
+	}
+	if s.Observe != nil {
+		s.Observe(r.Address, failure, time.Since(began))
+	}
+}

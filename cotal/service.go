@@ -1,0 +1,216 @@
+package cotal
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// drainWait is how long a service that stops lets its handlers finish.
+const drainWait = 5 * time.Second
+
+// Handler runs a command and returns its result, which is written as JSON. To refuse before any effect, return an error
+// from [ep.Refuse]. Any other error tells the caller that the command has run and failed.
+type Handler func(ctx context.Context, r *Request) (any, error)
+
+// Request is a call or an accepted submission. Its arguments fit the command's schema, and its target is current.
+type Request struct {
+	ep.Request
+	Command *ep.Command
+	Caller  ep.Caller  // authenticated by the broker
+	Mode    ep.Mode    // of a call
+	Target  *ep.Target // nil if the command is untargeted
+	Key     string     // for idempotency: the same if this request is run again
+
+	service *Service
+}
+
+// Decode reads the arguments into v. Its error can be returned from the handler.
+func (r *Request) Decode(v any) error {
+	if len(r.Args) == 0 {
+		return nil
+	} else if err := ep.Unmarshal(r.Args, v); err != nil {
+		return ep.Refuse(ep.BadRequest, "args: %v", err)
+	}
+	return nil
+}
+
+// Service is the instance of an endpoint that a credential file is for. Give it its handlers, then call [Service.Run].
+type Service struct {
+	Endpoint string
+	Self     ep.Incarnation
+	Contract *ep.Contract // as it is registered
+
+	conn      *Conn
+	user      creds.User // of nc
+	nc        *nats.Conn // hears calls, and publishes replies, events and requests for records and timers
+	authority *nats.Conn // binds decisions, pools and fires; nil if the endpoint has none
+	spec      ep.ServiceSpec
+	revision  uint64 // of spec
+	handlers  map[string]Handler
+	ready     chan struct{}
+}
+
+// Serve reads the registration of the credential's instance. With a definition, it refuses if the registered contract differs.
+func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error) {
+	s := &Service{conn: c, handlers: map[string]Handler{}, ready: make(chan struct{})}
+	if err := s.connect(); err != nil {
+		return nil, err
+	}
+	var err error
+	if s.revision, err = c.readOne(ctx, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "spec"), &s.spec); err != nil {
+		return nil, err
+	} else if s.revision == 0 {
+		return nil, ep.Refuse(ep.FailedPrecondition, "instance %s of %s is not registered", s.Self.Instance, s.Endpoint)
+	}
+	if s.Contract, err = c.resolve(ctx, s.spec.ClusterDigests); err != nil || want == nil {
+		return s, err
+	}
+	own, _, err := want.Build()
+	if err == nil && !slices.Equal(own.Digests, s.Contract.Digests) {
+		err = ep.Refuse(ep.ContractMismatch, "%s is registered with another contract: register this one with cotalctl endpoint add", s.Endpoint)
+	}
+	return s, err
+}
+
+// connect opens the connections of the file's serve users. The one that may reply also names the epoch.
+func (s *Service) connect() (err error) {
+	for _, u := range s.conn.file.Users {
+		if u.Tag("profile") != "endpoint-serve" {
+			continue
+		}
+		s.Endpoint, s.Self.Instance = u.Tag("endpoint"), u.Tag("instance")
+		replies := s.conn.space.Subject("ep.reply", ep.Token(s.Endpoint), s.Self.Instance, "")
+		reply := slices.IndexFunc(u.Publish, func(grant string) bool { return strings.HasPrefix(grant, replies) })
+		binds := slices.ContainsFunc(u.Publish, func(grant string) bool { return strings.HasPrefix(grant, "$JS.API.CONSUMER.") })
+		if reply < 0 && !binds {
+			continue
+		}
+		nc, err := s.conn.dial(u)
+		if err != nil {
+			return err
+		}
+		if binds {
+			s.authority = nc
+		}
+		if reply >= 0 {
+			epoch, _, _ := strings.Cut(u.Publish[reply][len(replies):], ".")
+			s.user, s.nc = u, nc
+			s.Self.Epoch, _ = strconv.ParseUint(epoch, 10, 64) // the services refuse epoch 0
+		}
+	}
+	if s.nc == nil {
+		return ep.Refuse(ep.PermissionDenied, "the credential is an agent's: cotalctl endpoint add writes one that serves")
+	}
+	return nil
+}
+
+// Handle sets the handler of a command. Call it before [Service.Run].
+func (s *Service) Handle(command string, h Handler) { s.handlers[command] = h }
+
+// Ready is closed when [Service.Run] listens.
+func (s *Service) Ready() <-chan struct{} { return s.ready }
+
+// Run registers the instance as ready and serves. When ctx ends it lets handlers finish, and returns nil. Call it once.
+func (s *Service) Run(ctx context.Context) error {
+	for name := range s.handlers {
+		if s.Contract.Commands[name] == nil {
+			return fmt.Errorf("%s has no command %q", s.Endpoint, name)
+		}
+	}
+	work, cancel := context.WithCancel(s.conn.life)
+	defer cancel()
+	server := &rail.Server{Conn: s.nc, Space: s.conn.space, Endpoint: s.Endpoint, Self: s.Self}
+	if err := s.writeStatus(ctx, ep.Ready); err != nil {
+		return err
+	}
+	err := s.listen(work, server)
+	if err == nil {
+		close(s.ready)
+		select {
+		case <-ctx.Done():
+		case <-s.conn.Done():
+			err = s.conn.Err()
+		}
+	}
+	patience, stop := context.WithTimeout(s.conn.life, drainWait)
+	defer stop()
+	var stopping sync.WaitGroup
+	stopping.Go(func() { _ = s.writeStatus(patience, ep.Stopped) }) // if it fails, a scatter reports the instance as missing
+	server.Drain(patience)
+	stopping.Wait()
+	return err
+}
+
+func (s *Service) listen(ctx context.Context, server *rail.Server) error {
+	for _, name := range s.Contract.Names() {
+		if c := s.Contract.Commands[name]; c.Class == wire.ClassEphemeral {
+			if err := server.Listen(ctx, c, s.answer, ep.All, ep.Inst); err != nil {
+				return err
+			}
+		}
+	}
+	return s.nc.Flush()
+}
+
+// answer runs a call.
+func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
+	if in.Command.Name == ep.Describe {
+		return ep.Descriptor{Endpoint: s.Endpoint, Owner: s.spec.Owner, ClusterDigests: s.spec.ClusterDigests, Protocol: s.spec.Protocol,
+			Public: true, Commands: s.Contract.Names()}, nil
+	}
+	a := in.Address
+	return s.execute(ctx, &Request{Request: in.Request, Command: in.Command, Caller: a.Caller, Mode: a.Mode, Target: in.TargetOf(a),
+		Key: a.Caller.Tokens() + "." + in.ID, service: s})
+}
+
+// execute is the one way to a handler, for calls and for accepted submissions. What may refuse an effect runs here.
+func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
+	handle := s.handlers[r.Command.Name]
+	if handle == nil {
+		return nil, ep.Refuse(ep.Unimplemented, "this instance has no handler for %s", r.Command.Name)
+	}
+	if r.Target != nil {
+		var mapping ep.Mapping
+		revision, err := s.conn.readOne(ctx, ep.OfMapping, r.Target.Caller().ID, &mapping)
+		if err != nil {
+			return nil, ep.Refuse(ep.Unavailable, "the target cannot be resolved: %v", err)
+		}
+		mapping.Revision = revision
+		if refusal := mapping.Current(*r.Target); refusal != nil {
+			return nil, refusal
+		}
+	}
+	return handle(ctx, r)
+}
+
+// subject is one of the instance's own, on a plane such as "epe".
+func (s *Service) subject(plane string, tokens ...string) string {
+	return s.conn.space.Subject(plane, ep.Token(s.Endpoint), s.Self.Instance, strconv.FormatUint(s.Self.Epoch, 10), ep.Join(tokens...))
+}
+
+// writeRecord asks the record writer to store a value under a key.
+func (s *Service) writeRecord(ctx context.Context, key string, value any) error {
+	data, err := ep.Marshal(value)
+	if err == nil {
+		_, err = store.Stream(s.nc, s.conn.space.Stream("EPR")).Append(ctx, s.subject("epr", key), data, nil)
+	}
+	return err
+}
+
+func (s *Service) writeStatus(ctx context.Context, state string) error {
+	return s.writeRecord(ctx, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"),
+		ep.ServiceStatus{Epoch: s.Self.Epoch, State: state, ObservedSpecRevision: s.revision})
+}

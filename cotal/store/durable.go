@@ -1,0 +1,233 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	// MaxBatch is the most messages that one pull returns.
+	MaxBatch      = 256
+	maxBatchBytes = 8 << 20
+	maxGiveBack   = 100_000 // sequences; what lies further back returns after ack_wait
+
+	// CodeNoConsumer is JetStream's number for a consumer that does not exist.
+	CodeNoConsumer = 10014
+)
+
+// ErrEdited is the error for a consumer whose configuration is not the contract's.
+var ErrEdited = errors.New("it is not configured as the contract says")
+
+// Durable is a pull consumer with explicit acknowledgements and no limit of deliveries.
+type Durable struct {
+	Conn          *nats.Conn
+	Stream, Name  string
+	Filter        string // "" accepts any
+	MaxAckPending int    // 0 accepts any
+
+	inbox string
+	sub   *nats.Subscription
+	msgs  chan *nats.Msg
+	pulls uint64
+}
+
+func (d *Durable) api(verb string) string {
+	return "$JS.API.CONSUMER." + verb + "." + d.Stream + "." + d.Name
+}
+
+func (d *Durable) fail(err error) error {
+	return fmt.Errorf("durable %s of %s: %w", d.Name, d.Stream, err)
+}
+
+// Info reads the consumer's state and proves its configuration, which can be edited at any time. It is safe for concurrent use.
+func (d *Durable) Info(ctx context.Context) (*nats.ConsumerInfo, error) {
+	var info nats.ConsumerInfo
+	if err := Request(ctx, d.Conn, &nats.Msg{Subject: d.api("INFO")}, &info); err != nil {
+		return nil, d.fail(err)
+	}
+	c, fault := info.Config, ""
+	switch {
+	case c.DeliverSubject != "" || c.HeadersOnly:
+		fault = "it pushes, or drops the payloads"
+	case c.AckPolicy != nats.AckExplicitPolicy:
+		fault = "ack_policy, want explicit"
+	case c.MaxDeliver != -1:
+		fault = fmt.Sprintf("max_deliver, got %d, want -1", c.MaxDeliver)
+	case d.Filter != "" && (c.FilterSubject != d.Filter || len(c.FilterSubjects) > 0):
+		fault = fmt.Sprintf("filter, got %.200q, want %q", c.FilterSubject, d.Filter)
+	case d.MaxAckPending != 0 && c.MaxAckPending != d.MaxAckPending:
+		fault = fmt.Sprintf("max_ack_pending, got %d, want %d", c.MaxAckPending, d.MaxAckPending)
+	case c.InactiveThreshold != 0:
+		fault = "it has an inactive_threshold"
+	default:
+		return &info, nil
+	}
+	return nil, d.fail(fmt.Errorf("%w: %s", ErrEdited, fault))
+}
+
+// Ensure creates the consumer if there is none, for the profiles that may, and proves it. It never updates one.
+func (d *Durable) Ensure(ctx context.Context) error {
+	if _, err := d.Info(ctx); CodeOf(err) != CodeNoConsumer {
+		return err
+	}
+	body, _ := json.Marshal(map[string]any{"stream_name": d.Stream, "action": "create", "config": nats.ConsumerConfig{
+		Durable: d.Name, Name: d.Name, FilterSubject: d.Filter, AckPolicy: nats.AckExplicitPolicy, AckWait: time.Minute, MaxDeliver: -1,
+		MaxAckPending: d.MaxAckPending}})
+	if err := Request(ctx, d.Conn, &nats.Msg{Subject: d.api("CREATE") + "." + d.Filter, Data: body}, nil); err != nil {
+		return d.fail(err)
+	}
+	_, err := d.Info(ctx)
+	return err
+}
+
+// GiveBack proves the consumer, and has all that is delivered and unacknowledged delivered again now and not after ack_wait.
+// Only its sole reader may call it, while it holds no message.
+func (d *Durable) GiveBack(ctx context.Context) error {
+	info, err := d.Info(ctx)
+	if err != nil || info.NumAckPending == 0 {
+		return err
+	}
+	// The info does not say which sequences are pending. The server ignores the others.
+	last := info.Delivered.Stream
+	first := max(info.AckFloor.Stream+1, last-min(last-1, maxGiveBack))
+	if info.Config.MaxAckPending == 1 {
+		first = last
+	}
+	for seq := first; seq < last; seq++ {
+		if err := d.Conn.Publish(d.AckSubject(seq, info.Delivered.Consumer), []byte(Nak)); err != nil {
+			return d.fail(err)
+		}
+	}
+	return Reply(ctx, d.Conn, d.AckSubject(last, info.Delivered.Consumer), Nak)
+}
+
+// AckSubject is where a delivery is acknowledged.
+func (d *Durable) AckSubject(streamSeq, consumerSeq uint64) string {
+	return fmt.Sprintf("$JS.ACK.%s.%s.1.%d.%d.0.0", d.Stream, d.Name, streamSeq, consumerSeq)
+}
+
+// Answers to a delivery.
+const (
+	Ack        = "+ACK"
+	Nak        = "-NAK"
+	Term       = "+TERM"
+	InProgress = "+WPI"
+)
+
+// Reply sends one of the answers to a delivery, and waits until the server has it.
+func Reply(ctx context.Context, nc *nats.Conn, ackSubject, answer string) error {
+	return Request(ctx, nc, &nats.Msg{Subject: ackSubject, Data: []byte(answer)}, nil)
+}
+
+// Delivery is a message that a consumer has delivered.
+type Delivery struct {
+	*nats.Msg
+	Seq, ConsumerSeq uint64
+	Attempt          uint64 // 1 for the first delivery
+	Time             time.Time
+	conn             *nats.Conn
+}
+
+// Answer is [Reply] for this delivery.
+func (m *Delivery) Answer(ctx context.Context, answer string) error {
+	return Reply(ctx, m.conn, m.Reply, answer)
+}
+
+// Fetch waits for a first message, and returns it with those that are there already, at most limit. It returns none after
+// wait, or at once if wait is 0. It also serves a consumer without acknowledgements. Only one Fetch may run at a time.
+func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (batch []*Delivery, err error) {
+	if d.sub == nil {
+		d.inbox, d.msgs = d.Conn.NewInbox()+".", make(chan *nats.Msg, 2*MaxBatch)
+		if d.sub, err = d.Conn.ChanSubscribe(d.inbox+"*", d.msgs); err != nil {
+			return nil, d.fail(err)
+		}
+	}
+	d.pulls++
+	limit, reply := min(limit, MaxBatch), d.inbox+strconv.FormatUint(d.pulls, 10)
+	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, max(maxBatchBytes, 2*d.Conn.MaxPayload()), wait)
+	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !transient(err) {
+		return nil, d.fail(err)
+	}
+	silence := time.NewTimer(wait + firstWait) // the consumer has no leader, or the request was lost
+	defer silence.Stop()
+	for len(batch) < limit {
+		select {
+		case <-ctx.Done():
+			return batch, ctx.Err()
+		case <-silence.C:
+			return batch, nil
+		case msg := <-d.msgs:
+			if m := d.delivery(msg); m != nil {
+				batch = append(batch, m)
+			} else if status := msg.Header.Get("Status"); msg.Subject == reply && status != "" {
+				if len(batch) == 0 && status != "404" && status != "408" { // keeps a loop from spinning
+					return nil, cmp.Or(Sleep(ctx, min(wait, 4*pause)), d.missing(ctx))
+				}
+				return batch, nil
+			}
+		}
+	}
+	return batch, nil
+}
+
+// missing returns an error if the consumer is gone.
+func (d *Durable) missing(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, firstWait)
+	defer cancel()
+	if err := Request(ctx, d.Conn, &nats.Msg{Subject: d.api("INFO")}, nil); CodeOf(err) == CodeNoConsumer {
+		return d.fail(err)
+	}
+	return nil
+}
+
+func (d *Durable) delivery(msg *nats.Msg) *Delivery {
+	if !strings.HasPrefix(msg.Reply, "$JS.ACK.") {
+		return nil
+	}
+	meta, err := msg.Metadata()
+	if err != nil || meta.Stream != d.Stream || meta.Consumer != d.Name {
+		return nil
+	}
+	return &Delivery{msg, meta.Sequence.Stream, meta.Sequence.Consumer, meta.NumDelivered, meta.Timestamp, d.Conn}
+}
+
+// Close ends the subscription of [Durable.Fetch].
+func (d *Durable) Close() {
+	if d.sub != nil {
+		_ = d.sub.Unsubscribe() // fails only if the connection is closed
+		d.sub = nil
+	}
+}
+
+// Consume hands batches in stream order to handle, which answers each message, until ctx ends or handle fails. It is for
+// the consumer's sole reader: at its start, and whenever nothing arrives, it gives back what is pending.
+func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Context, []*Delivery) error) error {
+	const idle = 2 * time.Second
+	defer d.Close()
+	for {
+		if err := d.GiveBack(ctx); err != nil {
+			return err
+		}
+		for {
+			batch, err := d.Fetch(ctx, limit, idle)
+			if err != nil {
+				return err
+			} else if len(batch) == 0 {
+				break
+			}
+			slices.SortFunc(batch, func(a, b *Delivery) int { return cmp.Compare(a.Seq, b.Seq) })
+			if err := handle(ctx, batch); err != nil {
+				return err
+			}
+		}
+	}
+}
