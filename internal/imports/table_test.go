@@ -415,6 +415,7 @@ var table = map[string]rule{
 		may:   []string{"cotal/creds", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo, nkeys},
 		never: map[string]string{natsServer: whyClient, jwt: whyClient, yaml: whyClient, opa: whyClient},
 	},
+	"cotal/bench": {},
 	"cotal/creds": {may: []string{nkeys}},
 	"cotal/rail":  {may: []string{"wire", "wire/ep", natsGo}},
 	"cotal/store": {may: []string{natsGo}},

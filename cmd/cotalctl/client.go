@@ -1,0 +1,81 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// clientFlags are those of a command that takes part in a space with nothing but a credential file.
+type clientFlags struct {
+	Creds   string   `required:"" type:"path" help:"Credential file, from principal activate or endpoint add." placeholder:"FILE"`
+	Server  string   `help:"Server URLs. Default: those that the credential file names." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `default:"15s" help:"Longest wait for an answer. Default: 15s." placeholder:"DURATION"`
+	tlsFlags
+}
+
+// connect connects as the credential's principal. The caller closes the connection.
+func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) {
+	text, err := source.ReadFileUpTo(f.Creds, creds.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	options, err := f.options()
+	if err != nil {
+		return nil, err
+	}
+	options = append(options, nats.Timeout(f.Timeout.duration()), connect.Reach(f.Timeout.duration()))
+	c, err := connect.Interruptible(a.ctx, func() (*cotal.Conn, error) {
+		return cotal.Connect(f.Server, append(more, cotal.Credentials(text), cotal.NATS(options...))...)
+	})
+	if failure, ok := errors.AsType[*cotal.Error](err); ok {
+		return nil, clientError(fmt.Errorf("%s: %w", show.Path(f.Creds), failure))
+	} else if err != nil {
+		return nil, connect.Explained("connect with "+show.Path(f.Creds), err)
+	}
+	return c, nil
+}
+
+// bounded is the context of one request.
+func (f clientFlags) bounded(a *app) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(a.ctx, f.Timeout.duration())
+}
+
+// clientError gives an error of package cotal its words and its exit code: 3 if somebody has said no, 1 if nobody could answer
+// or the command has failed. Other errors, and nil, pass unchanged.
+func clientError(err error) error {
+	failure, ok := errors.AsType[*cotal.Error](err)
+	if !ok {
+		return err
+	}
+	text := strings.Replace(err.Error(), failure.Error(), failure.Message, 1)
+	outcome := map[ep.Outcome]string{ep.NotExecuted: "not executed", ep.Executed: "executed"}[failure.Outcome]
+	hint := clientHints[failure.Code]
+	if outcome == "" {
+		outcome, hint = "outcome unknown", "it may have taken effect: find that out before you repeat it"
+	}
+	switch failure.Code {
+	case ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Internal:
+	case ep.PermissionDenied:
+		return exit.Refused(fmt.Errorf("refused: %s (%s)", text, outcome), hint)
+	default:
+		return exit.Refused(fmt.Errorf("refused: %s: %s (%s)", failure.Code, text, outcome), hint)
+	}
+	return exit.Failed(fmt.Errorf("%s: %s (%s)", failure.Code, text, outcome), hint)
+}
+
+var clientHints = map[ep.Code]string{
+	ep.Unauthenticated:   "ask the operator of the space for a new credential file",
+	ep.ResourceExhausted: "try again later, or send less",
+}
