@@ -35,6 +35,9 @@ type Answer struct {
 	Setting string // of a resource or consumer: its configuration key
 	Issue   int    // of what is to be built: the issue that builds it; 0: none
 	Pos     contract.Pos
+
+	Of       string // of a duty: one of the parties
+	Stranger string // of a duty: why no program of this module can keep it
 }
 
 // Open reports whether the sentence, or a part of it, is answered by nothing yet.
@@ -78,7 +81,7 @@ var groups = []struct{ head, means string }{
 	groupChecked: {"checked", "`audit` finds the violation in a credential, or `doctor` in a cluster"},
 	groupDecided: {"decided", "a decision record in [docs/adr](adr/README.md)"},
 	groupService: {"service", "a broker-side service that is to be built; nothing here enforces it until then"},
-	groupClient:  {"client", "an obligation of a client, endpoint handler or trusted service at run time, outside this tool: whose, and what"},
+	groupClient:  {"client", "a duty of a caller, an endpoint or a trusted service at run time: whose, and what"},
 	groupStates:  {"states", "the sentence asserts nothing of its own: a definition, a description, a reason"},
 	groupOpen:    {"open", "nothing answers it yet, or not all of it"},
 }

@@ -77,6 +77,13 @@ func TestBrokenFixtures(t *testing.T) {
 		{"digest", keys, d.Replace(`"DIGEST1"`), `"DIGEST1"`, "row 2.1-001: digest, got DIGEST1"},
 		{"long words", keys, "uniqueness", strings.Repeat("word ", 30), "words, got 149 bytes"},
 		{"long client", grants, "readers compare digests", "a b c d e f g h i", "client, got 9 words, want at most 8"},
+		{"no party", grants, ", of: caller", "", "of"},
+		{"unknown party", grants, "of: caller", "of: reader", "of, got reader"},
+		{"party of a row", keys, "{row: KEY-PUT}", "{row: KEY-PUT, of: caller}", "row has no of"},
+		{"long stranger", grants, "of: caller", "of: caller, stranger: a b c d e f g h i j k l m", "stranger, got 13 words"},
+		{"duties grow", keys, "{states: a description}", "{client: looks, of: service}", "neither a test nor stranger, got 2, want at most 1"},
+		{"duty shown", grants, "{plugin: ledger, issue: 6}", "{script: drift}", "duties without a test, got 1, want 0"},
+		{"duty of a stranger", grants, "of: caller", "of: caller, stranger: theirs", "duties without a test, got 1, want 0"},
 		{"states with more", keys, "{states: a description}", "{states: x}, {row: KEY-PUT}", "states beside another answer"},
 		{"setting of a row", keys, "{row: KEY-PUT}", "{row: KEY-PUT, setting: x}", "row has no setting"},
 		{"issue of a row", keys, "{row: KEY-PUT}", "{row: KEY-PUT, issue: 4}", "row has no issue"},
@@ -117,6 +124,22 @@ func TestBrokenFixtures(t *testing.T) {
 				t.Errorf("got %v, want %q", err, want)
 			}
 		})
+	}
+}
+
+func TestNamesOfTests(t *testing.T) {
+	t.Parallel()
+	tree := fstest.MapFS{}
+	for dir, test := range map[string]string{"depot": "A", "old/depot": "B", "depot/rail": "C", "x/keys": "D", "y/keys": "D"} {
+		tree[dir+"/a_test.go"] = &fstest.MapFile{Data: []byte("func Test" + test + "(t *testing.T) {\n")}
+	}
+	known, err := Know(sampleContract(), tree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []string{"depot.TestA", "depot/rail.TestC", "old/depot.TestB", "rail.TestC", "x/keys.TestD", "y/keys.TestD"}
+	if diff := cmp.Diff(want, contract.SortedKeys(known.refs["test"])); diff != "" {
+		t.Errorf("-want +got:\n%s", diff)
 	}
 }
 
@@ -224,7 +247,8 @@ func TestPage(t *testing.T) {
 		"| 2.1-001 | MUST | a\\|b &lt;c> \\* | row `KEY-PUT`; invariant `C101` |\n",
 		"| 2.1-002 | never | no reuse | resource `shelf` `deny_delete`; test `depot.TestKeys` |\n",
 		"| A-001 | SHALL | the keeper | script `drift`; [ADR 1](adr/0001-readers.md); consumer `pullD` `filter` |\n",
-		"| A-002 | REQUIRED | others | client: readers compare digests; service to be built: ledger (issue 6) |\n",
+		"| A-002 | REQUIRED | others | client: readers compare digests (caller); service to be built: ledger (issue 6) |\n",
+		"| caller | 1 | 0 | 0 | 1 |\n| endpoint | 0 | 0 | 0 | 0 |\n",
 		"### Open\n\n| sentence | in words | why | issue |\n|---|---|---|---|\n| 2.1-004 | writers | nobody looks | 4 |\n",
 	} {
 		if !strings.Contains(got, want) {

@@ -50,7 +50,7 @@ const sampleGrants = `section: A
 title: Grants
 sentences:
   - {id: "A-001", digest: "DIGEST5", must: SHALL, words: the keeper, answers: [{script: drift}, {decision: "0001"}, {consumer: pullD, setting: filter}]}
-  - {id: "A-002", digest: "DIGEST6", must: REQUIRED, words: others, answers: [{client: readers compare digests}, {plugin: ledger, issue: 6}]}
+  - {id: "A-002", digest: "DIGEST6", must: REQUIRED, words: others, answers: [{client: readers compare digests, of: caller}, {plugin: ledger, issue: 6}]}
 `
 
 // sample returns the files of the made-up tree with the digests filled in, after one replacement in one file.
@@ -114,6 +114,7 @@ func sampleLock(t *testing.T) string {
 A open 0
 A-001 DIGEST5
 A-002 DIGEST6
+duties unshown 1
 `
 }
 

@@ -35,7 +35,23 @@ var (
 func Know(c *contract.Contract, tree fs.FS) (*Known, error) {
 	k := &Known{refs: map[string]map[string]string{}, settings: map[string]map[string]bool{}}
 	k.contract(c)
-	return k, k.tree(tree)
+	err := k.tree(tree)
+	k.shortTests()
+	return k, err
+}
+
+// shortTests lets a test also go by the last part of its package's path, where that can mean nothing else.
+func (k *Known) shortTests() {
+	packages, files := map[string]bool{}, map[string][]string{}
+	for ref, file := range k.refs["test"] {
+		packages[path.Dir(file)] = true
+		files[path.Base(ref)] = append(files[path.Base(ref)], file)
+	}
+	for short, in := range files {
+		if len(in) == 1 && !packages[path.Base(path.Dir(in[0]))] {
+			k.add("test", short, in[0])
+		}
+	}
 }
 
 func (k *Known) contract(c *contract.Contract) {
@@ -107,7 +123,7 @@ func (k *Known) tree(tree fs.FS) error {
 		case d.IsDir():
 			return nil
 		case strings.HasSuffix(name, "_test.go"):
-			return k.grep(tree, file, testFunc, func(m string) { k.add("test", path.Base(path.Dir(file))+"."+m, file) })
+			return k.grep(tree, file, testFunc, func(m string) { k.add("test", path.Dir(file)+"."+m, file) })
 		case strings.HasPrefix(file, "internal/checks/") && path.Ext(name) == ".go":
 			return k.grep(tree, file, codeText, func(m string) { k.add("hygiene", m, file) })
 		case path.Dir(file) == "docs/doctor": // each check has a page, which a test of the doctor holds

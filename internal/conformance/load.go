@@ -121,7 +121,7 @@ func (a Answer) same(b Answer) bool { a.Pos, b.Pos = contract.Pos{}, contract.Po
 
 func parseAnswer(n source.Node) (Answer, bool) {
 	names := contract.SortedKeys(kinds)
-	m := n.Map(append([]string{"setting", "issue"}, names...)...)
+	m := n.Map(append([]string{"setting", "issue", "of", "stranger"}, names...)...)
 	a := Answer{Pos: n.Pos()}
 	for _, name := range names {
 		if !m.Get(name).Given() {
@@ -153,5 +153,6 @@ func parseAnswer(n source.Node) (Answer, bool) {
 	if n := len(strings.Fields(a.Ref)); k.words > 0 && n > k.words {
 		m.Get(a.Kind).Fail(a.Kind, fmt.Sprintf("%d words", n), fmt.Sprintf("at most %d", k.words), "")
 	}
+	a.parseDuty(m)
 	return a, true
 }

@@ -9,17 +9,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Lock is what a book had when it was last accepted: each sentence with its digest, and how many of a section may be open.
+// Lock is what a book had when it was last accepted: each sentence with its digest, how many of a section may be open, and
+// how many duties may lack a test.
 type Lock struct {
 	file    string
 	digests map[string]string
 	lines   map[string]int
 	ids     []string // in order
 	open    map[string]int
+	unshown int
 }
 
 var (
 	lockOpen     = regexp.MustCompile(`^([0-9A-Z.]+) open (\d{1,4})$`)
+	lockUnshown  = regexp.MustCompile(`^duties unshown (\d{1,4})$`)
 	lockSentence = regexp.MustCompile(`^([0-9A-Z.]+-\d{3}) ([0-9a-f]{12})$`)
 )
 
@@ -35,6 +38,11 @@ func ParseLock(file string, data []byte) (*Lock, error) {
 			out = append(out, &contract.Problem{Pos: contract.Pos{File: file, Line: n, Col: 1}, What: what})
 		}
 		if line == "" || strings.HasPrefix(line, "#") {
+			continue
+		}
+		if m := lockUnshown.FindStringSubmatch(line); m != nil && l.lines["duties"] == 0 {
+			l.unshown, _ = strconv.Atoi(m[1]) // at most four digits
+			l.lines["duties"] = n
 			continue
 		}
 		if m := lockOpen.FindStringSubmatch(line); m != nil {
@@ -63,8 +71,8 @@ func (l *Lock) at(what string) contract.Pos {
 	return contract.Pos{File: l.file, Line: max(1, l.lines[what]), Col: 1}
 }
 
-// Lost reports what the book lost against the lock: a sentence that vanished or changed, and a section with more open ones. Only
-// an edit of the lock by hand admits that, so that it is seen in the change.
+// Lost reports what the book lost against the lock: a sentence that vanished or changed, a section with more open ones, and
+// more duties without a test. Only an edit of the lock by hand admits that, so that it is seen in the change.
 func (l *Lock) Lost(b *Book) contract.Problems {
 	var out contract.Problems
 	now := map[string]string{}
@@ -81,6 +89,10 @@ func (l *Lock) Lost(b *Book) contract.Problems {
 				Got: strconv.Itoa(s.Open()), Want: fmt.Sprintf("at most %d", most), Hint: "answer one"})
 		}
 	}
+	if n := len(b.Unshown()); l.lines["duties"] != 0 && n > l.unshown {
+		out = append(out, &contract.Problem{Pos: l.at("duties"), What: "more duties have neither a test nor stranger",
+			Got: strconv.Itoa(n), Want: fmt.Sprintf("at most %d", l.unshown), Hint: "go run ./internal/conformance/gen -duties"})
+	}
 	for _, id := range l.ids {
 		if now[id] == "" {
 			out = append(out, &contract.Problem{Pos: l.at(id), Row: id, What: "the sentence has vanished from the data"})
@@ -89,7 +101,7 @@ func (l *Lock) Lost(b *Book) contract.Problems {
 	return out
 }
 
-// Stale reports what the lock does not say yet: a new sentence, or a smaller number of open ones.
+// Stale reports what the lock does not say yet: a new sentence, or a smaller number of open ones or of duties without a test.
 func (l *Lock) Stale(b *Book) contract.Problems {
 	const hint = "go run ./internal/conformance/gen -lock"
 	var out contract.Problems
@@ -103,6 +115,10 @@ func (l *Lock) Stale(b *Book) contract.Problems {
 			out = append(out, &contract.Problem{Pos: l.at(s.Section), What: fmt.Sprintf("section %s: the lock's number of open sentences", s.Section),
 				Got: strconv.Itoa(most), Want: strconv.Itoa(s.Open()), Hint: hint})
 		}
+	}
+	if n := len(b.Unshown()); l.lines["duties"] == 0 || n < l.unshown {
+		out = append(out, &contract.Problem{Pos: l.at("duties"), What: "the lock's number of duties without a test",
+			Got: strconv.Itoa(l.unshown), Want: strconv.Itoa(n), Hint: hint})
 	}
 	return out
 }
@@ -119,5 +135,6 @@ func FormatLock(b *Book) []byte {
 			fmt.Fprintf(&w, "%s %s\n", e.ID, e.Digest)
 		}
 	}
+	fmt.Fprintf(&w, "\n# How many duties may have neither a test nor stranger.\nduties unshown %d\n", len(b.Unshown()))
 	return []byte(w.String())
 }

@@ -22,11 +22,7 @@ func (d Difference) String() string {
 // Recheck compares a book with the text that it accounts for: sentences whose words changed, that are new, that vanished, or that
 // stand at another ordinal.
 func (b *Book) Recheck(text string) ([]Difference, error) {
-	var wanted []string
-	for _, s := range b.Sheets {
-		wanted = append(wanted, s.Section)
-	}
-	sections, err := Extract(text, wanted)
+	sections, err := b.extract(text)
 	if err != nil {
 		return nil, err
 	}
@@ -35,6 +31,15 @@ func (b *Book) Recheck(text string) ([]Difference, error) {
 		out = append(out, recheck(s.Entries, sections[i].Sentences)...)
 	}
 	return out, nil
+}
+
+// extract returns the sections of the text that have a sheet, in the sheets' order.
+func (b *Book) extract(text string) ([]Section, error) {
+	var wanted []string
+	for _, s := range b.Sheets {
+		wanted = append(wanted, s.Section)
+	}
+	return Extract(text, wanted)
 }
 
 func recheck(had []Entry, has []Sentence) []Difference {
@@ -82,7 +87,7 @@ func (b *Book) Quotes(text string, most int) map[string]string {
 		for _, e := range s.Entries {
 			own := []string{e.Words}
 			for _, a := range e.Answers {
-				own = append(own, a.Ref)
+				own = append(own, a.Ref, a.Stranger)
 			}
 			for _, o := range own {
 				w := plainWords(o)

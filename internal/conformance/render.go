@@ -38,6 +38,7 @@ func Page(books []*Book, known map[string]*Known) []byte {
 func (b *Book) page(w *strings.Builder, known *Known) {
 	fmt.Fprintf(w, "\n## %s: %s %s\n\n", b.Name, b.Outline.Document, b.Outline.Version)
 	b.summary(w)
+	b.parties(w)
 	for _, s := range b.Sheets {
 		fmt.Fprintf(w, "\n### %s\n\n| sentence | key word | in words | answered by |\n|---|---|---|---|\n", s.heading())
 		for _, e := range s.Entries {
@@ -115,6 +116,12 @@ func (k *Known) render(a Answer) string {
 		out += " " + cell(a.Ref)
 	default:
 		out += " `" + a.Ref + "`"
+	}
+	if a.Of != "" {
+		out += " (" + a.Of + ")"
+	}
+	if a.Stranger != "" {
+		out += ", left to a stranger's program: " + cell(a.Stranger)
 	}
 	if a.Setting != "" {
 		out += " `" + a.Setting + "`"

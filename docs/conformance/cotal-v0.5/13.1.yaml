@@ -18,7 +18,7 @@ sentences:
       - {grammar: uid}
       - {lifecycle: principal}
       - {script: principal}
-      - {client: "minting authority: 128 random bits per UID"}
+      - {client: "minting authority: 128 random bits per UID", of: service}
   - id: "13.1-003"
     digest: "5f0ee7648359"
     must: never
@@ -34,7 +34,7 @@ sentences:
       - {row: UID-PUT}
       - {kind: uid}
       - {invariant: C260}
-      - {client: "minting authority: create-only write"}
+      - {client: "minting authority: create-only write", of: service}
       - {open: "in a space without a plane, `provision principal` begins a lifecycle without a reservation"}
   - id: "13.1-005"
     digest: "d2e12e2cb093"
@@ -43,7 +43,7 @@ sentences:
     answers:
       - {kind: uid}
       - {residual: HEAD-REWRITE}
-      - {client: "readers: refuse it as corruption"}
+      - {client: "readers: refuse it as corruption", of: service}
   - id: "13.1-006"
     digest: "7fa6d582f1c8"
     must: Only
@@ -51,21 +51,21 @@ sentences:
     answers:
       - {row: HEAD-PUT}
       - {kind: lifecycle-head}
-      - {client: "minting authority: reserve, map, then mint"}
+      - {client: "minting authority: reserve, map, then mint", of: service}
       - {open: "in a space without a plane, `provision principal` writes no mapping"}
   - id: "13.1-007"
     digest: "d22cd9c67a29"
     must: MUST
     words: "owner and actor equal the key's"
     answers:
-      - {client: "readers of a head compare key and value"}
+      - {client: "readers of a head compare key and value", of: service}
   - id: "13.1-008"
     digest: "390cec8a20eb"
     must: never
     words: "one takeover stamps the epoch it advanced"
     answers:
       - {row: HEAD-PUT}
-      - {test: cotal.TestLateAttemptsSpareTheSuccessor}
+      - {test: broker/cotal.TestLateAttemptsSpareTheSuccessor}
       - {test: rows.TestClosedSchemas}
   - id: "13.1-009"
     digest: "14b1e18af255"
@@ -87,14 +87,14 @@ sentences:
     must: never
     words: "revision comes from the store"
     answers:
-      - {client: "minter and readers: no revision from bodies"}
+      - {client: "minter and readers: no revision from bodies", of: service}
   - id: "13.1-012"
     digest: "b704852e39d7"
     must: ONLY
     words: "one current state of three"
     answers:
       - {row: MAPPING-GET}
-      - {client: "readers of a head: active alone is current"}
+      - {client: "readers of a head: active alone is current", of: service}
   - id: "13.1-013"
     digest: "5eecefcf9500"
     must: only
@@ -104,7 +104,7 @@ sentences:
       - {row: COMMIT-RECORDS-GET}
       - {row: OBLIG-RECORDS-GET}
       - {row: MAPPING-GET}
-      - {client: "their holders: no epoch unless active"}
+      - {client: "their holders: no epoch unless active", of: service}
   - id: "13.1-014"
     digest: "3ed20a0c708b"
     must: only
@@ -112,14 +112,14 @@ sentences:
     answers:
       - {row: HEAD-PUT}
       - {residual: HEAD-REWRITE}
-      - {client: "minter: create, or CAS on a retired head"}
+      - {client: "minter: create, or CAS on a retired head", of: service}
   - id: "13.1-015"
     digest: "e5acda6c302d"
     must: never
     words: "the loser burns its UID, deletes nothing"
     answers:
       - {kind: uid}
-      - {test: cotal.TestTwoActivationsOfOneAlias}
+      - {test: broker/cotal.TestTwoActivationsOfOneAlias}
   - id: "13.1-016"
     digest: "7ed18210a081"
     must: never
@@ -127,7 +127,7 @@ sentences:
     answers:
       - {lifecycle: principal}
       - {script: principal}
-      - {client: "lifecycle minter: retired is terminal"}
+      - {client: "lifecycle minter: retired is terminal", of: service}
   - id: "13.1-017"
     digest: "31a9a9b6e18e"
     must: only
@@ -149,7 +149,7 @@ sentences:
     answers:
       - {row: RECW-GET}
       - {row: COMMIT-RECORDS-GET}
-      - {client: "superseded process: stops serving"}
+      - {client: "superseded process: stops serving", of: endpoint}
   - id: "13.1-020"
     digest: "011366949033"
     must: only
@@ -176,16 +176,16 @@ sentences:
       - {row: LEDGER-EVICT}
       - {row: OBSERVER-CONNZ}
       - {row: EVICT}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
   - id: "13.1-023"
     digest: "6a2009dc103f"
     must: only
     words: "epoch advances after verified eviction"
     answers:
       - {row: HEAD-PUT}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
   - id: "13.1-024"
     digest: "ff144dae3509"
     must: only
@@ -197,8 +197,8 @@ sentences:
     must: MUST
     words: "no takeover without verified eviction"
     answers:
-      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
-      - {test: cotal.TestLongEachServerFrozenAtEveryWrite}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestLongEachServerFrozenAtEveryWrite}
   - id: "13.1-026"
     digest: "0691c8c30f61"
     must: only
@@ -211,7 +211,7 @@ sentences:
     words: "a ledger row holds the whole lineage"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
   - id: "13.1-028"
     digest: "fc5faf10f529"
     must: only
@@ -219,8 +219,8 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {row: LEDGER-GET}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestRevocationAtEveryWriteOfARedemption}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestRevocationAtEveryWriteOfARedemption}
   - id: "13.1-029"
     digest: "9cf7c8a623f5"
     must: never
@@ -234,21 +234,21 @@ sentences:
     answers:
       - {row: LEDGER-PUT}
       - {row: LEDGER-EVICT}
-      - {test: cotal.TestRevokedHandleReachesDescendants}
+      - {test: broker/cotal.TestRevokedHandleReachesDescendants}
   - id: "13.1-031"
     digest: "1755c11293b7"
     must: only
     words: "revocation acknowledged after the eviction"
     answers:
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-032"
     digest: "90b1a4672974"
     must: MUST NOT
     words: "no unledgered mint, and an audit of it"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestMintsAgainstAFreeze}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestMintsAgainstAFreeze}
       - {open: "in a space without a plane, `mint` writes no row"}
   - id: "13.1-033"
     digest: "73ec162b721d"
@@ -262,21 +262,21 @@ sentences:
     words: "nobody but its executor moves a gate"
     answers:
       - {invariant: C273}
-      - {test: cotal.TestNoTakeoverWithoutRevocationAndEviction}
-      - {test: cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestNoTakeoverWithoutRevocationAndEviction}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-035"
     digest: "bbf63aab2857"
     must: ONLY
     words: "a reconciler proves the holder gone"
     answers:
       - {row: LEDGER-EVICT}
-      - {test: cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-036"
     digest: "f97ae7e5cad2"
     must: MUST
     words: "unproven liveness refuses"
     answers:
-      - {test: cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-037"
     digest: "e0ce5a79d823"
     must: MUST NOT
@@ -288,13 +288,13 @@ sentences:
     must: never
     words: "liveness beside eviction, not instead"
     answers:
-      - {test: cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-039"
     digest: "f09dfa4bd500"
     must: only
     words: "a retired gate keeps its intent"
     answers:
-      - {test: cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
   - id: "13.1-040"
     digest: "b229003aa4fd"
     must: never
@@ -307,14 +307,14 @@ sentences:
     must: MUST NOT
     words: "a summary needs the staged rows"
     answers:
-      - {test: cotal.TestReconcilerNeedsProofOfDeath}
+      - {test: broker/cotal.TestReconcilerNeedsProofOfDeath}
   - id: "13.1-042"
     digest: "b09927c29f25"
     must: only
     words: "a gate is born frozen at activation"
     answers:
       - {test: rows.TestEveryMoveOfAGate}
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
       - {decision: "0062"}
   - id: "13.1-043"
     digest: "68d69c59facc"
@@ -346,14 +346,14 @@ sentences:
     words: "a retired lifecycle mints no more"
     answers:
       - {script: principal}
-      - {test: cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
       - {open: "in a space without a plane, `mint` does not know which lifecycles are retired"}
   - id: "13.1-048"
     digest: "fb1ad8c54bc2"
     must: only
     words: "reopened at the next generation"
     answers:
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
       - {test: rows.TestEveryMoveOfAGate}
   - id: "13.1-049"
     digest: "be4be8e76cb6"
@@ -367,8 +367,8 @@ sentences:
     words: "endpoint ledger under the same rules"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestLifeOfAnInstance}
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestLifeOfAnInstance}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-051"
     digest: "9d23ed1a374d"
     must: never
@@ -377,7 +377,7 @@ sentences:
       - {profile: endpoint-serve}
       - {profile: delivery}
       - {profile: supervisor}
-      - {test: cotal.TestLifeOfAnInstance}
+      - {test: broker/cotal.TestLifeOfAnInstance}
       - {test: rows.TestClosedSchemas}
   - id: "13.1-052"
     digest: "c9c2545b3339"
@@ -385,7 +385,7 @@ sentences:
     words: "endpoint name and eviction target disjoint"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestLifeOfAnInstance}
+      - {test: broker/cotal.TestLifeOfAnInstance}
       - {test: rows.TestClosedSchemas}
   - id: "13.1-053"
     digest: "f45cd42f6afa"
@@ -406,29 +406,29 @@ sentences:
     words: "reading fences nothing"
     answers:
       - {resource: auth, setting: allow_direct}
-      - {test: cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
   - id: "13.1-056"
     digest: "da0ce8518b10"
     must: only
     words: "a CAS write fences"
     answers:
       - {resource: auth, setting: allow_direct}
-      - {test: cotal.TestMintThatLosesTheGate}
-      - {test: cotal.TestMintsAgainstAFreeze}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestMintsAgainstAFreeze}
   - id: "13.1-057"
     digest: "b25a2090846b"
     must: only
     words: "a mint ends by CAS of the gate"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
   - id: "13.1-058"
     digest: "862a64f5faef"
     must: never
     words: "a lost CAS releases nothing"
     answers:
-      - {test: cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
       - {decision: "0062"}
   - id: "13.1-059"
     digest: "86d9042c0d11"
@@ -437,8 +437,8 @@ sentences:
     answers:
       - {row: SCAN-AUTH}
       - {row: LEDGER-PUT}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestMintsAgainstAFreeze}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestMintsAgainstAFreeze}
   - id: "13.1-060"
     digest: "f25853bf7a5e"
     must: never
@@ -466,7 +466,7 @@ sentences:
       - {row: UID-PUT}
       - {row: LEDGER-PUT}
       - {row: HEAD-PUT}
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
       - {decision: "0062"}
       - {open: "in a space without a plane, `provision principal` reserves no UID, makes no gate and no head"}
   - id: "13.1-064"
@@ -475,13 +475,13 @@ sentences:
     words: "the loser's gate and UID stay"
     answers:
       - {kind: uid}
-      - {test: cotal.TestTwoActivationsOfOneAlias}
+      - {test: broker/cotal.TestTwoActivationsOfOneAlias}
   - id: "13.1-065"
     digest: "043c1a5af9eb"
     must: never
     words: "a crash resumes the same activation"
     answers:
-      - {test: cotal.TestLongKilledAtEveryWrite}
+      - {test: broker/cotal.TestLongKilledAtEveryWrite}
   - id: "13.1-066"
     digest: "024b7df9563b"
     must: only
@@ -489,7 +489,7 @@ sentences:
     answers:
       - {invariant: C260}
       - {profile: lifecycle-minter}
-      - {client: "lifecycle minter: no other transition"}
+      - {client: "lifecycle minter: no other transition", of: service}
   - id: "13.1-067"
     digest: "2c3504a9704e"
     must: never
@@ -497,7 +497,7 @@ sentences:
     answers:
       - {grammar: instance}
       - {row: REG-PUT}
-      - {client: "provisioner: fresh id, create-only service record"}
+      - {client: "provisioner: fresh id, create-only service record", of: service}
   - id: "13.1-068"
     digest: "e51458553ddc"
     must: MUST NOT
@@ -524,13 +524,13 @@ sentences:
       - {lifecycle: principal}
       - {script: principal}
       - {row: FRONTIER-PUT}
-      - {test: cotal.TestSuccessorInheritsNothing}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
   - id: "13.1-071"
     digest: "3a8d478668a0"
     must: Only
     words: "local files: handler deletes if current"
     answers:
-      - {client: "manager: checks UID and revision first"}
+      - {client: "manager: checks UID and revision first", of: service}
   - id: "13.1-072"
     digest: "dddc73934720"
     must: never
@@ -540,8 +540,8 @@ sentences:
       - {row: DEPROV-ACL-PUT}
       - {test: compile.TestHostProfiles}
       - {test: provision.TestRemovalIsExact}
-      - {test: cotal.TestSuccessorInheritsNothing}
-      - {test: cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
   - id: "13.1-073"
     digest: "a4bac671856f"
     must: MUST
@@ -551,7 +551,7 @@ sentences:
       - {profile: drain-applier}
       - {profile: drain-reconciler}
       - {profile: drain-canceller}
-      - {client: "barrier: repair connections do not reconnect"}
+      - {client: "barrier: repair connections do not reconnect", of: service}
   - id: "13.1-074"
     digest: "08eaf7dce52d"
     must: ONLY
@@ -559,7 +559,7 @@ sentences:
     answers:
       - {row: CLEANER-POOL}
       - {row: EXECUTOR-LEASE}
-      - {client: "barrier: inventory from the drained obligations"}
+      - {client: "barrier: inventory from the drained obligations", of: service}
   - id: "13.1-075"
     digest: "d1d025a4ce1d"
     must: only
@@ -579,13 +579,13 @@ sentences:
     answers:
       - {row: CLEANER-POOL}
       - {profile: retirement-cleaner}
-      - {client: "barrier: evicts the cleaner before frontiers"}
+      - {client: "barrier: evicts the cleaner before frontiers", of: service}
   - id: "13.1-077"
     digest: "c71aeb0fe3e1"
     must: never
     words: "acknowledgements proven, not assumed"
     answers:
-      - {client: "barrier: confirms ACKs, then evicts the cleaner"}
+      - {client: "barrier: confirms ACKs, then evicts the cleaner", of: service}
   - id: "13.1-078"
     digest: "7ac8c1545b3b"
     must: MUST
@@ -601,14 +601,14 @@ sentences:
     words: "retirement reopens no gate"
     answers:
       - {test: rows.TestEveryMoveOfAGate}
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-080"
     digest: "448d58ea17c3"
     must: only
     words: "the same operation resumes"
     answers:
-      - {test: cotal.TestLongKilledAtEveryWrite}
-      - {test: cotal.TestRetirementWaitsForObligations}
+      - {test: broker/cotal.TestLongKilledAtEveryWrite}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
   - id: "13.1-081"
     digest: "b004fb30e87b"
     must: only
@@ -616,4 +616,4 @@ sentences:
     answers:
       - {consumer: dmD, setting: start}
       - {consumer: dlvD, setting: filter}
-      - {client: "whoever transfers: a separately authorized operation"}
+      - {client: "whoever transfers: a separately authorized operation", of: service}

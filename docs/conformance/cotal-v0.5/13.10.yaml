@@ -6,7 +6,7 @@ sentences:
     must: never
     words: "a receipt's lifecycle and epoch are evidence"
     answers:
-      - {client: "verifier: takes them as evidence alone"}
+      - {client: "verifier: takes them as evidence alone", of: caller}
   - id: "13.10-002"
     digest: "d9f8b812e8e9"
     must: MUST
@@ -14,7 +14,7 @@ sentences:
     answers:
       - {row: COMMIT-FACTS}
       - {invariant: C245}
-      - {client: "endpoint: verifies the payment proof before effect"}
+      - {client: "endpoint: verifies the payment proof before effect", of: endpoint}
   - id: "13.10-003"
     digest: "430b53c15415"
     must: only
@@ -28,13 +28,13 @@ sentences:
     must: never
     words: "a receipt derives from decision and terminal"
     answers:
-      - {client: "emitter: derives receipts from decision and terminal"}
+      - {client: "emitter: derives receipts from decision and terminal", of: endpoint}
   - id: "13.10-005"
     digest: "2fc5bca50762"
     must: never
     words: "priced and ephemeral do not go together"
     answers:
-      - {client: "endpoint: refuses at serve construction"}
+      - {client: "endpoint: refuses at serve construction", of: endpoint}
   - id: "13.10-006"
     digest: "38af82c31411"
     must: never
@@ -43,14 +43,14 @@ sentences:
       - {kind: signer}
       - {row: SIGNER-PUT}
       - {invariant: C263}
-      - {client: "verifier: resolves keys in its own space"}
+      - {client: "verifier: resolves keys in its own space", of: endpoint}
   - id: "13.10-007"
     digest: "cdd6accf4b85"
     must: never
     words: "space, key and signature are always required"
     answers:
       - {test: wire.TestParseHandleRefuses}
-      - {client: "verifier: checks type, space, key, signature"}
+      - {client: "verifier: checks type, space, key, signature", of: endpoint}
   - id: "13.10-008"
     digest: "24dbaec0d8ce"
     must: only
@@ -65,10 +65,10 @@ sentences:
     must: only
     words: "an attachment gives way to a contract revision"
     answers:
-      - {client: "verifier: binds attachments to their revision"}
+      - {client: "verifier: binds attachments to their revision", of: endpoint}
   - id: "13.10-010"
     digest: "215c54bf48ee"
     must: never
     words: "a receipt gives no authority"
     answers:
-      - {client: "verifier: takes receipts as evidence alone"}
+      - {client: "verifier: takes receipts as evidence alone", of: caller}

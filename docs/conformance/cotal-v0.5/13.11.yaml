@@ -29,4 +29,4 @@ sentences:
     words: "participants advertise the new protocol version"
     answers:
       - {test: wire.TestPresence}
-      - {client: "participant: advertises the version"}
+      - {client: "participant: advertises the version", of: caller}

@@ -7,7 +7,7 @@ sentences:
     words: "a dropped CONNECT is named, not retried for ever"
     answers:
       - {test: doctor.TestExplainRealErrors}
-      - {client: "client: bounds its reconnects"}
+      - {client: "client: bounds its reconnects", of: caller}
   - id: "13.12-002"
     digest: "53189fd6e66a"
     must: never
@@ -38,7 +38,7 @@ sentences:
     answers:
       - {resource: EPJ, setting: duplicate_window}
       - {residual: DEDUP-SQUAT}
-      - {client: "submitter: sets no message id header"}
+      - {client: "submitter: sets no message id header", of: caller}
   - id: "13.12-005"
     digest: "5d53deb2b773"
     must: only
@@ -56,7 +56,7 @@ sentences:
       - {resource: EPF, setting: discard}
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
-      - {client: "canonicalizer: publishes with expected sequence zero"}
+      - {client: "canonicalizer: publishes with expected sequence zero", of: service}
   - id: "13.12-007"
     digest: "c7bef1477753"
     must: only
@@ -141,7 +141,7 @@ sentences:
     must: never
     words: "their deletion marker is corruption"
     answers:
-      - {client: "readers: refuse a deletion marker"}
+      - {client: "readers: refuse a deletion marker", of: service}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}
       - {residual: OBLIG-REWRITE}
@@ -157,7 +157,7 @@ sentences:
       - {row: MAPPING-INFO}
       - {row: OBLIG-RECORDS-INFO}
       - {row: EXECUTOR-RECORDS-INFO}
-      - {client: "trusted binders: verify the shape"}
+      - {client: "trusted binders: verify the shape", of: service}
       - {script: provision_drift}
   - id: "13.12-017"
     digest: "5cc790de5d76"
@@ -184,7 +184,7 @@ sentences:
       - {resource: auth, setting: allow_msg_ttl}
       - {resource: auth, setting: max_age}
       - {residual: LEDGER-WRITE}
-      - {test: cotal.TestWhichRowsExpire}
+      - {test: broker/cotal.TestWhichRowsExpire}
       - {decision: "0062"}
   - id: "13.12-019"
     digest: "16ae12195eaa"
@@ -192,7 +192,7 @@ sentences:
     words: "staging rows live with their operation"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestWhichRowsExpire}
+      - {test: broker/cotal.TestWhichRowsExpire}
       - {decision: "0062"}
   - id: "13.12-020"
     digest: "58d565bdf3a1"
@@ -204,7 +204,7 @@ sentences:
       - {row: CONTRACT-PUBLISH}
       - {invariant: C250}
       - {test: spacetest.TestConforming}
-      - {client: "publisher: sends expected sequence zero"}
+      - {client: "publisher: sends expected sequence zero", of: service}
   - id: "13.12-021"
     digest: "1bb0519921c3"
     must: never
@@ -258,7 +258,7 @@ sentences:
     answers:
       - {resource: auth, setting: allow_msg_ttl}
       - {residual: LEDGER-WRITE}
-      - {test: cotal.TestWhichRowsExpire}
+      - {test: broker/cotal.TestWhichRowsExpire}
   - id: "13.12-025"
     digest: "54bae7fea10a"
     must: only
@@ -289,7 +289,7 @@ sentences:
     must: MUST NOT
     words: "no marker for a key that is kept"
     answers:
-      - {client: "KV writers: publish no deletion marker there"}
+      - {client: "KV writers: publish no deletion marker there", of: service}
       - {residual: KV-BLIND}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}
@@ -322,7 +322,7 @@ sentences:
       - {kind: lease}
       - {row: COMMIT-RECORDS}
       - {invariant: C267}
-      - {client: "owner: acknowledges after the committed terminal"}
+      - {client: "owner: acknowledges after the committed terminal", of: endpoint}
   - id: "13.12-031"
     digest: "8051bfdaca99"
     must: only
@@ -334,7 +334,7 @@ sentences:
       - {invariant: C252}
       - {invariant: C253}
       - {invariant: C254}
-      - {client: "timer writer: rejects requests with scheduling headers"}
+      - {client: "timer writer: rejects requests with scheduling headers", of: service}
   - id: "13.12-032"
     digest: "b65ca88a6f11"
     must: only
@@ -346,4 +346,4 @@ sentences:
       - {row: MANAGER-TIMER-FIRE-BIND}
       - {test: spacetest.TestConforming}
       - {test: spacetest.TestFiresAreStoredOnly}
-      - {client: "fire handler: checks generation and scheduler origin"}
+      - {client: "fire handler: checks generation and scheduler origin", of: service}

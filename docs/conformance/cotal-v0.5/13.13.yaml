@@ -76,14 +76,14 @@ sentences:
     must: Only
     words: "a bad page spoils the whole sweep"
     answers:
-      - {client: "delivery: counts well-formed pages"}
+      - {client: "delivery: counts well-formed pages", of: service}
   - id: "13.13-010"
     digest: "e834ec7d7220"
     must: never
     words: "each sweep has an inbox of its own"
     answers:
       - {row: OWN-INBOX}
-      - {client: "delivery: uses a nonce per sweep"}
+      - {client: "delivery: uses a nonce per sweep", of: service}
   - id: "13.13-011"
     digest: "3e4cb3a69654"
     must: never
@@ -114,7 +114,7 @@ sentences:
     must: never
     words: "a foreign pidfile is not taken"
     answers:
-      - {client: "launcher: steals no unattributable slot"}
+      - {client: "launcher: steals no unattributable slot", of: service}
   - id: "13.13-016"
     digest: "38293582b47b"
     must: only

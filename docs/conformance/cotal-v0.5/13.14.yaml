@@ -21,7 +21,7 @@ sentences:
       - {invariant: C141}
       - {invariant: C221}
       - {invariant: C222}
-      - {client: "endpoint: registers before it serves"}
+      - {client: "endpoint: registers before it serves", of: endpoint}
   - id: "13.14-003"
     digest: "7f28c660466b"
     must: only
@@ -30,8 +30,8 @@ sentences:
       - {row: LEDGER-EVICT}
       - {row: EVICT}
       - {residual: INGRESS-EPOCH}
-      - {test: cotal.TestOrderOfWrites}
-      - {test: cotal.TestLifeOfAnInstance}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestLifeOfAnInstance}
   - id: "13.14-004"
     digest: "230d6460de9d"
     must: only
@@ -39,7 +39,7 @@ sentences:
     answers:
       - {row: SERVE-ONE-DESCRIBE}
       - {row: DESCRIBE}
-      - {client: "endpoint: fails closed without that view"}
+      - {client: "endpoint: fails closed without that view", of: endpoint}
   - id: "13.14-005"
     digest: "52760fffd3a8"
     must: only
@@ -48,14 +48,14 @@ sentences:
       - {row: SERVE-REPLY}
       - {invariant: C141}
       - {invariant: C231}
-      - {client: "endpoint: ignores payload reply targets"}
+      - {client: "endpoint: ignores payload reply targets", of: endpoint}
   - id: "13.14-006"
     digest: "66a44251a8ff"
     must: never
     words: "the subject authorizes, the body does not"
     answers:
       - {residual: REQUEST-UNTRUSTED}
-      - {client: "endpoint: authorizes by the subject"}
+      - {client: "endpoint: authorizes by the subject", of: endpoint}
   - id: "13.14-007"
     digest: "ef450b51c018"
     must: only
@@ -66,7 +66,7 @@ sentences:
       - {consumer: effD, setting: filter}
       - {invariant: C298}
       - {invariant: C304}
-      - {client: "endpoint: commits through its mediated writer"}
+      - {client: "endpoint: commits through its mediated writer", of: endpoint}
   - id: "13.14-008"
     digest: "8e503d51c2ed"
     must: only
@@ -76,7 +76,7 @@ sentences:
       - {row: COMMIT-FACTS}
       - {invariant: C245}
       - {invariant: C254}
-      - {client: "endpoint: implements what it advertises"}
+      - {client: "endpoint: implements what it advertises", of: endpoint}
   - id: "13.14-009"
     digest: "0ee4c776d3ac"
     must: never
@@ -102,7 +102,7 @@ sentences:
       - {invariant: C202}
       - {invariant: C209}
       - {invariant: C210}
-      - {client: "caller: presents its own lifecycle's artifacts"}
+      - {client: "caller: presents its own lifecycle's artifacts", of: caller}
   - id: "13.14-012"
     digest: "65ed1ecab7ab"
     must: only
@@ -111,11 +111,11 @@ sentences:
       - {grammar: id}
       - {grammar: goalId}
       - {test: compile.TestRefusedRows}
-      - {client: "caller: reuses ids by the rules"}
+      - {client: "caller: reuses ids by the rules", of: caller}
   - id: "13.14-013"
     digest: "d03d0f6a86d0"
     must: never
     words: "refuse an unknown protocol, repeat no write"
     answers:
-      - {client: "caller: refuses descriptors of an unknown protocol"}
-      - {client: "caller: repeats no write without proof"}
+      - {client: "caller: refuses descriptors of an unknown protocol", of: caller}
+      - {client: "caller: repeats no write without proof", of: caller}

@@ -23,7 +23,7 @@ sentences:
     must: only
     words: "minted under the owner of the domain"
     answers:
-      - {client: "whoever mints: compares the domain claim"}
+      - {client: "whoever mints: compares the domain claim", of: service}
       - {open: "no claim of a domain is recorded, so that `mint` compares none"}
   - id: "13.2-004"
     digest: "da245c1e729c"
@@ -64,7 +64,7 @@ sentences:
     must: MUST
     words: "one outstanding call per nonce"
     answers:
-      - {client: "caller: drops the older subscription of a nonce"}
+      - {client: "caller: drops the older subscription of a nonce", of: caller}
   - id: "13.2-009"
     digest: "7caee239a34d"
     must: only
@@ -84,7 +84,7 @@ sentences:
     words: "told apart by a token, not by arity"
     answers:
       - {variant: target}
-      - {client: "parsers: dispatch on the mode token"}
+      - {client: "parsers: dispatch on the mode token", of: endpoint}
   - id: "13.2-012"
     digest: "ee070d7d8eac"
     must: never
@@ -97,14 +97,15 @@ sentences:
     must: MUST NOT
     words: "an undefined shape has no sender"
     answers:
-      - {client: "endpoint handlers: drop undefined shapes"}
+      - {client: "endpoint handlers: drop undefined shapes", of: endpoint}
   - id: "13.2-014"
     digest: "1a3212c4b0b4"
     must: MUST NOT
     words: "subjects of at most 1024 bytes"
     answers:
       - {test: compile.TestRefusedRows}
-      - {client: "endpoint libraries: refuse longer subjects"}
+      - {client: "endpoint: refuses longer subjects", of: endpoint}
+      - {client: "caller: sends no longer subject", of: caller}
   - id: "13.2-015"
     digest: "d3322905ed9c"
     must: never
@@ -121,7 +122,7 @@ sentences:
       - {invariant: C105}
       - {invariant: C203}
       - {invariant: C210}
-      - {client: "endpoint: refuses a target in the body"}
+      - {client: "endpoint: refuses a target in the body", of: endpoint}
   - id: "13.2-017"
     digest: "e3b8867809bc"
     must: NEVER
@@ -162,8 +163,8 @@ sentences:
       - {invariant: C376}
       - {profile: redeemed}
       - {variant: conferred-target}
-      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
-      - {test: cotal.TestHandlesAcrossTakeoverAndRetirement}
+      - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
   - id: "13.2-020"
     digest: "c6c512c70ddb"
     must: Never
@@ -185,19 +186,19 @@ sentences:
     must: only
     words: "a redeemed target is checked for currency"
     answers:
-      - {client: "endpoint handler: the target is still current"}
+      - {client: "endpoint handler: the target is still current", of: endpoint}
   - id: "13.2-022"
     digest: "950a02299f37"
     must: MUST
     words: "child: spawner checked against durable state"
     answers:
-      - {client: "endpoint handler: fresh check of the spawner"}
+      - {client: "endpoint handler: fresh check of the spawner", of: endpoint}
   - id: "13.2-023"
     digest: "ffe88aa42c23"
     must: MUST
     words: "ledger: read afresh, fail closed"
     answers:
-      - {client: "endpoint handler: fresh read of its ledger"}
+      - {client: "endpoint handler: fresh read of its ledger", of: endpoint}
   - id: "13.2-024"
     digest: "e3b60eaf7e14"
     must: only
@@ -221,27 +222,27 @@ sentences:
     must: MUST
     words: "target resolved right before the effect"
     answers:
-      - {client: "endpoint handler: resolves, refuses mismatch and expiry"}
+      - {client: "endpoint handler: resolves, refuses mismatch and expiry", of: endpoint}
   - id: "13.2-027"
     digest: "9a41faa0b623"
     must: never
     words: "the subject is the boundary"
     answers:
       - {test: compile.TestLiveProfiles}
-      - {client: "endpoint handler: authority from the subject alone"}
+      - {client: "endpoint handler: authority from the subject alone", of: endpoint}
   - id: "13.2-028"
     digest: "608ff2af17a7"
     must: only
     words: "policy of a handler narrows"
     answers:
-      - {client: "endpoint handler: its policy widens nothing"}
+      - {client: "endpoint handler: its policy widens nothing", of: endpoint}
   - id: "13.2-029"
     digest: "85099e5858d4"
     must: MUST
     words: "supplied reply targets are ignored"
     answers:
       - {residual: REQUEST-UNTRUSTED}
-      - {client: "responder: derives the reply from the subject"}
+      - {client: "responder: derives the reply from the subject", of: endpoint}
   - id: "13.2-030"
     digest: "5383fafe619b"
     must: only
@@ -273,13 +274,13 @@ sentences:
     must: only
     words: "another incarnation refuses before effects"
     answers:
-      - {client: "responder: refuses a foreign bind first"}
+      - {client: "responder: refuses a foreign bind first", of: endpoint}
   - id: "13.2-034"
     digest: "6d445c09383b"
     must: never
     words: "bind narrows, and is no authority"
     answers:
-      - {client: "caller: rejects an incoherent refusal"}
+      - {client: "caller: rejects an incoherent refusal", of: caller}
   - id: "13.2-035"
     digest: "ddca49028569"
     must: only
@@ -292,7 +293,7 @@ sentences:
     words: "nonce subscribed first, kept nowhere"
     answers:
       - {row: REPLY}
-      - {client: "caller: subscribes before publishing, persists no nonce"}
+      - {client: "caller: subscribes before publishing, persists no nonce", of: caller}
   - id: "13.2-037"
     digest: "b6de13b47f6a"
     must: never
@@ -308,7 +309,7 @@ sentences:
       - {invariant: C306}
       - {invariant: C307}
       - {row: RECW-CONSUME}
-      - {client: "record writer: takes the epoch from the subject"}
+      - {client: "record writer: takes the epoch from the subject", of: service}
   - id: "13.2-039"
     digest: "2e6c62949ea0"
     must: only
@@ -317,7 +318,7 @@ sentences:
       - {invariant: C253}
       - {row: TIMERW-ARM}
       - {residual: TIMER-FORGE}
-      - {client: "timer writer: target from the request's subject"}
+      - {client: "timer writer: target from the request's subject", of: service}
   - id: "13.2-040"
     digest: "4b29e03d4161"
     must: only

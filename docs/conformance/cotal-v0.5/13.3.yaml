@@ -6,14 +6,14 @@ sentences:
     must: MUST
     words: "request: schema version"
     answers:
-      - {client: "endpoint: refuses other envelope versions"}
+      - {client: "endpoint: refuses other envelope versions", of: endpoint}
   - id: "13.3-002"
     digest: "4137b01e1395"
     must: MUST
     words: "request: caller's id"
     answers:
       - {grammar: id}
-      - {client: "caller: one id per request"}
+      - {client: "caller: one id per request", of: caller}
   - id: "13.3-003"
     digest: "21ae26c2ffa8"
     must: never
@@ -21,44 +21,44 @@ sentences:
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
-      - {client: "canonicalizer: keys decisions by the id"}
+      - {client: "canonicalizer: keys decisions by the id", of: service}
   - id: "13.3-004"
     digest: "4137b01e1395"
     must: MUST
     words: "request: operation"
     answers:
-      - {client: "caller: names endpoint, command, digests"}
+      - {client: "caller: names endpoint, command, digests", of: caller}
   - id: "13.3-005"
     digest: "def67ba2e144"
     must: MUST
     words: "the operation agrees with the subject"
     answers:
-      - {client: "endpoint: refuses an op-mismatch"}
+      - {client: "endpoint: refuses an op-mismatch", of: endpoint}
   - id: "13.3-006"
     digest: "5188841357d6"
     must: REQUIRED
     words: "both digests on all but describe"
     answers:
       - {row: DESCRIBE}
-      - {client: "caller: pins both digests"}
+      - {client: "caller: pins both digests", of: caller}
   - id: "13.3-007"
     digest: "36769dcfa606"
     must: never
     words: "missing or foreign digest refused first"
     answers:
-      - {client: "endpoint: refuses before any effect"}
+      - {client: "endpoint: refuses before any effect", of: endpoint}
   - id: "13.3-008"
     digest: "4137b01e1395"
     must: MUST
     words: "request: class"
     answers:
-      - {client: "caller: declares the class"}
+      - {client: "caller: declares the class", of: caller}
   - id: "13.3-009"
     digest: "8472b400ba21"
     must: MUST
     words: "the class is the command's"
     answers:
-      - {client: "endpoint: refuses a class-mismatch"}
+      - {client: "endpoint: refuses a class-mismatch", of: endpoint}
   - id: "13.3-010"
     digest: "5d77849bd916"
     must: never
@@ -71,13 +71,13 @@ sentences:
     must: MUST
     words: "request: is a reply expected"
     answers:
-      - {client: "caller: states call or cast"}
+      - {client: "caller: states call or cast", of: caller}
   - id: "13.3-012"
     digest: "0f9b95e69e02"
     must: MUST NOT
     words: "casts get no reply"
     answers:
-      - {client: "responder: publishes nothing on a cast"}
+      - {client: "responder: publishes nothing on a cast", of: endpoint}
   - id: "13.3-013"
     digest: "fc10789566de"
     must: never
@@ -92,40 +92,40 @@ sentences:
     words: "goal id for actions"
     answers:
       - {grammar: goalId}
-      - {client: "caller: generates the goal id"}
+      - {client: "caller: generates the goal id", of: caller}
   - id: "13.3-015"
     digest: "a4b7c14c5970"
     must: never
     words: "self and untargeted carry no target"
     answers:
       - {variant: target}
-      - {client: "endpoint: refuses a supplied target"}
+      - {client: "endpoint: refuses a supplied target", of: endpoint}
   - id: "13.3-016"
     digest: "79d843f63524"
     must: MUST
     words: "target owner equals its token"
     answers:
-      - {client: "endpoint: compares body and subject"}
+      - {client: "endpoint: compares body and subject", of: endpoint}
   - id: "13.3-017"
     digest: "c362e604e725"
     must: MUST
     words: "actor and UID against the mapping"
     answers:
       - {variant: target}
-      - {client: "endpoint: compares with the current mapping"}
+      - {client: "endpoint: compares with the current mapping", of: endpoint}
   - id: "13.3-018"
     digest: "64ab3e568045"
     must: MUST
     words: "another incarnation refuses a bind"
     answers:
-      - {client: "responder: refuses ahead of the gate"}
+      - {client: "responder: refuses ahead of the gate", of: endpoint}
   - id: "13.3-019"
     digest: "06ed8429fd9a"
     must: MUST
     words: "bind on inst names the subject's instance"
     answers:
       - {row: EP-INST}
-      - {client: "endpoint: compares bind and subject"}
+      - {client: "endpoint: compares bind and subject", of: endpoint}
   - id: "13.3-020"
     digest: "bc4c68ac7f5d"
     must: only
@@ -137,7 +137,7 @@ sentences:
     must: MUST
     words: "request: sender"
     answers:
-      - {client: "caller: names itself"}
+      - {client: "caller: names itself", of: caller}
   - id: "13.3-022"
     digest: "d2c59a375e24"
     must: MUST
@@ -146,67 +146,67 @@ sentences:
       - {invariant: C201}
       - {invariant: C202}
       - {invariant: C209}
-      - {client: "endpoint: compares from with the subject"}
+      - {client: "endpoint: compares from with the subject", of: endpoint}
   - id: "13.3-023"
     digest: "20f8cbbd2cd2"
     must: MUST
     words: "deadline on calls and submissions"
     answers:
-      - {client: "caller: states a deadline"}
+      - {client: "caller: states a deadline", of: caller}
   - id: "13.3-024"
     digest: "89a9bf7ef1ef"
     must: never
     words: "the deadline is bounded"
     answers:
-      - {client: "endpoint: refuses an unbounded deadline"}
+      - {client: "endpoint: refuses an unbounded deadline", of: endpoint}
   - id: "13.3-025"
     digest: "b2657b35d939"
     must: never
     words: "digest over the auth slot as carried"
     answers:
-      - {client: "canonicalizer: digests the carried bytes"}
+      - {client: "canonicalizer: digests the carried bytes", of: service}
   - id: "13.3-026"
     digest: "b85bb04bc863"
     must: never
     words: "no second canonical form of the slot"
     answers:
-      - {client: "canonicalizer: digests bytes, re-encodes nothing"}
+      - {client: "canonicalizer: digests bytes, re-encodes nothing", of: service}
   - id: "13.3-027"
     digest: "4137b01e1395"
     must: MUST
     words: "reply: version"
     answers:
-      - {client: "responder: states the version"}
+      - {client: "responder: states the version", of: endpoint}
   - id: "13.3-028"
     digest: "4137b01e1395"
     must: MUST
     words: "reply: id"
     answers:
-      - {client: "responder: echoes the id"}
+      - {client: "responder: echoes the id", of: endpoint}
   - id: "13.3-029"
     digest: "4137b01e1395"
     must: MUST
     words: "reply: ok"
     answers:
-      - {client: "responder: states ok"}
+      - {client: "responder: states ok", of: endpoint}
   - id: "13.3-030"
     digest: "46e8b6b6a805"
     must: only
     words: "outcome by whether the handler ran"
     answers:
-      - {client: "responder: states whether the handler ran"}
+      - {client: "responder: states whether the handler ran", of: endpoint}
   - id: "13.3-031"
     digest: "941c264c6d90"
     must: MUST
     words: "doubt is unknown"
     answers:
-      - {client: "responder: says unknown, never guesses"}
+      - {client: "responder: says unknown, never guesses", of: endpoint}
   - id: "13.3-032"
     digest: "dd9e5ad76176"
     must: MUST
     words: "no outcome reads as unknown"
     answers:
-      - {client: "caller: reads omission as unknown"}
+      - {client: "caller: reads omission as unknown", of: caller}
   - id: "13.3-033"
     digest: "f0da81c11067"
     must: only
@@ -218,7 +218,7 @@ sentences:
     must: MUST
     words: "a caller classifies its own refusals"
     answers:
-      - {client: "caller: classifies by what it observed"}
+      - {client: "caller: classifies by what it observed", of: caller}
   - id: "13.3-035"
     digest: "4462a2c4e081"
     must: never
@@ -230,19 +230,19 @@ sentences:
     must: MUST
     words: "unpublished is not executed"
     answers:
-      - {client: "caller: classifies as not executed"}
+      - {client: "caller: classifies as not executed", of: caller}
   - id: "13.3-037"
     digest: "d4eec3d18229"
     must: MUST
     words: "a held refusal's outcome is adopted"
     answers:
-      - {client: "caller: adopts the responder's outcome"}
+      - {client: "caller: adopts the responder's outcome", of: caller}
   - id: "13.3-038"
     digest: "d30283967451"
     must: MUST
     words: "no-responders trusted on the sentinel alone"
     answers:
-      - {client: "caller: trusts no other subject's status"}
+      - {client: "caller: trusts no other subject's status", of: caller}
   - id: "13.3-039"
     digest: "c53223a77738"
     must: only
@@ -254,7 +254,7 @@ sentences:
     must: MUST NOT
     words: "a reply proves handling alone"
     answers:
-      - {client: "caller: infers no execution from arrival"}
+      - {client: "caller: infers no execution from arrival", of: caller}
   - id: "13.3-041"
     digest: "aef08ff8704a"
     must: never
@@ -266,7 +266,7 @@ sentences:
     must: MUST NOT
     words: "outcome reports no goal"
     answers:
-      - {client: "responder: goals report by facts"}
+      - {client: "responder: goals report by facts", of: endpoint}
   - id: "13.3-043"
     digest: "a546a077ccc2"
     must: only
@@ -274,24 +274,24 @@ sentences:
     answers:
       - {invariant: C141}
       - {invariant: C613}
-      - {client: "caller: reads the responder from the subject"}
+      - {client: "caller: reads the responder from the subject", of: caller}
   - id: "13.3-044"
     digest: "080fdeb3639d"
     must: only
     words: "envelopes narrow, never widen"
     answers:
-      - {client: "handlers: honor nothing beyond the grant"}
+      - {client: "handlers: honor nothing beyond the grant", of: endpoint}
   - id: "13.3-045"
     digest: "3db54c6ab914"
     must: only
     words: "authority comes by redemption"
     answers:
       - {profile: redeemed}
-      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
-      - {test: cotal.TestRedemptionRefuses}
+      - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: broker/cotal.TestRedemptionRefuses}
   - id: "13.3-046"
     digest: "eb9f0abbdb80"
     must: only
     words: "extension codes under reverse-DNS"
     answers:
-      - {client: "extensions: prefix their error codes"}
+      - {client: "extensions: prefix their error codes", of: endpoint}

@@ -16,13 +16,13 @@ sentences:
     must: never
     words: "revision skew between the halves"
     answers:
-      - {client: "reader: re-reads a lagging spec, bounded"}
+      - {client: "reader: re-reads a lagging spec, bounded", of: caller}
   - id: "13.4-003"
     digest: "f8e8d509f36b"
     must: MUST
     words: "a late watcher re-reads"
     answers:
-      - {client: "watcher: re-reads both keys after a gap"}
+      - {client: "watcher: re-reads both keys after a gap", of: caller}
   - id: "13.4-004"
     digest: "5b704c8a0977"
     must: only
@@ -40,7 +40,7 @@ sentences:
       - {resource: EPJ, setting: duplicate_window}
       - {residual: DEDUP-SQUAT}
       - {test: subject.TestJ5}
-      - {client: "submitter: no Nats-Msg-Id"}
+      - {client: "submitter: no Nats-Msg-Id", of: caller}
   - id: "13.4-006"
     digest: "fd5c3bcd39e6"
     must: MUST NOT
@@ -53,14 +53,14 @@ sentences:
     must: never
     words: "one canonical form of a fingerprint"
     answers:
-      - {client: "canonicalizer: RFC 8785, absent fields omitted"}
+      - {client: "canonicalizer: RFC 8785, absent fields omitted", of: service}
   - id: "13.4-008"
     digest: "45b3074bad93"
     must: never
     words: "other fingerprint, same id: conflict"
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "canonicalizer: compares fingerprints, refuses loudly"}
+      - {client: "canonicalizer: compares fingerprints, refuses loudly", of: service}
   - id: "13.4-009"
     digest: "4620ef898b13"
     must: ONLY
@@ -68,7 +68,7 @@ sentences:
     answers:
       - {consumer: canonD, setting: ack_policy}
       - {row: CANON-CONSUME}
-      - {client: "canonicalizer: acknowledges after both exist"}
+      - {client: "canonicalizer: acknowledges after both exist", of: service}
   - id: "13.4-010"
     digest: "309db4f55316"
     must: never
@@ -82,7 +82,7 @@ sentences:
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
-      - {client: "canonicalizer: validates, then decides by CAS"}
+      - {client: "canonicalizer: validates, then decides by CAS", of: service}
   - id: "13.4-012"
     digest: "765c106ae63d"
     must: only
@@ -91,7 +91,7 @@ sentences:
       - {row: CANON-DECIDE}
       - {invariant: C242}
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "canonicalizer: binds the goal first"}
+      - {client: "canonicalizer: binds the goal first", of: service}
   - id: "13.4-013"
     digest: "44754b9e7ae3"
     must: never
@@ -99,7 +99,7 @@ sentences:
     answers:
       - {consumer: canonD, setting: max_ack_pending}
       - {row: CANON-OCCUPANCY}
-      - {client: "deployment: one canonicalizer per endpoint"}
+      - {client: "deployment: one canonicalizer per endpoint", of: service}
   - id: "13.4-014"
     digest: "e5c80dc346d4"
     must: never
@@ -107,7 +107,7 @@ sentences:
     answers:
       - {row: CANON-DECIDE}
       - {invariant: C241}
-      - {client: "canonicalizer: quarantines what has no key"}
+      - {client: "canonicalizer: quarantines what has no key", of: service}
   - id: "13.4-015"
     digest: "1c5f39a46ad6"
     must: only
@@ -115,21 +115,21 @@ sentences:
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
-      - {client: "canonicalizer: fact first, then terminal ack"}
+      - {client: "canonicalizer: fact first, then terminal ack", of: service}
   - id: "13.4-016"
     digest: "1d112b22cc8c"
     must: never
     words: "no poison bytes in the fact"
     answers:
-      - {client: "canonicalizer: digest instead of bytes"}
+      - {client: "canonicalizer: digest instead of bytes", of: service}
   - id: "13.4-017"
     digest: "4beea5f0c2fd"
     must: never
     words: "inline or refused, one route"
     answers:
       - {check: D005}
-      - {client: "canonicalizer: refuses oversize, names one route"}
-      - {client: "effects consumer: skips pool routes"}
+      - {client: "canonicalizer: refuses oversize, names one route", of: service}
+      - {client: "effects consumer: skips pool routes", of: endpoint}
   - id: "13.4-018"
     digest: "1d5d30f6ae9f"
     must: ONLY
@@ -137,7 +137,7 @@ sentences:
     answers:
       - {row: OBLIG-PUT}
       - {row: OBLIG-RECORDS-GET}
-      - {client: "canonicalizer: publishes under an unexpired proof"}
+      - {client: "canonicalizer: publishes under an unexpired proof", of: service}
   - id: "13.4-019"
     digest: "ce79fec45893"
     must: ONLY
@@ -151,20 +151,20 @@ sentences:
     must: never
     words: "a mapping revision fences nothing"
     answers:
-      - {client: "canonicalizer: takes it for provenance"}
+      - {client: "canonicalizer: takes it for provenance", of: service}
   - id: "13.4-021"
     digest: "644fb8b9c706"
     must: never
     words: "a rejection holds no arguments"
     answers:
       - {test: wire.TestFactsRefused}
-      - {client: "canonicalizer: fingerprint and error alone"}
+      - {client: "canonicalizer: fingerprint and error alone", of: service}
   - id: "13.4-022"
     digest: "2cb580dff2fa"
     must: only
     words: "references name public artifacts"
     answers:
-      - {client: "canonicalizer: references no private content"}
+      - {client: "canonicalizer: references no private content", of: service}
   - id: "13.4-023"
     digest: "8de81e60c55a"
     must: never
@@ -173,7 +173,7 @@ sentences:
       - {consumer: effD, setting: filter}
       - {invariant: C285}
       - {invariant: C304}
-      - {client: "effecting instance: reads no submission"}
+      - {client: "effecting instance: reads no submission", of: endpoint}
   - id: "13.4-024"
     digest: "fa9de6ed09f6"
     must: only
@@ -186,11 +186,11 @@ sentences:
     must: never
     words: "order within a subject alone"
     answers:
-      - {client: "consumers: assume no cross-subject order"}
+      - {client: "consumers: assume no cross-subject order", of: caller, stranger: "what a program concludes from order is its own"}
   - id: "13.4-026"
     digest: "d11f50d8d8a7"
     must: MUST NOT
     words: "events drive no accepted effect"
     answers:
       - {residual: EVENT-FORGE}
-      - {client: "readers of events: no effects from them"}
+      - {client: "readers of events: no effects from them", of: caller, stranger: "what a program does on an event is its own"}

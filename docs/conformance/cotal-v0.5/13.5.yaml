@@ -6,7 +6,8 @@ sentences:
     must: MUST NOT
     words: "no reply to a cast"
     answers:
-      - {client: "responder: publishes nothing on a cast"}
+      - {client: "responder: publishes nothing on a cast", of: endpoint}
+      - {client: "caller: awaits no reply to a cast", of: caller}
   - id: "13.5-002"
     digest: "a9919e188205"
     must: only
@@ -22,7 +23,7 @@ sentences:
     answers:
       - {kind: lease}
       - {consumer: poolD, setting: ack_wait}
-      - {client: "owner: leases from its own records"}
+      - {client: "owner: leases from its own records", of: endpoint}
   - id: "13.5-004"
     digest: "7523608c3849"
     must: only
@@ -31,7 +32,7 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: COMMIT-FACTS}
       - {invariant: C244}
-      - {client: "owning endpoint: validates the lease, then commits"}
+      - {client: "owning endpoint: validates the lease, then commits", of: endpoint}
   - id: "13.5-005"
     digest: "ccf323a2fc7e"
     must: Only
@@ -39,7 +40,7 @@ sentences:
     answers:
       - {row: POOL-BIND}
       - {residual: POOL-DRAIN}
-      - {client: "owner: acknowledges after the committed terminal"}
+      - {client: "owner: acknowledges after the committed terminal", of: endpoint}
   - id: "13.5-006"
     digest: "6c457145af0d"
     must: never
@@ -55,7 +56,7 @@ sentences:
       - {consumer: poolD, setting: max_deliver}
       - {resource: EPF, setting: max_msgs_per_subject}
       - {row: CANON-POOL-PROBE}
-      - {client: "canonicalizer: no terminal, no item, then re-enqueue"}
+      - {client: "canonicalizer: no terminal, no item, then re-enqueue", of: service}
   - id: "13.5-008"
     digest: "05feb491c1ab"
     must: only
@@ -63,7 +64,7 @@ sentences:
     answers:
       - {row: CANON-POOL-PROBE}
       - {row: CANON-FACTS-GET}
-      - {client: "canonicalizer: compares both before re-enqueue"}
+      - {client: "canonicalizer: compares both before re-enqueue", of: service}
   - id: "13.5-009"
     digest: "12c6bc3bbeba"
     must: only
@@ -73,22 +74,22 @@ sentences:
       - {row: REG-PUT}
       - {row: READER-REC-BIND}
       - {decision: "0021"}
-      - {client: "caller: freezes the set at send time"}
+      - {client: "caller: freezes the set at send time", of: caller}
   - id: "13.5-010"
     digest: "bc8702b953fd"
     must: never
     words: "second replies are reported"
     answers:
-      - {client: "caller: classifies duplicates, drops none"}
+      - {client: "caller: classifies duplicates, drops none", of: caller}
   - id: "13.5-011"
     digest: "499ab32ffc91"
     must: never
     words: "a changed incarnation is churn"
     answers:
-      - {client: "caller: counts no churn"}
+      - {client: "caller: counts no churn", of: caller}
   - id: "13.5-012"
     digest: "73e864314b7e"
     must: never
     words: "replies from outside count for nothing"
     answers:
-      - {client: "caller: classifies as unexpected"}
+      - {client: "caller: classifies as unexpected", of: caller}

@@ -16,7 +16,7 @@ sentences:
     answers:
       - {kind: goal}
       - {row: RECW-PUT}
-      - {client: "readers: the journal owns the facts"}
+      - {client: "readers: the journal owns the facts", of: caller}
   - id: "13.6-003"
     digest: "3aac6540b3a4"
     must: only
@@ -24,19 +24,19 @@ sentences:
     answers:
       - {row: MANAGER-TIMER-REQUEST}
       - {row: TIMER-REQUEST}
-      - {client: "owner: persists the readiness bound at acceptance"}
+      - {client: "owner: persists the readiness bound at acceptance", of: endpoint}
   - id: "13.6-004"
     digest: "ee4c765ea7bd"
     must: never
     words: "the late answer is the entity's"
     answers:
-      - {client: "caller: watches the entity"}
+      - {client: "caller: watches the entity", of: caller, stranger: "only the program knows which entity it waits for"}
   - id: "13.6-005"
     digest: "13b0cfede0e4"
     must: never
     words: "cancelling a timer is cleanup"
     answers:
-      - {client: "handler: the generation decides, not cancellation"}
+      - {client: "handler: the generation decides, not cancellation", of: endpoint}
   - id: "13.6-006"
     digest: "24d90fec3174"
     must: MUST
@@ -57,31 +57,31 @@ sentences:
     must: ONLY
     words: "answer ids on a resumed settlement alone"
     answers:
-      - {client: "endpoint: rejects them on an expiry"}
+      - {client: "endpoint: rejects them on an expiry", of: endpoint}
   - id: "13.6-009"
     digest: "a24dacfbefd7"
     must: MUST
     words: "unknown settlement keys fail hard"
     answers:
-      - {client: "endpoint: parses settlements closed"}
+      - {client: "endpoint: parses settlements closed", of: endpoint}
   - id: "13.6-010"
     digest: "4a0f0246c204"
     must: MUST NOT
     words: "no payload in an answer id"
     answers:
-      - {client: "endpoint: the payload is a record"}
+      - {client: "endpoint: the payload is a record", of: endpoint}
   - id: "13.6-011"
     digest: "8d34c6f256f4"
     must: MUST NOT
     words: "guarded commands wait for allow"
     answers:
-      - {client: "endpoint: no effect before allow"}
+      - {client: "endpoint: no effect before allow", of: endpoint}
   - id: "13.6-012"
     digest: "a1d976e225de"
     must: MUST
     words: "obligations of a guard are applied"
     answers:
-      - {client: "endpoint: applies every obligation"}
+      - {client: "endpoint: applies every obligation", of: endpoint}
   - id: "13.6-013"
     digest: "5f16ae0d39c8"
     must: MUST
@@ -128,14 +128,14 @@ sentences:
     must: only
     words: "a presented handle narrows"
     answers:
-      - {client: "handler: intersects handle, presenter and issuer"}
+      - {client: "handler: intersects handle, presenter and issuer", of: endpoint}
   - id: "13.6-019"
     digest: "dac6ec18e0fe"
     must: never
     words: "it gives no reach at the broker"
     answers:
       - {test: compile.TestLiveProfiles}
-      - {client: "handler: honors no reach beyond the credential"}
+      - {client: "handler: honors no reach beyond the credential", of: endpoint}
   - id: "13.6-020"
     digest: "e253c9786bee"
     must: only
@@ -143,21 +143,21 @@ sentences:
     answers:
       - {profile: redeemed}
       - {test: cotalctl.TestHandleGoldens}
-      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
       - {test: wire.TestVerifyChain}
   - id: "13.6-021"
     digest: "8015357952fc"
     must: only
     words: "every link is checked for revocation"
     answers:
-      - {test: cotal.TestRevokedHandleReachesDescendants}
-      - {client: "handlers: check every link too"}
+      - {test: broker/cotal.TestRevokedHandleReachesDescendants}
+      - {client: "handlers: check every link too", of: endpoint}
   - id: "13.6-022"
     digest: "88ca87141814"
     must: only
     words: "transfer by re-issue"
     answers:
-      - {client: "issuer: signs a new handle"}
+      - {client: "issuer: signs a new handle", of: endpoint}
   - id: "13.6-023"
     digest: "285c40b3a430"
     must: MUST
@@ -166,7 +166,7 @@ sentences:
       - {test: wire.TestContainmentOfEveryPair}
       - {test: wire.TestContainmentIsAnOrder}
       - {test: wire.TestVerifyChain}
-      - {test: cotal.TestRedemptionRefuses}
+      - {test: broker/cotal.TestRedemptionRefuses}
   - id: "13.6-024"
     digest: "d67795bc3c7e"
     must: never
@@ -192,9 +192,9 @@ sentences:
     words: "live handles die with the epoch"
     answers:
       - {test: wire.TestParseHandleRefuses}
-      - {test: cotal.TestHandlesAcrossTakeoverAndRetirement}
+      - {test: broker/cotal.TestHandlesAcrossTakeoverAndRetirement}
       - {test: wire.TestVerifyChain}
-      - {client: "holder: persists no live handle"}
+      - {client: "holder: persists no live handle", of: caller}
   - id: "13.6-028"
     digest: "87f9604ed719"
     must: only
@@ -209,8 +209,8 @@ sentences:
     words: "verifiers check revocation"
     answers:
       - {kind: handle}
-      - {test: cotal.TestRedemptionRefuses}
-      - {client: "handlers: unreadable revocation refuses"}
+      - {test: broker/cotal.TestRedemptionRefuses}
+      - {client: "handlers: unreadable revocation refuses", of: endpoint}
   - id: "13.6-030"
     digest: "84d81d09665f"
     must: only
@@ -233,53 +233,55 @@ sentences:
     words: "overflow ends, nothing buffers without bound"
     answers:
       - {residual: SESSION-FLOOD}
-      - {client: "both parties: a bounded window"}
+      - {client: "serving side: a bounded window", of: endpoint}
+      - {client: "holder: a bounded window", of: caller}
   - id: "13.6-033"
     digest: "13b42164c67c"
     must: only
     words: "a session row outlives the endpoint"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestSessionHalves}
-      - {test: cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestSessionHalves}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.6-034"
     digest: "daaf8023bfe6"
     must: only
     words: "a finalize CAS releases both credentials"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestSessionEndedWhileOpening}
+      - {test: broker/cotal.TestSessionEndedWhileOpening}
   - id: "13.6-035"
     digest: "3c111d5d6691"
     must: ONLY
     words: "authority once the row is active"
     answers:
-      - {test: cotal.TestIssuingSessionConfersNothing}
+      - {test: broker/cotal.TestIssuingSessionConfersNothing}
   - id: "13.6-036"
     digest: "586821a50360"
     must: never
     words: "no half of a pair stays alive"
     answers:
-      - {test: cotal.TestSessionEndedWhileOpening}
+      - {test: broker/cotal.TestSessionEndedWhileOpening}
   - id: "13.6-037"
     digest: "5e20b7bf275a"
     must: only
     words: "a mark follows a successful revoke"
     answers:
-      - {test: cotal.TestSweepFinishesAFailedClose}
+      - {test: broker/cotal.TestSweepFinishesAFailedClose}
   - id: "13.6-038"
     digest: "f215cfa2e306"
     must: never
     words: "unmarked halves are retried"
     answers:
-      - {test: cotal.TestSweepFinishesAFailedClose}
+      - {test: broker/cotal.TestSweepFinishesAFailedClose}
   - id: "13.6-039"
     digest: "55f0e8bacc0e"
     must: never
     words: "the close frame is advice"
     answers:
-      - {test: cotal.TestSessionHalves}
-      - {client: "parties: a close frame revokes nothing"}
+      - {test: broker/cotal.TestSessionHalves}
+      - {client: "serving side: a close frame revokes nothing", of: endpoint}
+      - {client: "holder: a close frame revokes nothing", of: caller}
   - id: "13.6-040"
     digest: "3c53fbd1c3c1"
     must: MUST
@@ -288,7 +290,7 @@ sentences:
       - {row: CANON-OCCUPANCY}
       - {row: CANON-ENQUEUE}
       - {consumer: canonD, setting: max_ack_pending}
-      - {client: "registration and canonicalizer: refuse the rest"}
+      - {client: "registration and canonicalizer: refuse the rest", of: service}
   - id: "13.6-041"
     digest: "2f3d28e85f02"
     must: never
@@ -297,7 +299,7 @@ sentences:
       - {consumer: poolD, setting: max_deliver}
       - {consumer: poolD, setting: filter}
       - {test: shape.TestDiffConsumer}
-      - {client: "canonicalizer: re-proves both at every read"}
+      - {client: "canonicalizer: re-proves both at every read", of: service}
   - id: "13.6-042"
     digest: "1eb1d45e3003"
     must: never
@@ -314,7 +316,7 @@ sentences:
     answers:
       - {invariant: C281}
       - {row: OBLIG-RECORDS-GET}
-      - {client: "mediator: serves its own endpoint's policy"}
+      - {client: "mediator: serves its own endpoint's policy", of: service}
   - id: "13.6-044"
     digest: "3076bb6043bb"
     must: MUST
@@ -322,7 +324,7 @@ sentences:
     answers:
       - {kind: policy}
       - {row: REG-PUT}
-      - {client: "registration: a new key per version"}
+      - {client: "registration: a new key per version", of: service}
   - id: "13.6-045"
     digest: "63408e283aee"
     must: only
@@ -332,7 +334,7 @@ sentences:
       - {grammar: digest}
       - {row: REG-PUT}
       - {invariant: C261}
-      - {client: "readers: digest the value again"}
+      - {client: "readers: digest the value again", of: service}
   - id: "13.6-046"
     digest: "b6ee3acd887c"
     must: only
@@ -353,13 +355,13 @@ sentences:
     answers:
       - {kind: govern}
       - {row: REG-PUT}
-      - {client: "registration: drains, then promotes"}
+      - {client: "registration: drains, then promotes", of: service}
   - id: "13.6-049"
     digest: "dcca667026c8"
     must: only
     words: "target-bound admission goes on"
     answers:
-      - {client: "mediator: refuses policy admission while staged"}
+      - {client: "mediator: refuses policy admission while staged", of: service}
   - id: "13.6-050"
     digest: "e6afcb396308"
     must: never
@@ -372,7 +374,7 @@ sentences:
     words: "stage, drain, promote is resumable"
     answers:
       - {kind: govern}
-      - {client: "registration: resumes the sequence"}
+      - {client: "registration: resumes the sequence", of: service}
   - id: "13.6-052"
     digest: "661290a3f96a"
     must: only
@@ -381,20 +383,20 @@ sentences:
       - {kind: oblig}
       - {row: OBLIG-PUT}
       - {variant: commit-key}
-      - {client: "supervisor: commits while the obligation is accepted"}
+      - {client: "supervisor: commits while the obligation is accepted", of: service}
   - id: "13.6-053"
     digest: "c03b2c44f7c1"
     must: only
     words: "supervisor's fields, originated by it alone"
     answers:
       - {residual: RECORD-FORGE}
-      - {client: "record writer: strips them from instance writes"}
+      - {client: "record writer: strips them from instance writes", of: service}
   - id: "13.6-054"
     digest: "a46586a88c84"
     must: only
     words: "restart history validated at every read"
     answers:
-      - {client: "readers: closed parse, marker fails"}
+      - {client: "readers: closed parse, marker fails", of: service}
   - id: "13.6-055"
     digest: "2b030aed4a58"
     must: never
@@ -403,13 +405,13 @@ sentences:
       - {row: OWN-INBOX}
       - {row: ACTIVATION-WATCH}
       - {hygiene: A002}
-      - {client: "activator: re-proves the durable at every read"}
+      - {client: "activator: re-proves the durable at every read", of: service}
   - id: "13.6-056"
     digest: "6c5211fb9693"
     must: never
     words: "a rolled-back clock is refused"
     answers:
-      - {client: "supervisor: refuses an older clock"}
+      - {client: "supervisor: refuses an older clock", of: service}
   - id: "13.6-057"
     digest: "fd6d469ee24d"
     must: only
@@ -419,7 +421,7 @@ sentences:
       - {row: CANON-FACTS-GET}
       - {resource: EPW, setting: allow_direct}
       - {invariant: C287}
-      - {client: "owner: acknowledges after the terminal"}
+      - {client: "owner: acknowledges after the terminal", of: endpoint}
   - id: "13.6-058"
     digest: "f1a8a3f6cb55"
     must: only
@@ -432,58 +434,58 @@ sentences:
     must: only
     words: "items are canonical bytes"
     answers:
-      - {client: "canonicalizer and reconciler: derive the same bytes"}
+      - {client: "canonicalizer and reconciler: derive the same bytes", of: service}
   - id: "13.6-060"
     digest: "bbbc906d6090"
     must: never
     words: "an item holds no lease"
     answers:
-      - {client: "canonicalizer and reconciler: identity and input alone"}
+      - {client: "canonicalizer and reconciler: identity and input alone", of: service}
   - id: "13.6-061"
     digest: "ace1f9757f4e"
     must: never
     words: "the activator polls, failures are loud"
     answers:
       - {row: ACTIVATION-WATCH}
-      - {client: "activator: bounded polling, loud failure"}
+      - {client: "activator: bounded polling, loud failure", of: service}
   - id: "13.6-062"
     digest: "27ac8c2c7c3d"
     must: never
     words: "a restart note is bound to its epoch"
     answers:
-      - {client: "supervisor: duplicates count once"}
+      - {client: "supervisor: duplicates count once", of: service}
   - id: "13.6-063"
     digest: "7c2aad20def7"
     must: never
     words: "escalation is irreversible"
     answers:
       - {residual: RECORD-FORGE}
-      - {client: "record writer: replaces no escalated status"}
+      - {client: "record writer: replaces no escalated status", of: service}
   - id: "13.6-064"
     digest: "0314a3d4fe30"
     must: MUST
     words: "retirement is retried until complete"
     answers:
-      - {client: "supervisor: idempotent, reconciled retirement"}
+      - {client: "supervisor: idempotent, reconciled retirement", of: service}
   - id: "13.6-065"
     digest: "487e02b9b184"
     must: never
     words: "a session grant, no transport URL"
     answers:
-      - {client: "serving endpoint: answers with a signed grant"}
+      - {client: "serving endpoint: answers with a signed grant", of: endpoint}
   - id: "13.6-066"
     digest: "44babe0102b2"
     must: only
     words: "redemption consumes the grant"
     answers:
       - {row: LEDGER-PUT}
-      - {test: cotal.TestSessionGrantHasOneUse}
+      - {test: broker/cotal.TestSessionGrantHasOneUse}
   - id: "13.6-067"
     digest: "855a9bc9d335"
     must: never
     words: "a session is no way around authorization"
     answers:
-      - {client: "serving endpoint: authorizes the target command"}
+      - {client: "serving endpoint: authorizes the target command", of: endpoint}
   - id: "13.6-068"
     digest: "97e73bfb7466"
     must: ONLY
@@ -500,10 +502,10 @@ sentences:
     must: never
     words: "dropped output is surfaced"
     answers:
-      - {client: "serving side: a drop frame first"}
+      - {client: "serving side: a drop frame first", of: endpoint}
   - id: "13.6-070"
     digest: "dad9bf256781"
     must: never
     words: "bad frames are dropped"
     answers:
-      - {client: "serving side: drops the frame alone"}
+      - {client: "serving side: drops the frame alone", of: endpoint}

@@ -8,20 +8,20 @@ sentences:
     answers:
       - {row: READER-REC-BIND}
       - {record: capability}
-      - {client: "endpoint: no attribute in an ephemeral reply"}
+      - {client: "endpoint: no attribute in an ephemeral reply", of: endpoint}
   - id: "13.7-002"
     digest: "7f999fc9d661"
     must: MUST
     words: "journal commands declare their ceiling"
     answers:
-      - {client: "contract author: declares it"}
-      - {client: "registration: refuses a missing one"}
+      - {client: "contract author: declares it", of: endpoint}
+      - {client: "registration: refuses a missing one", of: service}
   - id: "13.7-003"
     digest: "d302e171b09e"
     must: never
     words: "ceilings are not compiled in"
     answers:
-      - {client: "canonicalizer: takes the declared ceiling"}
+      - {client: "canonicalizer: takes the declared ceiling", of: service}
   - id: "13.7-004"
     digest: "496160e022c7"
     must: only
@@ -39,13 +39,13 @@ sentences:
     must: MUST
     words: "write is unsafe to repeat"
     answers:
-      - {client: "caller: assumes it unsafe"}
+      - {client: "caller: assumes it unsafe", of: caller}
   - id: "13.7-007"
     digest: "88fb47aec765"
     must: MUST NOT
     words: "no automatic repeat of a write"
     answers:
-      - {client: "caller: proof of non-execution first"}
+      - {client: "caller: proof of non-execution first", of: caller}
   - id: "13.7-008"
     digest: "424d4173267f"
     must: only
@@ -63,25 +63,25 @@ sentences:
     must: MUST
     words: "without proof a re-issue is a repeat"
     answers:
-      - {client: "caller: repeats nothing without proof"}
+      - {client: "caller: repeats nothing without proof", of: caller}
   - id: "13.7-011"
     digest: "f05bbce5809b"
     must: MUST
     words: "effect needs version 2 on every command"
     answers:
-      - {client: "instance: registers and describes version 2"}
+      - {client: "instance: registers and describes version 2", of: endpoint}
   - id: "13.7-012"
     digest: "7af1fcf2aacd"
     must: MUST
     words: "version 1 commands count as writes"
     answers:
-      - {client: "caller: treats them as writes"}
+      - {client: "caller: treats them as writes", of: caller}
   - id: "13.7-013"
     digest: "4c29304af640"
     must: MUST
     words: "unknown versions are not resolved"
     answers:
-      - {client: "caller: refuses unknown protocol versions"}
+      - {client: "caller: refuses unknown protocol versions", of: caller}
   - id: "13.7-014"
     digest: "e01de6d73347"
     must: only
@@ -99,7 +99,7 @@ sentences:
     must: MUST
     words: "unknown version: fail, do not invoke"
     answers:
-      - {client: "caller: fails the resolve"}
+      - {client: "caller: fails the resolve", of: caller}
   - id: "13.7-017"
     digest: "ab5d60ec9479"
     must: only
@@ -111,13 +111,13 @@ sentences:
     must: only
     words: "schemas are closed bundles"
     answers:
-      - {client: "registration: validates under this profile"}
+      - {client: "registration: validates under this profile", of: service}
   - id: "13.7-019"
     digest: "48ec1bda3f6f"
     must: MUST NOT
     words: "no ambient resolution"
     answers:
-      - {client: "validator: resolves by digest alone"}
+      - {client: "validator: resolves by digest alone", of: endpoint}
   - id: "13.7-020"
     digest: "06b827c449ef"
     must: never
@@ -137,7 +137,7 @@ sentences:
     words: "fetched bytes are verified"
     answers:
       - {residual: ARTIFACT-SQUAT}
-      - {client: "reader: compares bytes with the digest"}
+      - {client: "reader: compares bytes with the digest", of: caller}
   - id: "13.7-023"
     digest: "1f1815533a61"
     must: only
@@ -158,7 +158,7 @@ sentences:
       - {row: GOAL-INDEX}
       - {row: PROV-RECORDS}
       - {invariant: C269}
-      - {client: "goal writer: creates before, deletes at terminal"}
+      - {client: "goal writer: creates before, deletes at terminal", of: service}
   - id: "13.7-025"
     digest: "092c8ed89136"
     must: never
@@ -174,7 +174,7 @@ sentences:
       - {kind: goaleff}
       - {row: COMMIT-RECORDS}
       - {invariant: C268}
-      - {client: "effects executor: create, then revision CAS"}
+      - {client: "effects executor: create, then revision CAS", of: endpoint}
   - id: "13.7-027"
     digest: "aaa9018d834c"
     must: only
@@ -209,14 +209,14 @@ sentences:
     words: "epname: unsplit, create then CAS"
     answers:
       - {kind: epname}
-      - {client: "commit path: create, then revision CAS"}
+      - {client: "commit path: create, then revision CAS", of: service}
   - id: "13.7-032"
     digest: "207146639715"
     must: never
     words: "epmig: generations are not reused"
     answers:
       - {kind: epmig}
-      - {client: "commit path: advances the generation"}
+      - {client: "commit path: advances the generation", of: service}
   - id: "13.7-033"
     digest: "977fafde4417"
     must: ONLY
@@ -251,7 +251,7 @@ sentences:
       - {row: HEAD-PUT}
       - {invariant: C332}
       - {invariant: C334}
-      - {client: "readers: a marker is corruption"}
+      - {client: "readers: a marker is corruption", of: service}
   - id: "13.7-037"
     digest: "2ec19c03bc2e"
     must: only
@@ -260,7 +260,7 @@ sentences:
       - {kind: uid}
       - {row: UID-PUT}
       - {residual: HEAD-REWRITE}
-      - {client: "minting authority: creates, never updates"}
+      - {client: "minting authority: creates, never updates", of: service}
   - id: "13.7-038"
     digest: "7af58f04acc2"
     must: only
@@ -268,7 +268,7 @@ sentences:
     answers:
       - {kind: policy}
       - {row: REG-PUT}
-      - {client: "registration: creates, never updates"}
+      - {client: "registration: creates, never updates", of: service}
   - id: "13.7-039"
     digest: "3fd65dba3569"
     must: only
@@ -276,7 +276,7 @@ sentences:
     answers:
       - {residual: GOVERN-REWRITE}
       - {grammar: digest}
-      - {client: "readers: refuse a digest mismatch"}
+      - {client: "readers: refuse a digest mismatch", of: service}
   - id: "13.7-040"
     digest: "524cd5705dca"
     must: ONLY
@@ -293,7 +293,7 @@ sentences:
       - {row: OBLIG-PUT}
       - {invariant: C262}
       - {residual: OBLIG-REWRITE}
-      - {client: "mediator: create-only, monotonic states"}
+      - {client: "mediator: create-only, monotonic states", of: service}
   - id: "13.7-042"
     digest: "7f46187955f8"
     must: never
@@ -309,7 +309,7 @@ sentences:
     answers:
       - {kind: frontier}
       - {row: FRONTIER-PUT}
-      - {client: "lifecycle minter: records once"}
+      - {client: "lifecycle minter: records once", of: service}
   - id: "13.7-044"
     digest: "cab53cdd1204"
     must: never
@@ -331,7 +331,7 @@ sentences:
     answers:
       - {kind: govern}
       - {row: REG-PUT}
-      - {client: "registration: drains, then promotes"}
+      - {client: "registration: drains, then promotes", of: service}
   - id: "13.7-047"
     digest: "524cd5705dca"
     must: ONLY
@@ -361,14 +361,14 @@ sentences:
       - {kind: run}
       - {row: RUN-RECORDS}
       - {residual: RUN-FORGE}
-      - {client: "run driver: spec written once"}
+      - {client: "run driver: spec written once", of: endpoint}
   - id: "13.7-051"
     digest: "7adbec5ff925"
     must: never
     words: "run ids are the driver's, used once"
     answers:
       - {grammar: runId}
-      - {client: "run driver: mints, never reuses"}
+      - {client: "run driver: mints, never reuses", of: endpoint}
   - id: "13.7-052"
     digest: "a767c058ef77"
     must: never
@@ -391,7 +391,7 @@ sentences:
       - {kind: answer}
       - {row: RUN-ANSWERS}
       - {residual: RUN-FORGE}
-      - {client: "run driver: creates, never updates"}
+      - {client: "run driver: creates, never updates", of: endpoint}
   - id: "13.7-055"
     digest: "36f5edb04588"
     must: ONLY
@@ -414,7 +414,7 @@ sentences:
     answers:
       - {kind: notice}
       - {row: RUN-RECORDS}
-      - {client: "run driver: creates each half once"}
+      - {client: "run driver: creates each half once", of: endpoint}
   - id: "13.7-058"
     digest: "e191ec369f89"
     must: never
@@ -437,7 +437,7 @@ sentences:
     answers:
       - {kind: migration}
       - {row: RUN-RECORDS}
-      - {client: "run driver: report create-only"}
+      - {client: "run driver: report create-only", of: endpoint}
   - id: "13.7-061"
     digest: "7aad845c8c22"
     must: only
@@ -451,14 +451,14 @@ sentences:
     answers:
       - {kind: migration}
       - {grammar: digestId}
-      - {client: "run driver: derives the id from content"}
+      - {client: "run driver: derives the id from content", of: endpoint}
   - id: "13.7-063"
     digest: "b86e74a229c7"
     must: only
     words: "an application is create-only"
     answers:
       - {row: RUN-RECORDS}
-      - {client: "run driver: creates, loses to another"}
+      - {client: "run driver: creates, loses to another", of: endpoint}
   - id: "13.7-064"
     digest: "42acbcf2cc67"
     must: ONLY
@@ -487,35 +487,35 @@ sentences:
       - {row: DELIVERY-SERVE-ONE}
       - {row: LISTENER-SERVE}
       - {row: DESCRIBE}
-      - {client: "endpoint: answers it"}
+      - {client: "endpoint: answers it", of: endpoint}
   - id: "13.7-067"
     digest: "cfcff8e2c928"
     must: only
     words: "scoped answers from a trusted view"
     answers:
-      - {client: "endpoint: asks the authorization ledger afresh"}
+      - {client: "endpoint: asks the authorization ledger afresh", of: endpoint}
   - id: "13.7-068"
     digest: "66eecda357c8"
     must: never
     words: "visibility is not reachability"
     answers:
-      - {client: "endpoint: decides visibility by authority"}
+      - {client: "endpoint: decides visibility by authority", of: endpoint}
   - id: "13.7-069"
     digest: "ac4622a234eb"
     must: MUST
     words: "digests pinned and demanded"
     answers:
-      - {client: "caller: pins both"}
-      - {client: "endpoint: rejects their absence"}
+      - {client: "caller: pins both", of: caller}
+      - {client: "endpoint: rejects their absence", of: endpoint}
   - id: "13.7-070"
     digest: "22ad6a411475"
     must: MUST
     words: "pinned digests are honored or refused"
     answers:
-      - {client: "endpoint: honors or rejects contract-mismatch"}
+      - {client: "endpoint: honors or rejects contract-mismatch", of: endpoint}
   - id: "13.7-071"
     digest: "07118874a3fc"
     must: MUST
     words: "changes are additive, with defaults"
     answers:
-      - {client: "contract author: additive changes, defaults given"}
+      - {client: "contract author: additive changes, defaults given", of: endpoint, stranger: "the author of a contract decides how it evolves"}

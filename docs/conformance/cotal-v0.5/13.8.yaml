@@ -6,27 +6,27 @@ sentences:
     must: only
     words: "an outside effect is once if the outside honors the key"
     answers:
-      - {client: "command contract: states at-least-once external effects"}
+      - {client: "command contract: states at-least-once external effects", of: endpoint, stranger: "only its author knows the external system"}
   - id: "13.8-002"
     digest: "ed4b7f34c9fa"
     must: only
     words: "same id converges where the whole fingerprint matches"
     answers:
       - {row: CANON-FACTS-GET}
-      - {client: "canonicalizer: compares the whole fingerprint"}
+      - {client: "canonicalizer: compares the whole fingerprint", of: service}
   - id: "13.8-003"
     digest: "137f61cf9b9f"
     must: only
     words: "the horizon is retention, not a clock"
     answers:
       - {resource: EPF, setting: max_age}
-      - {client: "responder: keeps results for the ephemeral horizon"}
+      - {client: "responder: keeps results for the ephemeral horizon", of: endpoint}
   - id: "13.8-004"
     digest: "23764b5f592f"
     must: MUST
     words: "past the horizon a re-send is new work"
     answers:
-      - {client: "caller: takes a late re-send as new"}
+      - {client: "caller: takes a late re-send as new", of: caller}
   - id: "13.8-005"
     digest: "3f6fb77057a1"
     must: never
@@ -34,7 +34,7 @@ sentences:
     answers:
       - {kind: oblig}
       - {row: OBLIG-PUT}
-      - {client: "writers: never fence by a fact's revision"}
+      - {client: "writers: never fence by a fact's revision", of: service}
   - id: "13.8-006"
     digest: "12dfbd5227b4"
     must: never
@@ -44,20 +44,20 @@ sentences:
       - {row: OBLIG-RECORDS-GET}
       - {invariant: C262}
       - {invariant: C281}
-      - {client: "admission mediator: refuses unless the target is active"}
+      - {client: "admission mediator: refuses unless the target is active", of: service}
   - id: "13.8-007"
     digest: "abf098471717"
     must: only
     words: "a staged policy pauses admission, in any mediator"
     answers:
       - {row: OBLIG-RECORDS-GET}
-      - {client: "admission mediator: refuses while a policy is pending"}
+      - {client: "admission mediator: refuses while a policy is pending", of: service}
   - id: "13.8-008"
     digest: "8d6c9a06ac41"
     must: only
     words: "refusing early leaves no row behind"
     answers:
-      - {client: "admission mediator: checks currency before creating a row"}
+      - {client: "admission mediator: checks currency before creating a row", of: service}
   - id: "13.8-009"
     digest: "9b88b4c59c89"
     must: only
@@ -66,7 +66,7 @@ sentences:
       - {kind: oblig}
       - {row: OBLIG-PUT}
       - {residual: KV-BLIND}
-      - {client: "admission mediator: creates with an expected revision"}
+      - {client: "admission mediator: creates with an expected revision", of: service}
   - id: "13.8-010"
     digest: "4bbfaaf49f3f"
     must: never
@@ -85,58 +85,58 @@ sentences:
     must: only
     words: "the committed value is a closed union"
     answers:
-      - {client: "admission mediator and drains: parse the value closed"}
+      - {client: "admission mediator and drains: parse the value closed", of: service}
   - id: "13.8-013"
     digest: "4c206592b6f5"
     must: Never
     words: "a digest alone could not be replayed"
     answers:
-      - {client: "writer: stores the value itself"}
+      - {client: "writer: stores the value itself", of: service}
   - id: "13.8-014"
     digest: "eadff38b9d7a"
     must: never
     words: "the digest is of the canonical form"
     answers:
-      - {client: "writer and drains: digest the canonical form"}
+      - {client: "writer and drains: digest the canonical form", of: service}
   - id: "13.8-015"
     digest: "535bd35f83c6"
     must: never
     words: "the operation fixes the decision class"
     answers:
-      - {client: "admission mediator: fixes the class by operation"}
+      - {client: "admission mediator: fixes the class by operation", of: service}
   - id: "13.8-016"
     digest: "4e1c468d2c9f"
     must: never
     words: "joining needs the whole pinned identity"
     answers:
       - {row: OBLIG-RECORDS-GET}
-      - {client: "admission mediator: compares the whole commit intent"}
+      - {client: "admission mediator: compares the whole commit intent", of: service}
   - id: "13.8-017"
     digest: "eaf565093bbb"
     must: never
     words: "a mismatch conflicts instead of adding a row"
     answers:
       - {kind: oblig}
-      - {client: "admission mediator: reports a conflict"}
+      - {client: "admission mediator: reports a conflict", of: service}
   - id: "13.8-018"
     digest: "80b007609d11"
     must: only
     words: "proof follows a second look at the same heads"
     answers:
       - {row: OBLIG-RECORDS-GET}
-      - {client: "admission mediator: rereads both heads before the proof"}
+      - {client: "admission mediator: rereads both heads before the proof", of: service}
   - id: "13.8-019"
     digest: "a148de9da993"
     must: never
     words: "a row of the window exists but cannot admit"
     answers:
-      - {client: "admission mediator: gives such a row no proof"}
+      - {client: "admission mediator: gives such a row no proof", of: service}
   - id: "13.8-020"
     digest: "a9d52df65694"
     must: only
     words: "a self-class writer commits under its accepted row"
     answers:
-      - {client: "writer: commits while its row is accepted"}
+      - {client: "writer: commits while its row is accepted", of: service}
   - id: "13.8-021"
     digest: "4ca1a5d523e8"
     must: only
@@ -144,7 +144,7 @@ sentences:
     answers:
       - {kind: oblig}
       - {row: SCAN-RECORDS}
-      - {client: "admission mediator: keeps the row until cleanup"}
+      - {client: "admission mediator: keeps the row until cleanup", of: service}
   - id: "13.8-022"
     digest: "1f8b99690c29"
     must: NEVER
@@ -160,7 +160,7 @@ sentences:
     must: never
     words: "the row decides, not who knows its id"
     answers:
-      - {client: "admission mediator: authenticates the resuming writer"}
+      - {client: "admission mediator: authenticates the resuming writer", of: service}
   - id: "13.8-024"
     digest: "0faff89a89b8"
     must: only
@@ -169,7 +169,7 @@ sentences:
       - {row: OBLIG-FACTS-GET}
       - {row: OBLIG-REJECT}
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "admission mediator and drains: settle by class"}
+      - {client: "admission mediator and drains: settle by class", of: service}
   - id: "13.8-025"
     digest: "e04b278af09e"
     must: only
@@ -183,13 +183,13 @@ sentences:
     must: never
     words: "a record that moved on ends the row as superseded"
     answers:
-      - {client: "drain: closes a superseded row"}
+      - {client: "drain: closes a superseded row", of: service}
   - id: "13.8-027"
     digest: "3cee0993e2fc"
     must: never
     words: "quiescence leaves nothing provisional or undriven"
     answers:
-      - {client: "drain: counts both kinds before it ends"}
+      - {client: "drain: counts both kinds before it ends", of: service}
   - id: "13.8-028"
     digest: "2b1147b8879e"
     must: never
@@ -216,26 +216,26 @@ sentences:
     answers:
       - {row: SCAN-RECORDS}
       - {consumer: recordsScanD, setting: filter}
-      - {client: "drain: enumerates again before it records completion"}
+      - {client: "drain: enumerates again before it records completion", of: service}
   - id: "13.8-032"
     digest: "125a269e1196"
     must: never
     words: "a row of an outdated revision is rejected"
     answers:
       - {row: OBLIG-REJECT}
-      - {client: "drain: rejects rows of an outdated revision"}
+      - {client: "drain: rejects rows of an outdated revision", of: service}
   - id: "13.8-033"
     digest: "993e9cab8708"
     must: never
     words: "a row created late cannot admit"
     answers:
-      - {client: "admission mediator: issues no proof after the drain"}
+      - {client: "admission mediator: issues no proof after the drain", of: service}
   - id: "13.8-034"
     digest: "5287ca3b1ec9"
     must: never
     words: "release or debt is the operation's choice, not the caller's"
     answers:
-      - {client: "admission mediator: fixes the outcome by operation"}
+      - {client: "admission mediator: fixes the outcome by operation", of: service}
   - id: "13.8-035"
     digest: "a36abfe6022c"
     must: never
@@ -244,19 +244,20 @@ sentences:
       - {profile: admission-mediator}
       - {row: OBLIG-REJECT}
       - {invariant: C616}
-      - {client: "admission mediator: requires both endpoints to be equal"}
+      - {client: "admission mediator: requires both endpoints to be equal", of: service}
   - id: "13.8-036"
     digest: "f70b7371ebe9"
     must: Only
     words: "retry what is idempotent, with backoff"
     answers:
-      - {client: "caller: retries idempotent operations with bounded backoff"}
+      - {client: "caller: retries idempotent operations with bounded backoff", of: caller}
   - id: "13.8-037"
     digest: "00ea6463ed50"
     must: never
     words: "deadlines can be set, not left out"
     answers:
-      - {client: "caller and endpoint: always set a deadline"}
+      - {client: "endpoint: always has a deadline", of: endpoint}
+      - {client: "caller: always sets a deadline", of: caller}
   - id: "13.8-038"
     digest: "33cc3cb49c0c"
     must: only
@@ -277,14 +278,14 @@ sentences:
     answers:
       - {resource: EPF, setting: max_age}
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "canonicalizer: finds the earlier decision"}
+      - {client: "canonicalizer: finds the earlier decision", of: service}
   - id: "13.8-041"
     digest: "5ed05c5e9815"
     must: MUST
     words: "a store below the floors is not served"
     answers:
       - {script: provision_drift}
-      - {client: "endpoint: refuses to start"}
+      - {client: "endpoint: refuses to start", of: endpoint}
       - {check: D031}
       - {test: doctor.TestLiveClusterFaults}
   - id: "13.8-042"

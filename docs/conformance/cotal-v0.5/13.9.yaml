@@ -43,7 +43,7 @@ sentences:
       - {invariant: C375}
       - {invariant: C376}
       - {invariant: C377}
-      - {client: "endpoint's validator: checks the mapping's currency"}
+      - {client: "endpoint's validator: checks the mapping's currency", of: endpoint}
       - {invariant: C208}
       - {invariant: C213}
   - id: "13.9-004"
@@ -53,13 +53,13 @@ sentences:
     answers:
       - {variant: target}
       - {residual: REQUEST-UNTRUSTED}
-      - {client: "endpoint's validator: refuses what it cannot prove"}
+      - {client: "endpoint's validator: refuses what it cannot prove", of: endpoint}
   - id: "13.9-005"
     digest: "a944ebf535e1"
     must: only
     words: "a handler takes away and never adds"
     answers:
-      - {client: "endpoint handler: refuses more than the broker does"}
+      - {client: "endpoint handler: refuses more than the broker does", of: endpoint}
   - id: "13.9-006"
     digest: "8e6b7f422eed"
     must: only
@@ -86,7 +86,7 @@ sentences:
       - {row: RECW-GET}
       - {row: LEDGER-EVICT}
       - {row: EVICT}
-      - {test: cotal.TestLifeOfAnInstance}
+      - {test: broker/cotal.TestLifeOfAnInstance}
   - id: "13.9-008"
     digest: "8837dc9a622f"
     must: only
@@ -101,7 +101,7 @@ sentences:
       - {test: compile.TestWhole}
       - {test: compile.TestWholeExhaustive}
       - {script: capabilities_bad_input}
-      - {client: "whoever mints: lists all that is registered"}
+      - {client: "whoever mints: lists all that is registered", of: service}
   - id: "13.9-009"
     digest: "df5214cb3936"
     must: never
@@ -253,7 +253,7 @@ sentences:
       - {row: DEPROV-EVE}
       - {row: DEPROV-REC}
       - {test: matrix.TestConsumerNamesAreInjective}
-      - {client: "provisioner: assigns grant ids and sorts subtrees"}
+      - {client: "provisioner: assigns grant ids and sorts subtrees", of: service}
   - id: "13.9-021"
     digest: "44591497ffee"
     must: never
@@ -316,7 +316,7 @@ sentences:
       - {invariant: C297}
       - {invariant: C298}
       - {invariant: C302}
-      - {client: "read mediator: re-authorizes each read"}
+      - {client: "read mediator: re-authorizes each read", of: service}
   - id: "13.9-025"
     digest: "3cf322eb8ac1"
     must: only
@@ -325,7 +325,7 @@ sentences:
       - {profile: read-mediator}
       - {row: READER-REPLY}
       - {residual: READER-ALL}
-      - {client: "read mediator: answers the authorized caller alone"}
+      - {client: "read mediator: answers the authorized caller alone", of: service}
   - id: "13.9-026"
     digest: "af730634b1a8"
     must: never
@@ -422,7 +422,7 @@ sentences:
       - {row: RECW-GET}
       - {row: TIMERW-RECORDS-GET}
       - {row: TIMERW-ARMED-GET}
-      - {client: "record writer: refuses unless the mapping is active"}
+      - {client: "record writer: refuses unless the mapping is active", of: service}
   - id: "13.9-031"
     digest: "6070e8a72bff"
     must: never
@@ -431,7 +431,7 @@ sentences:
       - {invariant: C281}
       - {row: TIMER-FIRE-BIND}
       - {row: MANAGER-TIMER-FIRE-BIND}
-      - {client: "fire handler: settles by a revision-pinned write"}
+      - {client: "fire handler: settles by a revision-pinned write", of: service}
   - id: "13.9-032"
     digest: "4717059d2187"
     must: never
@@ -488,7 +488,7 @@ sentences:
     words: "the write fences, the read does not"
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "writers: fence by revision or create"}
+      - {client: "writers: fence by revision or create", of: service}
   - id: "13.9-038"
     digest: "3b4ad59c4ace"
     must: only
@@ -520,7 +520,7 @@ sentences:
       - {invariant: C304}
       - {invariant: C305}
       - {invariant: C335}
-      - {client: "canonicalizer: acknowledges after decision and enqueue"}
+      - {client: "canonicalizer: acknowledges after decision and enqueue", of: service}
   - id: "13.9-041"
     digest: "d704ff5f6ba6"
     must: only
@@ -544,7 +544,7 @@ sentences:
       - {invariant: C282}
       - {invariant: C287}
       - {residual: BODY-READ}
-      - {client: "canonicalizer: reads its own families"}
+      - {client: "canonicalizer: reads its own families", of: service}
   - id: "13.9-043"
     digest: "c0d87838407e"
     must: only
@@ -607,13 +607,13 @@ sentences:
     must: MUST NOT
     words: "pool-routed work is not an effect"
     answers:
-      - {client: "effect handler: skips pool-routed acceptances"}
+      - {client: "effect handler: skips pool-routed acceptances", of: endpoint}
   - id: "13.9-049"
     digest: "aa9a93ac7bca"
     must: MUST
     words: "acknowledge a decision after its effect is recorded"
     answers:
-      - {client: "effecting instance: acknowledges after recording its effect"}
+      - {client: "effecting instance: acknowledges after recording its effect", of: endpoint}
       - {residual: EFFECT-ONCE}
   - id: "13.9-050"
     digest: "3a0e5cf40c2b"
@@ -628,7 +628,7 @@ sentences:
     must: never
     words: "no acknowledgement ahead of the effect"
     answers:
-      - {client: "effecting instance: acknowledges after recording its effect"}
+      - {client: "effecting instance: acknowledges after recording its effect", of: endpoint}
       - {residual: EFFECT-ONCE}
   - id: "13.9-052"
     digest: "4d1947c7c3ed"
@@ -722,7 +722,7 @@ sentences:
       - {invariant: C221}
       - {invariant: C223}
       - {row: RECORD-INGRESS}
-      - {client: "record writer: takes no epoch from payloads"}
+      - {client: "record writer: takes no epoch from payloads", of: service}
   - id: "13.9-062"
     digest: "91115ad28ea4"
     must: never
@@ -744,7 +744,7 @@ sentences:
       - {row: RECW-GET}
       - {invariant: C281}
       - {invariant: C287}
-      - {client: "record writer: refuses unless the mapping is active"}
+      - {client: "record writer: refuses unless the mapping is active", of: service}
   - id: "13.9-064"
     digest: "ffb641aac158"
     must: MUST
@@ -799,7 +799,7 @@ sentences:
       - {invariant: C253}
       - {invariant: C281}
       - {residual: TIMER-FORGE}
-      - {client: "timer writer: refuses requests with scheduling headers"}
+      - {client: "timer writer: refuses requests with scheduling headers", of: service}
       - {row: TIMERW-CONSUME}
   - id: "13.9-068"
     digest: "9023f8f19fae"
@@ -808,7 +808,7 @@ sentences:
     answers:
       - {row: TIMERW-RECORDS-GET}
       - {row: TIMERW-ARMED-GET}
-      - {client: "timer writer: discards outdated generations"}
+      - {client: "timer writer: discards outdated generations", of: service}
   - id: "13.9-069"
     digest: "2efed299ec68"
     must: only
@@ -827,7 +827,7 @@ sentences:
       - {row: LEDGER-PUT}
       - {invariant: C273}
       - {test: rows.TestFamilies}
-      - {test: cotal.TestMintThatLosesTheGate}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
   - id: "13.9-071"
     digest: "3ff199bf3b1a"
     must: NEVER
@@ -964,7 +964,7 @@ sentences:
       - {invariant: C248}
       - {invariant: C249}
       - {residual: ENQUEUE-ANY}
-      - {client: "canonicalizer: enqueues what it accepted"}
+      - {client: "canonicalizer: enqueues what it accepted", of: service}
   - id: "13.9-084"
     digest: "485f69294bdf"
     must: never
@@ -975,13 +975,13 @@ sentences:
       - {invariant: C283}
       - {invariant: C287}
       - {resource: EPW, setting: allow_direct}
-      - {client: "canonicalizer: settles expired items instead"}
+      - {client: "canonicalizer: settles expired items instead", of: service}
   - id: "13.9-085"
     digest: "20219ce08aca"
     must: MUST
     words: "a worker refuses expired work"
     answers:
-      - {client: "worker: checks the expiry before effect"}
+      - {client: "worker: checks the expiry before effect", of: endpoint}
   - id: "13.9-086"
     digest: "c40a3a05cd32"
     must: never
@@ -997,7 +997,7 @@ sentences:
     answers:
       - {profile: activator}
       - {row: ACTIVATION-WATCH}
-      - {client: "supervisor: starts on its own authority"}
+      - {client: "supervisor: starts on its own authority", of: service}
   - id: "13.9-088"
     digest: "0e97eeb09218"
     must: never
@@ -1030,7 +1030,7 @@ sentences:
       - {invariant: C283}
       - {invariant: C290}
       - {test: spacetest.TestConforming}
-      - {client: "owner: acknowledges after the terminal"}
+      - {client: "owner: acknowledges after the terminal", of: endpoint}
   - id: "13.9-091"
     digest: "78bf4ab352b0"
     must: only
@@ -1059,21 +1059,21 @@ sentences:
       - {row: OBLIG-PUT}
       - {invariant: C262}
       - {residual: KV-BLIND}
-      - {client: "admission mediator: writes with expected revisions"}
+      - {client: "admission mediator: writes with expected revisions", of: service}
   - id: "13.9-094"
     digest: "e0d15b3e715c"
     must: never
     words: "its key comes from the subject, not a body"
     answers:
       - {kind: oblig}
-      - {client: "admission mediator: derives keys from the subject"}
+      - {client: "admission mediator: derives keys from the subject", of: service}
   - id: "13.9-095"
     digest: "bffdf6e14043"
     must: only
     words: "no proof before the second look"
     answers:
       - {row: OBLIG-RECORDS-GET}
-      - {client: "admission mediator: rereads before it proves"}
+      - {client: "admission mediator: rereads before it proves", of: service}
   - id: "13.9-096"
     digest: "acdc92b5e622"
     must: only
@@ -1082,7 +1082,7 @@ sentences:
       - {profile: admission-mediator}
       - {row: OBLIG-RECORDS-GET}
       - {residual: BODY-READ}
-      - {client: "admission mediator: reads its own endpoint's heads"}
+      - {client: "admission mediator: reads its own endpoint's heads", of: service}
   - id: "13.9-097"
     digest: "5a3deb74698a"
     must: only
@@ -1091,7 +1091,7 @@ sentences:
       - {row: OBLIG-REJECT}
       - {invariant: C240}
       - {residual: FORGE-ACCEPT}
-      - {client: "admission mediator: publishes terminal rejections alone"}
+      - {client: "admission mediator: publishes terminal rejections alone", of: service}
   - id: "13.9-098"
     digest: "cdaa2aede94e"
     must: only
@@ -1143,7 +1143,7 @@ sentences:
       - {resource: records, setting: deny_purge}
       - {invariant: C332}
       - {invariant: C334}
-      - {client: "readers: refuse a deletion marker"}
+      - {client: "readers: refuse a deletion marker", of: service}
   - id: "13.9-103"
     digest: "18a3cb995276"
     must: ONLY
@@ -1189,7 +1189,7 @@ sentences:
       - {invariant: C244}
       - {invariant: C267}
       - {residual: ACK-SUPPRESS}
-      - {client: "cleaner: acknowledges durably terminal items alone"}
+      - {client: "cleaner: acknowledges durably terminal items alone", of: service}
   - id: "13.9-108"
     digest: "3bbfee1d6108"
     must: ONLY
@@ -1212,7 +1212,7 @@ sentences:
     must: never
     words: "it refuses what its intent does not cover"
     answers:
-      - {client: "executor: derives coordinates from the acceptance"}
+      - {client: "executor: derives coordinates from the acceptance", of: service}
       - {residual: SETTLE-FORGE}
       - {row: EXECUTOR-FACTS-GET}
   - id: "13.9-111"
@@ -1223,7 +1223,7 @@ sentences:
       - {row: EXECUTOR-LEASE}
       - {row: EXECUTOR-TERMINAL}
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "executor: lets a settled lease dominate"}
+      - {client: "executor: lets a settled lease dominate", of: service}
   - id: "13.9-112"
     digest: "07a698d9322d"
     must: never
@@ -1244,13 +1244,13 @@ sentences:
       - {invariant: C261}
       - {invariant: C262}
       - {invariant: C272}
-      - {client: "drain: checks the key before minting"}
+      - {client: "drain: checks the key before minting", of: service}
   - id: "13.9-114"
     digest: "beba840c41b1"
     must: never
     words: "a lost write is reported, not retried"
     answers:
-      - {client: "drain: reclassifies after a lost write"}
+      - {client: "drain: reclassifies after a lost write", of: service}
   - id: "13.9-115"
     digest: "b41dfde4d241"
     must: never
@@ -1267,21 +1267,21 @@ sentences:
     answers:
       - {residual: KILL-LIVE}
       - {profile: drain-applier}
-      - {client: "drain: connects without reconnecting"}
+      - {client: "drain: connects without reconnecting", of: service}
   - id: "13.9-117"
     digest: "5c42724a0286"
     must: only
     words: "the repair item is derived by the mediator"
     answers:
       - {row: RECONCILE-ITEM}
-      - {client: "admission mediator: derives the item from its acceptance"}
+      - {client: "admission mediator: derives the item from its acceptance", of: service}
   - id: "13.9-118"
     digest: "784ccab71340"
     must: never
     words: "the reconciler derives nothing"
     answers:
       - {row: RECONCILE-ITEM}
-      - {client: "reconciler: re-validates the item's shape"}
+      - {client: "reconciler: re-validates the item's shape", of: service}
   - id: "13.9-119"
     digest: "c01105211499"
     must: only
@@ -1300,7 +1300,7 @@ sentences:
     answers:
       - {residual: KILL-LIVE}
       - {profile: drain-reconciler}
-      - {client: "drain: connects without reconnecting"}
+      - {client: "drain: connects without reconnecting", of: service}
   - id: "13.9-121"
     digest: "89e0879d91fe"
     must: only
@@ -1309,13 +1309,13 @@ sentences:
       - {row: CANCEL-EFFECT}
       - {record: completion}
       - {variant: completion}
-      - {client: "admission mediator: derives the completion from its acceptance"}
+      - {client: "admission mediator: derives the completion from its acceptance", of: service}
   - id: "13.9-122"
     digest: "b15839925793"
     must: only
     words: "validated builders make the cancelled terminal"
     answers:
-      - {client: "canceller: builds cancelled terminals of its target"}
+      - {client: "canceller: builds cancelled terminals of its target", of: service}
   - id: "13.9-123"
     digest: "d75bc4408f2c"
     must: ONLY
@@ -1333,7 +1333,7 @@ sentences:
     answers:
       - {residual: KILL-LIVE}
       - {profile: drain-canceller}
-      - {client: "drain: connects without reconnecting"}
+      - {client: "drain: connects without reconnecting", of: service}
   - id: "13.9-125"
     digest: "e6c0497cb7f4"
     must: never
@@ -1351,13 +1351,13 @@ sentences:
       - {row: LISTENER-GATE-GET}
       - {invariant: C280}
       - {residual: ALIAS-GATE}
-      - {client: "listener: compares principal and epoch per request"}
+      - {client: "listener: compares principal and epoch per request", of: service}
   - id: "13.9-127"
     digest: "38784688316c"
     must: never
     words: "a foreign row is a refusal; a stale epoch too"
     answers:
-      - {client: "listener: refuses foreign rows and old epochs"}
+      - {client: "listener: refuses foreign rows and old epochs", of: service}
       - {residual: ALIAS-GATE}
   - id: "13.9-128"
     digest: "d9b50a5c7918"
@@ -1418,15 +1418,15 @@ sentences:
       - {profile: retirement-requester}
       - {row: RETIRE-REQUEST}
       - {residual: RETIRE-ASK}
-      - {client: "listener: checks each request's gate row"}
+      - {client: "listener: checks each request's gate row", of: service}
   - id: "13.9-134"
     digest: "a7d1efa418f4"
     must: only
     words: "the mode comes of a redeemed artifact"
     answers:
       - {variant: target}
-      - {test: cotal.TestRedeemedHoldsExactlyTheGrants}
-      - {test: cotal.TestRedemptionRefuses}
+      - {test: broker/cotal.TestRedeemedHoldsExactlyTheGrants}
+      - {test: broker/cotal.TestRedemptionRefuses}
       - {open: "a capabilities file may state a handle target, which is then a standing grant"}
   - id: "13.9-135"
     digest: "8427843e92cc"
@@ -1435,7 +1435,7 @@ sentences:
     answers:
       - {variant: target}
       - {row: RETIRE-REQUEST}
-      - {client: "listener: checks the mapping's currency"}
+      - {client: "listener: checks the mapping's currency", of: service}
   - id: "13.9-136"
     digest: "9aefeb4f98c4"
     must: never
@@ -1454,7 +1454,7 @@ sentences:
       - {kind: policy}
       - {row: REG-PUT}
       - {residual: GOVERN-REWRITE}
-      - {client: "readers: compare a policy with its digest"}
+      - {client: "readers: compare a policy with its digest", of: service}
   - id: "13.9-138"
     digest: "f28f0bc79042"
     must: NEVER
@@ -1471,7 +1471,7 @@ sentences:
     must: only
     words: "a marker is corruption, absence is absence"
     answers:
-      - {client: "readers: refuse a deletion marker"}
+      - {client: "readers: refuse a deletion marker", of: service}
       - {residual: GOVERN-REWRITE}
   - id: "13.9-140"
     digest: "60c0e34579df"
@@ -1484,26 +1484,26 @@ sentences:
       - {row: CLEANER-POOL}
       - {invariant: C244}
       - {invariant: C267}
-      - {client: "executor: settles before the cleaner acknowledges"}
+      - {client: "executor: settles before the cleaner acknowledges", of: service}
   - id: "13.9-141"
     digest: "796221bf0ea6"
     must: REQUIRED
     words: "effect facts always carry an outcome"
     answers:
-      - {client: "commit path and readers: close-parse effect facts"}
+      - {client: "commit path and readers: close-parse effect facts", of: service}
   - id: "13.9-142"
     digest: "d967863876e5"
     must: never
     words: "a cancelled effect is not passed off as done"
     answers:
-      - {client: "readers: take cancelled as not run"}
+      - {client: "readers: take cancelled as not run", of: service}
   - id: "13.9-143"
     digest: "2f126ebd33e0"
     must: MUST
     words: "an effect fact matches its decision"
     answers:
       - {row: COMMIT-FACTS}
-      - {client: "commit path: copies identity from the decision"}
+      - {client: "commit path: copies identity from the decision", of: service}
   - id: "13.9-144"
     digest: "d843f8c95c06"
     must: ONLY
@@ -1512,13 +1512,13 @@ sentences:
       - {row: CANCEL-EFFECT}
       - {invariant: C243}
       - {resource: EPF, setting: discard_new_per_subject}
-      - {client: "canceller: refuses another target's acceptance"}
+      - {client: "canceller: refuses another target's acceptance", of: service}
   - id: "13.9-145"
     digest: "f42695835e8d"
     must: never
     words: "the fact is parsed, its presence is not enough"
     answers:
-      - {client: "drain: parses the completion fact"}
+      - {client: "drain: parses the completion fact", of: service}
   - id: "13.9-146"
     digest: "7bd639cde602"
     must: only
@@ -1551,7 +1551,7 @@ sentences:
       - {invariant: C616}
       - {invariant: C249}
       - {invariant: C272}
-      - {client: "mediated writers: enforce schema, fences and digests"}
+      - {client: "mediated writers: enforce schema, fences and digests", of: service}
   - id: "13.9-148"
     digest: "5e7c08a24d8b"
     must: only
@@ -1559,7 +1559,7 @@ sentences:
     answers:
       - {residual: KV-BLIND}
       - {residual: INGRESS-JUNK}
-      - {client: "readers of direct rows: fail loud"}
+      - {client: "readers of direct rows: fail loud", of: caller}
   - id: "13.9-149"
     digest: "d15bd185e4f4"
     must: only
@@ -1578,7 +1578,7 @@ sentences:
       - {invariant: C285}
       - {invariant: C286}
       - {invariant: C295}
-      - {client: "readers: compare an artifact with its digest"}
+      - {client: "readers: compare an artifact with its digest", of: caller}
   - id: "13.9-151"
     digest: "3eabfdf241cb"
     must: only
@@ -1603,7 +1603,7 @@ sentences:
       - {row: RECW-PUT}
       - {invariant: C221}
       - {invariant: C265}
-      - {client: "record writer: requires the mapping's current epoch"}
+      - {client: "record writer: requires the mapping's current epoch", of: service}
   - id: "13.9-153"
     digest: "8ea4046bcbb3"
     must: only
@@ -1629,7 +1629,7 @@ sentences:
       - {row: HANDLE-PUT}
       - {invariant: C264}
       - {residual: HANDLE-FORGE}
-      - {client: "handle writer: creates with an expected revision"}
+      - {client: "handle writer: creates with an expected revision", of: service}
   - id: "13.9-156"
     digest: "ece663ff2be6"
     must: never
@@ -1638,7 +1638,7 @@ sentences:
       - {row: HANDLE-PUT}
       - {invariant: C264}
       - {residual: HANDLE-FORGE}
-      - {client: "handle writer: never un-revokes"}
+      - {client: "handle writer: never un-revokes", of: service}
   - id: "13.9-157"
     digest: "b99dab6ea48d"
     must: only
@@ -1649,7 +1649,7 @@ sentences:
       - {row: MAPPING-GET}
       - {invariant: C260}
       - {residual: HEAD-REWRITE}
-      - {client: "lifecycle minter: writes with expected revisions"}
+      - {client: "lifecycle minter: writes with expected revisions", of: service}
   - id: "13.9-158"
     digest: "7b36db52d7e9"
     must: only
@@ -1659,4 +1659,4 @@ sentences:
       - {row: REG-GET}
       - {invariant: C261}
       - {residual: GOVERN-REWRITE}
-      - {client: "registration: writes with expected revisions"}
+      - {client: "registration: writes with expected revisions", of: service}

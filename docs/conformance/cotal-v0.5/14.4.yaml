@@ -25,25 +25,25 @@ sentences:
     must: MUST
     words: "both envelopes are closed"
     answers:
-      - {client: "journal reader: refuses unknown fields and kinds"}
+      - {client: "journal reader: refuses unknown fields and kinds", of: endpoint}
   - id: "14.4-003"
     digest: "cd27c98cc473"
     must: only
     words: "the runtime's one record that is no step"
     answers:
-      - {client: "driver: activates before any step"}
+      - {client: "driver: activates before any step", of: endpoint}
   - id: "14.4-004"
     digest: "3b176173e425"
     must: MUST NOT
     words: "a step's entry is not looked into"
     answers:
-      - {client: "wire layer: carries entries verbatim"}
+      - {client: "wire layer: carries entries verbatim", of: endpoint}
   - id: "14.4-005"
     digest: "b5bfe9fdc097"
     must: MUST
     words: "ordinals must be gapless"
     answers:
-      - {client: "replay: requires gapless ordinals"}
+      - {client: "replay: requires gapless ordinals", of: endpoint}
   - id: "14.4-006"
     digest: "ccced33589e0"
     must: MUST
@@ -51,7 +51,7 @@ sentences:
     answers:
       - {row: RUN-APPEND}
       - {invariant: C256}
-      - {client: "driver: stamps its own run"}
+      - {client: "driver: stamps its own run", of: endpoint}
   - id: "14.4-007"
     digest: "faef5af5fdb4"
     must: MUST
@@ -61,7 +61,7 @@ sentences:
       - {invariant: C255}
       - {invariant: C256}
       - {residual: JOURNAL-FORGE}
-      - {client: "driver: appends with the expected sequence"}
+      - {client: "driver: appends with the expected sequence", of: endpoint}
   - id: "14.4-008"
     digest: "cc9ff26c2c4e"
     must: never
@@ -71,41 +71,41 @@ sentences:
       - {consumer: wfjD, setting: name}
       - {profile: run-driver}
       - {row: RUN-REPLAY}
-      - {client: "whoever hands the lease over: mints it"}
+      - {client: "whoever hands the lease over: mints it", of: service}
   - id: "14.4-009"
     digest: "75f83d3230eb"
     must: only
     words: "the last replayed sequence is the head"
     answers:
       - {row: RUN-REPLAY}
-      - {client: "driver: takes its head from the replay"}
+      - {client: "driver: takes its head from the replay", of: endpoint}
   - id: "14.4-010"
     digest: "c3c5b177fa79"
     must: MUST NOT
     words: "two refusals mean two things"
     answers:
-      - {client: "driver: tells a stale replay from supersession"}
+      - {client: "driver: tells a stale replay from supersession", of: endpoint}
   - id: "14.4-011"
     digest: "283586f7b5a6"
     must: MUST
     words: "a superseded driver stops"
     answers:
-      - {client: "driver: stops and does not retry"}
+      - {client: "driver: stops and does not retry", of: endpoint}
   - id: "14.4-012"
     digest: "dbd51f24e623"
     must: only
     words: "one entry at a time"
     answers:
-      - {client: "driver: appends from one serial queue"}
+      - {client: "driver: appends from one serial queue", of: endpoint}
   - id: "14.4-013"
     digest: "76e9030343e7"
     must: only
     words: "an unknown outcome ends the queue"
     answers:
-      - {client: "driver: sends nothing behind an unknown outcome"}
+      - {client: "driver: sends nothing behind an unknown outcome", of: endpoint}
   - id: "14.4-014"
     digest: "47078837f9b6"
     must: MUST
     words: "append, then effect, then settle"
     answers:
-      - {client: "driver: keeps durability failures from effects"}
+      - {client: "driver: keeps durability failures from effects", of: endpoint}

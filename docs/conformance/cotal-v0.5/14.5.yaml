@@ -10,19 +10,19 @@ sentences:
       - {row: RUN-ANSWERS}
       - {invariant: C271}
       - {residual: RUN-FORGE}
-      - {client: "driver: files answers with expected revision"}
+      - {client: "driver: files answers with expected revision", of: endpoint}
   - id: "14.5-002"
     digest: "01f4bfe18462"
     must: REQUIRED
     words: "a run's settle names its answer"
     answers:
-      - {client: "run handler: refuses a settle without it"}
+      - {client: "run handler: refuses a settle without it", of: endpoint}
   - id: "14.5-003"
     digest: "0ace57939340"
     must: never
     words: "the answerer is not who presents it"
     answers:
-      - {client: "driver: records the answerer"}
+      - {client: "driver: records the answerer", of: endpoint}
   - id: "14.5-004"
     digest: "d9d758bc56c7"
     must: only
@@ -31,7 +31,7 @@ sentences:
       - {kind: notice}
       - {row: RUN-RECORDS}
       - {invariant: C271}
-      - {client: "driver: creates specs once"}
+      - {client: "driver: creates specs once", of: endpoint}
   - id: "14.5-005"
     digest: "bf5f363d370d"
     must: only
@@ -39,13 +39,13 @@ sentences:
     answers:
       - {row: RUN-RECORDS}
       - {invariant: C271}
-      - {client: "driver: checks the bound before writing"}
+      - {client: "driver: checks the bound before writing", of: endpoint}
   - id: "14.5-006"
     digest: "f385a30228a0"
     must: MUST
     words: "a notice is rendered, not sent to a channel"
     answers:
-      - {client: "driver: renders notices ahead of turns"}
+      - {client: "driver: renders notices ahead of turns", of: endpoint}
   - id: "14.5-007"
     digest: "80c5e003e352"
     must: only
@@ -54,7 +54,7 @@ sentences:
       - {kind: migration}
       - {row: RUN-RECORDS}
       - {invariant: C271}
-      - {client: "driver: creates both halves once"}
+      - {client: "driver: creates both halves once", of: endpoint}
   - id: "14.5-008"
     digest: "3634d83f40a4"
     must: never

@@ -7,7 +7,7 @@ sentences:
     words: "sanitized tokens are one-way, not names to show"
     answers:
       - {decision: "0009"}
-      - {client: "reader: never turns a token into a name"}
+      - {client: "reader: never turns a token into a name", of: caller}
   - id: "3-002"
     digest: "7a7fccf58770"
     must: MUST
@@ -64,11 +64,11 @@ sentences:
     answers:
       - {test: wire.TestChannels}
       - {residual: JUNK-TOKEN}
-      - {client: "publisher: sends to concrete subjects"}
+      - {client: "publisher: sends to concrete subjects", of: caller}
   - id: "3-009"
     digest: "05c35ae6ad40"
     must: MUST NOT
     words: "system prefixes are not for applications"
     answers:
       - {test: wire.TestReserved}
-      - {client: "application: publishes below the prefix of its space"}
+      - {client: "application: publishes below the prefix of its space", of: caller}

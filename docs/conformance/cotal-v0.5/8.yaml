@@ -39,7 +39,7 @@ sentences:
       - {consumer: dlvD, setting: filter}
       - {test: provision.TestFrontierSurvives}
       - {row: FRONTIER-PUT}
-      - {test: cotal.TestSuccessorInheritsNothing}
+      - {test: broker/cotal.TestSuccessorInheritsNothing}
   - id: "8-005"
     digest: "0c241c22c787"
     must: never
@@ -53,7 +53,7 @@ sentences:
       - {lifecycle: principal}
       - {test: matrix.TestConsumerNamesAreInjective}
       - {script: principal}
-      - {client: "delivery: keys membership rows by lifecycle"}
+      - {client: "delivery: keys membership rows by lifecycle", of: service}
   - id: "8-006"
     digest: "06594b620a29"
     must: MUST NOT
@@ -62,7 +62,7 @@ sentences:
       - {consumer: reader, setting: ack}
       - {consumer: dlvD, setting: ack}
       - {resource: DLV, setting: retention}
-      - {client: "delivery: acknowledges once the copy is stored"}
+      - {client: "delivery: acknowledges once the copy is stored", of: service}
   - id: "8-007"
     digest: "c7af941330c0"
     must: never
@@ -71,7 +71,7 @@ sentences:
       - {row: READER-ACL-GET}
       - {row: MEMBERS-GET}
       - {invariant: C157}
-      - {client: "delivery: checks ACL and membership per copy"}
+      - {client: "delivery: checks ACL and membership per copy", of: service}
       - {invariant: C120}
       - {invariant: C121}
   - id: "8-008"
@@ -93,7 +93,7 @@ sentences:
       - {resource: CHAT, setting: subjects}
       - {resource: DM, setting: subjects}
       - {resource: TASK, setting: subjects}
-      - {client: "publisher: sets the header to its id"}
+      - {client: "publisher: sets the header to its id", of: caller}
       - {script: demo}
   - id: "8-010"
     digest: "211f7855ce2f"
@@ -111,7 +111,7 @@ sentences:
       - {consumer: dlvD, setting: ack}
       - {consumer: svcD, setting: ack}
       - {test: wire.TestReceive}
-      - {client: "receiver: acknowledges after surfacing, terms invalid messages"}
+      - {client: "receiver: acknowledges after surfacing, terms invalid messages", of: caller}
   - id: "8-012"
     digest: "5d3bb823b91c"
     must: MUST NOT

@@ -77,7 +77,7 @@ sentences:
       - {row: READER-HANDOFF}
       - {invariant: C122}
       - {invariant: C157}
-      - {client: "delivery: re-authorizes before it hands off"}
+      - {client: "delivery: re-authorizes before it hands off", of: service}
       - {row: MEMBERS-PUT}
       - {invariant: C120}
       - {invariant: C121}
@@ -88,7 +88,7 @@ sentences:
     answers:
       - {row: READER-ACL-GET}
       - {invariant: C122}
-      - {client: "fan-out: checks the target's read ACL"}
+      - {client: "fan-out: checks the target's read ACL", of: service}
       - {row: FANOUT-BIND}
       - {row: FANOUT-WRITE}
   - id: "9-010"

@@ -258,7 +258,7 @@ sentences:
       - {row: DELIVERY-SERVE-ONE}
       - {row: OBSERVER-CONNZ}
       - {invariant: C407}
-      - {client: "delivery: sweeps with its observer credential"}
+      - {client: "delivery: sweeps with its observer credential", of: service}
   - id: "B-023"
     digest: "118369b4e5c4"
     must: never

@@ -26,13 +26,17 @@ func run(args []string, stdout, stderr io.Writer) int {
 	root := f.String("root", ".", "root of the source `tree`")
 	lock := f.Bool("lock", false, "add new sentences to the locks and lower their open numbers")
 	text := f.String("text", "", "compare with the plain text of the specification in `FILE` and write nothing")
+	duties := f.Bool("duties", false, "list the duties that have neither a test nor stranger, with -text their sentences too, and write nothing")
 	if err := f.Parse(args); err != nil || f.NArg() > 0 {
 		return 2
 	}
 	var err error
-	if *text != "" {
+	switch {
+	case *duties:
+		err = unshown(*root, *text, stdout)
+	case *text != "":
 		err = recheck(*root, *text, stdout)
-	} else {
+	default:
 		err = write(*root, *lock)
 	}
 	var found contract.Problems
@@ -80,14 +84,7 @@ func write(root string, relock bool) error {
 	}
 	known := map[string]*conformance.Known{}
 	for _, b := range all {
-		c, err := matrix.Embedded(b.Name)
-		if err != nil {
-			return err
-		}
-		if known[b.Name], err = conformance.Know(c, tree); err != nil {
-			return err
-		}
-		if err := known[b.Name].Verify(b); err != nil {
+		if known[b.Name], err = verify(tree, b); err != nil {
 			return err
 		}
 		if relock {
@@ -97,6 +94,45 @@ func write(root string, relock bool) error {
 		}
 	}
 	return os.WriteFile(path.Join(root, "docs/conformance.md"), conformance.Page(all, known), 0o644)
+}
+
+// verify checks that all that the answers name exists.
+func verify(tree fs.FS, b *conformance.Book) (*conformance.Known, error) {
+	c, err := matrix.Embedded(b.Name)
+	if err != nil {
+		return nil, err
+	}
+	known, err := conformance.Know(c, tree)
+	if err != nil {
+		return nil, err
+	}
+	return known, known.Verify(b)
+}
+
+// unshown lists the duties that nothing shows. file may be "".
+func unshown(root, file string, stdout io.Writer) error {
+	tree := os.DirFS(root)
+	all, err := books(tree)
+	if err != nil {
+		return err
+	}
+	var text []byte
+	if file != "" {
+		if text, err = os.ReadFile(file); err != nil {
+			return err
+		}
+	}
+	for _, b := range all {
+		list, err := b.ListUnshown(string(text))
+		if err != nil {
+			return err
+		}
+		fmt.Fprint(stdout, list)
+		if _, err := verify(tree, b); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // renew writes a book's lock, unless the book lost something against the one that is there.

@@ -38,6 +38,7 @@ func TestRun(t *testing.T) {
 	}
 	spec, keys := filepath.Join(root, "text"), filepath.Join(dir, "2.yaml")
 	put(spec, text)
+	duty := strings.Replace(sheet, "grammar: space", "client: picks keys, of: caller", 1)
 	tests := []struct {
 		name  string
 		sheet string
@@ -53,6 +54,9 @@ func TestRun(t *testing.T) {
 		{"more open", strings.Replace(sheet, "grammar: space", "open: nobody", 1), []string{"-lock"}, 3, "more open sentences"},
 		{"vanished", strings.Split(sheet, "  - {id: \"2-002\"")[0], []string{"-lock"}, 3, "row 2-002: the sentence has vanished"},
 		{"changed text", sheet, []string{"-text", spec}, 3, "changed 2-002"},
+		{"duties", duty, []string{"-duties"}, 0, "caller 2-001 picks keys\n"},
+		{"duties with text", duty, []string{"-duties", "-text", spec}, 0, "caller 2-001 picks keys\n\tA key MUST be unique.\n"},
+		{"more duties", duty, []string{"-lock"}, 3, "more duties have neither"},
 		{"no text", sheet, []string{"-text", spec + "x"}, 1, "no such file"},
 	}
 	for _, tt := range tests { // in order: each builds on the files of the one before
