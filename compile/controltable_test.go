@@ -26,15 +26,17 @@ var controls = []control{
 		with: map[string]any{"pools": pools, "timers": true, "commands": []any{
 			map[string]any{"name": "plan", "class": "ephemeral"}, map[string]any{"name": "deploy", "class": "journal", "action": true}}},
 		space: held{
-			pub: []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*", "P.epe.<e>.<iid>.<epoch>.>", "P.epr.<e>.<iid>.<epoch>.<svc|goal|cp>.>",
+			pub: []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*", "P.epe.<e>.<iid>.<epoch>.>",
+				"P.epr.<e>.<iid>.<epoch>.svc.<e>.<iid>.>", "P.epr.<e>.<iid>.<epoch>.<goal|cp>.<e>.>",
 				"P.ept.<e>.<iid>.<epoch>.*.schedule"},
-			sub: []string{"P.ep.one.<e>.<plan|deploy|describe|cancel>.> <e>", "P.ep.all.<e>.<plan|deploy|describe|cancel>.>",
-				"P.ep.inst.<e>.<iid>.<plan|deploy|describe|cancel>.>", "P.ept.<e>.<iid>.<epoch>.*.fire"}},
+			sub: []string{"P.ep.one.<e>.<plan|deploy|describe|cancel|resume|lease|commit>.> <e>",
+				"P.ep.all.<e>.<plan|deploy|describe|cancel|resume|lease|commit>.>",
+				"P.ep.inst.<e>.<iid>.<plan|deploy|describe|cancel|resume|lease|commit>.>", "P.ept.<e>.<iid>.<epoch>.*.fire"}},
 		authority: held{pub: slices.Concat([]string{"records.contracts.<e>"}, bind("EPF_<space>", "eff_<e>"), bind("EPW_<space>",
 			"pool_<e>_<pool>"),
 			bind("EPT_<space>", "fire_<iid>-<e>"))}, // a fire is stored and sent to no subscriber: the durable is what works (ADR 18)
 		never: slices.Concat(manage, []string{"P.ep.reply.<e>.<iid>.8.>", "P.ep.reply.com_acme.>", "P.epe.<e>.<iid>.8.>",
-			"P.epr.<e>.<iid>.<epoch>.<lease|lifecycle|oblig>.>",
+			"P.epr.<e>.<iid>.<epoch>.<lease|lifecycle|oblig>.>", "P.epr.*.*.*.*.com_acme.>", "P.epr.*.*.*.svc.<e>." + callerUID + ".>",
 			"P.ept.<e>.<iid>.<epoch>.*.<armed|fire>", "P.<epf|epw|epc|epj|eps|wfj>.>", "API.STREAM.MSG.GET.>", "API.DIRECT.GET.>",
 			"API.CONSUMER.<CREATE|DELETE>.>",
 			"API.CONSUMER.MSG.NEXT.EPW_<space>.pool_<e>_prod", "records.<svc|goal|cp|lease|govern|lifecycle>.>", "auth.>"}),
@@ -43,10 +45,11 @@ var controls = []control{
 	{profile: "endpoint-serve", // no action: no cancel; nothing journaled: nothing decided that it could effect; no pool, no timer
 		with: map[string]any{"commands": []any{map[string]any{"name": "plan", "class": "ephemeral"}}},
 		space: held{
-			pub: []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*", "P.epe.<e>.<iid>.<epoch>.>", "P.epr.<e>.<iid>.<epoch>.<svc|goal|cp>.>"},
+			pub: []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*", "P.epe.<e>.<iid>.<epoch>.>",
+				"P.epr.<e>.<iid>.<epoch>.svc.<e>.<iid>.>", "P.epr.<e>.<iid>.<epoch>.<goal|cp>.<e>.>"},
 			sub: []string{"P.ep.one.<e>.<plan|describe>.> <e>", "P.ep.all.<e>.<plan|describe>.>", "P.ep.inst.<e>.<iid>.<plan|describe>.>"}},
 		authority: held{pub: []string{"records.contracts.<e>"}},
-		never:     rawReads, neverIn: []string{"P.ep.*.<e>.cancel.>", "P.ept.>"}},
+		never:     rawReads, neverIn: []string{"P.ep.*.<e>.<cancel|resume|lease|commit>.>", "P.ept.>"}},
 
 	{profile: "canonicalizer", with: map[string]any{"pools": pools},
 		space: held{pub: own("EPJ_<space>", "canon_<e>", "P.epj.<e>.>")},
@@ -101,14 +104,25 @@ var controls = []control{
 			map[string]any{"progress": map[string]any{"endpoint": "com.acme.deploy", "gid": "g1", "n": "1"}},
 			map[string]any{"record": map[string]any{"gid": "g2", "n": "0", "subtree": "svc.com_acme_deploy.>"}}}}, caller)}},
 		space: held{pub: slices.Concat([]string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*"}, bind("EPE_<space>",
-			"eve_"+callerUID+"-<e>-g1-<0|1>"))},
-		authority: held{pub: slices.Concat([]string{"API.DIRECT.GET.EPC_<space>.P.epc.>"}, bind("EPF_<space>",
+			"eve_"+callerUID+"-<e>-g1-<0|1>"), registries)},
+		authority: held{pub: slices.Concat(artifactsAndACL, bind("EPF_<space>",
 			"<dec|goal>_"+callerUID+"-<e>"),
 			bind("<REC>", "rec_"+callerUID+"-g2-0"))},
-		never: slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.>", "API.STREAM.>",
+		never: slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.>", "API.STREAM.MSG.GET.<CHAT_main|EPF_main|KV_cotal_records_main>",
+			"API.CONSUMER.MSG.NEXT.<CHAT_main|DM_main|DLV_main|TASK_main>.>",
 			"API.DIRECT.GET.<EPF_main|EPE_main|KV_cotal_records_main>.>", "P.ep.reply.<e>.<iid>.8.>", "P.<epf|epe|epr|epj|epw|epc>.>",
 			"records.>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.dec_<uid>-<e>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.eff_<e>"}),
 		neverIn: []string{"P.>"}},
+	{profile: "read-mediator", // of a caller's messages: what that caller holds itself where its reads are direct
+		with: map[string]any{"callers": []any{map[string]any{"owner": "local", "actor": "bob", "uid": callerUID, "messages": true,
+			"role": "r", "allowSubscribe": []any{"team.>"}}}},
+		space: held{pub: slices.Concat(registries, bind("DM_<space>", "dm_local-bob-"+callerUID), bind("DLV_<space>", "dlv_local-bob-"+callerUID),
+			bind("TASK_<space>", "svc_r"), []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*",
+				"API.CONSUMER.CREATE.CHAT_<space>.chathist_local-bob-" + callerUID + ".P.chat.*.*.team.>",
+				"API.CONSUMER.<INFO|MSG.NEXT|DELETE>.CHAT_<space>.chathist_local-bob-" + callerUID})},
+		authority: held{pub: artifactsAndACL},
+		never:     slices.Concat(manage, []string{"API.CONSUMER.<CREATE|DELETE>.<DM_main|DLV_main|TASK_main>.>", "P.<chat|inst|svc|dlv>.>"}),
+		neverIn:   []string{"P.>"}},
 
 	{profile: "session-caller", space: held{pub: []string{"P.eps.<e>.<sid>.<epoch>.in"}, sub: []string{"P.eps.<e>.<sid>.<epoch>.out"}},
 		never:   slices.Concat(manage, rawReads, []string{"P.eps.<e>.<sid>.<epoch>.out", "P.eps.<e>.<sid>.8.>", "P.eps.<e>.other.>"}),
@@ -254,3 +268,10 @@ func drain(profile, param, kase string, fields map[string]any, subject string) c
 		never: slices.Concat(manage, rawReads, []string{subject + ".>", "API.>", "records.<lifecycle|oblig|govern|policy|uid|frontier>.>",
 			"P.epf.*.dec.>", "auth.>"})}
 }
+
+// What a read mediator holds whatever its callers are.
+var (
+	registries = []string{"API.STREAM.INFO.CHAT_<space>", "API.STREAM.<INFO|MSG.GET>.<KV_cotal_presence_main|KV_cotal_channels_main>"}
+
+	artifactsAndACL = []string{"API.DIRECT.GET.EPC_<space>.P.epc.>", "API.STREAM.MSG.GET.KV_cotal_acl_<space>"}
+)

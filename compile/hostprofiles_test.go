@@ -31,8 +31,8 @@ const (
 	whoDash    = owner + "-alice-" + uid
 	instance   = "i1b2c3d4e5f6g7h8i9j0k1l2m3"
 	managerAll = "<describe|cancel|spawn|stop|despawn|attach|list>"
-	serveAll   = "<describe|join|leave|list|reload-creds>"
-	evictAll   = "<evict-principal|principal-liveness|plane-liveness>"
+	serveAll   = "<describe|join|leave|list|read|settle|reload-creds>"
+	evictAll   = "<evict-principal|principal-liveness|plane-liveness|live-channels>"
 )
 
 var applications = []string{"cotal.main.chat.>", "cotal.main.inst.>", "cotal.main.svc.>"}
@@ -51,7 +51,7 @@ var holders = []holder{
 		only:  true,
 		never: []string{"$JS.API.CONSUMER.DELETE.TASK_main.>", "$JS.API.CONSUMER.DELETE.DM_main.dm_" + owner + "-alice-z1b2c3d4e5f6g7h8i9j0k1l2m3"}},
 	{profile: "supervisor",
-		pub: []string{"cotal.main.ep.reply.manager." + instance + ".3.*.*.*.*", "cotal.main.ep.one.delivery.<reload-creds|evict-principal>." + who + ".*",
+		pub: []string{"cotal.main.ep.reply.manager." + instance + ".3.*.*.*.*", "cotal.main.ep.one.delivery.<reload-creds|evict-principal|live-channels>." + who + ".*",
 			"$KV.cotal_manager_main.lease"},
 		sub: []string{"cotal.main.ep.one.manager." + managerAll + ".> manager", "cotal.main.ep.all.manager." + managerAll + ".>",
 			"cotal.main.ep.inst.manager." + instance + "." + managerAll + ".>", "cotal.main.ep.reply.*.*.*." + who + ".*"},
@@ -249,6 +249,7 @@ func TestSoleHolders(t *testing.T) {
 		"$KV.cotal_acl_main.>":                         {"deprovisioner", "provisioner"},
 		"$KV.cotal_members_main.>":                     {"delivery"},
 		"cotal.main.ep.one.delivery.evict-principal.>": {"auth", "supervisor"},
+		"cotal.main.ep.one.delivery.live-channels.>":   {"supervisor"},
 		"cotal.main.ep.one.delivery.reload-creds.>":    {"supervisor"},
 		"cotal.main.ep.reply.delivery.>":               {"delivery", "evictor"},
 		"cotal.main.ep.reply.manager.>":                {"supervisor"},

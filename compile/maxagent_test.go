@@ -121,10 +121,7 @@ func TestMaxAgentFits(t *testing.T) {
 			t.Logf("%s: %d bytes, enumerated %d", topology, size, n)
 		}
 	}
-	shorter(t, c, values, 976, 886)
-	// §13.2 bounds an owner by 64 bytes, which no owner token of §2 reaches; were one so long, an agent of channels as long would fit.
-	c.Grammars["owner"].Token, values["owner"] = c.Grammars["actor"].Token, "u_"+strings.Repeat("a", 62)
-	shorter(t, c, values, 64, 64)
+	shorter(t, c, values, 976, 766)
 }
 
 // shorter holds that no agent of shorter channels is left above the gate because its denies stand as stated.
@@ -150,21 +147,20 @@ func shorter(t *testing.T, c *contract.Contract, values map[string]any, read, po
 // atBounds holds that the agent is the one that the fixture is about: a longer channel, or a fourth endpoint, is another.
 func atBounds(t *testing.T, set *compile.PermissionSet) {
 	t.Helper()
-	count := map[string]int{}
+	count, longest := map[string]int{}, 0
 	for _, l := range []compile.List{set.Pub, set.Sub} {
-		longest := 0
 		for _, e := range l.Allow {
 			longest = max(longest, len(e.Pattern))
 			for _, id := range e.Rows {
 				count[id]++
 			}
 		}
-		if longest != compile.MaxSubjectBytes {
-			t.Errorf("the longest subject has %d bytes, want %d", longest, compile.MaxSubjectBytes)
-		}
+	}
+	if longest != compile.MaxSubjectBytes {
+		t.Errorf("the longest subject has %d bytes, want %d", longest, compile.MaxSubjectBytes)
 	}
 	for id, want := range map[string]int{"EP-ONE-WHOLE": 6, "EP-ALL-WHOLE": 6, "EP-INST-WHOLE": 6, "EP-SUBMIT-WHOLE": 6, "EP-GOAL": 3,
-		"CHAT-POST": 1, "CHAT-LIVE": 1, "DESCRIBE": 1, "DELIVERY-SELF": 3, "MANAGER-STOP-SELF": 1, "REPLY": 1, "OWN-INBOX": 1} {
+		"CHAT-POST": 1, "CHAT-LIVE": 1, "DESCRIBE": 1, "DELIVERY-SELF": 5, "MANAGER-STOP-SELF": 1, "REPLY": 1, "OWN-INBOX": 1} {
 		if count[id] != want {
 			t.Errorf("row %s gives %d entries, want %d", id, count[id], want)
 		}

@@ -19,7 +19,8 @@ func TestWiderIsNoRow(t *testing.T) {
 	// By row, the prefixes below which it may give wildcards: for a channel, an event topic or a whole endpoint.
 	admitted := map[string][]string{
 		"CHAT-HISTORY": {"$JS.API.CONSUMER.CREATE.CHAT_main."}, "CHAT-LIVE": {"cotal.main.chat.*.*."}, "CHAT-POST": {"cotal.main.chat."},
-		"EP-EVENTS": {"cotal.main.epe."}, "PROV-EVE": {"$JS.API.CONSUMER.CREATE.EPE_main."},
+		"READER-HISTORY": {"$JS.API.CONSUMER.CREATE.CHAT_main."},
+		"EP-EVENTS":      {"cotal.main.epe."}, "PROV-EVE": {"$JS.API.CONSUMER.CREATE.EPE_main."},
 		"EP-ONE-WHOLE": {"cotal.main.ep.one.delivery.*.self.", "cotal.main.ep.one.manager.*.self."},
 	}
 	c := embedded(t)

@@ -206,7 +206,7 @@ func TestThirdPartyKind(t *testing.T) {
 			got = append(got, strings.TrimPrefix(text, ingress))
 		}
 	}
-	if diff := cmp.Diff([]string{"com_example_build.>", "cp.>", "goal.>", "svc.>"}, got); diff != "" {
+	if diff := cmp.Diff([]string{"com_example_build.>", "cp.deploy.>", "goal.deploy.>", "svc.deploy." + uid + ".>"}, got); diff != "" {
 		t.Errorf("endpoint-serve (-want +got):\n%s", diff)
 	}
 	top, _ := c.Topology("single")

@@ -55,7 +55,7 @@ func (j *judging) known(h *holding) func(stream string) bool {
 func judgeDurables(j *judging) []Result {
 	return j.perDeclared("every declared durable, with its settings (held → declared)", func(h *holding) finding {
 		var f finding
-		n := 0
+		n, former := 0, j.expect.Shape.Former(h.account, h.config)
 		f.unseen = h.eachConsumer(j.known(h), func(c heldConsumer) {
 			declared := j.expect.Shape.Recognize(h.account, c.stream, c.Name)
 			if len(declared) == 0 || c.push() != "" {
@@ -63,6 +63,9 @@ func judgeDurables(j *judging) []Result {
 			}
 			n++
 			d, changes := j.closest(declared, c.Config)
+			if former && j.expect.Shape.StatesReplicas(d) {
+				changes = slices.DeleteFunc(changes, func(c shape.Change) bool { return c.Field == "num_replicas" })
+			}
 			if len(changes) == 0 {
 				return
 			}
@@ -232,9 +235,36 @@ func judgeConsumerHealth(j *judging) []Result {
 		if f.unseen.why == "" {
 			f.unseen = away
 		}
+		f.rows = append(f.rows, j.stranded(h)...)
 		f.got = plural(n, "durable") + " led and current"
 		return f
 	})
+}
+
+// stranded are the rows of the durables that one server holds alone, while a server is gone and they do not answer. Unlike a replica
+// that is away, this stops their delivery.
+func (j *judging) stranded(h *holding) (rows []Result) {
+	if len(h.gone) == 0 || j.expect.Shape.Former(h.account, h.config) {
+		return nil
+	}
+	for _, name := range h.names() {
+		s := h.streams[name]
+		if s.inspected == nil {
+			continue
+		}
+		alone := slices.DeleteFunc(slices.Clone(s.inspected.Missing), func(consumer string) bool {
+			return !slices.ContainsFunc(j.expect.Shape.Recognize(h.account, name, consumer), func(d shape.Consumer) bool {
+				return !d.Ephemeral && shape.Number(d.Config["num_replicas"]) == 1
+			})
+		})
+		if len(alone) > 0 {
+			rows = append(rows, Result{Object: "stream " + name, Status: Fail,
+				Got: fmt.Sprintf("no server answers for %s with one replica: %s", plural(len(alone), "durable"), list(alone, mostPlaces)),
+				Hint: "their messages are kept: start " + strings.Join(h.gone, ", ") + " again, or remove a server that is gone for good with " +
+					"nats server cluster peer-remove; they then deliver again from their start"})
+		}
+	}
+	return rows
 }
 
 // consumerState is the state of a durable's servers. A stream without a leader has none for its consumers either: D032 says so.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
 // holding is what is known of the streams of one account of the space.
@@ -213,6 +215,16 @@ func (s *held) any() (copied *Stream, server string) {
 		return s.copies[0].Stream, s.copies[0].server
 	}
 	return nil, ""
+}
+
+// config is the configuration of a stream, or nil where nobody told of it.
+func (h *holding) config(stream string) shape.Config {
+	if s := h.streams[stream]; s != nil {
+		if st, _ := s.any(); st != nil {
+			return st.Config
+		}
+	}
+	return nil
 }
 
 // offline is why the broker cannot serve a stream of which it knows, or "".

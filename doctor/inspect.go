@@ -34,6 +34,8 @@ type Inspected struct {
 	Data      *Stream    `json:"data"`      // nil: not told
 	Consumers []Consumer `json:"consumers"` // by name
 	Partial   string     `json:"partial"`   // why these may not be all consumers, or ""
+
+	Missing []string `json:"missing,omitempty"` // consumers for which no server answered, sorted
 }
 
 // inspectAccounts has each account's own inspector look at the declared streams, beside the monitoring requests. It tells
@@ -242,6 +244,9 @@ func (p *inspector) listed(stream int, d *inspectedData) error {
 	slices.SortStableFunc(s.Consumers, func(a, b Consumer) int { return compareText(a.Name, b.Name) })
 	// One that was made between two pages moves others onto the next one.
 	s.Consumers = slices.CompactFunc(s.Consumers, func(a, b Consumer) bool { return a.Name == b.Name })
+	if len(d.Missing) > 0 && len(s.Missing) < mostConsumers {
+		s.Missing = sortedSet(append(s.Missing, d.Missing...))
+	}
 	if n := len(d.Missing) + len(d.Offline); n > 0 {
 		s.Partial = cmp.Or(s.Partial, fmt.Sprintf("%d of the consumers are offline or did not answer", n))
 	}

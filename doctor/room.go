@@ -95,7 +95,7 @@ func judgeAssets(j *judging) []Result {
 		if js == nil || js.Meta == nil {
 			return "", "", ""
 		}
-		const hint = "give durables one replica (num_replicas: 1 in the contract), add servers, or provision further spaces on another cluster"
+		const hint = "give durables one replica (replicas: 1 in the contract), add servers, or provision further spaces on another cluster"
 		switch got := fmt.Sprint(js.HAAssets); {
 		case js.HAAssets >= mostAssets:
 			return got, Fail, hint

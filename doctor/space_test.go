@@ -31,7 +31,13 @@ func newSite(t *testing.T, topology string, servers int) *site {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &site{Space: spacetest.New(t, c, topology, servers), t: t}
+	return siteOf(t, spacetest.New(t, c, topology, servers))
+}
+
+func siteOf(t *testing.T, space *spacetest.Space) *site {
+	t.Helper()
+	s, c, servers := &site{Space: space, t: t}, space.Contract, len(space.Servers)
+	var err error
 	if servers > 1 {
 		awaitMesh(t, s.Servers)
 	}

@@ -13,11 +13,11 @@ import (
 
 var (
 	streamOwn = []string{"name", "subjects", "account", "protect", "update", "delete", "closed", "sync", "cite",
-		"manage", "domain", "mirror", "sources"}
+		"manage", "domain", "mirror", "sources", "former-retention"}
 	bucketOwn = []string{"name", "history", "ttl", "account", "protect", "update", "delete", "closed", "sync", "initial", "cite",
 		"manage", "domain"}
 	objectOwn   = []string{"name", "ttl", "account", "protect", "update", "delete", "closed", "sync", "cite", "manage", "domain"}
-	consumerOwn = []string{"name", "stream", "filter", "filters", "ephemeral", "standing", "start", "unique", "cite", "ack", "pull"}
+	consumerOwn = []string{"name", "stream", "filter", "filters", "ephemeral", "standing", "start", "unique", "cite", "ack", "pull", "replicas"}
 )
 
 // resources reads resources.yaml. Ids are declared before templates are checked, so that one resource may name another.
@@ -79,6 +79,7 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 	default:
 		l.origins(r, m)
 		l.streamSubjects(r, m)
+		l.formerRetention(r, m.Get("former-retention"))
 	}
 }
 
@@ -203,6 +204,7 @@ func (l *loader) consumer(f source.Field) {
 	c.Config["deliver_policy"] = map[contract.Start]string{contract.StartAll: "all", contract.StartNew: "new",
 		contract.StartAfterFrontier: "by_start_sequence"}[c.Start]
 	completeConsumer(c.Config)
+	l.consumerReplicas(c, m)
 	if c.Standing && c.Ephemeral {
 		m.Get("standing").Fail("ephemeral consumer is standing", "", "one of ephemeral and standing", "")
 	}

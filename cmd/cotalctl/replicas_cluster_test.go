@@ -7,8 +7,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
-// TestClusterReplicas: a space that was made with one replica gets three in place, everything in it at once; each is current when the
-// command ends, and going back is refused. The quick form, on two stores, is TestReplicas of internal/provision.
+// TestClusterReplicas: a space that was made with one replica gets three in place, everything in it at once but an agent's own
+// durables; each is current when the command ends, and going back is refused.
+// The quick form, on two stores, is TestReplicas of internal/provision.
 func TestClusterReplicas(t *testing.T) {
 	if testing.Short() {
 		t.Skip("23 streams of three replicas take their time")
@@ -36,7 +37,11 @@ func TestClusterReplicas(t *testing.T) {
 			natstest.WantCurrent(t, "stream "+s.Config.Name, s.Cluster)
 			for c := range js.ConsumersInfo(s.Config.Name) {
 				consumers++
-				natstest.WantCurrent(t, "consumer "+s.Config.Name+"/"+c.Name, c.Cluster)
+				if !strings.HasPrefix(c.Name, "dm_") && !strings.HasPrefix(c.Name, "dlv_") {
+					natstest.WantCurrent(t, "consumer "+s.Config.Name+"/"+c.Name, c.Cluster)
+				} else if n := len(c.Cluster.Replicas) + 1; n != 1 {
+					t.Errorf("consumer %s is on %d servers, want 1", c.Name, n)
+				}
 			}
 		}
 	}

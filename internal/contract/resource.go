@@ -24,6 +24,8 @@ type Resource struct {
 	Sources   []string       // ids of the streams that it copies from
 	Initial   []Initial
 	Cite      string
+
+	FormerRetention string // what a stream may have instead, because an earlier edition of the contract made it so; or ""
 }
 
 // Origins returns r and every stream whose messages reach it by mirrors and sources.
@@ -69,6 +71,7 @@ type Consumer struct {
 	Ephemeral bool
 	Standing  bool           // created with the space, not with a lifecycle
 	Config    map[string]any // NATS consumer configuration by JSON name; durations in nanoseconds
+	Replicas  int            // at most so many servers hold it; 0: as Config says
 	Start     Start
 	Unique    string // why no two tuples give one name
 	Cite      string

@@ -63,6 +63,9 @@ func consumerSettings(d *contract.Consumer) []string {
 			out = append(out, setting(k, v))
 		}
 	}
+	if d.Replicas > 0 {
+		out = append(out, fmt.Sprintf("replicas %d", d.Replicas))
+	}
 	return out
 }
 

@@ -46,6 +46,9 @@ func (p *matrixPage) resource(r *contract.Resource) {
 	}
 	p.line("- %s %s captures %s%s.", kind, code(r.Name.String()), codes(subjects), cited(r.Cite))
 	p.line("- %s; %s.", change, remove)
+	if r.FormerRetention != "" {
+		p.line("- A stream that was made with `retention %s` keeps it.", r.FormerRetention)
+	}
 	if r.Sync != "" {
 		p.line("- `sync: %s`: a message is on the disk before it is acknowledged.", r.Sync)
 	}

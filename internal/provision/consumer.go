@@ -33,6 +33,9 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	if err != nil {
 		return err
 	}
+	if err := p.setReplicas(ctx, d, declared); err != nil {
+		return err
+	}
 	name := declared["name"].(string)
 	a := Action{Kind: KindConsumer, Name: stream + "/" + name, Account: p.account, Action: Create, Diff: []string{}}
 	if !p.takesConsumers(stream) {
@@ -59,6 +62,29 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 		return writeConsumer(ctx, c, verb, stream, name, declared)
 	}
 	p.actions = append(p.actions, a)
+	return nil
+}
+
+// setReplicas gives a durable the replicas that it states, unless a stream of its account stands with its former retention: such a
+// space keeps durables that have as many as their streams.
+func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declared shape.Config) error {
+	if d.Replicas == 0 {
+		return nil
+	}
+	for _, r := range contract.Sorted(p.space.Contract.Resources) {
+		if r.FormerRetention == "" || p.conn == nil || !p.here(r.ID) {
+			continue
+		}
+		name, err := p.scope.StreamName(r.ID)
+		if err != nil {
+			return err
+		}
+		actual, err := p.conn.stream(ctx, name)
+		if err != nil || actual != nil && shape.IsFormer(r, actual.Config) {
+			return err
+		}
+	}
+	shape.SetReplicas(declared, d, p.space.Replicas)
 	return nil
 }
 

@@ -36,6 +36,9 @@ func (p *planner) resource(ctx context.Context, r *contract.Resource) error {
 			return err
 		}
 	}
+	if actual != nil {
+		declared = shape.Keeping(r, declared, actual.Config)
+	}
 	p.actions = append(p.actions, p.streamAction(r, declared, actual))
 	return nil
 }

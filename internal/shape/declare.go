@@ -13,10 +13,11 @@ type Space struct {
 	Streams  []Stream   // those of buckets too, by id
 	Durables []Consumer // that stand with the space, by id
 
-	c       *contract.Contract
-	t       *contract.Topology
-	scope   *compile.Scope
-	namings []*naming
+	c        *contract.Contract
+	t        *contract.Topology
+	scope    *compile.Scope
+	replicas int
+	namings  []*naming
 }
 
 // Stream is a declared stream, or the one that backs a bucket.
@@ -37,7 +38,7 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 	if err != nil {
 		return nil, err
 	}
-	s := &Space{c: c, t: t, scope: scope}
+	s := &Space{c: c, t: t, scope: scope, replicas: replicas}
 	for _, r := range contract.Sorted(c.Resources) {
 		config, err := StreamConfig(scope, r, replicas)
 		if err != nil {
@@ -71,6 +72,7 @@ func (s *Space) standing(d *contract.Consumer) error {
 	if err != nil {
 		return err
 	}
+	SetReplicas(config, d, s.replicas)
 	s.Durables = append(s.Durables, Consumer{ID: d.ID, Pos: d.Pos, Account: s.scope.Account(d.Resource), Stream: stream, Name: config["name"].(string),
 		Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, latest: s.latest(d)})
 	return nil

@@ -27,7 +27,11 @@ func (s *Space) StreamDiff(st Stream, actual Config) []Change {
 		return nil
 	}
 	metadata, _ := actual["metadata"].(map[string]any)
-	return slices.DeleteFunc(Diff(actual, st.Config), func(c Change) bool {
+	declared := st.Config
+	if s.c != nil {
+		declared = Keeping(s.c.Resources[st.ID], declared, actual)
+	}
+	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
 		return s.Policy() && (c.Field == "metadata" && metadata[PolicyMark] == s.c.Name ||
 			c.Field == "num_replicas" && s.c.Resources[st.ID].Config[c.Field] == nil)
 	})

@@ -3,7 +3,6 @@ package shape
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -27,6 +26,7 @@ type Consumer struct {
 	Filters []string
 
 	start   contract.Start
+	bound   bool // a row names it in place, and does not create it
 	latest  bool // its stream holds one message per subject, so that "all" and "last per subject" are the same
 	filters []filter
 }
@@ -43,7 +43,7 @@ type naming struct {
 	pos             contract.Pos
 	account, stream string
 	decl            *contract.Consumer // nil: named by a row
-	latest          bool
+	latest, bound   bool
 	bindings        []binding
 }
 
@@ -74,6 +74,10 @@ func (s *Space) Recognize(account, stream, name string) []Consumer {
 			out = append(out, n.read(s, name)...)
 		}
 	}
+	if slices.ContainsFunc(out, func(c Consumer) bool { return c.Config != nil }) {
+		// A row that only binds a declared consumer by its name must not excuse one that differs from the declaration.
+		out = slices.DeleteFunc(out, func(c Consumer) bool { return c.bound })
+	}
 	slices.SortStableFunc(out, func(a, b Consumer) int { return strings.Compare(a.ID, b.ID) })
 	return out
 }
@@ -83,9 +87,9 @@ func (n *naming) read(s *Space, name string) []Consumer {
 	var out []Consumer
 	for _, b := range n.bindings {
 		reading{c: s.c, profile: b.profile, bound: map[string]string{}, holder: map[string]string{}}.read(b.name, name, func(r reading) {
-			at := slices.IndexFunc(out, func(c Consumer) bool { return maps.Equal(c.Params, r.bound) })
+			at := slices.IndexFunc(out, func(c Consumer) bool { return sameValues(c.Params, r.bound) })
 			if at < 0 {
-				at, out = len(out), append(out, n.consumer(name, r.bound))
+				at, out = len(out), append(out, n.consumer(s, name, r.bound))
 			}
 			for _, f := range b.filters {
 				r.profile = f.profile
@@ -99,11 +103,24 @@ func (n *naming) read(s *Space, name string) []Consumer {
 	return out
 }
 
-func (n *naming) consumer(name string, params map[string]string) Consumer {
-	c := Consumer{ID: n.id, Pos: n.pos, Account: n.account, Stream: n.stream, Name: name, Params: params, latest: n.latest}
+// sameValues reports whether two readings of a name say the same, one of a holder's parameters and one of a record's fields perhaps.
+func sameValues(a, b map[string]string) bool {
+	fields := func(params map[string]string) (out []string) {
+		for path, v := range params {
+			out = append(out, path[strings.LastIndexByte(path, '.')+1:]+"="+v)
+		}
+		slices.Sort(out)
+		return out
+	}
+	return slices.Equal(fields(a), fields(b))
+}
+
+func (n *naming) consumer(s *Space, name string, params map[string]string) Consumer {
+	c := Consumer{ID: n.id, Pos: n.pos, Account: n.account, Stream: n.stream, Name: name, Params: params, latest: n.latest, bound: n.bound}
 	if n.decl != nil {
 		c.Ephemeral, c.start = n.decl.Ephemeral, n.decl.Start
 		c.Config, _ = normalize(settings(n.decl, name)) // settings of a contract are bool, int64 and string
+		SetReplicas(c.Config, n.decl, s.replicas)
 	}
 	return c
 }
@@ -228,7 +245,7 @@ func (s *Space) rows() error {
 		}
 		n := byRow[row.ID]
 		if n == nil {
-			n = &naming{id: row.ID, pos: row.Pos}
+			n = &naming{id: row.ID, pos: row.Pos, bound: row.Op.Kind == contract.OpConsume && !slices.Contains(row.Op.Verbs, "create")}
 			byRow[row.ID] = n
 		}
 		filter := row.Op.Filter

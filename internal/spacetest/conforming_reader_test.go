@@ -9,6 +9,7 @@ import (
 // readMediator: what was stored for a caller reaches it on its own reply rail, from durables that the provisioner made for this
 // caller and that no other mediator's credential names (§13.9 Mediated reads).
 func readMediator(t *testing.T, s *spacetest.Space) {
+	mediatesMessages(t, s)
 	v := newService("read")
 	uid := lifecycleOf("read")
 	stored := storesForCaller(t, s, v)

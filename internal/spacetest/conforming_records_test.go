@@ -8,16 +8,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 )
 
-// recordKind is what an instance asks the writer of a kind to record, and the key that the writer derives from it (§13.7).
+// recordKind is what an instance asks the writer of a kind to record, and the key that the subject repeats (§13.7).
 type recordKind struct {
-	kind, qualifier string // of the ingress subject, behind the epoch
-	key             func(v service) string
+	kind string
+	key  func(v service) string
 }
 
 var recordKinds = []recordKind{
-	{"svc", "status", func(v service) string { return "svc." + v.e + "." + v.instance }},
-	{"goal", "g1", func(v service) string { return "goal." + v.e + "." + v.caller + ".g1" }},
-	{"cp", "c1", func(v service) string { return "cp." + v.e + ".c1" }},
+	{"svc", func(v service) string { return "svc." + v.e + "." + v.instance }},
+	{"goal", func(v service) string { return "goal." + v.e + "." + v.caller + ".g1" }},
+	{"cp", func(v service) string { return "cp." + v.e + ".c1" }},
 }
 
 // recordWriter: each kind's writer consumes its own ingress, takes the writing epoch from the subject, compares it with a fresh read
@@ -37,7 +37,7 @@ func writesKind(t *testing.T, s *spacetest.Space, v service, k recordKind) {
 	base := recordsKV + k.key(v)
 	for _, epoch := range []string{"4", "3"} { // the current one, and a predecessor's
 		serve := s.Open(t, "endpoint-serve", v.credential(v.instance, epoch))
-		subject := "cotal.main.epr." + v.e + "." + v.instance + "." + epoch + "." + k.kind + "." + k.qualifier
+		subject := "cotal.main.epr." + v.e + "." + v.instance + "." + epoch + "." + k.key(v) + ".status"
 		serve.Store(subject, `{"v":1,"state":"running"}`)
 		msg := ingress.Find("EPR_main", durable, subject)
 		mapping, ok := rec.Read(recordsStream, recordsKV+"lifecycle."+owner+"."+v.host())
@@ -64,7 +64,7 @@ func writesKind(t *testing.T, s *spacetest.Space, v service, k recordKind) {
 	}
 	rec.Refuses("PUB "+base, "PUB "+recordsKV+"lifecycle."+owner+"."+v.host(), "PUB "+recordsKV+"govern."+v.e,
 		"PUB "+recordsKV+"lease."+v.e+".jobs.x.status", "PUB $JS.API.STREAM.MSG.GET.EPF_main")
-	ingress.Refuses("PUB cotal.main.epr." + v.e + "." + v.instance + ".4." + k.kind + "." + k.qualifier)
+	ingress.Refuses("PUB cotal.main.epr." + v.e + "." + v.instance + ".4." + k.key(v) + ".status")
 }
 
 // contractPublisher: an artifact is published once, whatever the writer sends, and read by its digest (§13.7 Content addressing).

@@ -149,9 +149,9 @@ func servePlanes(t *testing.T, s *spacetest.Space, v service) {
 	for _, c := range []struct{ subject, stream string }{
 		{"epe." + self + "ev.deploy.started", "EPE_main"},
 		{"epe." + self + "goal." + v.caller + ".g1.progress", "EPE_main"},
-		{"epr." + self + "svc.status", "EPR_main"},
-		{"epr." + self + "goal." + v.caller + ".g1.status", "EPR_main"},
-		{"epr." + self + "cp.c1.status", "EPR_main"},
+		{"epr." + self + "svc." + v.e + "." + v.instance + ".status", "EPR_main"},
+		{"epr." + self + "goal." + v.e + "." + v.caller + ".g1.status", "EPR_main"},
+		{"epr." + self + "cp." + v.e + ".c1.status", "EPR_main"},
 		{"ept." + self + "t1.schedule", "EPT_REQ_main"},
 	} {
 		if ack := serve.Store("cotal.main."+c.subject, `{"v":1}`); ack.Stream != c.stream {
@@ -168,7 +168,9 @@ func servePlanes(t *testing.T, s *spacetest.Space, v service) {
 		t.Errorf("a schedule in the request stream: %s", text)
 	}
 	stale := v.e + "." + v.instance + ".5."
-	serve.Refuses("PUB cotal.main.epe."+stale+"ev.deploy.started", "PUB cotal.main.epr."+stale+"svc.status",
+	serve.Refuses("PUB cotal.main.epe."+stale+"ev.deploy.started", "PUB cotal.main.epr."+stale+"svc."+v.e+"."+v.instance+".status",
+		"PUB cotal.main.epr."+self+"svc.other."+v.instance+".status", "PUB cotal.main.epr."+self+"svc."+v.e+"."+otherUID+".status",
+		"PUB cotal.main.epr."+self+"cp.other.c1.status",
 		"PUB cotal.main.ept."+stale+"t1.schedule", "PUB cotal.main.epe."+v.e+"."+second+".4.ev.deploy.started",
 		"PUB cotal.main.epr."+self+"lease.x", "PUB cotal.main.epr."+self+"govern.x",
 		"PUB cotal.main.ept."+self+"t1.armed", "PUB cotal.main.ept."+self+"t1.fire", "PUB cotal.main.epj."+v.e+".build."+v.caller)

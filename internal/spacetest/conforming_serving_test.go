@@ -2,6 +2,7 @@ package spacetest_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -52,7 +53,7 @@ func supervisorServes(t *testing.T, s *spacetest.Space) {
 	answers(t, h, s.Open(t, "agent", person("sue", nil)), "manager", "stop.self", wire+"ep.reply."+own, "sue")
 	asks(t, s, h, wire+"ep.one.delivery.evict-principal."+cT, cT)
 	h.Store(wire+"epe."+own+".ev.spawned", "{}")
-	h.Store(wire+"epr."+own+".svc.status", "{}")
+	h.Store(wire+"epr."+own+".svc."+own[:strings.LastIndexByte(own, '.')]+".status", "{}")
 	h.Store(wire+"ept."+own+".t1.schedule", "{}")
 
 	lease := a.Store("$KV.cotal_manager_main.lease", uidOf("supi"), nats.ExpectedLastSubjSeqHdr+": 0")
@@ -92,7 +93,7 @@ func deliveryServes(t *testing.T, s *spacetest.Space) {
 	own := "delivery." + uidOf("deli") + ".2"
 	answers(t, h, deb, "delivery", "join.self", wire+"ep.reply."+own, "deb")
 	h.Store(wire+"epe."+own+".ev.joined", "{}")
-	h.Store(wire+"epr."+own+".svc.status", "{}")
+	h.Store(wire+"epr."+own+".svc."+own[:strings.LastIndexByte(own, '.')]+".status", "{}")
 	h.Store("$KV.cotal_delivery_main.lease", uidOf("deli"), nats.ExpectedLastSubjSeqHdr+": 0")
 	h.Last("KV_cotal_delivery_main", "$KV.cotal_delivery_main.lease")
 

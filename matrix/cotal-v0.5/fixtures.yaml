@@ -37,8 +37,9 @@ credentials:
     role: rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr
   cite: "App. B Agent; §13.2 Token bounds"
 
-# The maximum-capability agent: every baseline row, one channel each way that fills a subject to its 1,024 bytes, three endpoints held
-# whole of twelve commands each, in both target modes, on every rail and as submissions whose goals it follows (D1).
+# The maximum-capability agent: every baseline row, a channel to read that fills a subject to its 1,024 bytes and one to post to that
+# fills the gate, three endpoints held whole of twelve commands each, in both target modes, on every rail and as submissions whose goals
+# it follows (D1).
 - name: agent-maximum
   like: agent-longest
   params:
@@ -55,7 +56,6 @@ credentials:
       cccccccccccccccc"
     allowPublish:
     - "cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
-      cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
       cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
       cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
       cccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccccc\
@@ -224,7 +224,7 @@ credentials:
 
 # ---- endpoints ----------------------------------------------------------------------------------------------------
 
-- name: serve-maximum                    # twelve commands, each on every plane that it can have
+- name: serve-maximum                    # twelve commands, each on every plane that it can have; three come with its pool and its actions
   profile: endpoint-serve
   params:
     owner: u_aaaaaaaaaaaaaaaaaaaaaaaaaa
@@ -239,9 +239,9 @@ credentials:
     - {name: command-00-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
     - {name: command-01-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
     - {name: command-02-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-03-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-04-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
-    - {name: command-05-xxxxxxxxxxxxxxxxxxxxx, class: ephemeral, rails: [one, all, inst]}
+    - {name: lease, class: ephemeral, rails: [one, all, inst]}
+    - {name: commit, class: ephemeral, rails: [one, all, inst]}
+    - {name: resume, class: ephemeral, rails: [one, all, inst]}
     - {name: command-06-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
     - {name: command-07-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}
     - {name: command-08-xxxxxxxxxxxxxxxxxxxxx, class: journal, action: true}

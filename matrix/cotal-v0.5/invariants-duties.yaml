@@ -92,9 +92,9 @@
   within:
     - "{P}.ep.reply.{endpoint}.{instance}.{epoch}.*.*.*.*"
     - "{P}.epe.{endpoint}.{instance}.{epoch}.>"
-    - "{P}.epr.{endpoint}.{instance}.{epoch}.svc.>"
-    - "{P}.epr.{endpoint}.{instance}.{epoch}.goal.>"
-    - "{P}.epr.{endpoint}.{instance}.{epoch}.cp.>"
+    - "{P}.epr.{endpoint}.{instance}.{epoch}.svc.{endpoint}.{instance}.>"
+    - "{P}.epr.{endpoint}.{instance}.{epoch}.goal.{endpoint}.>"
+    - "{P}.epr.{endpoint}.{instance}.{epoch}.cp.{endpoint}.>"
     - {family: "{P}.epr.{endpoint}.{instance}.{epoch}.{kind}.>", each: [kinds as kind]}
     - {family: "{P}.ept.{endpoint}.{instance}.{epoch}.*.schedule", when: {timers: true}}
     - "$KV.cotal_records_{space}.contracts.{endpoint}"

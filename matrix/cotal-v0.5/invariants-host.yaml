@@ -109,7 +109,8 @@
   within:
     - "{P}.ep.reply.manager.{instance}.{epoch}.*.*.*.*"
     - "{P}.epe.manager.{instance}.{epoch}.>"
-    - {family: "{P}.epr.manager.{instance}.{epoch}.{kind}.>", each: ["[svc, goal, cp] as kind"]}
+    - "{P}.epr.manager.{instance}.{epoch}.svc.manager.{instance}.>"
+    - {family: "{P}.epr.manager.{instance}.{epoch}.{kind}.manager.>", each: ["[goal, cp] as kind"]}
     - "{P}.ept.manager.{instance}.{epoch}.*.schedule"
     - {family: "{P}.ep.one.delivery.{command}.{cT}.*", each: ["[describe, reload-creds, evict-principal, live-channels] as command"]}
     - {family: "$JS.API.CONSUMER.{verb}.{EPF}.eff_manager", each: ["[INFO, MSG.NEXT] as verb"]}
@@ -149,7 +150,7 @@
   within:
     - "{P}.ep.reply.delivery.{instance}.{epoch}.*.*.*.*"
     - "{P}.epe.delivery.{instance}.{epoch}.>"
-    - "{P}.epr.delivery.{instance}.{epoch}.svc.>"
+    - "{P}.epr.delivery.{instance}.{epoch}.svc.delivery.{instance}.>"
     - "{P}.dinbox.*.*.*"
     - "{P}.dlv.*.*.*"
     - {family: "$JS.API.CONSUMER.{verb}.{CHAT}.fanout", each: ["[INFO, MSG.NEXT] as verb"]}

@@ -148,11 +148,21 @@
   kind: setting
   title: an item stays until its one consumer acknowledges it
   severity: error
-  on: [TASK, INBOX, DLV, EPW]
+  on: [TASK, INBOX, EPW]
   settings:
     retention: workqueue
   protect: [retention]
   cite: "§8 Backing streams, Durable backstop; §13.12 EPW"
+
+- code: C876
+  kind: setting
+  title: a durable copy stays, whether its member has a durable or not
+  severity: error
+  on: [DLV]
+  settings:
+    retention: limits
+  protect: [retention]
+  cite: "§8 Durable backstop (fixed here)"
 
 - code: C513
   kind: setting

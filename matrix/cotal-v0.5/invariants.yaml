@@ -293,6 +293,16 @@
   by: [auth]
   cite: "App. B delivery; §13.13"
 
+- code: C408                             # what every connection subscribes to is for the membership feed alone
+  kind: exclusive-write
+  severity: error
+  families:
+    - "{P}.ep.one.delivery.live-channels.>"
+    - "{P}.ep.all.delivery.live-channels.>"
+    - "{P}.ep.inst.delivery.*.live-channels.>"
+  by: [supervisor]
+  cite: "App. B delivery; §8 Derived channel-membership feed"
+
 # ---- who holds which verb -----------------------------------------------------------------------------------------
 
 - code: C150

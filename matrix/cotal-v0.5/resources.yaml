@@ -126,15 +126,16 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
 
-  # The per-member handoff. A work queue too: "the entry remains pending" until the member confirmed it (§8), then it is gone.
-  # The filters of its consumers are whole triples and cannot overlap. An entry for a member without a durable waits; under
+  # The per-member handoff. "The entry remains pending" in the member's durable until the member confirmed it (§8), and stays stored
+  # until its age: only then can that durable have one replica (ADR 67). An entry for a member without a durable waits; under
   # interest retention it would be lost in silence.
   DLV:
     name: "DLV_{space}"
     closed: true
     subjects: ["{P}.dlv.>"]
     account: space
-    retention: workqueue
+    retention: limits
+    former-retention: workqueue          # the broker cannot change it: a space that was made so stays so
     max_age: 720h
     allow_direct: false
     update: true
@@ -450,11 +451,11 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
+    replicas: 1                          # with three, each agent is two Raft groups (ADR 67)
     unique: "as chatHistD"
     cite: "§8 Durable consumers"
 
-  # Start is all: a work queue admits nothing else, and the uid in the filter does what a frontier does. It is never reused,
-  # so that no predecessor's entry can carry it.
+  # Start is all: the uid in the filter does what a frontier does. It is never reused, so that no predecessor's entry can carry it.
   dlvD:
     name: "dlv_{owner}-{actor}-{uid}"
     stream: DLV
@@ -463,6 +464,7 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
+    replicas: 1
     unique: "as chatHistD"
     cite: "§8 Durable backstop; App. B dlvD"
 

@@ -1,0 +1,178 @@
+package doctor_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/shape"
+	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+const annUID = "aaaaaaaaaaaaaaaaaaaaaaaaaa"
+
+func agentOf(actor string) map[string]any {
+	return map[string]any{"owner": "local", "actor": actor, "uid": annUID, "role": "r"}
+}
+
+// holders counts the servers that hold each stream of an agent's messages, and each of their durables.
+func holders(t *testing.T, js nats.JetStreamContext) map[string]int {
+	t.Helper()
+	out := map[string]int{}
+	for _, stream := range []string{"DM_main", "DLV_main", "TASK_main"} {
+		info, err := js.StreamInfo(stream)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out[stream+" "+info.Config.Retention.String()] = len(info.Cluster.Replicas) + 1
+		for c := range js.ConsumersInfo(stream) {
+			out[strings.TrimSuffix(c.Name, "-"+annUID)] = len(c.Cluster.Replicas) + 1
+		}
+	}
+	return out
+}
+
+func (s *site) awaitPass() {
+	s.t.Helper()
+	natstest.Await(s.t, func() string { return strings.Join(spaceRows(s.judge(s.opts)), "; ") })
+}
+
+// TestServicesOneReplica: on three servers an agent's own durables stand on one. When that one is lost the doctor names them, and
+// after the server's removal they deliver everything again.
+func TestServicesOneReplica(t *testing.T) {
+	if testing.Short() {
+		t.Skip("loses a server of a cluster")
+	}
+	t.Parallel()
+	s := newSite(t, "split", 3)
+	s.Provision(t, "principal", agentOf("ann"))
+	js := s.Admin(t, "DLV")
+	want := map[string]int{"DM_main Limits": 3, "DLV_main Limits": 3, "TASK_main WorkQueue": 3, "dm_local-ann": 1, "dlv_local-ann": 1, "svc_r": 3}
+	if d := cmp.Diff(want, holders(t, js)); d != "" {
+		t.Fatalf("servers (-want +got):\n%s", d)
+	}
+	s.awaitPass()
+
+	actor, lost := s.agentElsewhere(js)
+	durable := "dlv_local-" + actor + "-" + annUID
+	agent := s.Open(t, "agent", agentOf(actor))
+	for _, text := range []string{"confirmed", "waiting"} {
+		if _, err := js.Publish("cotal.main.dlv.local."+actor+"."+annUID, []byte(text)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	agent.Ack(agent.Next("DLV_main", durable))
+	lost.Shutdown()
+	lost.WaitForShutdown()
+
+	inspector, o := s.Options(t, "space", "inspector", nil), s.opts
+	o.Timeout = 4 * time.Second
+	o.Inspect = func(_ context.Context, a doctor.Account) (*nats.Conn, error) { // anew each time: a gathering that misses a server asks again
+		if a.Name != "space" {
+			return nil, errors.New("no inspector")
+		}
+		return nats.Connect(s.URL(0), inspector...)
+	}
+	natstest.Await(t, func() string {
+		r := s.judge(o)
+		if slices.ContainsFunc(r.Checks, func(c doctor.Result) bool {
+			return c.ID == "D037" && c.Status == doctor.Fail && strings.Contains(c.Got, durable) && strings.Contains(c.Hint, lost.Name())
+		}) {
+			return ""
+		}
+		return fmt.Sprintf("a failure of D037 that names %s, got %v", durable, spaceRows(r))
+	})
+
+	system := s.Servers[0].Connect(t, s.Servers[0].System.User(t, jwt.Permissions{}))
+	natstest.Await(t, func() string {
+		if c, err := js.ConsumerInfo("DLV_main", durable, nats.MaxWait(time.Second)); err == nil && c.Cluster.Leader != "" {
+			return ""
+		}
+		_, err := system.Request("$JS.API.SERVER.REMOVE", fmt.Appendf(nil, `{"peer":%q}`, lost.Name()), time.Second)
+		return fmt.Sprintf("the durable on another server (removal: %v)", err)
+	})
+	for _, want := range []string{"confirmed", "waiting"} {
+		if got := string(agent.Next("DLV_main", durable).Data); got != want {
+			t.Errorf("after the removal: got %q, want %q", got, want)
+		}
+	}
+}
+
+// agentElsewhere provisions agents until the dlv_ durable of one stands on another server than the first, to which the test is connected.
+func (s *site) agentElsewhere(js nats.JetStreamContext) (actor string, on *natstest.Server) {
+	for i := range 50 {
+		actor = fmt.Sprint("a", i)
+		s.Provision(s.t, "principal", agentOf(actor))
+		c, err := js.ConsumerInfo("DLV_main", "dlv_local-"+actor+"-"+annUID)
+		if err != nil {
+			s.t.Fatal(err)
+		}
+		if at := slices.IndexFunc(s.Servers, func(n *natstest.Server) bool { return n.Name() == c.Cluster.Leader }); at > 0 {
+			return actor, s.Servers[at]
+		}
+	}
+	s.t.Fatal("every durable stands on the first server")
+	return "", nil
+}
+
+// TestServicesFormerSpace: a space whose DLV is a work queue keeps it, its durables stay on every server, new ones too, and nothing drifts.
+func TestServicesFormerSpace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("provisions a cluster")
+	}
+	t.Parallel()
+	former, err := matrix.Embedded("cotal-v0.5")
+	if err != nil {
+		t.Fatal(err)
+	}
+	former.Resources["DLV"].Config["retention"] = "workqueue"
+	former.Consumers["dmD"].Replicas, former.Consumers["dlvD"].Replicas = 0, 0
+	sp := spacetest.New(t, former, "split", 3)
+	sp.Provision(t, "principal", agentOf("ann"))
+
+	if sp.Contract, err = matrix.Embedded("cotal-v0.5"); err != nil {
+		t.Fatal(err)
+	}
+	if n := sp.Plan(t).Drift(); n != 0 {
+		t.Errorf("%d actions are planned, want none", n)
+	}
+	sp.Provision(t, "principal", agentOf("ann"))
+	sp.Provision(t, "principal", agentOf("bob"))
+	want := map[string]int{"DM_main Limits": 3, "DLV_main WorkQueue": 3, "TASK_main WorkQueue": 3, "dm_local-ann": 3, "dlv_local-ann": 3,
+		"dm_local-bob": 3, "dlv_local-bob": 3, "svc_r": 3}
+	if d := cmp.Diff(want, holders(t, sp.Admin(t, "DLV"))); d != "" {
+		t.Errorf("servers (-want +got):\n%s", d)
+	}
+	siteOf(t, sp).awaitPass()
+}
+
+// TestEditedDurables: the doctor holds a durable to its replicas, and the read mediator's row does not excuse an edited svc_.
+func TestEditedDurables(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, "single", 1)
+	s.Provision(t, "principal", agentOf("ann"))
+	s.awaitPass()
+	admin := s.Unlimited(t, "space")
+	for stream, edit := range map[string][3]any{"DM_main": {"dm_local-ann-" + annUID, "num_replicas", 0}, "TASK_main": {"svc_r", "max_deliver", 3}} {
+		var info struct{ Config shape.Config }
+		at := fmt.Sprint(stream, ".", edit[0])
+		admin.API("CONSUMER.INFO."+at, nil, &info)
+		info.Config[edit[1].(string)] = edit[2]
+		admin.API("CONSUMER.CREATE."+at, map[string]any{"stream_name": stream, "config": info.Config}, nil)
+	}
+	got := slices.DeleteFunc(spaceRows(s.judge(s.opts)), func(row string) bool { return !strings.Contains(row, "D034") })
+	if len(got) != 2 {
+		t.Errorf("got %q, want D034 for both durables", got)
+	}
+}
