@@ -62,7 +62,7 @@ func TestNscPreviousUndoesAStoppedRun(t *testing.T) {
 			wantRefused(t, s.URL(), bob)
 			bob = s.credsOf("web.bob")
 		}
-		s.publishes(creds(t, s.URL(), bob), "a.bob", "b.bob")
+		s.publishes(connectWith(t, s.URL(), bob), "a.bob", "b.bob")
 	}
 }
 
@@ -73,7 +73,7 @@ func TestApplyKeepsWhomAStoppedRunDidNotRevoke(t *testing.T) {
 	bob := p.handOut("web.bob.creds")
 	visit(t, p.dir, func(d *trust.Dir, url string) {
 		for steps, revoked := 1, false; !revoked; steps++ {
-			p.publishes(creds(t, url, bob), "a.bob", "a.alice")
+			p.publishes(connectWith(t, url, bob), "a.bob", "a.alice")
 			p.stopAt(steps, nscWithoutBob)
 			acc, err := d.Account("shop", "")
 			p.check(err)
@@ -81,7 +81,7 @@ func TestApplyKeepsWhomAStoppedRunDidNotRevoke(t *testing.T) {
 			p.apply(0, nscWeb, "--yes")
 		}
 		wantRefused(t, url, bob)
-		p.publishes(creds(t, url, p.handOut("web.bob.creds")), "a.bob", "a.alice")
+		p.publishes(connectWith(t, url, p.handOut("web.bob.creds")), "a.bob", "a.alice")
 	})
 }
 
@@ -93,7 +93,7 @@ func TestNscDamagedAndLostFiles(t *testing.T) {
 	for _, size := range []int{0, 100, len(s.read(file)) - 9} {
 		s.check(os.Truncate(file, int64(size)))
 		s.apply(0, nscWeb, "--yes", "web.bob +renewed")
-		s.publishes(creds(t, s.URL(), bob), "a.bob", "a.alice")
+		s.publishes(connectWith(t, s.URL(), bob), "a.bob", "a.alice")
 	}
 	s.check(os.Remove(s.seedFile(s.user("web.bob").Issuer)))
 	s.apply(3, nscWeb, "--yes --renew web", "--renew web --force")

@@ -50,7 +50,7 @@ func (s nscSite) file(name string) string {
 
 func (s nscSite) credsOf(user string) string { return filepath.Join(s.out(), user+".creds") }
 
-func (s nscSite) login(user string) *nats.Conn { return creds(s.T, s.URL(), s.credsOf(user)) }
+func (s nscSite) login(user string) *nats.Conn { return connectWith(s.T, s.URL(), s.credsOf(user)) }
 
 func (s nscSite) read(path string) string {
 	data, err := os.ReadFile(path)

@@ -116,7 +116,7 @@ func TestNscEditedUser(t *testing.T) {
 	token, err := c.Encode(s.key(s.seedFile(c.Issuer)))
 	s.check(errors.Join(err, os.WriteFile(s.file("users/web.bob.jwt"), []byte(token), 0o600)))
 	edited := natstest.Creds{JWT: token, Seed: s.read(s.seedFile(c.Subject))}.File(t)
-	s.publishes(creds(t, s.URL(), edited), "a.alice", "a.bob")
+	s.publishes(connectWith(t, s.URL(), edited), "a.alice", "a.bob")
 	s.apply(3, nscWeb, "--plan", "somebody changed its JWT")
 	s.apply(0, nscWeb, "--yes")
 	wantRefused(t, s.URL(), edited)
@@ -212,11 +212,11 @@ func TestNscFinishesAStoppedRun(t *testing.T) {
 		s.wantCounts(2, 4)
 		stays, ended := s.handedOut("web.stays"), []string{s.handedOut("web.leaves"), s.handedOut("gone.g"), s.handedOut("full.bob")}
 		stopped = s.stopIn(s.target(), s.request(next), steps)
-		wantServed(t, creds(t, s.URL(), stays))
+		wantServed(t, connectWith(t, s.URL(), stays))
 		s.apply(0, next, "--yes")
 		s.apply(0, next, "--plan", "^shop: nothing to do")
 		s.wantCounts(2, 3)
-		s.publishes(creds(t, s.URL(), stays), "b", "a")
+		s.publishes(connectWith(t, s.URL(), stays), "b", "a")
 		s.publishes(s.login("full.bob"), "b", "a")
 		s.publishes(s.login("added.x"), "c", "a")
 		for _, file := range ended {

@@ -118,7 +118,7 @@ func TestApplyRevokesFullCredentials(t *testing.T) {
 		p.publishes(nc, "a", "b")
 		p.apply(0, "profiles: {"+fullProfile("b")+"}", "--yes", `^1 credential of full will be refused and must be handed out again`)
 		wantClosed(t, url, old, closed)
-		p.publishes(creds(t, url, p.mint("full", "--set", "user=alice")), "b", "a")
+		p.publishes(connectWith(t, url, p.mint("full", "--set", "user=alice")), "b", "a")
 		p.apply(0, "profiles: {"+fullProfile("b")+"}", "", "nothing to do")
 	})
 }
@@ -130,7 +130,7 @@ func TestApplyStreams(t *testing.T) {
 	const one = "profiles: {root: {admin: true}, w: {consume: {stream: S, filter: s.a, create: false}}}\nstreams: {S: {subjects: s.>, max_msgs: 2}}"
 	p.apply(0, none, "--yes")
 	visit(t, p.dir, func(_ *trust.Dir, url string) {
-		js, err := creds(t, url, p.mint("root")).JetStream()
+		js, err := connectWith(t, url, p.mint("root")).JetStream()
 		p.check(err)
 		_, err = js.AddStream(&nats.StreamConfig{Name: "S", Subjects: []string{"s.>"}, Metadata: map[string]string{"team": "x"}})
 		for range 3 {
@@ -181,11 +181,11 @@ func TestApplySetsBackWhatOthersChanged(t *testing.T) {
 		p.check(err)
 		token, err := acc.Claims.Encode(operator)
 		p.check(err)
-		p.check(provision.Push(bounded(t), creds(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds")), token, nil, nil))
-		p.publishes(creds(t, url, web), "chat.x", "b")
+		p.check(provision.Push(bounded(t), connectWith(t, url, filepath.Join(p.dir, "creds", "cotalctl-pusher.creds")), token, nil, nil))
+		p.publishes(connectWith(t, url, web), "chat.x", "b")
 		p.apply(3, "profiles: {web: {publish: a}}", "--plan", `^! web +somebody added publish chat.>: set back`)
 		p.apply(0, "profiles: {web: {publish: b}}", "--yes")
-		p.publishes(creds(t, url, web), "b", "chat.x")
+		p.publishes(connectWith(t, url, web), "b", "chat.x")
 	})
 }
 
@@ -240,10 +240,10 @@ func TestApplyFinishesAStoppedRun(t *testing.T) {
 			more = p.stopAt(step, next) || more
 			p.apply(0, next, "--yes")
 			p.apply(0, next, "--plan", `\Ashop: nothing to do`)
-			p.publishes(creds(t, url, web), "b", "a")
-			p.publishes(creds(t, url, p.mint("added")), "c", "a")
-			p.publishes(creds(t, url, stays), "b", "a")
-			p.publishes(creds(t, url, p.handOut("full.bob.creds")), "b", "a")
+			p.publishes(connectWith(t, url, web), "b", "a")
+			p.publishes(connectWith(t, url, p.mint("added")), "c", "a")
+			p.publishes(connectWith(t, url, stays), "b", "a")
+			p.publishes(connectWith(t, url, p.handOut("full.bob.creds")), "b", "a")
 			for _, ended := range []string{gone, full, leaves, bob} {
 				wantRefused(t, url, ended)
 			}
@@ -274,7 +274,7 @@ func TestApplyOnACluster(t *testing.T) {
 	p.apply(0, next, "--yes --offline", "^no server was told")
 	p.apply(3, next, "--plan --server "+urls, "a server does not hold the policy")
 	p.apply(0, next, "--yes --server "+urls, `^in force on 3 of 3 servers`)
-	js, err := creds(t, urls, p.mint("root")).JetStream()
+	js, err := connectWith(t, urls, p.mint("root")).JetStream()
 	p.check(err)
 	for name, want := range map[string]int{"S": 3, "ONE": 1, "TWO": 2} {
 		info, err := js.StreamInfo(name)

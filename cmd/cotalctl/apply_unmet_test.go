@@ -82,7 +82,7 @@ func TestApplyBesideStoresOfOthers(t *testing.T) {
 	p := newPolicyDir(t)
 	p.apply(0, "profiles: {root: {admin: true}}", "--yes")
 	visit(t, p.dir, func(_ *trust.Dir, url string) {
-		js, err := creds(t, url, p.mint("root")).JetStream()
+		js, err := connectWith(t, url, p.mint("root")).JetStream()
 		p.check(err)
 		_, err = js.CreateKeyValue(&nats.KeyValueConfig{Bucket: "b"})
 		p.check(err)

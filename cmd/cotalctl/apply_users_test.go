@@ -37,14 +37,14 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 	p.apply(0, chat+"    {alice: {rooms: [a, b]}, bob: {rooms: a}, Carol: {rooms: [a, b]}}", "--yes")
 	alice, bob, carol := p.handOut("web.alice.creds"), p.handOut("web.bob.creds"), p.handOut("web.Carol.creds")
 	visit(t, p.dir, func(_ *trust.Dir, url string) {
-		p.publishes(creds(t, url, alice), "chat.b.alice", "chat.a.bob")
+		p.publishes(connectWith(t, url, alice), "chat.b.alice", "chat.a.bob")
 		_, closed := watched(t, url, bob)
 		untouched, _ := watched(t, url, carol)
 		const next = chat + "    {alice: {rooms: a}, Carol: {rooms: [b, a]}}"
 		p.apply(0, next, "--yes", `^- web.bob +revoked$`, `^! web.alice .*other parameters$`, `^1 credential in`)
 		wantClosed(t, url, bob, closed)
 		wantRefused(t, url, alice)
-		p.publishes(creds(t, url, p.handOut("web.alice.creds")), "chat.a.alice", "chat.b.alice")
+		p.publishes(connectWith(t, url, p.handOut("web.alice.creds")), "chat.a.alice", "chat.b.alice")
 		p.publishes(untouched, "chat.b.Carol", "chat.b.carol")
 
 		// A renewed credential and the one before it both work, and end together.
@@ -52,7 +52,7 @@ func TestApplyKeepsListedUsers(t *testing.T) {
 		p.apply(0, next, "--yes", `^\+ web.Carol, web.alice +renewed`)
 		renewed := p.handOut("web.Carol.creds")
 		wantServed(t, untouched)
-		wantServed(t, creds(t, url, renewed))
+		wantServed(t, connectWith(t, url, renewed))
 		p.apply(0, next, "--yes --renew web.Carol")
 		wantRefused(t, url, carol)
 		wantRefused(t, url, renewed)
@@ -135,7 +135,7 @@ func TestRevokeByEitherName(t *testing.T) {
 			wantRefused(t, url, minted)
 			wantRefused(t, url, p.handOut("web."+user+".creds"))
 		}
-		wantServed(t, creds(t, url, p.handOut("web.c.creds")))
+		wantServed(t, connectWith(t, url, p.handOut("web.c.creds")))
 	})
 }
 

@@ -123,7 +123,7 @@ func TestCalloutProvisionRotates(t *testing.T) {
 		s.provision(0, "are in force on")
 		s.policy(provisionPolicy + "buckets: {b: {}}")
 		s.provision(0, "nothing to write")
-		old, alice, bob := s.serve(url), s.login(url), creds(s.T, url, s.path("web.bob.creds"))
+		old, alice, bob := s.serve(url), s.login(url), connectWith(s.T, url, s.path("web.bob.creds"))
 		s.publishes(old, "$SYS._INBOX.x", "a")
 		s.provision(0, "all keys are replaced", "--rotate")
 		natstest.Await(s, func() string {

@@ -68,7 +68,7 @@ func TestClockThatRunsBackwards(t *testing.T) {
 			}
 		}
 		wantRefused(t, url, alice)
-		creds(t, url, mintAgent(t, dir, "bob")).Close()
+		connectWith(t, url, mintAgent(t, dir, "bob")).Close()
 	})
 	if looks.Load() < 10 {
 		t.Errorf("the clock was read %d times, want at least 10", looks.Load())

@@ -36,7 +36,7 @@ func TestRevokeElsewhere(t *testing.T) {
 	if out != "" || !strings.Contains(stderr, "these would not be told: 127.0.0.1:") {
 		t.Errorf("without a server: got %s%s, want the servers named", out, stderr)
 	}
-	creds(t, urls, alice).Close() // the control: it is still let in
+	connectWith(t, urls, alice).Close() // the control: it is still let in
 
 	out, _ = command(t, 0, append([]string{"revoke", alice}, on...)...)
 	if !strings.HasSuffix(out, "\nin force on n1, n2, n3\n") {
@@ -62,7 +62,7 @@ func TestRevokeElsewhere(t *testing.T) {
 		t.Errorf("got %s, want the keys that the servers lacked", out)
 	}
 	wantForeign(t, d, urls, foreign)
-	creds(t, urls, mintAgent(t, dir, "alice")).Close()
+	connectWith(t, urls, mintAgent(t, dir, "alice")).Close()
 
 	out, _ = command(t, 0, append([]string{"revoke", foreign.Signer}, on...)...)
 	if !strings.Contains(out, foreign.Signer) {

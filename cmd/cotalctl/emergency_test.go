@@ -73,7 +73,7 @@ func TestEmergencyPage(t *testing.T) {
 				if tt.stolen {
 					wantRefused(t, url, filepath.Join(work, "copy.creds"))
 				}
-				creds(t, url, old).Close()
+				connectWith(t, url, old).Close()
 			}
 			if tt.running {
 				visit(t, dir, func(d *trust.Dir, url string) {

@@ -42,7 +42,7 @@ func TestRotateSystemLive(t *testing.T) {
 		if readPlan(t, out).Applied {
 			t.Error("the plan was applied")
 		}
-		creds(t, url, file)
+		connectWith(t, url, file)
 		for range 2 { // a rotation may follow a rotation
 			out, _ = command(t, 0, args...)
 			if !readPlan(t, out).Applied {
@@ -95,16 +95,16 @@ func TestRotateStock(t *testing.T) {
 		for _, file := range append(gone, bob) {
 			wantRefused(t, url, file)
 		}
-		wantServed(t, creds(t, url, alice))
-		wantServed(t, creds(t, url, filepath.Join(dir, "creds", "doctor.creds")))
+		wantServed(t, connectWith(t, url, alice))
+		wantServed(t, connectWith(t, url, filepath.Join(dir, "creds", "doctor.creds")))
 	})
 	t.Run("restart", func(t *testing.T) {
 		url := natstest.StartStock(t, config).URL()
 		for _, file := range append(gone, bob) {
 			wantRefused(t, url, file)
 		}
-		wantServed(t, creds(t, url, alice))
-		wantServed(t, creds(t, url, filepath.Join(dir, "creds", "doctor.creds")))
+		wantServed(t, connectWith(t, url, alice))
+		wantServed(t, connectWith(t, url, filepath.Join(dir, "creds", "doctor.creds")))
 		out, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--server", url, "--plan", "-o", "json")
 		wantOnlyNone(t, out)
 	})

@@ -112,9 +112,9 @@ func TestKilledTrustConverges(t *testing.T) {
 func signable(t *testing.T, dir, file, when string) {
 	t.Helper()
 	visit(t, dir, func(_ *trust.Dir, url string) {
-		creds(t, url, file).Close()
-		creds(t, url, mintAgent(t, dir, "carol")).Close()
-		creds(t, url, filepath.Join(dir, "creds", "claims-pusher.creds")).Close()
+		connectWith(t, url, file).Close()
+		connectWith(t, url, mintAgent(t, dir, "carol")).Close()
+		connectWith(t, url, filepath.Join(dir, "creds", "claims-pusher.creds")).Close()
 	})
 	if t.Failed() {
 		t.Fatalf("killed after %s", when)
@@ -151,8 +151,8 @@ func TestKilledTrustBesideBroker(t *testing.T) {
 						command(t, 0, append(slices.Clone(next), "--dir", dir)...)
 					}
 					wantClosed(t, url, old, closed)
-					creds(t, url, mintAgent(t, dir, "carol")).Close()
-					creds(t, url, filepath.Join(dir, "creds", "claims-pusher.creds")).Close()
+					connectWith(t, url, mintAgent(t, dir, "carol")).Close()
+					connectWith(t, url, filepath.Join(dir, "creds", "claims-pusher.creds")).Close()
 				})
 				for name := range trusted(t, dir) {
 					if strings.HasSuffix(name, ".rotating") {

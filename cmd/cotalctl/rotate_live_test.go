@@ -118,7 +118,7 @@ func TestRotateSigningKeyLive(t *testing.T) {
 		}
 		wantClosed(t, url, old, closed)
 		wantServed(t, nextConn)
-		creds(t, url, next)
+		connectWith(t, url, next)
 		wantOnlyNone(t, rotate(0, "--remove-old"))
 		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
 		wantOnlyNone(t, plan)
@@ -207,7 +207,7 @@ func TestRevokeLive(t *testing.T) {
 		readPlan(t, revoke(jwt.All))
 		dave := mintAgent(t, dir, "dave") // waits for the next second
 		wantClosed(t, url, carol, carolClosed)
-		wantServed(t, creds(t, url, dave))
+		wantServed(t, connectWith(t, url, dave))
 		plan, _ := command(t, 0, "provision", "space", "main", "--dir", dir, "--plan", "-o", "json")
 		wantOnlyNone(t, plan)
 	})

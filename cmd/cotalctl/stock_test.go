@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
-// creds connects with a .creds file that the tool wrote.
-func creds(t testing.TB, url, file string) *nats.Conn {
+// connectWith connects with a .creds file that the tool wrote.
+func connectWith(t testing.TB, url, file string) *nats.Conn {
 	t.Helper()
 	opts, _, err := connect.File(file)
 	if err != nil {
@@ -84,7 +84,7 @@ func TestStockServer(t *testing.T) {
 	file := filepath.Join(tmp, "alice.creds")
 	command(t, 0, "mint", "agent", "--dir", dir, "--space", "main", "--set", "owner=local", "--set", "actor=alice", "--set",
 		"uid="+strings.Repeat("a", 26), "--set", "allowSubscribe=team.>", "--set", "allowPublish=team.backend", "-o", file)
-	nc := creds(t, url, file)
+	nc := connectWith(t, url, file)
 	sub := subscribe(t, nc, "cotal.main.chat.*.*.team.>")
 	js, err := nc.JetStream(nats.MaxWait(patience))
 	if err != nil {

@@ -59,7 +59,7 @@ func inventoryOf(t *testing.T, d *trust.Dir, url, account string) {
 // crossing publishes as the writer and listens beside it and across the account boundary.
 func crossing(t *testing.T, url, writer, reader, archivist string) {
 	t.Helper()
-	w, r, a := creds(t, url, writer), creds(t, url, reader), creds(t, url, archivist)
+	w, r, a := connectWith(t, url, writer), connectWith(t, url, reader), connectWith(t, url, archivist)
 	near, far := subscribe(t, r, "tiny.main.log.*.news"), subscribe(t, a, "tiny.main.log.*.news")
 	for _, foreign := range []string{"tiny.main.log.*.sport", "tiny.main.>", "tiny.other.log.*.news", ">"} {
 		sub, err := a.SubscribeSync(foreign)
