@@ -25,8 +25,26 @@ func (c *Conn) askServices(ctx context.Context, command string, args, result any
 
 // Read asks the space's read service for one page. The service compares the query with what the principal may read.
 func (c *Conn) Read(ctx context.Context, q ep.Query) (page ep.Page, err error) {
-	err = c.askServices(ctx, ep.ReadCommand, q, &page)
+	if err = c.askServices(ctx, ep.ReadCommand, q, &page); err == nil && len(page.Items) == 1 && page.Items[0].Size > 0 {
+		err = c.readParts(ctx, q, &page.Items[0])
+	}
 	return page, err
+}
+
+// readParts completes an item that is too large for one answer.
+func (c *Conn) readParts(ctx context.Context, q ep.Query, item *ep.Stored) error {
+	for item.Data = item.Part; len(item.Data) < item.Size; {
+		var page ep.Page
+		q.Offset = len(item.Data)
+		if err := c.askServices(ctx, ep.ReadCommand, q, &page); err != nil {
+			return err
+		} else if len(page.Items) != 1 || page.Items[0].Seq != item.Seq || len(page.Items[0].Part) == 0 {
+			return ep.Refuse(ep.Conflict, "%.200s has changed while it was read", item.Subject)
+		}
+		item.Data = append(item.Data, page.Items[0].Part...)
+	}
+	item.Size, item.Part = 0, nil
+	return nil
 }
 
 // readOne reads one fact or record into value, and returns its sequence: 0 if there is none.

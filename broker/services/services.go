@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/reads"
 )
 
 // drainWait is how long a copy that stops lets the calls in flight finish.
@@ -22,6 +23,7 @@ type Service func(ctx context.Context, g *duty.Group, d *duty.Delivery) error
 func All() []Service {
 	return []Service{
 		// Messages:
+		reads.Start,
 
 		// Decisions:
 

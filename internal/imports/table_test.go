@@ -421,10 +421,12 @@ var table = map[string]rule{
 	"cotal/store": {may: []string{natsGo}},
 
 	"broker/services": {
-		may:   []string{"broker/services/duty"},
+		may:   []string{"broker/services/duty", "broker/services/reads"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
 	},
 	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+
+	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"cmd/cotalctl/cotaltest": {may: []string{all}, test: true},
 

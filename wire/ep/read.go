@@ -1,6 +1,9 @@
 package ep
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"strings"
+)
 
 // What the command read of [Delivery] can return.
 const (
@@ -25,6 +28,7 @@ type Query struct {
 	After  uint64 `json:"after,omitzero"`  // the Next of the page before
 	Max    int    `json:"max,omitzero"`    // items
 	WaitMs uint64 `json:"waitMs,omitzero"` // how long to wait for a first item
+	Offset int    `json:"offset,omitzero"` // of the next part of a first item that no answer holds whole
 }
 
 // Page is the answer to read. What does not exist is a page without items.
@@ -37,5 +41,32 @@ type Page struct {
 type Stored struct {
 	Subject string          `json:"subject"` // of a record, its key
 	Seq     uint64          `json:"seq"`     // of a record, its revision
-	Data    json.RawMessage `json:"data"`
+	Data    json.RawMessage `json:"data,omitzero"`
+
+	// In place of Data, if no answer holds it whole:
+	Size int    `json:"size,omitzero"`
+	Part []byte `json:"part,omitzero"` // from Query.Offset on
+}
+
+// Granted is the answer to a read of [OfGrants] with a name.
+type Granted struct {
+	Commands []string `json:"commands"`     // that the named caller may ask of the instance's endpoint
+	Any      bool     `json:"any,omitzero"` // its ACL row is older than the list of capabilities, or it holds the whole endpoint
+}
+
+// Covers reports whether every subject that name matches is also matched by pattern. Both may have wildcards.
+func Covers(pattern, name string) bool {
+	for {
+		p, patternRest, patternGoesOn := strings.Cut(pattern, ".")
+		n, nameRest, nameGoesOn := strings.Cut(name, ".")
+		switch {
+		case p == ">":
+			return true
+		case n == ">" || p != "*" && p != n:
+			return false
+		case !patternGoesOn || !nameGoesOn:
+			return patternGoesOn == nameGoesOn
+		}
+		pattern, name = patternRest, nameRest
+	}
 }

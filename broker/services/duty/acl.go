@@ -1,0 +1,40 @@
+package duty
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// ACL reads the ACL row of a lifecycle from the leader. It is nil if the lifecycle has none, or has lost it.
+func ACL(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
+	row := new(ep.ACL)
+	if revision, err := Read(ctx, acls, who.Dash(), row); errors.Is(err, store.ErrMarker) {
+		return nil, nil
+	} else if err != nil || revision == 0 {
+		return nil, err
+	}
+	return row, nil
+}
+
+// Authorize returns the ACL row of a caller whose lifecycle is the current one. An alias that the plane has never known has
+// no mapping: its row alone decides.
+func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
+	current := make(chan error, 1)
+	go func() {
+		m, err := Mapping(ctx, r.Records, who.ID)
+		if refusal := m.Current(who.Target()); err == nil && m.Revision != 0 && refusal != nil {
+			err = refusal
+		}
+		current <- err
+	}()
+	row, err := ACL(ctx, acls, who)
+	if stale := <-current; stale != nil {
+		return nil, stale
+	} else if err == nil && row == nil {
+		err = ep.Refuse(ep.PermissionDenied, "lifecycle %s of %s has no ACL row", who.UID, who.ID)
+	}
+	return row, err
+}

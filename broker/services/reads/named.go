@@ -1,0 +1,149 @@
+package reads
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// namePattern is a key, or a subject below its prefix, with or without wildcards.
+var namePattern = regexp.MustCompile(`^(([\w=-]+|\*)\.)+([\w=-]+|\*|>)$`)
+
+// source is a store that no profile may watch, so that whoever waits must ask again.
+type source struct {
+	store.Store
+	prefix string
+
+	mu    sync.Mutex
+	head  uint64
+	asked time.Time
+}
+
+// named reads one fact or record as it stands, or a page of those that match a pattern.
+func (s *service) named(ctx context.Context, c *call, from *source, may func(context.Context, *call) (bool, error)) error {
+	const maxName = 1024
+	if len(c.Name) > maxName || !namePattern.MatchString(c.Name) {
+		return ep.Refuse(ep.BadRequest, "%.200q is no name of a fact or record", c.Name)
+	}
+	if allowed, err := may(ctx, c); err != nil {
+		return err
+	} else if !allowed {
+		return denied(c)
+	}
+	return from.await(ctx, c)
+}
+
+func denied(c *call) error {
+	return ep.Refuse(ep.PermissionDenied, "%s may not read %s %.200s", c.who.ID, c.Of, c.Name)
+}
+
+// await reads until there is an item or the wait is over. The longer it has waited, the less often it asks; and after a while
+// only if the store has changed, which all that wait find out together.
+func (from *source) await(ctx context.Context, c *call) error {
+	const first, last, shared = 2 * time.Millisecond, time.Second, 50 * time.Millisecond
+	var seen uint64
+	for began, changed := time.Now(), true; ; {
+		if changed {
+			if err := from.read(ctx, c); err != nil || len(c.page.Items) > 0 || c.page.Next != 0 {
+				return err
+			}
+		}
+		pause, left := min(max(time.Since(began)/8, first), last), time.Until(c.until)
+		if left <= 0 {
+			return nil
+		} else if err := store.Sleep(ctx, min(pause, left)); err != nil {
+			return err
+		}
+		if changed = true; pause > shared && pause < left {
+			head := from.lastSeq(ctx, shared)
+			changed, seen = head == 0 || head != seen, head
+		}
+	}
+}
+
+// lastSeq is the store's last sequence plus one, as it was at most age ago. It is 0 if that is unknown.
+func (from *source) lastSeq(ctx context.Context, age time.Duration) uint64 {
+	from.mu.Lock()
+	defer from.mu.Unlock()
+	if time.Since(from.asked) > age {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		e, err := from.Get(ctx, from.prefix+">")
+		if from.head, from.asked = e.Seq+1, time.Now(); err != nil && e.Seq == 0 {
+			from.head = 0
+		}
+	}
+	return from.head
+}
+
+func (from *source) read(ctx context.Context, c *call) error {
+	if strings.ContainsAny(c.Name, "*>") {
+		return list(ctx, c, from.Store, from.prefix+c.Name, isJSON)
+	}
+	e, err := from.Get(ctx, from.prefix+c.Name)
+	if errors.Is(err, store.ErrMarker) || err == nil && e.Seq != 0 && !isJSON(e) {
+		return ep.Refuse(ep.FailedPrecondition, "%s is deleted or damaged", c.Name)
+	} else if err == nil && e.Seq > c.After {
+		c.page.add(ep.Stored{Subject: e.Key, Seq: e.Seq, Data: e.Data})
+	}
+	return err
+}
+
+func isJSON(e store.Entry) bool {
+	_, err := ep.Measure(e.Data)
+	return err == nil
+}
+
+// list fills the page with the entries that match a pattern and are good. It looks at a bounded number of others.
+func list(ctx context.Context, c *call, from store.Store, pattern string, good func(store.Entry) bool) error {
+	after, skipped := c.After, 0
+	for e, err := range from.List(ctx, pattern, after) {
+		if e.Seq == 0 {
+			return err
+		} else if err != nil || !good(e) {
+			skipped++
+		} else if !c.page.add(ep.Stored{Subject: e.Key, Seq: e.Seq, Data: e.Data}) {
+			c.page.Next = after
+			break
+		}
+		if after = e.Seq; c.page.full() || skipped > maxItems {
+			c.page.Next = after
+			break
+		}
+	}
+	return nil
+}
+
+// artifact needs no grant: contracts are public, and their reader verifies them (§13.9).
+func (s *service) artifact(ctx context.Context, c *call) error {
+	data, err := s.Registry.Artifact(ctx, c.Name)
+	if data == nil {
+		return err
+	} else if !isJSON(store.Entry{Data: data}) {
+		return ep.Refuse(ep.ContractInvalid, "artifact %s is no JSON", c.Name)
+	}
+	c.page.add(ep.Stored{Subject: s.Space.Artifact(c.Name), Data: data})
+	return nil
+}
+
+func (s *service) mapping(ctx context.Context, c *call) error {
+	if c.Name != c.who.ID {
+		if served, err := s.instances.served(ctx, c.who); err != nil {
+			return err
+		} else if len(served) == 0 {
+			return denied(c)
+		}
+	}
+	m, err := duty.Mapping(ctx, s.Registry.Records, c.Name)
+	if err != nil || m.Revision == 0 {
+		return err
+	}
+	return c.page.addValue(ep.MappingKey(c.Name), m.Revision, m)
+}

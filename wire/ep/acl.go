@@ -1,0 +1,51 @@
+package ep
+
+import (
+	"encoding/json"
+	"slices"
+)
+
+// ACL is what a lifecycle may do, as its provisioning has stored it under [Caller.Dash].
+type ACL struct {
+	AllowSubscribe []string          `json:"allowSubscribe"`
+	AllowPublish   []string          `json:"allowPublish"`
+	Role           string            `json:"role,omitzero"`
+	Capabilities   []Capability      `json:"capabilities,omitzero"` // nil in a row that is older than this list
+	Readers        []json.RawMessage `json:"readers,omitzero"`      // each a map from its kind to a [Reader]
+}
+
+// Capability is what an [ACL] grants on one endpoint.
+type Capability struct {
+	Endpoint string `json:"endpoint"`
+	Whole    bool   `json:"whole,omitzero"`
+	Commands []struct {
+		Name string `json:"name"`
+	} `json:"commands"`
+	Events []string `json:"events,omitzero"`
+	Reads  []string `json:"reads,omitzero"` // subtrees of records
+}
+
+// Reader is a durable that the read service binds for a lifecycle (§13.9).
+type Reader struct {
+	Endpoint string          `json:"endpoint"`
+	Grant    string          `json:"gid"`
+	N        json.RawMessage `json:"n"` // a number, with or without quotes
+	Topic    string          `json:"topic"`
+	Subtree  string          `json:"subtree"`
+}
+
+// MayRead reports whether the read ACL covers a channel, or a pattern of channels.
+func (a *ACL) MayRead(channel string) bool {
+	return slices.ContainsFunc(a.AllowSubscribe, func(pattern string) bool { return Covers(pattern, channel) })
+}
+
+// ReadersOf returns the readers of one kind: dec, goal, events, progress or record.
+func (a *ACL) ReadersOf(kind string) (readers []Reader) {
+	for _, data := range a.Readers {
+		var one map[string]*Reader
+		if Unmarshal(data, &one) == nil && one[kind] != nil {
+			readers = append(readers, *one[kind])
+		}
+	}
+	return readers
+}
