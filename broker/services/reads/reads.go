@@ -37,7 +37,7 @@ type call struct {
 
 // Start adds the command read.
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
-	mediator, err := g.Dial(ctx, "read-mediator", duty.InSpace, duty.Params{"endpoint": ep.Delivery})
+	mediator, err := g.Dial(ctx, "read-mediator", duty.InAuthority, duty.Params{"endpoint": ep.Delivery})
 	if err != nil {
 		return err
 	}
