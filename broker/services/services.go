@@ -11,6 +11,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/reads"
+	"github.com/cotalctl/cotalctl/broker/services/records"
+	"github.com/cotalctl/cotalctl/broker/services/timers"
 )
 
 // drainWait is how long a copy that stops lets the calls in flight finish.
@@ -28,6 +30,8 @@ func All() []Service {
 		// Decisions:
 
 		// Results:
+		records.Start,
+		timers.Start,
 	}
 }
 

@@ -194,8 +194,14 @@ func (s Store) Append(ctx context.Context, key string, data []byte, header nats.
 // Update stores a message if the key's last one still has that sequence; 0 is none. [ErrLost] can also mean that this very
 // write has landed and its answer was lost: read the key again.
 func (s Store) Update(ctx context.Context, key string, data []byte, last uint64) (uint64, error) {
+	return s.UpdateWith(ctx, key, data, last, nats.Header{})
+}
+
+// UpdateWith is [Store.Update] for a message with a header, to which it adds its condition.
+func (s Store) UpdateWith(ctx context.Context, key string, data []byte, last uint64, header nats.Header) (uint64, error) {
 	const wrongSequence, inFlight = 10071, 10164
-	seq, err := s.Append(ctx, key, data, nats.Header{nats.ExpectedLastSubjSeqHdr: {strconv.FormatUint(last, 10)}})
+	header.Set(nats.ExpectedLastSubjSeqHdr, strconv.FormatUint(last, 10))
+	seq, err := s.Append(ctx, key, data, header)
 	if code := CodeOf(err); code == wrongSequence || code == inFlight || code != 0 && strings.Contains(err.Error(), "messages per subject") {
 		return 0, s.fail(key, ErrLost)
 	}

@@ -421,9 +421,13 @@ var table = map[string]rule{
 	"cotal/store": {may: []string{natsGo}},
 
 	"broker/services": {
-		may:   []string{"broker/services/duty", "broker/services/reads"},
+		may:   []string{"broker/services/duty", "broker/services/reads", "broker/services/records", "broker/services/timers"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
 	},
+	"broker/services/records": {may: []string{"broker/services/duty", "cotal/store", "wire/ep"}},
+	"broker/services/timers":  {may: []string{"broker/services/duty", "cotal/store", "wire/ep", natsGo}},
+	"broker/services/commit":  {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep"}},
+
 	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},

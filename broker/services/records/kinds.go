@@ -1,0 +1,82 @@
+package records
+
+import (
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// decode reads the requested status and the stored one, both closed.
+func decode[T any](r request, stored []byte) (asked, old T, err error) {
+	if err := ep.UnmarshalClosed(r.data, &asked); err != nil {
+		return asked, old, ep.Refuse(ep.BadRequest, "the status is unreadable: %v", err)
+	}
+	if stored != nil {
+		if err := ep.UnmarshalClosed(stored, &old); err != nil {
+			return asked, old, ep.Refuse(ep.Internal, "the stored status is damaged: %v", err)
+		}
+	}
+	return asked, old, nil
+}
+
+func ownService(r request) bool { return len(r.qualifiers) == 1 && r.qualifiers[0] == r.by.Instance }
+
+// nextService takes three fields from the instance. The others are the manager's, and stay as they are (§13.6).
+func nextService(r request, stored []byte) (any, error) {
+	asked, status, err := decode[ep.ServiceStatus](r, stored)
+	switch {
+	case err != nil:
+		return nil, err
+	case asked.Epoch != r.by.Epoch:
+		return nil, ep.Refuse(ep.SenderMismatch, "epoch, got %d, want the subject's %d", asked.Epoch, r.by.Epoch)
+	case asked.State != ep.Ready && asked.State != ep.Stopped || asked.ObservedSpecRevision > ep.MaxInteger:
+		return nil, ep.Refuse(ep.BadRequest, "want the state ready or stopped, and a revision below 2^53")
+	case status.State == ep.Escalated:
+		return nil, ep.Refuse(ep.FailedPrecondition, "the instance is escalated")
+	case asked.Epoch < status.Epoch:
+		return nil, ep.Refuse(ep.Conflict, "the status is of the later epoch %d", status.Epoch)
+	}
+	status.Epoch, status.State, status.ObservedSpecRevision, status.SourceSeq = asked.Epoch, asked.State, asked.ObservedSpecRevision, r.seq
+	return status, nil
+}
+
+func validGoal(r request) bool {
+	q := r.qualifiers
+	return len(q) == 4 && ep.Work{Caller: ep.Caller{ID: ep.Join(q[:2]...), UID: q[2]}, ID: q[3]}.Valid()
+}
+
+// nextGoal takes no terminal state: the commit service writes that one, from the result.
+func nextGoal(r request, stored []byte) (any, error) {
+	asked, old, err := decode[ep.GoalStatus](r, stored)
+	waits := asked.State == ep.GoalWaiting
+	switch {
+	case err != nil:
+		return nil, err
+	case !waits && asked.State != ep.GoalRunning && asked.State != ep.GoalCancelling:
+		return nil, ep.Refuse(ep.BadRequest, "state, got %.32q, want running, waiting or cancelling", asked.State)
+	case waits != (asked.Checkpoint != nil) || waits && !ep.ValidID(asked.Checkpoint.ID):
+		return nil, ep.Refuse(ep.BadRequest, "a waiting goal names its checkpoint, and no other does")
+	case old.State.Terminal() || old.State == ep.GoalCancelling && asked.State != ep.GoalCancelling:
+		return nil, ep.Refuse(ep.FailedPrecondition, "the goal is %s", old.State)
+	}
+	asked.SourceSeq = r.seq
+	return asked, nil
+}
+
+func validCheckpoint(r request) bool { return len(r.qualifiers) == 1 && ep.ValidID(r.qualifiers[0]) }
+
+// nextCheckpoint only extends. The commit service makes and settles a checkpoint.
+func nextCheckpoint(r request, stored []byte) (any, error) {
+	asked, status, err := decode[ep.CheckpointStatus](r, stored)
+	switch {
+	case err != nil:
+		return nil, err
+	case stored == nil:
+		return nil, ep.Refuse(ep.NotFound, "there is no such checkpoint")
+	case asked.State != ep.CheckpointWaiting || asked.SettledAnswerID != "":
+		return nil, ep.Refuse(ep.BadRequest, "a checkpoint is settled by the command settle")
+	}
+	if refusal := status.Extend(asked.Timer, r.now); refusal != nil {
+		return nil, refusal
+	}
+	status.SourceSeq = r.seq
+	return status, nil
+}

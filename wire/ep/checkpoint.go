@@ -1,0 +1,125 @@
+package ep
+
+import (
+	"errors"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// GoalStatus is the record of what a goal is doing, under Key("goal", "status"). The [Result] decides; this only follows it.
+type GoalStatus struct {
+	State      State  `json:"state"`
+	Checkpoint *Timer `json:"checkpoint,omitzero"` // with GoalWaiting
+	SourceSeq  uint64 `json:"sourceSeq,omitzero"`  // of the request that the record writer has applied
+}
+
+// Timer is a checkpoint's deadline. It is the body of a schedule request, of the schedule and of its fire (§13.12).
+type Timer struct {
+	ID         string `json:"timerId"` // the checkpoint's token
+	Generation uint64 `json:"generation"`
+	Deadline   int64  `json:"deadline"`
+}
+
+// MaxWait is the furthest that a checkpoint's deadline may lie ahead.
+const MaxWait = 365 * 24 * time.Hour
+
+// CheckpointKey is the key of a checkpoint's record. half is "spec" or "status".
+func CheckpointKey(endpoint, token, half string) string {
+	return Join("cp", Token(endpoint), token, half)
+}
+
+// CheckpointSpec says which goal waits at a checkpoint, and who may resume it. It never changes.
+type CheckpointSpec struct {
+	V      int    `json:"v"`
+	Caller Caller `json:"caller"`
+	ID     string `json:"id"` // of the submission
+	GoalID string `json:"goalId"`
+	Holder Caller `json:"holder"`
+}
+
+// States of a checkpoint.
+const (
+	CheckpointWaiting = "waiting"
+	CheckpointResumed = "resumed"
+	CheckpointExpired = "expired"
+)
+
+// CheckpointStatus is the record on which a resume, an extension and a fire contend.
+type CheckpointStatus struct {
+	State                string `json:"state"`
+	Timer                Timer  `json:"timer"`
+	ObservedSpecRevision uint64 `json:"observedSpecRevision,omitzero"`
+	SourceSeq            uint64 `json:"sourceSeq,omitzero"` // as in [GoalStatus]
+	ResumeID             string `json:"resumeId,omitzero"`  // of the request that has resumed it
+	SettledAnswerID      string `json:"settledAnswerId,omitzero"`
+	SettledAt            int64  `json:"settledAt,omitzero"`
+}
+
+// ParseCheckpointStatus reads the status closed. Only a resumed checkpoint names an answer (§13.6).
+func ParseCheckpointStatus(data []byte) (s CheckpointStatus, err error) {
+	if err = UnmarshalClosed(data, &s); err == nil && (s.State != CheckpointWaiting || s.SettledAnswerID != "") {
+		err = checkSettled(s.State, s.SettledAnswerID)
+	}
+	return s, err
+}
+
+// Extend moves a waiting checkpoint to the next generation of its timer. The same extension again changes nothing.
+func (s *CheckpointStatus) Extend(to Timer, now time.Time) *Error {
+	switch {
+	case to == s.Timer:
+	case s.State != CheckpointWaiting || now.UnixMilli() >= s.Timer.Deadline:
+		return Refuse(Expired, "checkpoint %s waits no longer", s.Timer.ID)
+	case to.ID != s.Timer.ID || to.Generation != s.Timer.Generation+1:
+		return Refuse(Conflict, "generation, got %d, want %d", to.Generation, s.Timer.Generation+1)
+	case to.Deadline <= 0 || to.Deadline > now.Add(MaxWait).UnixMilli():
+		return Refuse(BadRequest, "want a deadline within a year")
+	}
+	s.Timer = to
+	return nil
+}
+
+// CheckpointFact is the one-use settlement of a checkpoint, on epf.<endpoint>.cp.<token>.
+type CheckpointFact struct {
+	V          int    `json:"v"`
+	Token      string `json:"token"`
+	State      string `json:"state"` // CheckpointResumed or CheckpointExpired
+	Generation uint64 `json:"generation"`
+	AnswerID   string `json:"answerId,omitzero"`
+	TS         int64  `json:"ts"`
+}
+
+// ParseCheckpointFact reads the fact closed.
+func ParseCheckpointFact(data []byte) (f CheckpointFact, err error) {
+	if err = UnmarshalClosed(data, &f); err == nil {
+		err = checkSettled(f.State, f.AnswerID)
+	}
+	return f, err
+}
+
+func checkSettled(state, answerID string) error {
+	if state == CheckpointResumed && (answerID == "" || ValidID(answerID)) || state == CheckpointExpired && answerID == "" {
+		return nil
+	}
+	return errors.New("want a checkpoint that is expired, or resumed with at most the id of an answer")
+}
+
+// Origin is the subject of what an instance publishes: an event, or a request for a record or a timer.
+// The broker has authenticated the endpoint and the incarnation.
+type Origin struct {
+	Endpoint string
+	Incarnation
+	Rest []string // the tokens after the epoch
+}
+
+// ParseOrigin reads a subject of a plane such as "epr".
+func ParseOrigin(space Space, plane, subject string) (Origin, bool) {
+	rest, ok := strings.CutPrefix(subject, space.Subject(plane, ""))
+	tokens := strings.Split(rest, ".")
+	if !ok || len(tokens) < 4 {
+		return Origin{}, false
+	}
+	epoch, err := strconv.ParseUint(tokens[2], 10, 53)
+	return Origin{Name(tokens[0]), Incarnation{tokens[1], epoch}, tokens[3:]},
+		err == nil && strconv.FormatUint(epoch, 10) == tokens[2] && ValidUID(tokens[1])
+}
