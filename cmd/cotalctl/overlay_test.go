@@ -98,14 +98,14 @@ func TestThirdPartyRecordWriter(t *testing.T) {
 				const rail = "cotal.main.epr.deploy." + instance + ".0."
 				in := hold(t, url, serve, conn)
 				in.may(rail+"com_example_build.b1", `{"state":"queued"}`)
-				in.may(rail+"svc.status", `{}`)
+				in.may(rail+"svc.deploy."+instance+".status", `{}`)
 				in.mayNot(rail + "com_example_other.b1")
 				in.mayNot("$KV.cotal_records_main.com_example_build.deploy.b1.status")
 
 				if got := consumeOne(hold(t, url, build[0], conn), "com_example_build"); got != rail+"com_example_build.b1" {
 					t.Errorf("writer of the kind consumed %q, want its own ingress", got)
 				}
-				if got := consumeOne(hold(t, url, svc[0], conn), "svc"); got != rail+"svc.status" {
+				if got := consumeOne(hold(t, url, svc[0], conn), "svc"); got != rail+"svc.deploy."+instance+".status" {
 					t.Errorf("writer of svc consumed %q, want its own ingress", got)
 				}
 				foreign := hold(t, url, build[0], conn)
