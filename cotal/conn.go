@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -26,6 +27,8 @@ type Option func(*options) error
 type options struct {
 	file creds.File
 	nats []nats.Option
+
+	plane exchange.Client
 }
 
 // CredentialsFile names the file that "principal activate" or "endpoint add" has written.
@@ -70,6 +73,8 @@ type Conn struct {
 	end     context.CancelCauseFunc
 	mu      sync.Mutex
 	closers []func()
+
+	sessions sync.WaitGroup // each tells its other side when life ends
 }
 
 // Connect connects as the credential's principal. If url is empty, it is the one that the file names, else nats.DefaultURL.
@@ -128,6 +133,7 @@ func (c *Conn) onClose(closer func()) {
 // Close ends all that runs on the connection.
 func (c *Conn) Close() {
 	c.end(nats.ErrConnectionClosed)
+	c.sessions.Wait()
 	c.mu.Lock()
 	closers := c.closers
 	c.closers = nil

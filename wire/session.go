@@ -5,6 +5,15 @@ import "strings"
 // randomGrammar is long enough for 128 random bits in base64url.
 var randomGrammar = tokenGrammar{"a random token", expression(`^[A-Za-z0-9_-]{22,64}$`), 0, "22 to 64 of A-Z a-z 0-9 _ -"}
 
+// The reasons for which a session ends (§13.6).
+const (
+	EndClosed         = "closed"          // by a party or the operator
+	EndExpired        = "expired"         // its time is over
+	EndProcessExit    = "process-exit"    // of the target
+	EndTargetDespawn  = "target-despawn"  // the target's lifecycle is retired
+	EndManagerRestart = "manager-restart" // the serving incarnation has ended
+)
+
 // SessionGrant lets one process open one session with one instance of an endpoint, once (§13.6). It confers nothing until a
 // [Verifier] has checked it.
 type SessionGrant struct {

@@ -108,14 +108,36 @@ func (p *Plane) AcceptSession(ctx context.Context, presenter Credential, id stri
 		return Access{}, explain(err)
 	} else if c.Endpoint == "" {
 		return Access{}, refuse(PermissionDenied, "only the serving instance gets the serving half of a session")
+	}
+	return p.servingHalf(ctx, s)
+}
+
+// AcceptSessionOf is [Plane.AcceptSession] for an instance that holds no credential, and that the caller has authenticated.
+func (p *Plane) AcceptSessionOf(ctx context.Context, i Instance, epoch uint64, id string) (Access, error) {
+	s, err := p.session(ctx, id)
+	if err != nil {
+		return Access{}, explain(err)
+	} else if i != (Instance{s.Endpoint, s.Instance}) || epoch != s.Epoch {
+		return Access{}, refuse(PermissionDenied, "the session is that of another incarnation")
+	}
+	return p.servingHalf(ctx, s)
+}
+
+// ErrOpening is in the error for a session whose redemption has not finished.
+var ErrOpening = errors.New("the session is issuing")
+
+func (p *Plane) servingHalf(ctx context.Context, s rows.Session) (Access, error) {
+	if s.State == rows.Issuing {
+		return Access{}, refuse(FailedPrecondition, "%w", ErrOpening)
 	} else if s.State != rows.Active {
 		return Access{}, refuse(FailedPrecondition, "the session is %s", s.State)
 	}
-	if _, err := p.observeInstance(ctx, Instance{s.Endpoint, s.Instance}, s.Epoch); err != nil {
+	seen, err := p.observeInstance(ctx, Instance{s.Endpoint, s.Instance}, s.Epoch)
+	if err != nil {
 		return Access{}, explain(err)
 	}
-	c.ID = s.ServeCred
-	if c, err = p.Verify(ctx, c); err != nil {
+	c, err := p.Verify(ctx, Credential{ID: s.ServeCred, Principal: seen.principal, LifecycleUID: s.Instance, Endpoint: s.Endpoint})
+	if err != nil {
 		return Access{}, err
 	}
 	return sessionAccess(s, c), nil

@@ -5,13 +5,17 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Act is the claim of a bearer that names its row in the ledger (§10).
@@ -84,16 +88,37 @@ func (s *Server) bearer(profile string, act Act, params map[string]any, expires 
 		CredentialID: act.CredentialID, Sentinel: s.sentinel}, err
 }
 
-// presenter authenticates the holder who calls, by the bearer of an exchange whose row is still in force.
-func (s *Server) presenter(ctx context.Context) (act Act, err error) {
-	id, err := s.bearers.Verify(ctx, identity.Presented{Token: callOf(ctx).token}, s.config.Env.Now())
+// claimant returns the row that the caller has proved to hold, by the seed of a file or by a bearer of one of the profiles.
+// Whether it is in force is for the ledger to say.
+func (s *Server) claimant(ctx context.Context, profiles ...string) (act Act, err error) {
+	c := callOf(ctx)
+	if c.proof != "" {
+		p, refusal := exchange.Verify(c.proof, s.space.Name, c.route, c.body, s.config.Env.Now())
+		if refusal != nil {
+			return Act{}, api.Errorf(string(refusal.Code), "", "%s", refusal.Message)
+		}
+		return actOf(cotal.Credential{ID: p.User, Principal: p.Principal, LifecycleUID: p.UID, Endpoint: p.Endpoint}), nil
+	}
+	id, err := s.bearers.Verify(ctx, identity.Presented{Token: c.token}, s.config.Env.Now())
 	if err != nil {
 		return Act{}, err
 	}
-	if id.Claims["profile"] != agentProfile || recode(id.Claims["act"], &act) != nil {
-		return Act{}, api.Errorf(api.PermissionDenied, "get one with cotalctl principal token", "this call needs an agent's own bearer")
+	if profile, _ := id.Claims["profile"].(string); !slices.Contains(profiles, profile) || recode(id.Claims["act"], &act) != nil {
+		return Act{}, api.Errorf(api.PermissionDenied, "an agent gets its own with cotalctl principal token",
+			"this call needs a bearer of the profile %s", strings.Join(profiles, " or "))
 	}
-	note(ctx, "principal", act.holder().Dot())
+	return act, nil
+}
+
+// presenter authenticates the agent who calls, by a row that is still in force.
+func (s *Server) presenter(ctx context.Context) (Act, error) {
+	act, err := s.claimant(ctx, agentProfile)
+	if err != nil {
+		return Act{}, err
+	} else if act.Endpoint != "" {
+		return Act{}, api.Errorf(api.PermissionDenied, "sign with the first user of the file", "this call needs an agent's credential")
+	}
+	note(ctx, "principal", ep.Cut(act.holder().Dot(), 140))
 	if _, err := s.plane.Verify(ctx, act.credential()); err != nil {
 		return Act{}, err
 	}

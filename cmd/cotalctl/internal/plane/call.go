@@ -1,10 +1,12 @@
 package plane
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -16,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 )
@@ -40,7 +43,9 @@ func newMetrics(registry prometheus.Registerer) metrics {
 type call struct {
 	route string
 	token string // that a holder presented
-	attrs []any  // for its line in the log
+	proof string // or its proof, with the body that this signs
+	body  []byte
+	attrs []any // for its line in the log
 }
 
 type callKey struct{}
@@ -83,6 +88,10 @@ func (s *Server) asHolder(r *http.Request, handle func(context.Context) error) *
 	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		c.token = token
+	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
+		c.proof = token
+		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a part fails the signature
+		r.Body = io.NopCloser(bytes.NewReader(c.body))
 	}
 	failure := s.answer(c, handle)
 	if failure != nil && failure.Status() >= http.StatusInternalServerError { // its text may name servers and files

@@ -1,7 +1,7 @@
 package plane
 
 import (
-	"encoding/base64"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -13,8 +13,11 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const stopLocal = `{"name":"stop","targetOwner":"local"}`
@@ -85,47 +88,52 @@ func TestRedeemedBearerLogsIn(t *testing.T) {
 	}
 }
 
-// instance registers an instance of com.acme.ci, and returns its id and what makes its proofs.
-func (r *rig) instance() (string, func(route, session string, age time.Duration) api.SessionCall) {
+// instance registers an instance of com.acme.ci, and returns its id and its user.
+func (r *rig) instance() (string, creds.User) {
 	t, i, op := r.t, cotal.Instance{Endpoint: "com.acme.ci", ID: newID()}, cotal.Op{ID: newID(), By: "local.manager"}
 	ok(t, r.plane.BeginRegistration(t.Context(), op, i, wire.Principal{Owner: "local", Actor: "ci"}))
 	ok(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
 	c := must(r.space.Sign(t.Context(), space.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
 		"instance": i.ID, "epoch": "1", "commands": []any{cotal.Params{"name": "attach", "class": "ephemeral"}}}}))(t)
 	must(r.plane.MintInstance(t.Context(), i, 1, 1, c.JWT))(t)
-	key := must(nkeys.ParseDecoratedNKey(must(c.Creds())(t)))(t)
-	return i.ID, func(route, session string, age time.Duration) api.SessionCall {
-		at := time.Now().Add(-age).UnixMilli()
-		sig := base64.RawURLEncoding.EncodeToString(must(key.Sign(api.ProofText(route, "main", session, at)))(t))
-		return api.SessionCall{ID: session,
-			Proof: &api.InstanceProof{Endpoint: i.Endpoint, Instance: i.ID, Principal: "local.ci", User: c.PublicKey, Time: at, Signature: sig}}
-	}
+	return i.ID, must(creds.Parse(must(c.Creds())(t)))(t).Users[0]
+}
+
+// misdirected signs another request than the one that is sent.
+type misdirected struct {
+	exchange.Prover
+	route, body string
+}
+
+func (m misdirected) Authorize(route string, body []byte) (string, error) {
+	return m.Prover.Authorize(cmp.Or(m.route, route), []byte(cmp.Or(m.body, string(body))))
 }
 
 func TestSessionOverTheExchange(t *testing.T) {
 	long(t)
 	r, ctx, id := newRig(t, "single"), t.Context(), "A-session_0123456789abcdef"
 	ann, rail := must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"
-	instance, prove := r.instance()
-	_, proveOther := r.instance()
+	instance, user := r.instance()
+	_, other := r.instance()
 	grant := r.issuer()(`"sessionId":%q,"nonce":%[1]q,"window":8,"holder":{"id":%q,"lifecycleUid":%q,"processEpoch":1},
 		"endpoint":"com.acme.ci","serving":{"instanceId":%q,"epoch":1},"subjects":{"in":"%s.in","out":"%[5]s.out"}`,
 		id, ann.Principal, ann.UID, instance, rail)
 	caller := must(api.OpenSession.Call(ctx, r.presenting(ann), grant))(t)
 	want(t, "a replay", code(api.OpenSession.Call(ctx, r.presenting(ann), grant)), api.Conflict)
 
-	route := string(api.AcceptSession)
-	accept := func(in api.SessionCall) (api.Bearer, error) {
-		return api.AcceptSession.Call(ctx, r.presenting(api.Bearer{}), in)
+	var server api.Bearer
+	accept := func(as exchange.Identity) ep.Code {
+		return ep.CodeOf(exchange.Client{URL: r.URL()}.Call(ctx, as, string(api.AcceptSession), api.SessionCall{ID: id}, &server))
 	}
-	want(t, "no proof", code(accept(api.SessionCall{ID: id})), api.Unauthenticated)
-	want(t, "a proof for another route", code(accept(prove(string(api.CloseSession), id, 0))), api.Unauthenticated)
-	want(t, "an old proof", code(accept(prove(route, id, time.Hour))), api.Expired)
-	other := proveOther(route, id, 0)
-	want(t, "another instance", code(accept(other)), api.PermissionDenied)
-	other.Proof.Instance = instance
-	want(t, "another instance's key", code(accept(other)), api.Unauthenticated)
-	server := must(accept(prove(route, id, 0)))(t)
+	own, earlier := exchange.Prover{User: user, Now: time.Now}, func() time.Time { return time.Now().Add(-time.Hour) }
+	want(t, "no proof", accept(api.Bearer{}), ep.Unauthenticated)
+	want(t, "a proof for another route", accept(misdirected{Prover: own, route: string(api.CloseSession)}), ep.Unauthenticated)
+	want(t, "a proof for another body", accept(misdirected{Prover: own, body: "{}"}), ep.Unauthenticated)
+	want(t, "an old proof", accept(exchange.Prover{User: user, Now: earlier}), ep.Expired)
+	want(t, "another instance", accept(exchange.Prover{User: other, Now: time.Now}), ep.PermissionDenied)
+	other.Tags = user.Tags
+	want(t, "another instance's key", accept(exchange.Prover{User: other, Now: time.Now}), ep.Unauthenticated)
+	want(t, "its own proof", accept(own), "")
 
 	in, out := r.admitted(withBearer(caller)), r.admitted(withBearer(server))
 	frames := must(out.SubscribeSync(rail + ".in"))(t)
@@ -141,4 +149,19 @@ func TestSessionOverTheExchange(t *testing.T) {
 	r.denied(withBearer(caller))
 	r.denied(withBearer(server))
 	must(api.CloseSession.Call(ctx, r.admin, api.SessionCall{ID: id}))(t)
+	want(t, "the reason", must(api.SessionEnd.Call(ctx, r.presenting(caller), api.SessionCall{ID: id}))(t).Reason, "closed")
+	want(t, "the reason for a stranger", code(api.SessionEnd.Call(ctx, r.presenting(bob), api.SessionCall{ID: id})), api.PermissionDenied)
+}
+
+func TestFileProvesItsHolder(t *testing.T) {
+	long(t)
+	r, ctx := newRig(t, "single"), t.Context()
+	ann := api.Operation{Who: api.Who{Name: "ann"}, Creds: true}
+	user := must(creds.Parse([]byte(must(api.Activate.Call(ctx, r.admin, api.Activation{Operation: ann}))(t).Creds)))(t).Users[0]
+	open := func() ep.Code {
+		return ep.CodeOf(exchange.Client{URL: r.URL()}.Call(ctx, exchange.Prover{User: user, Now: time.Now}, string(api.OpenSession), api.Done{}, nil))
+	}
+	want(t, "the holder is known, and the grant is none", open(), ep.ContractInvalid)
+	must(api.Takeover.Call(ctx, r.admin, ann))(t)
+	want(t, "after a takeover", open(), ep.PermissionDenied)
 }

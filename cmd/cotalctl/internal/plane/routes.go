@@ -29,6 +29,7 @@ func (s *Server) routes() {
 	api.OpenSession.Handle(s.holders, s.openSession)
 	api.AcceptSession.Handle(s.holders, s.acceptSession)
 	api.CloseSession.Handle(s.holders, s.closeOwnSession)
+	api.SessionEnd.Handle(s.holders, s.sessionEnd)
 
 	api.Exchange.Handle(s.holders, s.exchange)
 	s.holders.Handle("GET /"+keySetName, document(json.RawMessage(s.keySet)))

@@ -57,7 +57,7 @@ func TestSocket(t *testing.T) {
 }
 
 func TestBodies(t *testing.T) {
-	huge := `{"name": "` + strings.Repeat("a", maxRequest) + `"}`
+	huge := `{"name": "` + strings.Repeat("a", MaxRequest) + `"}`
 	for body, want := range map[string]int{``: 200, `{"name": "a"}`: 200, `{"x": 1}`: 400, `{} {}`: 400, `{`: 400, `[]`: 400, huge: 400} {
 		answer := httptest.NewRecorder()
 		echoing().ServeHTTP(answer, httptest.NewRequest(http.MethodPost, string(echo), strings.NewReader(body)))

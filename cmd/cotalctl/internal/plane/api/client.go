@@ -10,11 +10,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"net/netip"
-	"net/url"
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
 )
@@ -84,21 +83,18 @@ func Holder(address, token string, config *tls.Config) (*Client, error) {
 
 // CheckURL accepts the address of a plane: HTTPS, or HTTP on loopback.
 func CheckURL(address string) error {
-	u, err := url.Parse(address)
-	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
-		return exit.Usage(errors.New("the plane's URL must have the form https://HOST[:PORT]"), "on loopback, http://HOST:PORT works too")
-	}
-	if u.Scheme != "https" && (u.Scheme != "http" || !Loopback(u.Hostname())) {
+	switch err := exchange.CheckURL(address); err {
+	case nil:
+		return nil
+	case exchange.ErrUnencrypted:
 		return exit.Usage(fmt.Errorf("%s would carry secrets unencrypted", address), "use https; http is accepted on loopback only")
+	default:
+		return exit.Usage(err, "on loopback, http://HOST:PORT works too")
 	}
-	return nil
 }
 
 // Loopback reports whether a host is this machine, without resolving it.
-func Loopback(host string) bool {
-	addr, _ := netip.ParseAddr(host)
-	return addr.IsLoopback() || host == "localhost"
-}
+func Loopback(host string) bool { return exchange.Loopback(host) }
 
 // Call asks the plane and follows no redirect. Its errors have an exit code and a hint; those of the plane wrap an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {

@@ -1,10 +1,6 @@
 package api
 
-import (
-	"encoding/json"
-	"fmt"
-	"time"
-)
+import "encoding/json"
 
 // The operator's routes for trust anchors. The body of AddSigner is the anchor.
 const (
@@ -25,6 +21,14 @@ const (
 	OpenSession   Route[json.RawMessage, Bearer] = "/v1/session/open"
 	AcceptSession Route[SessionCall, Bearer]     = "/v1/session/accept"
 )
+
+// SessionEnd tells the bearer of a session why that has ended.
+const SessionEnd Route[SessionCall, Ending] = "/v1/session/reason"
+
+// Ending has the reason of a session's end frame, or none while the session lasts.
+type Ending struct {
+	Reason string `json:"reason,omitempty"`
+}
 
 // Done answers a request that is in force.
 type Done struct{}
@@ -52,26 +56,7 @@ type Redemption struct {
 	Seconds uint32 `json:"ttlSeconds,omitempty"`
 }
 
-// SessionCall names a session. A serving instance has no bearer of its own and adds a proof.
+// SessionCall names a session.
 type SessionCall struct {
-	ID    string         `json:"sessionId"`
-	Proof *InstanceProof `json:"proof,omitempty"`
-}
-
-// InstanceProof shows that the sender has the seed of an instance's credential.
-type InstanceProof struct {
-	Endpoint  string `json:"endpoint"`
-	Instance  string `json:"instanceId"`
-	Principal string `json:"principal"`
-	User      string `json:"user"` // the credential's public key
-	Time      int64  `json:"ts"`   // Unix milliseconds
-	Signature string `json:"sig"`  // of [ProofText], in base64url without padding
-}
-
-// ProofAge is how far the time of a proof may be from the plane's.
-const ProofAge = 30 * time.Second
-
-// ProofText is what an instance signs. It is good for one route and one session.
-func ProofText(route, space, sessionID string, millis int64) []byte {
-	return fmt.Appendf(nil, "cotal %s %s %s %d", route, space, sessionID, millis)
+	ID string `json:"sessionId"`
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 )
 
 // The operator's routes for principals.
@@ -78,11 +79,4 @@ type Login struct {
 }
 
 // Bearer is all that a holder needs to connect.
-type Bearer struct {
-	Token        string    `json:"token"`
-	Expires      time.Time `json:"expires"`
-	Principal    string    `json:"principal"`
-	UID          string    `json:"lifecycleUid"`
-	CredentialID string    `json:"credentialId"`
-	Sentinel     string    `json:"sentinel"` // the text of a .creds file that permits nothing
-}
+type Bearer = exchange.Bearer

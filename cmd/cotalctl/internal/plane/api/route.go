@@ -11,8 +11,8 @@ import (
 	"net/http"
 )
 
-// maxRequest bounds the body of a request, in bytes.
-const maxRequest = 1 << 20
+// MaxRequest bounds the body of a request, in bytes.
+const MaxRequest = 1 << 20
 
 // Route is the path of a POST request, with the types of its body and its answer.
 type Route[In, Out any] string
@@ -76,7 +76,7 @@ func (route Route[In, Out]) Handle(mux *Mux, handler func(context.Context, In) (
 		var answer any
 		failure := mux.Around(r, func(ctx context.Context) (err error) {
 			var in In
-			if err := Decode(http.MaxBytesReader(w, r.Body, maxRequest), &in); err != nil {
+			if err := Decode(http.MaxBytesReader(w, r.Body, MaxRequest), &in); err != nil {
 				return Errorf(BadRequest, "send one JSON object", "the body: %.200v", err)
 			}
 			answer, err = handler(ctx, in)

@@ -1,0 +1,135 @@
+// Package exchange is how a holder asks the authority plane: JSON over HTTPS, with a bearer or with the proof of a credential
+// file. Package cotal and the manager are built on it.
+package exchange
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxAnswer = 1 << 20
+	maxWait   = time.Minute
+)
+
+// Bearer is all that a holder needs to connect.
+type Bearer struct {
+	Token        string    `json:"token"`
+	Expires      time.Time `json:"expires"`
+	Principal    string    `json:"principal"`
+	UID          string    `json:"lifecycleUid"`
+	CredentialID string    `json:"credentialId"`
+	Sentinel     string    `json:"sentinel"` // the text of a .creds file that permits nothing
+}
+
+// Login returns the options of one connection with the bearer, and its inbox prefix (§10).
+func (b Bearer) Login() (inbox string, options []nats.Option) {
+	id := rand.Text()
+	inbox = "_INBOX_" + id
+	return inbox, []nats.Option{nats.UserCredentialBytes([]byte(b.Sentinel)), nats.UserInfo(id, b.Token), nats.CustomInboxPrefix(inbox)}
+}
+
+// Authorize presents the bearer.
+func (b Bearer) Authorize(string, []byte) (string, error) { return "Bearer " + b.Token, nil }
+
+// Identity makes the header Authorization of a request. It is a [Bearer] or a [Prover].
+type Identity interface {
+	Authorize(route string, body []byte) (string, error)
+}
+
+// Errors of [CheckURL].
+var (
+	ErrURL         = errors.New("the plane's URL must have the form https://HOST[:PORT]")
+	ErrUnencrypted = errors.New("http would carry secrets unencrypted, and is accepted on loopback only")
+)
+
+// CheckURL accepts the address of a plane: HTTPS, or HTTP on loopback.
+func CheckURL(address string) error {
+	u, err := url.Parse(address)
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
+		return ErrURL
+	} else if u.Scheme != "https" && (u.Scheme != "http" || !Loopback(u.Hostname())) {
+		return ErrUnencrypted
+	}
+	return nil
+}
+
+// Loopback reports whether a host is this machine, without resolving it.
+func Loopback(host string) bool {
+	addr, _ := netip.ParseAddr(host)
+	return addr.IsLoopback() || host == "localhost"
+}
+
+// Client is the address of a plane. It keeps no connection open, and follows no redirect.
+type Client struct {
+	URL string
+	TLS *tls.Config // may be nil
+}
+
+// Call posts in to a route, and reads the answer into out, which may be nil. Every error is an [*ep.Error].
+func (c Client) Call(ctx context.Context, as Identity, route string, in, out any) error {
+	ctx, cancel := context.WithTimeout(ctx, maxWait)
+	defer cancel()
+	request, err := c.request(ctx, as, route, in)
+	if err != nil {
+		return ep.Refuse(ep.FailedPrecondition, "%v", err)
+	}
+	response, err := (&http.Transport{TLSClientConfig: c.TLS, Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}).RoundTrip(request)
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		return ep.Refuse(ep.Unavailable, "no plane answers at %s: %v", c.URL, op.Err)
+	} else if err != nil {
+		return ep.Errorf(ep.Unavailable, ep.Unknown, "the plane at %s gave no answer: %v", c.URL, err)
+	}
+	defer response.Body.Close()
+	var failure struct{ Code, Message, Hint string }
+	if response.StatusCode != http.StatusOK || out == nil {
+		out = &failure
+	}
+	err = json.NewDecoder(io.LimitReader(response.Body, maxAnswer)).Decode(out)
+	if err == nil && response.StatusCode == http.StatusOK {
+		return nil
+	} else if err != nil || !ep.Code(failure.Code).Valid() {
+		return ep.Errorf(ep.Unavailable, ep.Unknown, "%s is no plane: it answers %s with status %d", c.URL, route, response.StatusCode)
+	}
+	outcome := ep.NotExecuted
+	if response.StatusCode >= http.StatusInternalServerError {
+		outcome = ep.Unknown
+	}
+	return ep.Errorf(ep.Code(failure.Code), outcome, "%s", strings.TrimSuffix(failure.Message+"; "+failure.Hint, "; "))
+}
+
+func (c Client) request(ctx context.Context, as Identity, route string, in any) (*http.Request, error) {
+	if c.URL == "" {
+		return nil, errors.New("the credential file names no plane: give its URL with the option Plane")
+	} else if err := CheckURL(c.URL); err != nil {
+		return nil, err
+	}
+	body, err := json.Marshal(in)
+	if err != nil {
+		return nil, err
+	}
+	header, err := as.Authorize(route, body)
+	if err != nil {
+		return nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(c.URL, "/")+route, bytes.NewReader(body))
+	if err == nil {
+		request.Header = http.Header{"Content-Type": {"application/json"}, "Authorization": {header}}
+	}
+	return request, err
+}

@@ -1,0 +1,77 @@
+package exchange
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// ProofScheme stands before a proof in the header Authorization.
+const ProofScheme = "Cotal-Proof"
+
+// ProofAge is how far the time of a proof may be from the plane's.
+const ProofAge = 30 * time.Second
+
+// Proof shows that the sender of one request has the seed of a user. The other fields say where the user's row is in the ledger.
+type Proof struct {
+	User      string `json:"user"` // the public key
+	Principal string `json:"principal"`
+	UID       string `json:"lifecycleUid"` // the instance id if Endpoint is set
+	Endpoint  string `json:"endpoint,omitzero"`
+	Time      int64  `json:"ts"` // Unix milliseconds
+	Signature string `json:"sig"`
+}
+
+func proofText(space, route string, millis int64, body []byte) []byte {
+	return fmt.Appendf(nil, "cotal %s %s %d %s", route, space, millis, ep.Digest(body))
+}
+
+// Prover is a user of a credential file: an agent, or one that serves an endpoint.
+type Prover struct {
+	User creds.User
+	Now  func() time.Time
+}
+
+// Authorize signs a proof.
+func (p Prover) Authorize(route string, body []byte) (string, error) {
+	u := p.User
+	proof := Proof{User: u.Key, Principal: u.Tag("principal"), UID: cmp.Or(u.Tag("instance"), u.Tag("uid")), Endpoint: u.Tag("endpoint"),
+		Time: p.Now().UnixMilli()}
+	key, err := nkeys.FromSeed([]byte(u.Seed))
+	if err != nil {
+		return "", err
+	}
+	sig, err := key.Sign(proofText(u.Tag("space"), route, proof.Time, body))
+	if err != nil {
+		return "", err
+	}
+	proof.Signature = base64.RawURLEncoding.EncodeToString(sig)
+	text, err := ep.Marshal(proof)
+	return ProofScheme + " " + base64.RawURLEncoding.EncodeToString(text), err
+}
+
+// Verify reads what follows [ProofScheme], and checks its signature and its time. Whether the user is in force, and has that
+// principal, is for the ledger to say.
+func Verify(encoded, space, route string, body []byte, now time.Time) (Proof, *ep.Error) {
+	const keyLength = 56 // nkeys does not check it
+	var p Proof
+	text, err := base64.RawURLEncoding.DecodeString(encoded)
+	if err != nil || ep.UnmarshalClosed(text, &p) != nil || len(p.User) != keyLength {
+		return Proof{}, ep.Refuse(ep.Unauthenticated, "the proof is malformed")
+	}
+	key, keyErr := nkeys.FromPublicKey(p.User)
+	sig, sigErr := base64.RawURLEncoding.DecodeString(p.Signature)
+	switch {
+	case keyErr != nil || sigErr != nil || key.Verify(proofText(space, route, p.Time, body), sig) != nil:
+		return Proof{}, ep.Refuse(ep.Unauthenticated, "the proof is not signed by its user for this space, route and body")
+	case now.Sub(time.UnixMilli(p.Time)).Abs() > ProofAge:
+		return Proof{}, ep.Refuse(ep.Expired, "the proof is over %s off: check the clock", ProofAge)
+	}
+	return p, nil
+}

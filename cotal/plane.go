@@ -1,0 +1,46 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Plane names the authority plane, which sessions and handles need, in place of the URL in the credential file.
+// It must be HTTPS, or HTTP on loopback.
+func Plane(url string) Option {
+	return func(o *options) error { o.plane.URL = url; return exchange.CheckURL(url) }
+}
+
+// PlaneTLS configures the connections to the authority plane, for example with its CA.
+func PlaneTLS(config *tls.Config) Option {
+	return func(o *options) error { o.plane.TLS = config; return nil }
+}
+
+func (c *Conn) exchange() exchange.Client {
+	return exchange.Client{URL: cmp.Or(c.plane.URL, c.file.Plane), TLS: c.plane.TLS}
+}
+
+// askPlane calls a route such as "/v1/handle/redeem" as the agent. out may be nil.
+func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
+	return c.exchange().Call(ctx, exchange.Prover{User: c.agent, Now: time.Now}, route, in, out)
+}
+
+// dialBearer connects with a bearer of the plane. The caller closes the connection, and c outlives it.
+func (c *Conn) dialBearer(b exchange.Bearer) (*nats.Conn, error) {
+	_, login := b.Login()
+	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal bearer"), nats.ReconnectBufSize(-1),
+		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats, login,
+		[]nats.Option{nats.ClosedHandler(nil)})...) // the user's handler is about c
+	if err != nil {
+		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "login with the plane's bearer: %v", err)
+	}
+	return nc, nil
+}

@@ -1,0 +1,90 @@
+package session
+
+import (
+	"cmp"
+	"crypto/rand"
+	"log/slog"
+	"time"
+
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	defaultWindow, maxWindow = 64, 1024
+	defaultTTL               = time.Hour
+)
+
+// Grant is a signed session grant. It is JSON in an answer, and shows nothing when it is printed or logged (§13.6).
+type Grant struct{ signed []byte }
+
+// MarshalJSON writes the grant.
+func (g Grant) MarshalJSON() ([]byte, error) { return g.signed, nil }
+
+// UnmarshalJSON keeps a grant. The plane checks it.
+func (g *Grant) UnmarshalJSON(data []byte) error { g.signed = append([]byte(nil), data...); return nil }
+
+func (g Grant) String() string { return "session grant" }
+
+// GoString is String.
+func (g Grant) GoString() string { return g.String() }
+
+// LogValue is String.
+func (g Grant) LogValue() slog.Value { return slog.StringValue(g.String()) }
+
+// Claims reads the grant, and does not check its signature.
+func (g Grant) Claims() (*wire.SessionGrant, error) {
+	claims, err := wire.ParseSessionGrant(g.signed)
+	if err != nil {
+		return nil, ep.Refuse(ep.ContractInvalid, "session grant: %v", err)
+	} else if claims.Window > maxWindow {
+		return nil, ep.Refuse(ep.ResourceExhausted, "session grant: window, got %d, want at most %d", claims.Window, maxWindow)
+	}
+	return claims, nil
+}
+
+// Limits bound a session.
+type Limits struct {
+	Window uint16        // frames in flight in each direction; 64 if 0, at most 1,024
+	TTL    time.Duration // an hour if 0, less than 24
+}
+
+// Terms are what a grant says.
+type Terms struct {
+	Limits
+	Space    ep.Space
+	Endpoint string
+	Serving  ep.Incarnation
+	Holder   ep.Mapping // as it is now
+	Target   *ep.Target // may be nil
+}
+
+// Sign makes the grant of a new session. The public key is the id of its trust anchor.
+func (t Terms) Sign(key nkeys.KeyPair, now time.Time) (Grant, error) {
+	type object = map[string]any
+	keyID, err := key.PublicKey()
+	if err != nil {
+		return Grant{}, err
+	} else if t.Holder.State != "active" {
+		return Grant{}, ep.Refuse(ep.FailedPrecondition, "a session needs a caller that the authority plane has activated")
+	}
+	id := rand.Text()
+	in, out := (&wire.SessionGrant{Space: string(t.Space), Endpoint: t.Endpoint, ID: id, Epoch: int64(t.Serving.Epoch)}).Subjects()
+	claims := object{"v": 1, "space": t.Space, "issuer": object{"keyId": keyID}, "sessionId": id, "nonce": rand.Text(),
+		"holder":   object{"id": t.Holder.Owner + "." + t.Holder.Actor, "lifecycleUid": t.Holder.UID, "processEpoch": t.Holder.Epoch},
+		"endpoint": t.Endpoint, "serving": t.Serving, "subjects": object{"in": in, "out": out}, "window": cmp.Or(t.Window, defaultWindow),
+		"iat": now.UnixMilli(), "exp": (now.Add(cmp.Or(t.TTL, defaultTTL)).Unix() + 1) * 1000} // a bearer ends at a whole second
+	if t.Target != nil {
+		claims["target"] = t.Target.Caller()
+	}
+	var g Grant
+	if g.signed, err = ep.Marshal(claims); err != nil {
+		return Grant{}, err
+	} else if g.signed, err = wire.Sign(g.signed, key); err != nil {
+		return Grant{}, err
+	}
+	_, err = g.Claims()
+	return g, err
+}

@@ -1,0 +1,218 @@
+// Package session is one side of a session (§13.6): a private, ordered stream of frames in both directions, with a bounded window.
+// Package cotal and the manager are built on it.
+package session
+
+import (
+	"context"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Session is an open session. It is safe for concurrent use.
+type Session struct {
+	side    Side
+	claims  *wire.SessionGrant
+	nc      *nats.Conn
+	subject string // that this side sends on
+
+	heard    chan struct{} // closed by the first message of the other side
+	ended    chan struct{} // closed when there is a reason
+	released chan struct{} // closed when the connection is, and the plane has been asked
+	closeErr error         // the plane's answer
+
+	mu        sync.Mutex
+	changed   chan struct{} // closed and replaced when a frame arrives, the window opens, or the session ends
+	in        inbox
+	sent      count
+	confirmed uint64 // frames that the other side has taken
+	told      uint64 // frames that it knows this side has taken
+	dropped   uint64 // bytes that a drop frame has yet to report
+	reason    string
+	endTaken  bool
+}
+
+// Send sends a frame. If the window is full, it sends nothing and returns resource-exhausted: see [Session.Wait].
+func (s *Session) Send(f Frame) error {
+	if !f.valid() || f.Kind == End {
+		return ep.Refuse(ep.BadRequest, "want data of 1 to %d bytes, ready, resize to a positive size, or drop", MaxData)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err := s.blocked(); err != nil {
+		return err
+	}
+	s.publish(f)
+	return nil
+}
+
+// SendOrDrop sends data of any length and never waits. What the window cannot take is counted, and reported by a drop
+// frame before anything else is sent.
+func (s *Session) SendOrDrop(data []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for part := range slices.Chunk(data, MaxData) {
+		if s.blocked() != nil {
+			s.dropped += uint64(len(part))
+		} else {
+			s.publish(Frame{Kind: Data, Data: part})
+		}
+	}
+}
+
+// Wait returns nil when the window has room for a frame.
+func (s *Session) Wait(ctx context.Context) error {
+	for {
+		s.mu.Lock()
+		err, changed := s.blocked(), s.changed
+		s.mu.Unlock()
+		if ep.CodeOf(err) != ep.ResourceExhausted {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Receive returns the next frame, and makes room for another. The last is an [End] frame with its reason; io.EOF follows it.
+func (s *Session) Receive(ctx context.Context) (Frame, error) {
+	for {
+		f, changed, err := s.take()
+		if changed == nil {
+			return f, err
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return Frame{}, ctx.Err()
+		}
+	}
+}
+
+// take returns what to wait for if there is no frame yet.
+func (s *Session) take() (Frame, chan struct{}, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f, ok := s.in.pop()
+	switch {
+	case ok:
+		s.confirm()
+		return f, nil, nil
+	case s.reason == "":
+		return f, s.changed, nil
+	case s.endTaken:
+		return f, nil, io.EOF
+	}
+	s.endTaken = true
+	return Frame{Kind: End, Reason: s.reason}, nil, nil
+}
+
+// Done is closed when the session has ended. Frames may still wait to be received.
+func (s *Session) Done() <-chan struct{} { return s.ended }
+
+// Close is [Session.End] with the reason closed.
+func (s *Session) Close(ctx context.Context) error { return s.End(ctx, wire.EndClosed) }
+
+// End tells the other side the reason, unless the session has ended, and returns when the plane has revoked both credentials.
+func (s *Session) End(ctx context.Context, reason string) error {
+	if !slices.Contains(reasons, reason) {
+		return ep.Refuse(ep.BadRequest, "reason, got %.40q, want one of %v", reason, reasons)
+	}
+	s.finish(reason, true)
+	select {
+	case <-s.released:
+		return s.closeErr
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// finish keeps the first reason. The last drop frame and the end frame need no room in the window.
+func (s *Session) finish(reason string, tell bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.reason != "" {
+		return
+	} else if tell {
+		s.reportDropped()
+		s.publish(Frame{Kind: End, Reason: reason})
+	}
+	s.reason = reason
+	close(s.ended)
+	s.wake()
+}
+
+// arrive takes a message of the other side. One without a readable header is ignored.
+func (s *Session) arrive(msg *nats.Msg) bool {
+	flow, ok := parseFlow(msg.Header.Get(flowHeader))
+	if !ok {
+		return false
+	}
+	var f Frame
+	s.mu.Lock()
+	if s.reason == "" {
+		f = s.in.add(flow.sent, msg.Data)
+		s.confirmed = min(max(s.confirmed, flow.taken), s.sent.frames)
+		if s.blocked() == nil {
+			s.reportDropped()
+		}
+		s.confirm()
+		s.wake()
+	}
+	s.mu.Unlock()
+	if f.Kind == End {
+		s.finish(f.Reason, false)
+	}
+	return true
+}
+
+// The methods below need the lock.
+
+func (s *Session) blocked() error {
+	if s.reason != "" {
+		return ep.Refuse(ep.FailedPrecondition, "the session has ended: %s", s.reason)
+	} else if s.sent.frames-s.confirmed >= s.in.window {
+		return errFull
+	}
+	return nil
+}
+
+var errFull = ep.Refuse(ep.ResourceExhausted, "the window of the session is full")
+
+func (s *Session) reportDropped() {
+	if s.dropped > 0 {
+		s.publish(Frame{Kind: Drop, Bytes: s.dropped})
+		s.dropped = 0
+	}
+}
+
+// confirm tells the other side when half the window has become free.
+func (s *Session) confirm() {
+	if s.reason == "" && s.in.taken()-s.told >= (s.in.window+1)/2 {
+		s.publish(Frame{})
+	}
+}
+
+// publish sends a frame, or for the zero value only the header. If that fails, the next header shows the loss.
+func (s *Session) publish(f Frame) {
+	var payload []byte
+	if f.Kind != "" {
+		payload, _ = ep.Marshal(f) // it is valid
+		s.sent = count{s.sent.frames + 1, s.sent.bytes + uint64(len(f.Data)) + f.Bytes}
+	}
+	s.told = s.in.taken()
+	_ = s.nc.PublishMsg(&nats.Msg{Subject: s.subject, Data: payload, Header: nats.Header{flowHeader: {flow{s.sent, s.told}.String()}}})
+}
+
+func (s *Session) wake() {
+	close(s.changed)
+	s.changed = make(chan struct{})
+}

@@ -1,0 +1,173 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	beat       = time.Second      // between headers, which repair a lost confirmation and show a lost frame
+	maxSilence = time.Minute      // of the other side; the session is then closed
+	meetWait   = 30 * time.Second // for the other side to come
+	flushWait  = 500 * time.Millisecond
+)
+
+// The routes of the plane.
+const (
+	OpenRoute   = "/v1/session/open"
+	AcceptRoute = "/v1/session/accept"
+	closeRoute  = "/v1/session/close"
+	reasonRoute = "/v1/session/reason"
+)
+
+// Name is the body of the routes but [OpenRoute].
+type Name struct {
+	ID string `json:"sessionId"`
+}
+
+// Side is one party to a session.
+type Side struct {
+	Grant   Grant
+	Serving bool
+	Plane   exchange.Client
+	// Redeem asks the plane for this side's bearer. The serving side asks again after not-found.
+	Redeem func(ctx context.Context, session Name) (exchange.Bearer, error)
+	Dial   func(exchange.Bearer) (*nats.Conn, error)
+
+	// When Life ends, the session does, and the other side closes it at the plane. Running counts it until it has been told.
+	Life    context.Context
+	Running *sync.WaitGroup
+
+	bearer exchange.Bearer
+}
+
+// Open returns when both sides hear each other. It waits for 30 s at most.
+func (side Side) Open(ctx context.Context) (*Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, meetWait)
+	defer cancel()
+	defer context.AfterFunc(side.Life, cancel)()
+	claims, err := side.Grant.Claims()
+	if err != nil {
+		return nil, err
+	}
+	for again := true; again; again = side.Serving && ep.CodeOf(err) == ep.NotFound && ctx.Err() == nil {
+		side.bearer, err = side.Redeem(ctx, Name{claims.ID})
+	}
+	if err != nil {
+		return nil, err
+	}
+	s := &Session{side: side, claims: claims, in: inbox{window: uint64(claims.Window)},
+		heard: make(chan struct{}), ended: make(chan struct{}), released: make(chan struct{}), changed: make(chan struct{})}
+	if err := s.connect(); err != nil {
+		_ = s.closeAtPlane(ctx) // else it expires
+		return nil, err
+	}
+	select {
+	case <-s.heard:
+	case <-s.ended: // Receive has the reason
+	case <-ctx.Done():
+		s.finish(wire.EndClosed, true)
+		return nil, ep.Errorf(ep.DeadlineExceeded, ep.Executed, "the other side has not come to the session")
+	}
+	return s, nil
+}
+
+func (s *Session) connect() (err error) {
+	send, hear := s.claims.Subjects()
+	if s.side.Serving {
+		send, hear = hear, send
+	}
+	if s.nc, err = s.side.Dial(s.side.bearer); err != nil {
+		return err
+	}
+	s.subject = send
+	msgs := make(chan *nats.Msg, 2*s.in.window+16) // frames and confirmations; more is lost, and reported
+	if _, err := s.nc.ChanSubscribe(hear, msgs); err != nil {
+		s.nc.Close()
+		return ep.Errorf(ep.Unavailable, ep.Executed, "%v", err)
+	}
+	s.side.Running.Go(func() {
+		defer close(s.released)
+		s.watch(msgs)
+		_ = s.nc.FlushTimeout(flushWait) // without the end frame the other side asks the plane
+		s.nc.Close()
+		s.closeErr = s.closeAtPlane(s.side.Life)
+	})
+	return nil
+}
+
+// watch runs until the session has a reason to end.
+func (s *Session) watch(msgs chan *nats.Msg) {
+	away, ticks := s.nc.StatusChanged(nats.RECONNECTING, nats.CLOSED), time.NewTicker(beat)
+	defer ticks.Stop()
+	expiry := time.NewTimer(time.Until(time.UnixMilli(s.claims.Expires)))
+	defer expiry.Stop()
+	greet, last := sync.OnceFunc(func() { s.beat(); close(s.heard) }), time.Now()
+	for s.beat(); ; {
+		select {
+		case <-s.ended:
+			return
+		case msg := <-msgs:
+			if s.arrive(msg) {
+				last = time.Now()
+				greet()
+			}
+		case <-s.side.Life.Done():
+			s.finish(map[bool]string{false: wire.EndClosed, true: wire.EndManagerRestart}[s.side.Serving], true)
+		case <-expiry.C:
+			s.drain(msgs, wire.EndExpired)
+		case <-away:
+			s.drain(msgs, s.askReason(s.side.Life))
+		case <-ticks.C:
+			if s.beat(); time.Since(last) > maxSilence {
+				s.drain(msgs, cmp.Or(s.askReason(s.side.Life), wire.EndClosed))
+			} else if !s.nc.IsConnected() {
+				s.drain(msgs, s.askReason(s.side.Life))
+			}
+		}
+	}
+}
+
+// drain ends the session, if there is a reason, after the messages that came before. An end frame among them knows better.
+func (s *Session) drain(msgs chan *nats.Msg, reason string) {
+	for range len(msgs) {
+		s.arrive(<-msgs)
+	}
+	if reason != "" {
+		s.finish(reason, true)
+	}
+}
+
+func (s *Session) beat() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.publish(Frame{})
+}
+
+// askReason returns "" if the session lasts, or the plane does not answer.
+func (s *Session) askReason(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	var answer struct{ Reason string }
+	if err := s.side.Plane.Call(ctx, s.side.bearer, reasonRoute, Name{s.claims.ID}, &answer); ep.CodeOf(err) == ep.Expired {
+		return wire.EndExpired // the bearer lasts as long as the session
+	}
+	return answer.Reason
+}
+
+// closeAtPlane also succeeds if the bearer is refused because the session has ended there.
+func (s *Session) closeAtPlane(ctx context.Context) error {
+	err := s.side.Plane.Call(ctx, s.side.bearer, closeRoute, Name{s.claims.ID}, nil)
+	if code := ep.CodeOf(err); (code == ep.PermissionDenied || code == ep.Expired) && s.askReason(ctx) != "" {
+		return nil
+	}
+	return err
+}

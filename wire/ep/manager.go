@@ -1,0 +1,76 @@
+package ep
+
+import (
+	"encoding/json"
+	"sync"
+)
+
+// Manager is the name of the endpoint that starts and stops programs (Appendix B).
+const Manager = "manager"
+
+// The commands of [Manager], beside [ListCommand].
+const (
+	SpawnCommand   = "spawn"   // untargeted: [Spawn] → [Process]
+	StopCommand    = "stop"    // self, owner, any: → [Process]
+	DespawnCommand = "despawn" // owner, any: → [Process]
+	AttachCommand  = "attach"  // owner, any: → a session grant
+)
+
+// Spawn asks for an agent that runs a program of the manager's list. Its owner is the caller's.
+type Spawn struct {
+	Program string `json:"program"`
+	Actor   string `json:"actor,omitzero"` // the program's name if empty
+}
+
+// Further states of a [ServiceStatus], which the manager writes.
+const (
+	Starting   = "starting"   // a process is started, and has not said that it is ready
+	Restarting = "restarting" // the process has ended, and the manager starts another
+)
+
+// Further states of a [Process].
+const (
+	Uncertain = "uncertain" // after spawn: the process runs, and has shown no presence in time
+	Retired   = "retired"
+)
+
+// Process is an agent or an instance that the manager runs.
+type Process struct {
+	Program  string `json:"program"`
+	Target   Target `json:"target"`
+	Endpoint string `json:"endpoint,omitzero"` // of an instance
+	Epoch    uint64 `json:"epoch"`
+	State    string `json:"state"`
+	Restarts int    `json:"restarts"` // within the window of the last one
+}
+
+// Processes is the answer to list.
+type Processes struct {
+	Programs  []string  `json:"programs"` // that spawn can start
+	Processes []Process `json:"processes"`
+}
+
+// ManagerDefinition defines the endpoint [Manager].
+func ManagerDefinition() Definition {
+	const spawn = `{"type":"object","required":["program"],"additionalProperties":false,` +
+		`"properties":{"program":{"type":"string","maxLength":64},"actor":{"type":"string","maxLength":64}}}`
+	const none = `{"type":["object","null"],"additionalProperties":false}`
+	command := func(name, effect, input string, modes ...Mode) CommandDefinition {
+		return CommandDefinition{Declaration{Name: name, Effect: effect, Modes: modes}, json.RawMessage(input), json.RawMessage(object)}
+	}
+	return Definition{Endpoint: Manager, URN: "ai.cotal.manager", Commands: []CommandDefinition{
+		command(SpawnCommand, Write, spawn),
+		command(ListCommand, Read, none),
+		command(StopCommand, Write, none, Self, Owner, Any),
+		command(DespawnCommand, Write, none, Owner, Any),
+		command(AttachCommand, Write, none, Owner, Any),
+	}}
+}
+
+// ManagerContract is the contract of [Manager].
+func ManagerContract() *Contract { return managerContract() }
+
+var managerContract = sync.OnceValue(func() *Contract {
+	c, _, err := ManagerDefinition().Build()
+	return must(c, err)
+})
