@@ -9,6 +9,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/services/canonicalizer"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/reads"
 	"github.com/cotalctl/cotalctl/broker/services/records"
@@ -28,6 +29,7 @@ func All() []Service {
 		reads.Start,
 
 		// Decisions:
+		canonicalizer.Start,
 
 		// Results:
 		records.Start,

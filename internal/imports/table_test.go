@@ -424,12 +424,15 @@ var table = map[string]rule{
 	"cotal/store": {may: []string{natsGo}},
 
 	"broker/services": {
-		may:   []string{"broker/services/duty", "broker/services/reads", "broker/services/records", "broker/services/timers"},
+		may:   []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads", "broker/services/records", "broker/services/timers"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
 	},
 	"broker/services/records": {may: []string{"broker/services/duty", "cotal/store", "wire/ep"}},
 	"broker/services/timers":  {may: []string{"broker/services/duty", "cotal/store", "wire/ep", natsGo}},
 	"broker/services/commit":  {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep"}},
+
+	"broker/services/admission":     {may: []string{"cotal/store", "wire/ep", natsGo}},
+	"broker/services/canonicalizer": {may: []string{"broker/services/admission", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -38,6 +39,11 @@ func (w Work) Key(kind string, more ...string) string {
 // LeaseKey is the key of the work's [Lease].
 func (w Work) LeaseKey(pool string) string {
 	return Join("lease", Token(w.Endpoint), pool, w.tail(), "spec")
+}
+
+// QuarantineSubject is the subject of the fact that quarantines the submission with that sequence.
+func QuarantineSubject(space Space, endpoint string, sourceSeq uint64) string {
+	return space.Subject("epf", Token(endpoint), "quar", strconv.FormatUint(sourceSeq, 10))
 }
 
 // Values of [Decision.Decision].

@@ -1,6 +1,10 @@
 package ep
 
-import "encoding/json"
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+)
 
 // Fingerprint digests what defines the effect of a submission (§13.4). body is any I-JSON object: fields that it lacks are left out.
 func Fingerprint(a Address, body []byte) (string, error) {
@@ -24,6 +28,13 @@ func Fingerprint(a Address, body []byte) (string, error) {
 		if value != nil && string(value) != "null" {
 			object[name] = value
 		}
+	}
+	var target map[string]json.RawMessage
+	if Unmarshal(in.Target, &target) == nil && target != nil { // members that §13.4 does not list define no effect
+		maps.DeleteFunc(target, func(name string, value json.RawMessage) bool {
+			return string(value) == "null" || !slices.Contains([]string{"owner", "actor", "lifecycleUid", "mappingRevision"}, name)
+		})
+		object["target"] = target
 	}
 	if a.Mode != Untargeted {
 		object["authz"] = a.Mode

@@ -1,0 +1,133 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// End says whether the route of an acceptance has ended.
+type End int
+
+// The ends.
+const (
+	NotEnded End = iota
+	Ended
+	Retired // work in a pool that a retirement has settled; it may still have to be taken out
+)
+
+// Completion is the subject of the fact that ends an acceptance.
+func Completion(space ep.Space, endpoint string, d *ep.Decision) string {
+	switch w := d.Work(space, endpoint); {
+	case d.Pool() != "":
+		return w.Fact("wrk." + d.Pool())
+	case d.Request.GoalID != "":
+		return d.Goal(space, endpoint).Fact("goal", "result")
+	default:
+		return w.Fact("eff")
+	}
+}
+
+// EndOf reads the completion of an acceptance. That its subject has a message proves nothing: the fact must be this work's.
+func EndOf(ctx context.Context, facts store.Store, space ep.Space, endpoint string, d *ep.Decision) (End, error) {
+	e, err := facts.Get(ctx, Completion(space, endpoint, d))
+	if err != nil || e.Seq == 0 {
+		return NotEnded, err
+	}
+	end, fits := Ended, false
+	switch {
+	case d.Pool() != "":
+		var s ep.Settlement
+		if fits = ep.Unmarshal(e.Data, &s) == nil && settles(&s, d); s.Disposition == ep.WorkRetired {
+			end = Retired
+		}
+	case d.Request.GoalID != "":
+		var r ep.Result
+		fits = ep.Unmarshal(e.Data, &r) == nil && r.V == 1 && r.GoalID == d.Request.GoalID && r.Fingerprint == d.Fingerprint && r.State.Terminal()
+	default:
+		var f ep.Effect
+		fits = ep.UnmarshalClosed(e.Data, &f) == nil && f.V == 1 && f.ID == d.ID && f.Caller == d.Caller && f.Fingerprint == d.Fingerprint &&
+			f.SourceSeq == d.SourceSeq && (f.Outcome == "ran" && f.Cancelled == nil ||
+			f.Outcome == "cancelled" && f.Cancelled != nil && f.Cancelled.Target == targetOf(d))
+	}
+	if !fits {
+		return NotEnded, damaged(e.Key, "it is not the end of its acceptance")
+	}
+	return end, nil
+}
+
+// End is [EndOf] with the mediator's login.
+func (m *Mediator) End(ctx context.Context, d *ep.Decision) (End, error) {
+	return EndOf(ctx, m.facts, m.space, m.endpoint, d)
+}
+
+func settles(s *ep.Settlement, d *ep.Decision) bool {
+	return s.V == 1 && s.ID == d.ID && s.Caller == d.Caller && s.Fingerprint == d.Fingerprint && s.SourceSeq == d.SourceSeq &&
+		(s.Disposition == ep.WorkCommitted || s.Disposition == ep.WorkExpired || s.Disposition == ep.WorkRetired && s.Retired != nil)
+}
+
+// SettleItem ends work in a pool that has expired, or whose target the retirement by names. It refuses all other work, and
+// believes only the stored acceptance. The lease is settled first and the fact copied from it, so a commit that came first
+// stands. nc has the profile retirement-executor or commit.
+func SettleItem(ctx context.Context, nc *nats.Conn, w ep.Work, pool string, by *ep.Retirement, now time.Time) error {
+	records, facts := store.Bucket(nc, w.Space.Bucket("records")), store.Stream(nc, w.Space.Stream("EPF"))
+	e, err := facts.Get(ctx, w.Fact("dec"))
+	if err != nil {
+		return err
+	}
+	d, err := ep.ParseDecision(w.Space, w.Endpoint, e.Key, e.Data)
+	if err != nil || d.Decision != ep.Accepted || d.Pool() != pool || pool == "" {
+		return ep.Refuse(ep.FailedPrecondition, "%s is no acceptance into the pool %s", e.Key, pool)
+	}
+	s := &ep.Settlement{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, TS: now.UnixMilli()}
+	switch {
+	case by != nil && d.Target != nil && d.Target.UID == by.Target:
+		s.Disposition, s.Retired = ep.WorkRetired, by
+	case s.TS >= d.WorkExpiry:
+		s.Disposition = ep.WorkExpired
+	default:
+		return ep.Refuse(ep.PermissionDenied, "%s has not expired, and its target is not retired", w.Item(pool))
+	}
+	if s, err = settleLease(ctx, records, w.LeaseKey(pool), d, s); err != nil {
+		return err
+	}
+	data, err := ep.MarshalCanonical(s)
+	if err == nil {
+		_, err = facts.Create(ctx, w.Fact("wrk."+pool), data)
+	}
+	return err
+}
+
+// settleLease returns the settlement that stands in the lease.
+func settleLease(ctx context.Context, records store.Store, key string, d *ep.Decision, s *ep.Settlement) (*ep.Settlement, error) {
+	var lease ep.Lease
+	_, err := records.Edit(ctx, key, func(old store.Entry) ([]byte, error) {
+		if lease = (ep.Lease{V: 1, SourceSeq: d.SourceSeq}); old.Seq != 0 {
+			if err := ep.Unmarshal(old.Data, &lease); err != nil {
+				return nil, damaged(key, err)
+			}
+		}
+		if lease.Settled == nil {
+			lease.Settled = s
+			return ep.Marshal(lease)
+		} else if !settles(lease.Settled, d) {
+			return nil, damaged(key, "it settles other work")
+		}
+		return nil, nil
+	})
+	if errors.Is(err, store.ErrMarker) {
+		err = damaged(key, store.ErrMarker)
+	}
+	return lease.Settled, err
+}
+
+// PoolDurable is the one consumer of a pool.
+func PoolDurable(nc *nats.Conn, space ep.Space, endpoint, pool string) *store.Durable {
+	token := ep.Token(endpoint)
+	return &store.Durable{Conn: nc, Stream: space.Stream("EPW"), Name: "pool_" + token + "_" + pool, Filter: space.Subject("epw", token, pool, ">")}
+}

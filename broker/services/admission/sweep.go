@@ -1,0 +1,125 @@
+package admission
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Bounds of a sweep.
+const (
+	sweepPause   = time.Second // between two rounds
+	rowsPerRound = 1024        // that are listed, and as many that are looked at again
+	maxWaiting   = 16_384      // open rows in memory; beyond that the listing waits
+	longestWait  = 32          // rounds until an open row is looked at again
+)
+
+// waiting is an open row. Of a commit only the key is kept, since its value may be large.
+type waiting struct {
+	key       string
+	revision  uint64
+	due, wait int // in rounds
+}
+
+// Sweeper moves the rows of an endpoint on whose work has ended. No safety rests on it: it keeps drains short.
+type Sweeper struct {
+	Mediator *Mediator
+	Damaged  func(error) // gets each row that is left out
+
+	after uint64 // the last revision that was listed
+	round int
+	open  []waiting
+}
+
+// Run sweeps until ctx ends or the broker fails. Called again, it goes on where it was.
+func (s *Sweeper) Run(ctx context.Context) error {
+	for store.Sleep(ctx, sweepPause) == nil {
+		if err := s.Round(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Round looks at the rows that are due, and at those that were written since the last round.
+func (s *Sweeper) Round(ctx context.Context) error {
+	s.round++
+	if err := s.revisit(ctx); err != nil {
+		return err
+	}
+	m, listed := s.Mediator, 0
+	for e, err := range m.records.List(ctx, "oblig.*."+ep.Token(m.endpoint)+".>", s.after) {
+		if listed++; e.Seq == 0 || listed > rowsPerRound || len(s.open) >= maxWaiting {
+			return err
+		}
+		if err := s.visit(ctx, e, err, 1); err != nil {
+			return err
+		}
+		s.after = e.Seq
+	}
+	return nil
+}
+
+// revisit takes rows from the front of the queue, and puts those that stay open at its end.
+func (s *Sweeper) revisit(ctx context.Context) error {
+	for left, budget := len(s.open), rowsPerRound; left > 0 && budget > 0; left-- {
+		if w := s.open[0]; w.due > s.round {
+			s.open = append(s.open, w)
+		} else if e, err := s.Mediator.records.Get(ctx, w.key); e.Seq == 0 && err != nil {
+			return err
+		} else if budget--; e.Seq == w.revision { // a newer revision comes with the listing
+			if err := s.visit(ctx, e, err, min(2*w.wait, longestWait)); err != nil {
+				return err
+			}
+		}
+		s.open = s.open[1:]
+	}
+	return nil
+}
+
+func (s *Sweeper) visit(ctx context.Context, e store.Entry, marker error, wait int) error {
+	r, err := Parse(s.Mediator.space, e)
+	if marker != nil {
+		err = damaged(e.Key, store.ErrMarker)
+	} else if err == nil {
+		err = s.Mediator.moveOn(ctx, &r)
+	}
+	if errors.Is(err, ErrDamaged) {
+		s.Damaged(err)
+		return nil
+	} else if err == nil && r.Open() {
+		s.open = append(s.open, waiting{e.Key, e.Seq, s.round + wait, wait})
+	}
+	return err
+}
+
+// moveOn draws the consequence of facts and records that exist. It decides nothing: a provisional row is its writer's or a drain's.
+func (m *Mediator) moveOn(ctx context.Context, r *Row) error {
+	switch {
+	case r.State == ep.Accepted && r.Decision == ep.BySelf:
+		_, err := m.Finish(ctx, r, nil)
+		return err
+	case r.State == ep.Accepted:
+		d, err := m.Acceptance(ctx, *r)
+		if err != nil {
+			return err
+		}
+		if end, err := m.End(ctx, d); err != nil || end != Ended { // a retirement finds the pools that it cleans by its open rows
+			return err
+		}
+		return m.Advance(ctx, r, ep.Terminal)
+	case r.State == ep.Provisional && r.Decision == ep.ByFact:
+		e, err := m.facts.Get(ctx, r.Work.Fact("dec"))
+		if err != nil || e.Seq == 0 {
+			return err
+		}
+		if d, err := m.bind(*r, e); err != nil || d != nil {
+			return err
+		}
+		return m.Advance(ctx, r, ep.Rejected)
+	}
+	return nil
+}

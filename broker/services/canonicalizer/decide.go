@@ -1,0 +1,145 @@
+package canonicalizer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	// headroom is what an acceptance leaves of max_payload: for its header, for the numbers that the admission fills in, and for
+	// the envelope of the reply in which its caller reads it.
+	headroom = 2 << 10
+
+	defaultWorkExpiryMs = 24 * 60 * 60 * 1000
+)
+
+// decide leaves the decision that stands in s: this attempt's, or an earlier one for the same id.
+func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
+	r, refusal := s.check()
+	if refusal != nil {
+		if err := c.unchanged(ctx); err != nil {
+			return err
+		}
+		return c.publish(ctx, s, s.rejection(refusal, c.Now()))
+	}
+	if s.command.Action || s.command.Pool != "" || s.address.Mode != ep.Untargeted {
+		// An id that is decided must leave no bind and no obligation behind. Other work needs only the create.
+		if e, err := c.facts.Get(ctx, s.work().Fact("dec")); err != nil {
+			return err
+		} else if e.Seq != 0 {
+			return c.adopt(s, e)
+		}
+	}
+	d, err := c.accept(ctx, s, r)
+	if err != nil {
+		if refusal = c.refusalFor(err); refusal == nil {
+			return err
+		}
+		d = s.rejection(refusal, c.Now())
+	} else if s.proof != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = s.proof.Within(ctx)
+		defer cancel()
+	}
+	return c.publish(ctx, s, d)
+}
+
+// publish stores a decision unless the id has one.
+func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decision) error {
+	data, err := ep.MarshalCanonical(d)
+	if err != nil {
+		return err
+	}
+	e, err := c.facts.Create(ctx, s.work().Fact("dec"), data)
+	if err != nil {
+		return err
+	} else if !e.Time.IsZero() { // only an entry that was read has a time
+		return c.adopt(s, e)
+	}
+	s.decision, s.fresh = d, true
+	c.Count(service, d.Decision)
+	return nil
+}
+
+// adopt takes the decision that came first. If it is about other arguments, the caller sees that by its fingerprint.
+func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
+	d, err := ep.ParseDecision(c.Space, c.endpoint, e.Key, e.Data)
+	if err != nil {
+		return fmt.Errorf("%w %w", admission.ErrDamaged, err)
+	}
+	if s.decision = d; d.Fingerprint == s.fingerprint {
+		c.Count(service, "repeated")
+	} else {
+		c.Count(service, string(ep.Conflict))
+	}
+	return nil
+}
+
+// accept returns the acceptance of a valid request, with its obligation and its bind stored, or a refusal.
+func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request) (*ep.Decision, error) {
+	caller, err := c.mediator.Current(ctx, s.address.Caller.Target())
+	if err != nil {
+		return nil, err
+	}
+	d := s.fact(ep.Accepted, c.Now())
+	d.Request, d.Route, d.ReadinessDeadlineMs = r, ep.Effects, s.command.ReadinessDeadlineMs
+	d.ContractDigests = ep.Digests{Input: s.command.InputDigest, Output: s.command.OutputDigest}
+	d.Authz = &ep.Authz{Revision: caller.Revision, Epoch: caller.Epoch}
+	if t := r.TargetOf(s.address); t != nil {
+		d.Target = new(*t)
+	}
+	if s.command.Pool != "" {
+		d.Route = "pool." + s.command.Pool
+	}
+	if data, err := ep.MarshalCanonical(d); err != nil || int64(len(data)+headroom) > c.facts.Conn.MaxPayload() {
+		return nil, ep.Refuse(ep.ResourceExhausted, "the acceptance would not fit the broker's max_payload of %d bytes", c.facts.Conn.MaxPayload())
+	}
+	if d.Target != nil || d.Pool() != "" {
+		if err := c.admit(ctx, s, d); err != nil {
+			return nil, err
+		}
+	}
+	if s.command.Action {
+		err = c.bind(ctx, d)
+	}
+	return d, err
+}
+
+// admit obtains the obligation, and fills in what that has pinned.
+func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision) (err error) {
+	claim := admission.Claim{Caller: d.Caller, Target: d.Target}
+	if d.Pool() != "" {
+		claim.Under = func(p ep.Policy, _ uint64) error {
+			d.WorkExpiry = min(d.TS+int64(min(cmp.Or(p.WorkExpiryMs, defaultWorkExpiryMs), ep.MaxInteger)), ep.MaxInteger)
+			return c.checkRoom(ctx, d.Pool(), p.Capacity)
+		}
+	}
+	if s.proof, err = c.mediator.Admit(ctx, claim, d); err != nil {
+		return err
+	}
+	row := s.proof.Row()
+	if d.SourceSeq = row.SourceSeq; d.Target != nil {
+		d.Target.MappingRevision = row.MappingRevision
+	}
+	return nil
+}
+
+// bind gives the goalId to the first submission that names it.
+func (c *canonicalizer) bind(ctx context.Context, d *ep.Decision) error {
+	want := ep.GoalBind{V: 1, GoalID: d.Request.GoalID, ID: d.ID, Fingerprint: d.Fingerprint}
+	data, err := ep.MarshalCanonical(want)
+	if err != nil {
+		return err
+	}
+	e, err := c.facts.Create(ctx, d.Goal(c.Space, c.endpoint).Fact("goal", "bind"), data)
+	var got ep.GoalBind
+	if err == nil && (ep.Unmarshal(e.Data, &got) != nil || got != want) {
+		return ep.Refuse(ep.Conflict, "the goalId %s belongs to another submission", want.GoalID)
+	}
+	return err
+}

@@ -1,0 +1,90 @@
+package canonicalizer
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type pool struct {
+	durable *store.Durable
+	// stored has the sequences of the items that this process has enqueued and not yet seen delivered. The consumer counts a
+	// new item a moment after the stream has acknowledged it, and in that moment the last place would be given twice.
+	stored []uint64
+}
+
+// checkRoom refuses if the pool is full, or if its count cannot be believed.
+func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uint64) error {
+	if _, err := c.submissions.Info(ctx); err != nil { // with more than one submission out, two could see the same free place
+		return err
+	}
+	p := c.pools[name]
+	info, err := p.durable.Info(ctx)
+	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
+		c.report(err)
+		return ep.Refuse(ep.Unavailable, "%v", err)
+	} else if err != nil {
+		return err
+	}
+	delivered, _ := slices.BinarySearch(p.stored, info.Delivered.Stream+1)
+	p.stored = p.stored[delivered:]
+	if held := max(info.NumPending, uint64(len(p.stored))) + uint64(info.NumAckPending); held >= capacity {
+		return ep.Refuse(ep.ResourceExhausted, "the pool %s is full: it holds %d of %d", name, held, capacity)
+	}
+	return nil
+}
+
+// enqueue makes sure that accepted work is in its pool or has ended. A fresh acceptance can have neither.
+func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool) error {
+	item, err := d.Item()
+	if err != nil {
+		return err
+	}
+	for ; ; fresh = false {
+		if !fresh {
+			if missing, err := c.missing(ctx, d, item); err != nil || !missing {
+				return err
+			}
+		}
+		if c.Now().UnixMilli() >= d.WorkExpiry {
+			return c.expire(ctx, d)
+		}
+		seq, err := c.items.Update(ctx, d.Work(c.Space, c.endpoint).Item(d.Pool()), item, 0)
+		if p := c.pools[d.Pool()]; err == nil && p != nil { // an earlier contract may have had other pools
+			p.stored = append(p.stored, seq)
+		}
+		if !errors.Is(err, store.ErrLost) {
+			return err
+		}
+	}
+}
+
+// missing is the predicate of §13.6. The entry is read first: it leaves the pool only after the terminal fact is stored.
+func (c *canonicalizer) missing(ctx context.Context, d *ep.Decision, item []byte) (bool, error) {
+	e, err := c.items.Get(ctx, d.Work(c.Space, c.endpoint).Item(d.Pool()))
+	if err == nil && e.Seq != 0 && !bytes.Equal(e.Data, item) {
+		err = fmt.Errorf("%s is %w: it is not the item of its acceptance", e.Key, admission.ErrDamaged)
+	}
+	if err != nil || e.Seq != 0 {
+		return false, err
+	}
+	end, err := admission.EndOf(ctx, c.facts, c.Space, c.endpoint, d)
+	return end == admission.NotEnded, err
+}
+
+// expire ends work that has never reached its pool, where nobody else would see it. That is rare, and takes the commit's login.
+func (c *canonicalizer) expire(ctx context.Context, d *ep.Decision) error {
+	nc, err := c.Connect(ctx, duty.Login{Profile: "commit", Account: duty.InAuthority, Params: duty.Params{"endpoint": c.endpoint}})
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return admission.SettleItem(ctx, nc, d.Work(c.Space, c.endpoint), d.Pool(), nil, c.Now())
+}

@@ -1,0 +1,153 @@
+package canonicalizer
+
+import (
+	"bytes"
+	"encoding/json"
+	"regexp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// submission is a stored message on its way to a fact.
+type submission struct {
+	msg         *nats.Msg
+	seq         uint64
+	address     ep.Address  // zero if the subject has no sender
+	command     *ep.Command // nil if the contract has none of that name
+	id          string
+	fingerprint string
+
+	proof    *admission.Proof // if this attempt has obtained one
+	decision *ep.Decision     // that stands
+	fresh    bool             // this attempt has stored it
+}
+
+// parse finds the key of the decision and the fingerprint. If there is none, it says why the message is quarantined.
+func parse(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error) {
+	s = &submission{msg: msg}
+	a, err := ep.ParseAddress(msg.Subject)
+	if err != nil || a.Rail != ep.Journal {
+		return s, ep.Refuse(ep.BadRequest, "%v", ep.ErrNoSender)
+	}
+	if msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSubject) != "" {
+		// The broker has put a stored message here, at the wish of whoever read it. The subject is not its sender's.
+		return s, ep.Refuse(ep.Unauthenticated, "it is the broker's answer to a read, not a submission")
+	}
+	s.address, s.command = a, contract.Commands[a.Command]
+	if fault := s.measure(); fault != nil {
+		return s, fault
+	}
+	var head struct {
+		ID string `json:"id"`
+	}
+	if ep.Unmarshal(msg.Data, &head) != nil || !ep.ValidID(head.ID) {
+		return s, ep.Refuse(ep.BadRequest, "id, want 1 to 64 of A-Z a-z 0-9 _ -")
+	}
+	s.id = head.ID
+	if s.fingerprint, err = ep.Fingerprint(a, msg.Data); err != nil {
+		return s, ep.Refuse(ep.BadRequest, "it has no canonical form")
+	}
+	return s, nil
+}
+
+// measure refuses what is no I-JSON or beyond the command's ceiling. It quotes nothing: a quarantine fact carries no poison.
+func (s *submission) measure() *ep.Error {
+	data, bounded := s.msg.Data, s.command != nil && s.command.Class == wire.ClassJournal
+	if bounded && len(data) > s.command.Ceiling.Bytes {
+		return ep.Refuse(ep.ResourceExhausted, "size, got %d bytes, want at most %d", len(data), s.command.Ceiling.Bytes)
+	}
+	size, err := ep.Measure(data)
+	switch {
+	case bounded && !size.Within(s.command.Ceiling):
+		return ep.Refuse(ep.ResourceExhausted, "size, got %v, want at most %v", size, s.command.Ceiling)
+	case err != nil:
+		return ep.Refuse(ep.BadRequest, "it is no I-JSON: bad syntax or UTF-8, a repeated name, or a number out of range")
+	case rounds(data):
+		return ep.Refuse(ep.BadRequest, "it is no I-JSON: an integer beyond 2^53 would be rounded; send it as a string")
+	}
+	return nil
+}
+
+var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[0-9][0-9.eE+-]*`)
+
+// rounds reports whether valid JSON has an integer that its canonical form changes. Two such would share a fingerprint.
+func rounds(data []byte) bool {
+	const exactDigits = 15
+	for at, digits := 0, 0; digits <= exactDigits; at++ { // most documents end here
+		if at == len(data) {
+			return false
+		} else if digits++; data[at] < '0' || data[at] > '9' {
+			digits = 0
+		}
+	}
+	for at := stringOrNumber.FindIndex(data); at != nil; at = stringOrNumber.FindIndex(data) {
+		if token := data[at[0]:at[1]]; len(token) > exactDigits && !bytes.ContainsAny(token, `".eE`) {
+			if value, _ := strconv.ParseFloat(string(token), 64); strconv.FormatFloat(value, 'f', -1, 64) != string(token) {
+				return true
+			}
+		}
+		data = data[at[1]:]
+	}
+	return false
+}
+
+// check reads the envelope, and compares it with the subject and the contract.
+func (s *submission) check() (*ep.Request, *ep.Error) {
+	r := new(ep.Request)
+	if err := ep.Unmarshal(s.msg.Data, r); err != nil {
+		var head struct {
+			V json.RawMessage `json:"v"`
+		}
+		if _ = ep.Unmarshal(s.msg.Data, &head); string(head.V) != "1" { // parse has read it before
+			return nil, ep.Refuse(ep.UnsupportedVersion, "v, want 1")
+		}
+		return nil, ep.Refuse(ep.BadRequest, "a field of the envelope has the wrong type")
+	}
+	for name := range s.msg.Header {
+		if strings.EqualFold(name, nats.MsgIdHdr) {
+			return nil, ep.Refuse(ep.BadRequest, "a submission must not have the header %s", nats.MsgIdHdr)
+		}
+	}
+	if s.command == nil {
+		if refusal := r.CheckSubject(s.address); refusal != nil {
+			return nil, refusal
+		}
+		return nil, ep.Refuse(ep.NotFound, "%s has no command %s", s.address.Endpoint, s.address.Command)
+	}
+	if refusal := r.Check(s.address, s.command, ep.Incarnation{}); refusal != nil {
+		return nil, refusal
+	}
+	if mode := s.address.Mode; mode == ep.Child || mode == ep.Ledger {
+		// Their grant means only "may ask" (§13.2), and no record says who spawned whom or who may escalate.
+		return nil, ep.Refuse(ep.PermissionDenied, "nothing records the relation that the mode %s needs", mode)
+	}
+	return r, nil
+}
+
+func (s *submission) work() ep.Work {
+	return ep.Work{Space: s.address.Space, Endpoint: s.address.Endpoint, Caller: s.address.Caller, ID: s.id}
+}
+
+// fact returns what an acceptance and a rejection have in common.
+func (s *submission) fact(decision string, now time.Time) *ep.Decision {
+	return &ep.Decision{V: 1, ID: s.id, Decision: decision, Fingerprint: s.fingerprint, Caller: s.address.Caller, SourceSeq: s.seq,
+		TS: now.UnixMilli()}
+}
+
+func (s *submission) rejection(why *ep.Error, now time.Time) *ep.Decision {
+	d := s.fact(ep.Rejected, now)
+	d.Error = why.Reason()
+	return d
+}
+
+func (s *submission) quarantine(why *ep.Error, now time.Time) *ep.Decision {
+	return &ep.Decision{V: 1, Decision: ep.Quarantined, SourceSeq: s.seq, SubmissionDigest: ep.Digest(s.msg.Data), Error: why.Reason(),
+		Caller: s.address.Caller, TS: now.UnixMilli()}
+}
