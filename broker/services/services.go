@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/canonicalizer"
+	"github.com/cotalctl/cotalctl/broker/services/commit"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/reads"
 	"github.com/cotalctl/cotalctl/broker/services/records"
@@ -32,6 +33,7 @@ func All() []Service {
 		canonicalizer.Start,
 
 		// Results:
+		commit.Start,
 		records.Start,
 		timers.Start,
 	}

@@ -56,12 +56,14 @@ type CheckpointStatus struct {
 	SettledAt            int64  `json:"settledAt,omitzero"`
 }
 
-// ParseCheckpointStatus reads the status closed. Only a resumed checkpoint names an answer (§13.6).
-func ParseCheckpointStatus(data []byte) (s CheckpointStatus, err error) {
-	if err = UnmarshalClosed(data, &s); err == nil && (s.State != CheckpointWaiting || s.SettledAnswerID != "") {
-		err = checkSettled(s.State, s.SettledAnswerID)
+// Check refuses an unknown state, and an answer on a checkpoint that is not resumed (§13.6).
+func (s CheckpointStatus) Check() error {
+	switch id := s.SettledAnswerID; {
+	case s.State == CheckpointResumed && (id == "" || ValidID(id)):
+	case s.State != CheckpointWaiting && s.State != CheckpointExpired || id != "":
+		return errors.New("want a checkpoint that is waiting, expired, or resumed with at most the id of an answer")
 	}
-	return s, err
+	return nil
 }
 
 // Extend moves a waiting checkpoint to the next generation of its timer. The same extension again changes nothing.
@@ -87,21 +89,6 @@ type CheckpointFact struct {
 	Generation uint64 `json:"generation"`
 	AnswerID   string `json:"answerId,omitzero"`
 	TS         int64  `json:"ts"`
-}
-
-// ParseCheckpointFact reads the fact closed.
-func ParseCheckpointFact(data []byte) (f CheckpointFact, err error) {
-	if err = UnmarshalClosed(data, &f); err == nil {
-		err = checkSettled(f.State, f.AnswerID)
-	}
-	return f, err
-}
-
-func checkSettled(state, answerID string) error {
-	if state == CheckpointResumed && (answerID == "" || ValidID(answerID)) || state == CheckpointExpired && answerID == "" {
-		return nil
-	}
-	return errors.New("want a checkpoint that is expired, or resumed with at most the id of an answer")
 }
 
 // Origin is the subject of what an instance publishes: an event, or a request for a record or a timer.

@@ -245,5 +245,6 @@ type Lease struct {
 	WorkerEpoch   uint64      `json:"workerEpoch,omitzero"`
 	FencingToken  uint64      `json:"fencingToken,omitzero"`
 	LeaseDeadline int64       `json:"leaseDeadline,omitzero"`
+	Delivery      Position    `json:"delivery,omitzero"`
 	Settled       *Settlement `json:"settled,omitzero"`
 }

@@ -86,7 +86,8 @@ func (w *writer) check(ctx context.Context, o ep.Origin, timer ep.Timer) error {
 	} else if record.Seq == 0 {
 		return ep.Refuse(ep.NotFound, "there is no checkpoint %s", timer.ID)
 	}
-	if status, err := ep.ParseCheckpointStatus(record.Data); err != nil {
+	var status ep.CheckpointStatus
+	if err := ep.UnmarshalClosed(record.Data, &status); err != nil {
 		return ep.Refuse(ep.Internal, "%s is damaged: %v", record.Key, err)
 	} else if status.State != ep.CheckpointWaiting || status.Timer != timer {
 		return ep.Refuse(ep.Expired, "checkpoint %s does not wait for generation %d at that deadline", timer.ID, timer.Generation)

@@ -1,0 +1,111 @@
+package commit
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// factRoom is what a fact or a lease may need beside its outcome.
+const factRoom = 4096
+
+func (e *endpoint) now() int64 { return e.Now().UnixMilli() }
+
+func (e *endpoint) work(d *ep.Decision) ep.Work { return d.Work(e.Space, e.name) }
+
+// acceptance reads the decision about a submission, and refuses unless it is accepted.
+func (e *endpoint) acceptance(ctx context.Context, caller ep.Caller, id string) (*ep.Decision, error) {
+	w := ep.Work{Space: e.Space, Endpoint: e.name, Caller: caller, ID: id}
+	if !w.Valid() {
+		return nil, ep.Refuse(ep.BadRequest, "caller or id is malformed")
+	}
+	stored, err := e.facts.Get(ctx, w.Fact("dec"))
+	if err != nil {
+		return nil, err
+	} else if stored.Seq == 0 {
+		return nil, ep.Refuse(ep.NotFound, "%s has no decision about %s of %s", e.name, id, caller.ID)
+	}
+	d, err := ep.ParseDecision(e.Space, e.name, stored.Key, stored.Data)
+	if err != nil {
+		return nil, damaged(stored.Key, err)
+	} else if d.Decision != ep.Accepted {
+		return nil, ep.Refuse(ep.NotFound, "%s has rejected %s of %s", e.name, id, caller.ID)
+	}
+	return d, nil
+}
+
+// retiring reports whether the acceptance's target is no longer active. The revision of its mapping fences nothing (§13.4).
+func (e *endpoint) retiring(ctx context.Context, d *ep.Decision) (bool, error) {
+	if d.Target == nil {
+		return false, nil
+	}
+	m, err := duty.Mapping(ctx, e.records, d.Target.Caller().ID)
+	return err == nil && m.Current(d.Target.Caller().Target()) != nil, err
+}
+
+// leftToRetirement reports whether the request hands in a refusal of work whose target is retiring. The retirement records that.
+func (e *endpoint) leftToRetirement(ctx context.Context, r *request) (bool, error) {
+	if r.Error == nil || r.Error.Outcome != ep.NotExecuted {
+		return false, nil
+	}
+	return e.retiring(ctx, r.d)
+}
+
+// outcome checks the data or the error that a request hands in. It returns the data in canonical form.
+func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
+	failure, _ := ep.Marshal(r.Error) // it has just been read from JSON
+	data := r.Data
+	if r.Error != nil && (data != nil || !r.Error.Code.Valid()) {
+		return nil, ep.Refuse(ep.BadRequest, "want data, or an error with a code of the catalog")
+	} else if data != nil {
+		var err error
+		if data, err = ep.Canonical(data); err != nil {
+			return nil, ep.Refuse(ep.BadRequest, "data: %v", err)
+		}
+	}
+	if size, room := len(data)+len(failure), int(e.facts.Conn.MaxPayload())-factRoom; size > room {
+		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes, and a fact holds %d", size, room)
+	}
+	if c := e.contract.Commands[r.d.Request.Op.Command]; r.Error == nil && c != nil && c.OutputDigest == r.d.ContractDigests.Output {
+		if err := c.Output.Validate(data); err != nil {
+			return nil, ep.Refuse(ep.BadRequest, "data: %v", err)
+		}
+	}
+	return data, nil
+}
+
+// follow writes what follows from a terminal fact. It runs before every answer that lets the instance acknowledge, so a kill
+// between the fact and these writes is repaired. Each of them must be safe to repeat. Receipts belong here too.
+func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (ep.Settled, error) {
+	if end.Result == nil {
+		return end, nil
+	}
+	_, err := edit(ctx, e.records, d.Goal(e.Space, e.name).Key("goal", "status"), func(status *ep.GoalStatus) error {
+		*status = ep.GoalStatus{State: end.Result.State}
+		return nil
+	})
+	return end, err
+}
+
+// claimName takes a name for an acceptance, or frees one that it has (§13.7 epname).
+func (e *endpoint) claimName(ctx context.Context, r *request) (none ep.Settled, err error) {
+	if !ep.ValidID(r.Name) {
+		return none, ep.Refuse(ep.BadRequest, "want a name of 1 to 64 of A-Z a-z 0-9 _ -")
+	}
+	own := ep.NameClaim{V: 1, Caller: r.d.Caller, ID: r.d.ID}
+	_, err = edit(ctx, e.records, ep.Join("epname", ep.Token(e.name), r.Name), func(c *ep.NameClaim) error {
+		switch {
+		case r.Step == ep.StepUnname && *c == own:
+			*c = ep.NameClaim{V: 1}
+		case r.Step == ep.StepUnname:
+		case c.ID != "" && *c != own:
+			return ep.Refuse(ep.AlreadyExists, "the name %s is taken", r.Name)
+		default:
+			*c = own
+		}
+		return nil
+	})
+	return none, err
+}

@@ -1,0 +1,64 @@
+package commit
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxChanges     = 1024
+	maxChangesWait = 30 * time.Second
+)
+
+// changes tells an endpoint's instances which of their runs should ask again: a cancel or a resume reaches any of them.
+// It holds only hints. An instance that may have missed one is told so.
+type changes struct {
+	life   context.Context
+	mu     sync.Mutex
+	first  uint64 // the cursor before names[0]
+	names  []string
+	wakeup chan struct{}
+}
+
+// newChanges starts its cursors at the clock, so that those of an earlier copy lie outside its own.
+func newChanges(life context.Context, now time.Time) *changes {
+	return &changes{life: life, first: uint64(now.UnixMicro()), wakeup: make(chan struct{})}
+}
+
+func (c *changes) add(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.names = append(c.names, name); len(c.names) > maxChanges {
+		c.first, c.names = c.first+1, c.names[1:]
+	}
+	close(c.wakeup)
+	c.wakeup = make(chan struct{})
+}
+
+func (c *changes) since(cursor uint64) (ep.Settled, <-chan struct{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	answer := ep.Settled{Cursor: c.first + uint64(len(c.names))}
+	if answer.Missed = cursor < c.first || cursor > answer.Cursor; !answer.Missed {
+		answer.Changed = slices.Clone(c.names[cursor-c.first:])
+	}
+	return answer, c.wakeup
+}
+
+func (e *endpoint) awaitChanges(ctx context.Context, r *request) (ep.Settled, error) {
+	answer, wakeup := e.changes.since(r.Cursor)
+	if answer.Cursor == r.Cursor {
+		select {
+		case <-wakeup:
+		case <-ctx.Done():
+		case <-e.changes.life.Done():
+		case <-time.After(time.Duration(min(r.ForMs, uint64(maxChangesWait.Milliseconds()))) * time.Millisecond):
+		}
+		answer, _ = e.changes.since(r.Cursor)
+	}
+	return answer, nil
+}

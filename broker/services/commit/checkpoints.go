@@ -1,0 +1,139 @@
+package commit
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// checkpoint makes a checkpoint, or reads it. Its token follows from the acceptance and the name, so a later run finds it.
+func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled, err error) {
+	d, holder := r.d, cmp.Or(r.Holder, r.d.Caller)
+	if !isAction(d) {
+		return none, ep.Refuse(ep.FailedPrecondition, "only an action waits at a checkpoint")
+	} else if !ep.ValidID(r.Name) || !holder.Valid() || r.ForMs == 0 || r.ForMs > uint64(ep.MaxWait.Milliseconds()) {
+		return none, ep.Refuse(ep.BadRequest, "a checkpoint needs a name of 1 to 64 of A-Z a-z 0-9 _ -, a holder, and a deadline within a year")
+	}
+	token := strings.TrimPrefix(ep.Digest(fmt.Appendf(nil, "%s %d %s", d.Fingerprint, d.SourceSeq, r.Name)), "sha256:")[:32]
+	spec, _ := ep.Marshal(ep.CheckpointSpec{V: 1, Caller: d.Caller, ID: d.ID, GoalID: d.Request.GoalID, Holder: holder}) // valid tokens
+	stored, err := e.records.Create(ctx, ep.CheckpointKey(e.name, token, "spec"), spec)
+	if err != nil {
+		return none, err
+	}
+	return e.editCheckpoint(ctx, token, func(s *ep.CheckpointStatus) error {
+		if s.State == "" {
+			*s = ep.CheckpointStatus{State: ep.CheckpointWaiting, ObservedSpecRevision: stored.Seq,
+				Timer: ep.Timer{ID: token, Generation: 1, Deadline: e.now() + int64(r.ForMs)}}
+		}
+		return nil
+	})
+}
+
+// editCheckpoint changes the status, and copies a settlement to its create-only fact. So the two cannot disagree.
+func (e *endpoint) editCheckpoint(ctx context.Context, token string, change func(*ep.CheckpointStatus) error) (none ep.Settled, err error) {
+	if !ep.ValidID(token) {
+		return none, ep.Refuse(ep.BadRequest, "the checkpoint's token is malformed")
+	}
+	key := ep.CheckpointKey(e.name, token, "status")
+	s, err := edit(ctx, e.records, key, func(s *ep.CheckpointStatus) error {
+		if err := change(s); err != nil || s.State != "" {
+			return err
+		}
+		return ep.Refuse(ep.NotFound, "%s has no checkpoint %s", e.name, token)
+	})
+	if err != nil {
+		return none, err
+	} else if err := s.Check(); err != nil {
+		return none, damaged(key, err)
+	} else if s.State == ep.CheckpointWaiting {
+		return ep.Settled{Checkpoint: s}, nil
+	}
+	fact := ep.CheckpointFact{V: 1, Token: token, State: s.State, Generation: s.Timer.Generation, AnswerID: s.SettledAnswerID, TS: s.SettledAt}
+	stored, err := create(ctx, e.facts, e.Space.Subject("epf", ep.Token(e.name), "cp", token), fact)
+	if err == nil && *stored != fact {
+		err = damaged(key, "it differs from its fact")
+	}
+	return ep.Settled{Checkpoint: s}, err
+}
+
+func (e *endpoint) extend(ctx context.Context, r *request) (ep.Settled, error) {
+	return e.editCheckpoint(ctx, r.Timer.ID, func(s *ep.CheckpointStatus) error {
+		if refusal := s.Extend(r.Timer, e.Now()); refusal != nil {
+			return refusal
+		}
+		return nil
+	})
+}
+
+// fire expires a checkpoint whose current timer is due. Any other fire changes nothing.
+func (e *endpoint) fire(ctx context.Context, r *request) (ep.Settled, error) {
+	answer, err := e.editCheckpoint(ctx, r.Timer.ID, func(s *ep.CheckpointStatus) error {
+		if s.Timer == r.Timer {
+			e.expire(s)
+		}
+		return nil
+	})
+	if err == nil && answer.Checkpoint.State != ep.CheckpointWaiting {
+		e.changes.add(r.Timer.ID)
+	}
+	return answer, err
+}
+
+func (e *endpoint) expire(s *ep.CheckpointStatus) {
+	if now := e.now(); s.State == ep.CheckpointWaiting && now >= s.Timer.Deadline {
+		s.State, s.SettledAt = ep.CheckpointExpired, now
+	}
+}
+
+// resume settles a checkpoint for its holder, once. Only the call that has done so can be sent again.
+func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err error) {
+	token, answerID := r.Resume.Token, r.Resume.AnswerID
+	if !ep.ValidID(token) || !ep.ValidID(r.ID) || answerID != "" && !ep.ValidID(answerID) {
+		return none, ep.Refuse(ep.BadRequest, "token, id and answerId are 1 to 64 of A-Z a-z 0-9 _ -")
+	}
+	over, err := e.checkHolder(ctx, token, r.Caller)
+	if err != nil {
+		return none, err
+	}
+	answer, err := e.editCheckpoint(ctx, token, func(s *ep.CheckpointStatus) error {
+		if e.expire(s); s.State == ep.CheckpointWaiting && !over {
+			s.State, s.ResumeID, s.SettledAnswerID, s.SettledAt = ep.CheckpointResumed, r.ID, answerID, e.now()
+		}
+		return nil
+	})
+	if err != nil {
+		return none, err
+	}
+	e.changes.add(token)
+	switch s := answer.Checkpoint; {
+	case s.State == ep.CheckpointExpired:
+		return none, ep.Refuse(ep.Expired, "checkpoint %s has expired", token)
+	case s.State == ep.CheckpointWaiting:
+		return none, ep.Refuse(ep.FailedPrecondition, "the goal of checkpoint %s has ended, or its target is retired", token)
+	case s.ResumeID != r.ID || s.SettledAnswerID != answerID:
+		return none, ep.Refuse(ep.Conflict, "checkpoint %s has been resumed", token)
+	}
+	return answer, nil
+}
+
+// checkHolder refuses all but the checkpoint's holder, and reports whether its goal can go on no more.
+func (e *endpoint) checkHolder(ctx context.Context, token string, presenter ep.Caller) (over bool, err error) {
+	spec, err := get[ep.CheckpointSpec](ctx, e.records, ep.CheckpointKey(e.name, token, "spec"))
+	if err != nil {
+		return false, err
+	} else if spec == nil {
+		return false, ep.Refuse(ep.NotFound, "%s has no checkpoint %s", e.name, token)
+	} else if spec.Holder != presenter {
+		return false, ep.Refuse(ep.PermissionDenied, "checkpoint %s has another holder", token)
+	}
+	d, err := e.acceptance(ctx, spec.Caller, spec.ID)
+	if err != nil {
+		return false, err
+	} else if end, err := e.ended(ctx, d); err != nil || end.Done() {
+		return true, err
+	}
+	return e.retiring(ctx, d)
+}

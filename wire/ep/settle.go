@@ -1,0 +1,147 @@
+package ep
+
+import "encoding/json"
+
+// The steps of the command settle, and the fields of [Settle] that each reads beside the endpoint and the incarnation.
+const (
+	StepClaim      = "claim"      // caller, id, run: start to run an acceptance
+	StepKeep       = "keep"       // caller, id, run: go on, and learn of a cancel
+	StepLaunch     = "launch"     // caller, id, run: start the effect that must not start twice
+	StepYield      = "yield"      // caller, id, run: leave the acceptance to another run
+	StepFinish     = "finish"     // caller, id; of an action also state, and data or error
+	StepCancel     = "cancel"     // caller, cancel
+	StepCheckpoint = "checkpoint" // caller, id, name, forMs, holder: make a checkpoint, or read it again
+	StepExtend     = "extend"     // timer
+	StepFire       = "fire"       // timer
+	StepResume     = "resume"     // caller and id of the call, resume
+	StepLease      = "lease"      // caller, id, forMs, lease with worker, attempt and delivery
+	StepRenew      = "renew"      // caller, id, forMs, lease with worker, attempt and fencingToken
+	StepCommit     = "commit"     // caller, id, that lease, and data or error
+	StepName       = "name"       // caller, id, name
+	StepUnname     = "unname"     // caller, id, name
+	StepChanges    = "changes"    // cursor, forMs: wait for a cancel or for the end of a checkpoint
+)
+
+// Superseded is the kind of [Detail] on a refusal of the instance itself. It must stop serving.
+const Superseded = "ai.cotal.ep.superseded"
+
+// CachedOutcome is the kind of [Detail] that has the terminal fact of the work that a command came too late for.
+const CachedOutcome = "ai.cotal.ep.cached-outcome"
+
+// Settle is the arguments of the command settle, by which an instance hands in to the commit service. Every step may be sent again.
+type Settle struct {
+	Step     string `json:"step"`
+	Endpoint string `json:"endpoint"`
+	Incarnation
+	Caller Caller `json:"caller,omitzero"` // with ID, the acceptance
+	ID     string `json:"id,omitzero"`
+
+	Run    string          `json:"run,omitzero"` // an id that the instance draws for each run of a handler
+	State  State           `json:"state,omitzero"`
+	Data   json.RawMessage `json:"data,omitzero"`
+	Error  *Error          `json:"error,omitzero"`
+	Name   string          `json:"name,omitzero"`
+	ForMs  uint64          `json:"forMs,omitzero"`
+	Holder Caller          `json:"holder,omitzero"`
+	Timer  Timer           `json:"timer,omitzero"`
+	Cancel CancelArgs      `json:"cancel,omitzero"`
+	Resume ResumeArgs      `json:"resume,omitzero"`
+	Lease  Lease           `json:"lease,omitzero"`
+	Cursor uint64          `json:"cursor,omitzero"`
+}
+
+// Settled is the answer to settle: what stands in the stores, whoever has written it.
+type Settled struct {
+	Result     *Result           `json:"result,omitzero"` // the goal has ended
+	Effect     *Effect           `json:"effect,omitzero"` // the effect has
+	Claim      *Claim            `json:"claim,omitzero"`
+	Checkpoint *CheckpointStatus `json:"checkpoint,omitzero"`
+	Lease      *Lease            `json:"lease,omitzero"`
+	Retiring   bool              `json:"retiring,omitzero"` // the target is no longer active: its retirement ends the work
+
+	// Of StepChanges:
+	Cursor  uint64   `json:"cursor,omitzero"`
+	Changed []string `json:"changed,omitempty"` // tokens of checkpoints, and fingerprints of goals
+	Missed  bool     `json:"missed,omitzero"`   // anything may have changed
+}
+
+// Done reports whether the acceptance has its terminal fact, so that its delivery may be acknowledged.
+func (s Settled) Done() bool {
+	return s.Result != nil || s.Effect != nil || s.Lease != nil && s.Lease.Settled != nil
+}
+
+// Claim is the record of which run has an acceptance of the route [Effects], under Key("goaleff", sourceSeq).
+type Claim struct {
+	V        int    `json:"v"`
+	Instance string `json:"instanceId,omitzero"`
+	Run      string `json:"run,omitzero"`
+	Until    int64  `json:"until,omitzero"`    // then another instance may take it
+	Attempt  uint64 `json:"attempt,omitzero"`  // how many runs have had it
+	Launched string `json:"launched,omitzero"` // the one run that has started the effect
+	Cancel   string `json:"cancel,omitzero"`   // the mode of a cancel
+}
+
+// NameClaim is the record of which acceptance has a name, under epname.<endpoint>.<name>. A free name has only V.
+type NameClaim struct {
+	V      int    `json:"v"`
+	Caller Caller `json:"caller,omitzero"`
+	ID     string `json:"id,omitzero"`
+}
+
+// The modes of a cancel.
+const (
+	Graceful  = "graceful"  // the handler may compensate, or still succeed
+	Terminate = "terminate" // the goal is cancelled at once
+)
+
+// CancelArgs is the arguments of the reserved command cancel. It is answered with a [GoalStatus].
+type CancelArgs struct {
+	GoalID string `json:"goalId"`
+	Mode   string `json:"mode,omitzero"` // Graceful if empty
+}
+
+// ResumeArgs is the arguments of the reserved command resume. It is answered with a [CheckpointStatus].
+type ResumeArgs struct {
+	Token    string `json:"token"`
+	AnswerID string `json:"answerId,omitzero"`
+}
+
+// LeaseTuple names one lease of one item.
+type LeaseTuple struct {
+	Pool         string `json:"pool"`
+	Caller       Caller `json:"caller"`
+	ID           string `json:"id"`
+	Attempt      uint64 `json:"attempt"`
+	FencingToken uint64 `json:"fencingToken"`
+}
+
+// LeaseArgs is the arguments of the reserved command lease: a pool to take the next item from, or a lease to renew.
+type LeaseArgs struct {
+	Pool    string      `json:"pool,omitzero"`
+	Renew   *LeaseTuple `json:"renew,omitzero"`
+	WaitMs  uint64      `json:"waitMs,omitzero"`  // for an item
+	LeaseMs uint64      `json:"leaseMs,omitzero"` // 30 s if 0, and at most MaxLeaseMs
+}
+
+// MaxLeaseMs is the longest lease: the ack_wait of a pool, which a retirement may have to wait for.
+const MaxLeaseMs = 60_000
+
+// Leased is the answer to lease. It is empty if the pool is, and a renewal has no item.
+type Leased struct {
+	Lease         LeaseTuple `json:"lease,omitzero"`
+	LeaseDeadline int64      `json:"leaseDeadline,omitzero"`
+	Item          *Item      `json:"item,omitzero"`
+}
+
+// CommitArgs is the arguments of the reserved command commit. It is answered with the [Settlement].
+type CommitArgs struct {
+	Lease LeaseTuple      `json:"lease"`
+	Data  json.RawMessage `json:"data,omitzero"`
+	Error *Error          `json:"error,omitzero"`
+}
+
+// Position is where a consumer has delivered a message. With it any instance can answer the delivery.
+type Position struct {
+	Stream   uint64 `json:"stream"`
+	Consumer uint64 `json:"consumer"`
+}
