@@ -435,6 +435,8 @@ var table = map[string]rule{
 	"broker/services/admission":     {may: []string{"cotal/store", "wire/ep", natsGo}},
 	"broker/services/canonicalizer": {may: []string{"broker/services/admission", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
+	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo,
+		"golang.org/x/sync/errgroup", "golang.org/x/sync/semaphore"}},
 	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
@@ -475,12 +477,14 @@ var table = map[string]rule{
 	"cmd/cotalctl/internal/plane": {
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
-			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api", "cotal/exchange", "wire/ep",
+			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
+			"broker/services/duty", "broker/services/registration", "cotal/creds", "cotal/exchange", "wire/ep",
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
 	},
-	"cmd/cotalctl/internal/plane/api": {may: []string{"broker/cotal", "cotal/exchange", "internal/exit", "internal/show", "wire", natsGo}},
+	"cmd/cotalctl/internal/plane/api": {may: []string{"broker/cotal", "broker/services/duty", "broker/services/registration", "cotal/exchange", "wire/ep",
+		"internal/exit", "internal/show", "wire", natsGo}},
 	"internal/cutover": {may: []string{"compile", "internal/connect", "internal/contract", "internal/deputy", "internal/describe",
 		"internal/exit", "internal/holder", "internal/inventory", "internal/probe", "internal/probe/live", "internal/probe/raw",
 		"internal/probe/sandbox", "internal/provision", "internal/show", "internal/source", "internal/space", "internal/subject",

@@ -99,7 +99,8 @@ type Descriptor struct {
 
 // Contract is the whole surface of an endpoint, verified and compiled. It is not changed after [Resolve].
 type Contract struct {
-	Digests  []string              // of its clusters
+	Digests  []string // of its clusters
+	Clusters []*Cluster
 	Commands map[string]*Command   // with the reserved ones that it has
 	Events   map[string]*EventType // by topic below "ev": <cluster>.<event>, the cluster's URN as one token
 }
@@ -183,6 +184,7 @@ func (r resolver) addCluster(c *Contract, digest string) error {
 	if !reverseDNS(cluster.URN) || slices.Contains(cluster.Commands, nil) || slices.Contains(cluster.Events, nil) {
 		return fmt.Errorf("cluster %.80q: want a reverse-DNS urn, and no null among commands and events", cluster.URN)
 	}
+	c.Clusters = append(c.Clusters, &cluster)
 	for _, command := range cluster.Commands {
 		if c.Commands[command.Name] != nil {
 			return fmt.Errorf("command %s is declared twice", command.Name)

@@ -42,6 +42,7 @@ type ServiceSpec struct {
 	Protocol       Protocol          `json:"protocol"`
 	Activation     *Policy           `json:"activation,omitzero"` // of a virtual endpoint
 	Private        bool              `json:"private,omitzero"`    // describe shows a caller only what it may call
+	Removed        bool              `json:"removed,omitzero"`    // the instance is retired: expect no answer of it
 	Attachments    []json.RawMessage `json:"attachments,omitempty"`
 }
 
@@ -104,7 +105,9 @@ type Govern struct {
 	PendingPolicyKey       string `json:"pendingPolicyKey,omitzero"`
 	PendingPolicyRevision  uint64 `json:"pendingPolicyRevision,omitzero"`
 
-	Slot json.RawMessage `json:"slot,omitzero"` // of the registration that is under way
+	Private   bool              `json:"private,omitzero"`    // as in the specs
+	Instances map[string]string `json:"instances,omitempty"` // the ids of those that are not removed, by name
+	Slot      json.RawMessage   `json:"slot,omitzero"`       // of the registration that is under way
 }
 
 // GovernKey is the key of an endpoint's [Govern].

@@ -30,7 +30,12 @@ func OpenRegistry(ctx context.Context, g *Group) (*Registry, error) {
 		return nil, err
 	}
 	artifacts, err := g.Dial(ctx, "read-mediator", InAuthority, Params{"endpoint": ep.Delivery})
-	return &Registry{Records: store.Bucket(records, g.Space.Bucket("records")), space: g.Space, artifacts: artifacts}, err
+	return NewRegistry(g.Space, records, artifacts), err
+}
+
+// NewRegistry returns a registry on two connections: one that may read the records, and one that may read artifacts.
+func NewRegistry(space ep.Space, records, artifacts *nats.Conn) *Registry {
+	return &Registry{Records: store.Bucket(records, space.Bucket("records")), space: space, artifacts: artifacts}
 }
 
 // Read reads a record into value, and returns its revision: 0 if there is none. A deletion marker is an error.

@@ -17,10 +17,12 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // metrics have no label whose value a client chooses.
@@ -109,6 +111,12 @@ func failureOf(err error) *api.Error {
 		code := map[string]string{identity.Expired: api.Expired, identity.KeysUnavailable: api.Unavailable}[refusal.Reason]
 		return &api.Error{Code: cmp.Or(code, api.Unauthenticated), Message: "the token is refused: " + refusal.Reason,
 			Hint: "get a new one; the plane's log has the details"}
+	}
+	if refusal, ok := errors.AsType[*registration.Refusal](err); ok {
+		return &api.Error{Code: string(refusal.Code), Message: err.Error(), Hint: refusal.Hint}
+	}
+	if refusal, ok := errors.AsType[*ep.Error](err); ok {
+		return &api.Error{Code: string(refusal.Code), Message: refusal.Message}
 	}
 	failure := &api.Error{Code: string(cotal.CodeOf(err)), Message: err.Error(), Hint: cotal.HintOf(err)}
 	switch {

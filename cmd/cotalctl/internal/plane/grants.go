@@ -12,8 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// viewsKey holds the views among the stored grants of a lifecycle. No parameter can have this name.
-const viewsKey = "cotalctl.views"
+// Keys of the stored grants of a lifecycle that no parameter can have.
+const (
+	viewsKey    = "cotalctl.views"
+	endpointKey = "cotalctl.endpoint" // that it is an instance of
+)
 
 func encodeGrants(g api.Grants) cotal.Params {
 	stored := withoutViews(g.Params)
@@ -35,6 +38,7 @@ func withoutViews(stored cotal.Params) cotal.Params {
 	params := cotal.Params{}
 	maps.Copy(params, stored)
 	delete(params, viewsKey)
+	delete(params, endpointKey)
 	return params
 }
 

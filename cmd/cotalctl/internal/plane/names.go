@@ -113,6 +113,7 @@ func (s *Server) show(ctx context.Context, w api.Who) (_ []api.Principal, err er
 func describe(status cotal.Status) api.Principal {
 	p := api.Principal{Principal: status.Principal, UID: status.LifecycleUID, State: status.State, Epoch: status.Epoch,
 		Gate: status.Gate.State, Pending: pending(status), Grants: decodeGrants(status.Grants), Credentials: status.Credentials}
+	p.Endpoint, _ = status.Grants[endpointKey].(string)
 	p.Revoked = p.State == active &&
 		slices.ContainsFunc(status.Credentials, func(c cotal.Credential) bool { return c.ID == status.Root && c.State != active })
 	return p

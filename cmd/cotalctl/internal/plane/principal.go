@@ -3,11 +3,13 @@ package plane
 import (
 	"context"
 	"errors"
+	"regexp"
 	"strconv"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -42,6 +44,9 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if err := checkViews(in); err != nil {
 		return none, err
 	}
+	if in.Params, err = s.withCalls(ctx, in.Params, in.Calls); err != nil {
+		return none, err
+	}
 	grants, h := encodeGrants(in.Grants), wire.Holder{Principal: who, LifecycleUID: status.LifecycleUID}
 	stands := status.State == active && pending(status) != activation
 	if stands {
@@ -74,6 +79,14 @@ func (s *Server) takeover(ctx context.Context, in api.Operation) (none api.Outco
 	if err := s.rehearse(ctx, in, h.Principal, status.Grants); err != nil {
 		return none, err
 	}
+	if instances, err := s.instancesOf(ctx, h, status); err != nil {
+		return none, err
+	} else if len(instances) > 0 {
+		return s.takeoverWith(ctx, in, h, status, instances)
+	}
+	if in.Epoch != 0 && in.Epoch != status.Epoch && pending(status) != takeover {
+		return s.issue(ctx, in, h, in.Epoch+1, false)
+	}
 	op := operationOn(status, takeover)
 	if in.ID != "" {
 		op.ID = digest(takeover, h.Dot(), in.ID)
@@ -91,6 +104,11 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 		return none, err
 	}
 	changed := status.State != retired
+	if endpoint, ok := status.Grants[endpointKey].(string); ok {
+		if _, err := s.registrar.Remove(ctx, endpoint, h.Actor); err != nil && (changed || failureOf(err).Code != api.NotFound) {
+			return none, err
+		}
+	}
 	status.Gate = cotal.GateStatus{} // a manager's retirement is not the operator's to continue; the plane then names it
 	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {
 		return none, err
@@ -147,6 +165,33 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 		return none, err
 	}
 	note(ctx, "credential", minted.PublicKey)
-	out.Creds, out.Inbox, out.Expires = string(minted.Text), minted.Inbox, time.Unix(minted.Expires, 0)
-	return out, nil
+	users := []*space.Minted{minted}
+	if endpoint := out.Principal.Endpoint; endpoint != "" {
+		serving, err := s.mintServe(ctx, cotal.Instance{Endpoint: endpoint, ID: h.Actor}, epoch, in.TTL)
+		if err != nil {
+			return none, err
+		}
+		users = append(users, serving...)
+	}
+	out.Inbox, out.Expires = minted.Inbox, time.Unix(minted.Expires, 0)
+	out.Creds, err = s.credsFile(users)
+	return out, err
+}
+
+// credsFile also says where the broker and the plane are, so that its holder needs nothing else.
+func (s *Server) credsFile(users []*space.Minted) (string, error) {
+	file := creds.File{Server: withoutLogins(s.config.Space.Server), Plane: s.url}
+	for _, user := range users {
+		one, err := creds.Parse(user.Text)
+		if err != nil {
+			return "", err
+		}
+		file.Users = append(file.Users, one.Users...)
+	}
+	return string(file.Text()), nil
+}
+
+// withoutLogins drops the user and password of each URL.
+func withoutLogins(servers string) string {
+	return regexp.MustCompile(`[^/,]*@|\s`).ReplaceAllString(servers, "")
 }

@@ -17,6 +17,12 @@ func (s *Server) routes() {
 	api.Show.Handle(s.operator, s.show)
 	api.RevokeLogin.Handle(s.operator, s.revokeLogin)
 
+	api.AddEndpoint.Handle(s.operator, s.addEndpoint)
+	api.ShowEndpoints.Handle(s.operator, s.showEndpoints)
+	api.TakeoverInstance.Handle(s.operator, s.takeoverInstance)
+	api.RemoveEndpoint.Handle(s.operator, s.removeEndpoint)
+	api.TransferDomain.Handle(s.operator, s.transferDomain)
+
 	api.AddSigner.Handle(s.operator, s.addSigner)
 	api.RevokeSigner.Handle(s.operator, s.revokeSigner)
 	api.RegisterHandle.Handle(s.operator, s.registerHandle(anyKey))

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -51,6 +52,8 @@ type Server struct {
 	claim  *claim.Claim
 	plane  *cotal.Plane
 
+	registrar *registration.Registrar
+
 	url             string
 	keys            exchangeKeys
 	keySet          []byte
@@ -81,8 +84,8 @@ func Start(c Config) (*Server, error) {
 	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
 	s := &Server{config: c, log: c.Log}
 	s.life, s.end = context.WithCancelCause(context.Background())
-	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.listen, s.prepareFolder, s.openVerifiers,
-		s.startCallout, s.serveRail} {
+	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder,
+		s.openVerifiers, s.startCallout, s.serveRail} {
 		if err := step(c.Env.Context); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -91,6 +94,7 @@ func Start(c Config) (*Server, error) {
 	s.serve(s.socket, s.operator)
 	s.serve(s.port, s.holders)
 	s.sweep("operations", s.plane.Resume)
+	s.sweep("registrations", s.registrar.Resume)
 	s.sweep("sessions", s.plane.SweepSessions)
 	return s, nil
 }

@@ -32,6 +32,7 @@ type Operation struct {
 	Who
 	ID     string        `json:"opId,omitempty"`         // of a takeover
 	UID    string        `json:"lifecycleUid,omitempty"` // if set, it must be the current one
+	Epoch  uint64        `json:"epoch,omitempty"`        // that a takeover is to end; if it has ended already, nothing is done
 	Creds  bool          `json:"creds,omitempty"`
 	TTL    time.Duration `json:"ttl,omitempty"` // of the credential
 	Secret bool          `json:"secret,omitempty"`
@@ -47,6 +48,7 @@ type Grants struct {
 type Activation struct {
 	Operation
 	Grants
+	Calls []Call `json:"calls,omitempty"` // become capabilities, as the endpoints are registered now
 }
 
 // Principal is the state of an alias.
@@ -56,8 +58,9 @@ type Principal struct {
 	State       string             `json:"state"`
 	Epoch       uint64             `json:"epoch"`
 	Gate        string             `json:"gate"`
-	Pending     string             `json:"pending,omitempty"` // the kind of an unfinished operation
-	Revoked     bool               `json:"revoked,omitempty"` // its root credential is
+	Pending     string             `json:"pending,omitempty"`  // the kind of an unfinished operation
+	Endpoint    string             `json:"endpoint,omitempty"` // that it is an instance of
+	Revoked     bool               `json:"revoked,omitempty"`  // its root credential is
 	Credentials []cotal.Credential `json:"credentials"`
 	Grants
 }

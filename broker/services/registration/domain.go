@@ -1,0 +1,74 @@
+package registration
+
+import (
+	"context"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Domain is the first two labels of a name. Its owner is that of the governance head with the domain's own name.
+func Domain(endpoint string) string {
+	labels := strings.SplitN(endpoint, ".", 3)
+	return strings.Join(labels[:min(2, len(labels))], ".")
+}
+
+// Reserved reports whether only the services may serve an endpoint (§13.2).
+func Reserved(endpoint string) bool { return !strings.Contains(endpoint, ".") }
+
+// principalOf is who an instance connects as.
+func principalOf(endpoint, owner, instance string) wire.Principal {
+	if Reserved(endpoint) {
+		return Services
+	}
+	return wire.Principal{Owner: owner, Actor: instance}
+}
+
+// claimDomain gives a free domain to the owner, and returns the revision that the claim has.
+func (r *Registrar) claimDomain(ctx context.Context, domain, owner string) (uint64, error) {
+	err := r.editHead(ctx, domain, func(head *ep.Govern) error {
+		if head.Owner != "" && head.Owner != owner {
+			return errForeignDomain(*head, owner)
+		}
+		head.Owner = owner
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	return duty.Read(ctx, r.Registry.Records, ep.GovernKey(domain), new(ep.Govern))
+}
+
+func errForeignDomain(domain ep.Govern, owner string) error {
+	return refuse(ep.PermissionDenied, "choose another name, or give the domain away with cotalctl endpoint transfer",
+		"the domain %s belongs to %s, not to %s", domain.Endpoint, domain.Owner, owner)
+}
+
+// Transfer gives a domain to an owner. It refuses while another owner has an instance there, so no credential outlives its claim.
+func (r *Registrar) Transfer(ctx context.Context, domain, owner string) (changed bool, err error) {
+	if !wire.ValidEndpoint(domain) || Reserved(domain) || Domain(domain) != domain {
+		return false, refuse(ep.BadRequest, "", "domain, got %.80q, want two labels such as com.acme", domain)
+	}
+	unlock, err := r.lock(ctx, domain, alone)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
+	heads, err := r.Heads(ctx)
+	if err != nil {
+		return false, err
+	}
+	for _, head := range heads {
+		if Domain(head.Endpoint) == domain && head.Owner != owner && (len(head.Instances) > 0 || head.Slot != nil) {
+			return false, refuse(ep.FailedPrecondition, "remove it first: cotalctl endpoint remove "+head.Endpoint,
+				"%s has an instance of the owner %s", head.Endpoint, head.Owner)
+		}
+	}
+	err = r.editHead(ctx, domain, func(head *ep.Govern) error {
+		changed, head.Owner = changed || head.Owner != owner, owner
+		return nil
+	})
+	return changed, err
+}

@@ -1,0 +1,123 @@
+package registration
+
+import (
+	"maps"
+	"slices"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// ServeParams are the parameters of the profile endpoint-serve for an instance.
+func ServeParams(endpoint string, c *ep.Contract, who wire.Principal, self ep.Incarnation) cotal.Params {
+	commands, pools, timers := []any{}, []any{}, false
+	for _, name := range c.Names() {
+		if command := c.Commands[name]; command.Cluster != "" { // the profile adds the reserved ones
+			commands = append(commands, cotal.Params{"name": name, "class": command.Class, "action": command.Action})
+			timers = timers || command.Action
+		}
+	}
+	params := cotal.Params{"owner": who.Owner, "actor": who.Actor, "endpoint": endpoint, "instance": self.Instance,
+		"epoch": strconv.FormatUint(self.Epoch, 10), "commands": commands, "timers": timers}
+	for _, pool := range c.Pools() {
+		pools = append(pools, pool)
+		params["pools"] = pools
+	}
+	return params
+}
+
+// Call says what an agent may ask of an endpoint.
+type Call struct {
+	Endpoint string   `json:"endpoint"`
+	Commands []string `json:"commands,omitempty"` // all if there are none; cancel and resume come with an action
+	Instance string   `json:"instance,omitempty"` // whose own rail it may also use
+	Any      bool     `json:"any,omitempty"`      // also the mode any, which is for operators (§13.2)
+}
+
+// Capability is the record for the parameter capabilities of the profile agent. call.Instance must be an id.
+// It needs no reads: a capability lets its holder read the endpoint's svc records, and everybody may read their own goals.
+func Capability(c *ep.Contract, call Call) (cotal.Params, error) {
+	names, err := call.names(c)
+	if err != nil {
+		return nil, err
+	}
+	capability, commands := cotal.Params{"endpoint": call.Endpoint}, []any{}
+	for _, name := range names {
+		if grant := call.grant(c.Commands[name]); grant != nil {
+			commands = append(commands, grant)
+		} else if len(call.Commands) > 0 {
+			return nil, refuse(ep.BadRequest, "the mode any needs --any-target; ledger and handle come with a handle",
+				"%s of %s has only the modes %v", name, call.Endpoint, c.Commands[name].Modes)
+		}
+	}
+	capability["commands"] = commands
+	var events []any
+	for _, topic := range slices.Sorted(maps.Keys(c.Events)) {
+		events = append(events, topic)
+		capability["events"] = events
+	}
+	return capability, nil
+}
+
+func (call Call) names(c *ep.Contract) ([]string, error) {
+	names := slices.Clone(call.Commands)
+	if len(names) == 0 {
+		names = c.Names()
+	}
+	for _, name := range call.Commands {
+		if c.Commands[name] == nil {
+			return nil, refuse(ep.NotFound, "cotalctl endpoint show lists them", "%s has no command %.40q", call.Endpoint, name)
+		} else if c.Commands[name].Action {
+			names = append(names, ep.CancelGoal, ep.Resume)
+		}
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == ep.Describe }), nil // every agent has it
+}
+
+// grant is nil if the command has no mode that the call confers.
+func (call Call) grant(c *ep.Command) cotal.Params {
+	var targets []any
+	for _, mode := range c.Modes {
+		if mode == ep.Self || mode == ep.Owner || mode == ep.Child || mode == ep.Any && call.Any {
+			targets = append(targets, cotal.Params{string(mode): cotal.Params{}})
+		}
+	}
+	if !c.Targeted {
+		targets = []any{cotal.Params{"none": cotal.Params{}}}
+	} else if targets == nil {
+		return nil
+	}
+	grant := cotal.Params{"name": c.Name, "class": c.Class, "targets": targets}
+	switch {
+	case c.Class == wire.ClassJournal:
+		grant["action"] = c.Action
+	case call.Instance != "":
+		grant["rails"], grant["instance"] = []any{"one", "all", "inst"}, call.Instance
+	default:
+		grant["rails"] = []any{"one", "all"}
+	}
+	return grant
+}
+
+// GuardCommand is the command of a guard that an instance's agent may call without a grant of the operator's.
+const GuardCommand = "guard"
+
+// Guards returns the endpoints that guard a command, sorted.
+func Guards(c *ep.Contract) (guards []string) {
+	for _, command := range c.Commands {
+		if command.Guard != "" {
+			guards = append(guards, command.Guard)
+		}
+	}
+	slices.Sort(guards)
+	return slices.Compact(guards)
+}
+
+// GuardCapability lets an agent ask a guard, which need not be registered yet.
+func GuardCapability(guard string) cotal.Params {
+	command := &ep.Command{Declaration: ep.Declaration{Name: GuardCommand, Class: wire.ClassEphemeral}}
+	return cotal.Params{"endpoint": guard, "commands": []any{Call{}.grant(command)}}
+}

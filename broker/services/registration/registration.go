@@ -1,0 +1,180 @@
+// Package registration registers the instances of endpoints (§13.7). It runs in the process of the authority plane, because a
+// registration holds the gates of its instances.
+//
+// The first write of a registration puts all that it intends into the slot of the endpoint's governance head, and the last one
+// clears the slot. So [Registrar.Resume] finishes it from any point. See ADR 68.
+package registration
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Services is the principal of the trusted services. It serves the endpoints whose names have one label.
+var Services = wire.Principal{Owner: wire.OpenOwner, Actor: "manager"}
+
+// Durables creates and removes the durables of a holder of the profile endpoint-serve. Each method can be repeated.
+type Durables interface {
+	Check(params cotal.Params) error
+	Provision(ctx context.Context, params cotal.Params) error
+	Remove(ctx context.Context, params cotal.Params) error
+}
+
+// Registrar is the only writer of a space's registry. It is safe for concurrent use.
+type Registrar struct {
+	Space    ep.Space
+	Plane    *cotal.Plane
+	By       string // the principal of the plane's own connections
+	Now      func() time.Time
+	Registry *duty.Registry // for all reads
+	// Connect opens a connection with a new credential of a profile, in the profile's own account.
+	Connect func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error)
+
+	OfEndpoint, OfInstance Durables // those that an instance needs, and those that are its alone
+	// Drain returns when no obligation of the endpoint is unresolved (§13.8). A new policy is staged meanwhile.
+	Drain func(ctx context.Context, endpoint string) error
+
+	domains sync.Map // domain → *semaphore.Weighted
+	resumed uint64   // the revision up to which no head had a slot
+}
+
+// Refusal is an answer that asking again does not change.
+type Refusal struct {
+	Code          ep.Code
+	Message, Hint string
+}
+
+func (r *Refusal) Error() string { return r.Message }
+
+func refuse(code ep.Code, hint, format string, args ...any) error {
+	return &Refusal{code, fmt.Sprintf(format, args...), hint}
+}
+
+// A registration has its domain to itself. Takeovers and removals share it.
+const alone, shared = 1 << 20, 1
+
+func (r *Registrar) lock(ctx context.Context, endpoint string, weight int64) (unlock func(), err error) {
+	stored, _ := r.domains.LoadOrStore(Domain(endpoint), semaphore.NewWeighted(alone))
+	turn := stored.(*semaphore.Weighted)
+	return func() { turn.Release(weight) }, turn.Acquire(ctx, weight)
+}
+
+// Head reads the governance head of an endpoint. It is the zero value if there is none.
+func (r *Registrar) Head(ctx context.Context, endpoint string) (head ep.Govern, err error) {
+	if !wire.ValidEndpoint(endpoint) {
+		return head, refuse(ep.BadRequest, "", "endpoint, got %.80q, want a name such as com.acme.dice", endpoint)
+	}
+	_, err = duty.Read(ctx, r.Registry.Records, ep.GovernKey(endpoint), &head)
+	return head, err
+}
+
+// Heads returns all governance heads, sorted by name. That of a domain has no contract.
+func (r *Registrar) Heads(ctx context.Context) ([]ep.Govern, error) {
+	heads, _, err := r.headsAfter(ctx, 0)
+	return heads, err
+}
+
+func (r *Registrar) headsAfter(ctx context.Context, after uint64) (_ []ep.Govern, last uint64, err error) {
+	heads := map[string]ep.Govern{}
+	for e, err := range r.Registry.Records.List(ctx, "govern.*", after) {
+		var head ep.Govern
+		if err != nil {
+			return nil, 0, err
+		} else if err := ep.Unmarshal(e.Data, &head); err != nil {
+			return nil, 0, fmt.Errorf("%s is damaged: %w", e.Key, err)
+		}
+		heads[e.Key], after = head, e.Seq
+	}
+	return slices.SortedFunc(maps.Values(heads), func(a, b ep.Govern) int { return strings.Compare(a.Endpoint, b.Endpoint) }), after, nil
+}
+
+// Resume finishes the registrations that were interrupted. Do not call it concurrently with itself.
+func (r *Registrar) Resume(ctx context.Context) error {
+	heads, last, err := r.headsAfter(ctx, r.resumed)
+	for _, head := range heads {
+		if head.Slot != nil {
+			err = errors.Join(err, r.finishPending(ctx, head.Endpoint))
+		}
+	}
+	if err == nil {
+		r.resumed = last
+	}
+	return err
+}
+
+func (r *Registrar) finishPending(ctx context.Context, endpoint string) error {
+	unlock, err := r.lock(ctx, endpoint, alone)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	_, err = r.settledHead(ctx, endpoint)
+	return err
+}
+
+// settledHead reads a head, after it has finished the registration in its slot. The caller has the domain alone.
+func (r *Registrar) settledHead(ctx context.Context, endpoint string) (ep.Govern, error) {
+	head, err := r.Head(ctx, endpoint)
+	if err != nil || head.Slot == nil {
+		return head, err
+	}
+	var in intent
+	if err := ep.UnmarshalClosed(head.Slot, &in); err != nil {
+		return head, fmt.Errorf("the slot of %s is damaged: %w", ep.GovernKey(endpoint), err)
+	}
+	if err := r.carryOut(ctx, in); err != nil {
+		return head, fmt.Errorf("the registration of %s is unfinished: %w", endpoint, err)
+	}
+	return r.Head(ctx, endpoint)
+}
+
+// noInstance stands in a credential that writes no instance's record.
+const noInstance = "00000000000000000000000000"
+
+// write runs with the one credential that may write the records of an endpoint and of that instance.
+func (r *Registrar) write(ctx context.Context, endpoint, instance string, do func(records store.Store) error) error {
+	nc, err := r.Connect(ctx, "registration", cotal.Params{"endpoint": endpoint, "instance": instance})
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return do(store.Bucket(nc, r.Space.Bucket("records")))
+}
+
+// editHead writes what change makes of a head, if that differs.
+func (r *Registrar) editHead(ctx context.Context, endpoint string, change func(*ep.Govern) error) error {
+	return r.write(ctx, endpoint, noInstance, func(records store.Store) error {
+		_, err := records.Edit(ctx, ep.GovernKey(endpoint), func(old store.Entry) ([]byte, error) {
+			head := ep.Govern{Endpoint: endpoint}
+			if old.Seq != 0 {
+				if err := ep.Unmarshal(old.Data, &head); err != nil {
+					return nil, fmt.Errorf("%s is damaged: %w", old.Key, err)
+				}
+			}
+			if err := change(&head); err != nil {
+				return nil, err
+			}
+			data, err := ep.Marshal(head)
+			if slices.Equal(data, old.Data) {
+				return nil, err
+			}
+			return data, err
+		})
+		return err
+	})
+}

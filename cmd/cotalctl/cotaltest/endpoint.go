@@ -1,0 +1,59 @@
+package cotaltest
+
+import (
+	"crypto/rand"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Endpoint registers a further instance of an endpoint, and returns its credential file.
+func (s *Space) Endpoint(def ep.Definition) []byte {
+	s.t.Helper()
+	return s.EndpointWith(def, nil)
+}
+
+// EndpointWith is [Space.Endpoint] with parameters of the profile agent, for the instance's own agent.
+func (s *Space) EndpointWith(def ep.Definition, params map[string]any) []byte {
+	s.t.Helper()
+	return Must(s.Register(def, strings.ToLower(rand.Text()[:12]), params))(s.t)
+}
+
+// Register registers the instance with that name or id. If it exists, it gets a new file; a changed definition is registered.
+func (s *Space) Register(def ep.Definition, instance string, params map[string]any) ([]byte, error) {
+	out, err := api.AddEndpoint.Call(s.env.Context, s.operator, api.Registration{Definition: def, Instance: instance, Params: params, Creds: true})
+	return []byte(out.Creds), err
+}
+
+// TakeoverInstance ends the epoch of the instance with that name or id, and returns the file of the next one.
+func (s *Space) TakeoverInstance(endpoint, instance string) []byte {
+	s.t.Helper()
+	in := api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: endpoint, Instance: instance}, Creds: true}
+	return []byte(Must(api.TakeoverInstance.Call(s.env.Context, s.operator, in))(s.t).Creds)
+}
+
+// RemoveInstance retires the instance with that name or id, or all if it is "".
+func (s *Space) RemoveInstance(endpoint, instance string) error {
+	_, err := api.RemoveEndpoint.Call(s.env.Context, s.operator, api.InstanceName{Endpoint: endpoint, Instance: instance})
+	return err
+}
+
+// Grant returns an item of an agent's parameter capabilities: those commands, or all, in the modes self, owner, child and any.
+func Grant(def ep.Definition, commands ...string) map[string]any {
+	return GrantInstance(def, "", commands...)
+}
+
+// GrantInstance is [Grant] that also opens the rail of the instance with that id.
+func GrantInstance(def ep.Definition, instance string, commands ...string) map[string]any {
+	c, _, err := def.Build()
+	if err != nil {
+		panic(err)
+	}
+	capability, err := registration.Capability(c, registration.Call{Endpoint: def.Endpoint, Commands: commands, Instance: instance, Any: true})
+	if err != nil {
+		panic(err)
+	}
+	return capability
+}

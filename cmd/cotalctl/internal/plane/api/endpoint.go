@@ -1,0 +1,85 @@
+package api
+
+import (
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// The operator's routes for endpoints.
+const (
+	AddEndpoint      Route[Registration, Registered]    = "/v1/endpoint/add"
+	ShowEndpoints    Route[InstanceName, []Endpoint]    = "/v1/endpoint/show"
+	TakeoverInstance Route[InstanceOperation, Outcome]  = "/v1/endpoint/takeover"
+	RemoveEndpoint   Route[InstanceName, []string]      = "/v1/endpoint/remove" // answers with the names of the instances
+	TransferDomain   Route[Transfer, TransferredDomain] = "/v1/endpoint/transfer"
+)
+
+// Call says what an agent may ask of an endpoint.
+type Call = registration.Call
+
+// Registration asks for an instance of an endpoint, and for its credential file.
+type Registration struct {
+	Definition ep.Definition  `json:"definition"`         // without commands: as it is registered
+	Instance   string         `json:"instance,omitempty"` // its name or its id
+	Owner      string         `json:"owner,omitempty"`    // an owner token, or the name of an agent
+	Params     map[string]any `json:"params,omitempty"`   // of the instance's agent
+	Calls      []Call         `json:"calls,omitempty"`
+	Creds      bool           `json:"creds,omitempty"`
+	TTL        time.Duration  `json:"ttl,omitempty"`
+}
+
+// Registered answers a registration that is in force. The actor of its principal is the instance's id.
+type Registered struct {
+	Outcome
+	Name   string   `json:"name"`
+	Others []string `json:"others,omitempty"` // the instances whose credentials a changed contract has ended
+}
+
+// InstanceName names an instance, or all of an endpoint.
+type InstanceName struct {
+	Endpoint string `json:"endpoint,omitempty"`
+	Instance string `json:"instance,omitempty"` // its name or its id
+}
+
+// InstanceOperation asks for the takeover of an instance, which may be left out if the endpoint has only one.
+type InstanceOperation struct {
+	InstanceName
+	Epoch uint64        `json:"epoch,omitempty"` // as in [Operation]
+	Creds bool          `json:"creds,omitempty"`
+	TTL   time.Duration `json:"ttl,omitempty"`
+}
+
+// Endpoint is what the registry says of an endpoint.
+type Endpoint struct {
+	Endpoint  string        `json:"endpoint"`
+	Owner     string        `json:"owner"`
+	Digests   []string      `json:"clusterDigests"`
+	Commands  []*ep.Command `json:"commands"`
+	Policy    *ep.Policy    `json:"policy,omitempty"`
+	Pending   bool          `json:"pending,omitempty"` // a registration is unfinished
+	Instances []Instance    `json:"instances"`
+}
+
+// Instance is the state of an instance.
+type Instance struct {
+	Name      string `json:"name"`
+	ID        string `json:"instanceId"`
+	Principal string `json:"principal"`
+	Epoch     uint64 `json:"epoch"`
+	Pending   string `json:"pending,omitempty"` // the kind of an unfinished operation
+	State     string `json:"state,omitempty"`   // as its process has last reported it at this epoch
+}
+
+// Transfer gives a domain to an owner.
+type Transfer struct {
+	Domain string `json:"domain"`
+	Owner  string `json:"owner"`
+}
+
+// TransferredDomain answers a [Transfer].
+type TransferredDomain struct {
+	Owner   string `json:"owner"`
+	Changed bool   `json:"changed"`
+}

@@ -1,0 +1,153 @@
+package plane
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func (s *Server) openRegistrar(ctx context.Context) error {
+	records, err := s.keep(ctx, space.Duty{Profile: "mapping-reader"})
+	if err != nil {
+		return err
+	}
+	artifacts, err := s.keep(ctx, space.Duty{Profile: "contract-publisher"})
+	if err != nil {
+		return err
+	}
+	name := ep.Space(s.space.Name)
+	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
+		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.space.Holders(space.Endpoint), OfInstance: s.space.Holders(space.Instance),
+		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
+			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
+		},
+		Drain: func(context.Context, string) error { return nil },
+	}
+	return nil
+}
+
+// ownerToken takes a token as it is, and any other word as the name of an agent that is its own owner.
+func ownerToken(name string) string {
+	if name == "" || wire.ValidOpenOwner(name) {
+		return name
+	}
+	return ownerOf("", name)
+}
+
+func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.Registered, err error) {
+	endpoint := in.Definition.Endpoint
+	note(ctx, "endpoint", ep.Cut(endpoint, 80))
+	if in.Params, err = s.withCalls(ctx, in.Params, in.Calls); err != nil {
+		return out, err
+	}
+	result, err := s.registrar.Register(ctx, registration.Request{Definition: in.Definition, Instance: in.Instance, Owner: ownerToken(in.Owner),
+		NewOwner: ownerOf("", registration.Domain(endpoint)),
+		Grants: func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error) {
+			return s.instanceGrants(ctx, in, who, c, kept, named)
+		}})
+	if err != nil {
+		return out, err
+	}
+	h, status, err := s.findInstance(ctx, api.InstanceName{Endpoint: endpoint, Instance: result.ID})
+	if err != nil {
+		return out, err
+	}
+	epoch, err := s.registrar.Takeover(ctx, h, []cotal.Instance{{Endpoint: endpoint, ID: result.ID}}, status.Epoch) // finishes one that has begun
+	if err != nil {
+		return out, err
+	}
+	out.Name, out.Others = result.Name, slices.DeleteFunc(slices.Clone(result.Registered), func(name string) bool { return name == result.Name })
+	out.Outcome, err = s.issue(ctx, api.Operation{Creds: in.Creds, TTL: in.TTL}, h, epoch, slices.Contains(result.Registered, result.Name))
+	return out, err
+}
+
+// instanceGrants are those of an instance's agent: what was asked for, and the call of each guard. It reads only through the mediator.
+func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wire.Principal, c *ep.Contract, kept cotal.Params,
+	named bool) (cotal.Params, error) {
+	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"
+	grants := withoutViews(in.Params)
+	grants["reads"], grants[endpointKey] = "mediated", in.Definition.Endpoint
+	for _, guard := range registration.Guards(c) {
+		capability := registration.GuardCapability(guard)
+		if kept != nil && !strings.Contains(fingerprint(kept), fingerprint(capability)) {
+			return nil, api.Errorf(api.Conflict, hint, "instance %s may not call the guard %s", who.Actor, guard)
+		}
+		grants = withCapability(grants, capability)
+	}
+	if kept != nil {
+		if named && len(in.Params) > 0 && fingerprint(grants) != fingerprint(kept) {
+			return nil, api.Errorf(api.Conflict, hint, "instance %s has other grants: %s", who.Actor, fingerprint(withoutViews(kept)))
+		}
+		grants = kept
+	}
+	serve := registration.ServeParams(in.Definition.Endpoint, c, who, ep.Incarnation{Instance: who.Actor, Epoch: 1})
+	if _, err := s.space.Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
+		return nil, badRequest(err)
+	}
+	if err := (provisioner{s.space.Holders(space.Principal)}).Check(agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0).Values); err != nil {
+		return nil, badRequest(err)
+	}
+	return grants, s.rehearse(ctx, api.Operation{TTL: in.TTL}, who, grants)
+}
+
+func withCapability(params, capability cotal.Params) cotal.Params {
+	all, _ := params["capabilities"].([]any)
+	more := cotal.Params{}
+	maps.Copy(more, params)
+	more["capabilities"] = append(slices.Clone(all), capability)
+	return more
+}
+
+// withCalls adds a capability for each call.
+func (s *Server) withCalls(ctx context.Context, params cotal.Params, calls []api.Call) (cotal.Params, error) {
+	for _, call := range calls {
+		head, names, err := s.selectInstances(ctx, api.InstanceName{Endpoint: call.Endpoint, Instance: call.Instance})
+		if err != nil {
+			return nil, err
+		} else if call.Instance != "" {
+			call.Instance = head.Instances[names[0]]
+		}
+		c, err := s.registrar.Contract(ctx, head.ClusterDigests)
+		if err != nil {
+			return nil, err
+		}
+		capability, err := registration.Capability(c, call)
+		if err != nil {
+			return nil, err
+		}
+		params = withCapability(params, capability)
+	}
+	return params, nil
+}
+
+func (s *Server) removeEndpoint(ctx context.Context, in api.InstanceName) ([]string, error) {
+	note(ctx, "endpoint", ep.Cut(in.Endpoint, 80))
+	if wire.ValidEndpoint(in.Endpoint) && registration.Reserved(in.Endpoint) {
+		return nil, errReserved(in.Endpoint)
+	}
+	return s.registrar.Remove(ctx, in.Endpoint, in.Instance)
+}
+
+func errReserved(endpoint string) error {
+	return api.Errorf(api.PermissionDenied, "", "%s belongs to the services, which run as %s", endpoint, registration.Services.Dot())
+}
+
+func (s *Server) transferDomain(ctx context.Context, in api.Transfer) (out api.TransferredDomain, err error) {
+	if out.Owner = ownerToken(in.Owner); out.Owner == "" {
+		return out, api.Errorf(api.BadRequest, "", "the owner is missing")
+	}
+	note(ctx, "domain", ep.Cut(in.Domain, 80), "owner", out.Owner)
+	out.Changed, err = s.registrar.Transfer(ctx, in.Domain, out.Owner)
+	return out, err
+}

@@ -1,0 +1,190 @@
+package plane
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const serveProfile = "endpoint-serve"
+
+func (s *Server) selectInstances(ctx context.Context, in api.InstanceName) (head ep.Govern, names []string, err error) {
+	if head, err = s.registrar.Head(ctx, in.Endpoint); err == nil {
+		names, err = registration.Select(head, in.Endpoint, in.Instance)
+	}
+	return head, names, err
+}
+
+// findInstance returns the lifecycle of the one instance that is meant.
+func (s *Server) findInstance(ctx context.Context, in api.InstanceName) (h wire.Holder, status cotal.Status, err error) {
+	head, names, err := s.selectInstances(ctx, in)
+	switch {
+	case err != nil:
+		return h, status, err
+	case registration.Reserved(in.Endpoint):
+		return h, status, errReserved(in.Endpoint)
+	case len(names) == 0:
+		return h, status, api.Errorf(api.NotFound, "add one with cotalctl endpoint add", "%s has no instance", in.Endpoint)
+	case len(names) > 1:
+		return h, status, api.Errorf(api.BadRequest, "name one with --instance", "%s has the instances %s", in.Endpoint, strings.Join(names, ", "))
+	}
+	return s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[names[0]]}})
+}
+
+// instancesOf returns the instances whose epoch is that of a lifecycle.
+func (s *Server) instancesOf(ctx context.Context, h wire.Holder, status cotal.Status) (instances []cotal.Instance, err error) {
+	if endpoint, ok := status.Grants[endpointKey].(string); ok {
+		return []cotal.Instance{{Endpoint: endpoint, ID: h.Actor}}, nil
+	} else if h.Principal != registration.Services {
+		return nil, nil
+	}
+	for _, def := range servicesEndpoints() {
+		head, err := s.registrar.Head(ctx, def.Endpoint)
+		if err != nil {
+			return nil, err
+		} else if head.Instances[registration.FirstInstance] == h.LifecycleUID {
+			instances = append(instances, cotal.Instance{Endpoint: def.Endpoint, ID: h.LifecycleUID})
+		}
+	}
+	return instances, nil
+}
+
+// servicesEndpoints are those that the services serve.
+func servicesEndpoints() []ep.Definition { return []ep.Definition{ep.DeliveryDefinition()} }
+
+func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation) (api.Outcome, error) {
+	h, _, err := s.findInstance(ctx, in.InstanceName)
+	if err != nil {
+		return api.Outcome{}, err
+	}
+	return s.takeover(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds, TTL: in.TTL})
+}
+
+// takeoverWith takes a lifecycle over together with its instances. If an earlier takeover has not moved them all, it finishes that.
+func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status,
+	instances []cotal.Instance) (none api.Outcome, err error) {
+	if in.ID != "" {
+		return none, api.Errorf(api.BadRequest, "use --epoch", "%s serves an endpoint, and such a takeover has no name", h.Dot())
+	}
+	lowest, unfinished := status.Epoch, pending(status) == takeover
+	for _, i := range instances {
+		gate, err := s.plane.ShowInstance(ctx, i)
+		if err != nil {
+			return none, err
+		}
+		lowest, unfinished = min(lowest, gate.Epoch), unfinished || gate.Gate.OpKind == takeover
+	}
+	target := lowest + 1
+	switch {
+	case in.Epoch > status.Epoch:
+		return none, api.Errorf(api.Expired, "", "%s is at epoch %d, not %d", h.Dot(), status.Epoch, in.Epoch)
+	case in.Epoch != 0:
+		target = in.Epoch + 1
+	case unfinished:
+		target = lowest
+	}
+	epoch, err := s.registrar.Takeover(ctx, h, instances, target)
+	if err != nil {
+		return none, err
+	} else if in.Epoch != 0 {
+		epoch = target
+	}
+	return s.issue(ctx, in, h, epoch, epoch > lowest || unfinished)
+}
+
+// mintServe mints the serve users of an instance, one for each account in which it has rows.
+func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, ttl time.Duration) (users []*space.Minted, err error) {
+	gate, err := s.plane.ShowInstance(ctx, i)
+	if err != nil {
+		return nil, err
+	}
+	spec, _, err := duty.Instance(ctx, s.registrar.Registry.Records, i.Endpoint, i.ID)
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.registrar.Contract(ctx, spec.ClusterDigests)
+	if err != nil {
+		return nil, err
+	}
+	who, _ := wire.ParsePrincipal(gate.Principal) // the ledger has checked it
+	params := registration.ServeParams(i.Endpoint, c, who, ep.Incarnation{Instance: i.ID, Epoch: epoch})
+	for accounts := []string{""}; len(accounts) > 0; accounts = accounts[1:] {
+		minted, err := s.space.Mint(ctx, space.Duty{Profile: serveProfile, Account: accounts[0], Values: params, TTL: ttl, KeyParam: "credential"})
+		if err != nil {
+			return nil, err
+		}
+		row, err := s.plane.MintInstance(ctx, i, epoch, gate.Gate.Generation, minted.JWT)
+		if err == nil && users == nil { // the user that replies
+			err = s.registrar.AddAnchor(ctx, row)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if users = append(users, minted); len(users) == 1 && c.Journaled() {
+			accounts = append(accounts, minted.Others...)
+		}
+	}
+	return users, nil
+}
+
+func (s *Server) showEndpoints(ctx context.Context, in api.InstanceName) (_ []api.Endpoint, err error) {
+	heads := make([]ep.Govern, 1)
+	if in.Endpoint == "" {
+		heads, err = s.registrar.Heads(ctx)
+	} else if heads[0], err = s.registrar.Head(ctx, in.Endpoint); err == nil && heads[0].Slot == nil {
+		_, err = registration.Select(heads[0], in.Endpoint, "")
+	}
+	list := []api.Endpoint{}
+	for _, head := range heads {
+		if err == nil && (len(head.ClusterDigests) > 0 || head.Slot != nil) {
+			var e api.Endpoint
+			e, err = s.describeEndpoint(ctx, head)
+			list = append(list, e)
+		}
+	}
+	return list, err
+}
+
+func (s *Server) describeEndpoint(ctx context.Context, head ep.Govern) (api.Endpoint, error) {
+	e := api.Endpoint{Endpoint: head.Endpoint, Owner: head.Owner, Digests: append([]string{}, head.ClusterDigests...), Pending: head.Slot != nil,
+		Commands: []*ep.Command{}, Instances: []api.Instance{}}
+	c, err := s.registrar.Contract(ctx, head.ClusterDigests)
+	if err != nil {
+		return e, err
+	}
+	for _, cluster := range c.Clusters {
+		e.Commands = append(e.Commands, cluster.Commands...)
+	}
+	records := s.registrar.Registry.Records
+	if head.EnforcedPolicyKey != "" {
+		if _, err := duty.Read(ctx, records, head.EnforcedPolicyKey, &e.Policy); err != nil {
+			return e, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(head.Instances)) {
+		id := head.Instances[name]
+		gate, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: head.Endpoint, ID: id})
+		if err != nil {
+			return e, err
+		}
+		var status ep.ServiceStatus
+		if _, err := duty.Read(ctx, records, ep.ServiceKey(head.Endpoint, id, "status"), &status); err != nil {
+			return e, err
+		} else if status.Epoch != gate.Epoch && status.State != ep.Escalated {
+			status.State = ""
+		}
+		e.Instances = append(e.Instances, api.Instance{Name: name, ID: id, Principal: gate.Principal, Epoch: gate.Epoch,
+			Pending: gate.Gate.OpKind, State: status.State})
+	}
+	return e, nil
+}
