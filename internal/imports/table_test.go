@@ -423,6 +423,8 @@ var table = map[string]rule{
 	"cotal/rail":  {may: []string{"wire", "wire/ep", natsGo}},
 	"cotal/store": {may: []string{natsGo}},
 
+	"cotal/journal": {may: []string{"cotal/store", "wire/ep", natsGo}},
+
 	"broker/services": {
 		may:   []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads", "broker/services/commit", "broker/services/records", "broker/services/timers"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},

@@ -1,0 +1,208 @@
+package journal
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+)
+
+// ackWait is how long an append waits for its acknowledgement.
+const ackWait = 20 * time.Second
+
+// Lease is what a driver holds a run under. Whoever grants it also mints the takeover's id and credential.
+type Lease struct {
+	Holder              string
+	Epoch, FencingToken uint64
+	TakeoverID          string
+}
+
+// follows applies the token rules of §14.4 to the journal's last activation, which is zero if there is none.
+func (l Lease) follows(held Record) bool {
+	return held.Kind == "" || l.FencingToken > held.FencingToken ||
+		l.FencingToken == held.FencingToken && l.Holder == held.Holder && l.Epoch == held.Epoch
+}
+
+// Driver is the one appender of a run. It is safe for concurrent use. Once it has stopped, every call returns [ErrStopped].
+type Driver struct {
+	run   *Run
+	conn  *nats.Conn
+	lease Lease
+
+	turn     chan struct{} // whoever has filled it owns the fields below
+	next     uint64        // ordinal
+	head     uint64        // stream sequence
+	revision uint64        // of the status
+	stopped  error
+}
+
+// Activate takes the run over: it replays the journal as [Run.Replay] does, appends an activation, and writes the status. After
+// [ErrStale] it may be called again while the lease holds. each may be nil, and must not perform effects.
+func (r *Run) Activate(ctx context.Context, nc *nats.Conn, lease Lease, each func(Record) error) (*Driver, error) {
+	if lease.Holder == "" {
+		return nil, errors.New("the lease has no holder")
+	}
+	status, err := r.Status(ctx)
+	if err != nil {
+		return nil, err
+	} else if status.State.final() {
+		return nil, fmt.Errorf("run %s: %w", r.ID(), ErrFinished)
+	}
+	d := &Driver{run: r, conn: nc, lease: lease, turn: make(chan struct{}, 1)}
+	if err := r.replay(ctx, nc, lease.TakeoverID, status, each, func(p *replay) error { return d.activate(ctx, p) }); err != nil {
+		return nil, err
+	}
+	// Ordinals order the activations, also those under one token.
+	if err := d.setStatus(ctx, Running, func(old Status, revision uint64) bool { return revision == 0 || old.JournalHigh < d.next-1 }); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func (d *Driver) activate(ctx context.Context, p *replay) error {
+	l := d.lease
+	if !l.follows(p.held) {
+		return fmt.Errorf("%w: %.80q has activated with token %d in epoch %d", ErrLease, p.held.Holder, p.held.FencingToken, p.held.Epoch)
+	}
+	d.next, d.head = p.count, p.head
+	data, err := encode(activation{1, Activation, d.run.ID(), d.next, l.Holder, l.FencingToken, l.Epoch, d.head, now()})
+	if err != nil {
+		return err
+	}
+	return d.publish(ctx, data, ErrStale)
+}
+
+// setStatus writes the status if the stored one is not final and may be replaced.
+func (d *Driver) setStatus(ctx context.Context, state State, replaces func(old Status, revision uint64) bool) error {
+	data, err := encode(Status{1, d.run.revision, state, d.lease.Holder, d.lease.Epoch, d.lease.FencingToken, d.next - 1, now()})
+	if err != nil {
+		return err
+	}
+	e, err := d.run.records.bucket.Edit(ctx, d.run.key("run", "status"), func(e store.Entry) ([]byte, error) {
+		switch old, err := d.run.parseStatus(e); {
+		case err != nil || bytes.Equal(e.Data, data):
+			return nil, err
+		case !replaces(old, e.Seq):
+			return nil, ErrSuperseded
+		case old.State.final():
+			return nil, ErrFinished
+		}
+		return data, nil
+	})
+	if err != nil {
+		return fmt.Errorf("run %s: %w", d.run.ID(), err)
+	}
+	d.revision = e.Seq
+	return nil
+}
+
+// publish appends at the head, and returns moved if the subject is elsewhere. It does not use store.Update, which sends again
+// after a lost answer: the second copy would be refused, and the driver would take its own record for a successor's.
+func (d *Driver) publish(ctx context.Context, data []byte, moved error) error {
+	const wrongSequence, undecided = 10071, 10164
+	ctx, cancel := context.WithTimeout(ctx, ackWait)
+	defer cancel()
+	msg := &nats.Msg{Subject: d.run.subject(), Data: data, Header: nats.Header{nats.ExpectedLastSubjSeqHdr: {strconv.FormatUint(d.head, 10)}}}
+	for {
+		reply, err := d.conn.RequestMsgWithContext(ctx, msg)
+		if err != nil {
+			return fmt.Errorf("record %d has no acknowledgement: %w", d.next, err)
+		}
+		var ack struct {
+			Stream    string
+			Seq       uint64
+			Duplicate bool
+			Error     *store.APIError
+		}
+		switch err := json.Unmarshal(reply.Data, &ack); {
+		case err == nil && ack.Error == nil && ack.Stream == d.run.stream() && ack.Seq > d.head && !ack.Duplicate:
+			d.next, d.head = d.next+1, ack.Seq
+			return nil
+		case ack.Error == nil:
+			return fmt.Errorf("record %d: the answer is not the stream's acknowledgement", d.next)
+		case ack.Error.Code == wrongSequence:
+			return moved
+		case ack.Error.Code != undecided:
+			return fmt.Errorf("record %d: %w", d.next, ack.Error)
+		}
+		// A cluster does not compare the sequence while it applies a write to the subject, which can be our own last one.
+		if err := store.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}
+
+// inTurn runs f when all earlier calls have ended, unless the driver has stopped.
+func (d *Driver) inTurn(ctx context.Context, f func() error) error {
+	select {
+	case d.turn <- struct{}{}:
+		defer func() { <-d.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if d.stopped != nil {
+		return d.stopped
+	} else if err := ctx.Err(); err != nil {
+		return err
+	}
+	return f()
+}
+
+func (d *Driver) stop(cause error) error {
+	d.stopped = fmt.Errorf("run %s: %w: %w", d.run.ID(), ErrStopped, cause)
+	return d.stopped
+}
+
+// Append stores one entry. An entry that is not sent fails alone. Once it is sent, anything but an acknowledgement stops the
+// driver, and the entry may or may not be stored. The error is then also [ErrSuperseded] if the journal has moved.
+func (d *Driver) Append(ctx context.Context, entry json.RawMessage) error {
+	return d.inTurn(ctx, func() error { return d.append(ctx, entry) })
+}
+
+func (d *Driver) append(ctx context.Context, entry json.RawMessage) error {
+	data, err := encodeStep(d.run.ID(), d.next, entry)
+	if err != nil {
+		return err
+	}
+	if err = d.publish(ctx, data, ErrSuperseded); err != nil && !errors.Is(err, nats.ErrMaxPayload) {
+		return d.stop(err)
+	}
+	return err
+}
+
+// Perform appends pending, calls effect once that is stored, and appends the settled entry that it returns, even if ctx has
+// ended. An effect reports its failure in that entry. So an error of Perform is always the journal's, and must end the run.
+func (d *Driver) Perform(ctx context.Context, pending json.RawMessage, effect func(context.Context) (settled json.RawMessage)) error {
+	if err := d.Append(ctx, pending); err != nil {
+		return err
+	}
+	settled := effect(ctx)
+	ctx = context.WithoutCancel(ctx)
+	return d.inTurn(ctx, func() error {
+		if err := d.append(ctx, settled); err != nil && d.stopped == nil {
+			return d.stop(err) // the effect has run, and the journal cannot say so
+		}
+		return d.stopped
+	})
+}
+
+// Finish writes the state Released, Completed or Failed, and stops the driver.
+func (d *Driver) Finish(ctx context.Context, state State) error {
+	if state != Released && !state.final() {
+		return fmt.Errorf("a driver cannot finish in the state %.40q", state)
+	}
+	return d.inTurn(ctx, func() error {
+		if err := d.setStatus(ctx, state, func(_ Status, revision uint64) bool { return revision == d.revision }); err != nil {
+			return d.stop(err)
+		}
+		_ = d.stop(fmt.Errorf("the run is %s", state)) // for later calls
+		return nil
+	})
+}
