@@ -362,6 +362,7 @@ sentences:
       - {row: RUN-RECORDS}
       - {residual: RUN-FORGE}
       - {client: "run driver: spec written once", of: endpoint}
+      - {test: cotal/journal.TestRunRecord}
   - id: "13.7-051"
     digest: "7adbec5ff925"
     must: never
@@ -369,6 +370,7 @@ sentences:
     answers:
       - {grammar: runId}
       - {client: "run driver: mints, never reuses", of: endpoint}
+      - {test: cotal/journal.TestRunRecord}
   - id: "13.7-052"
     digest: "a767c058ef77"
     must: never
@@ -392,6 +394,7 @@ sentences:
       - {row: RUN-ANSWERS}
       - {residual: RUN-FORGE}
       - {client: "run driver: creates, never updates", of: endpoint}
+      - {test: cotal/journal.TestAnswers}
   - id: "13.7-055"
     digest: "36f5edb04588"
     must: ONLY
@@ -415,6 +418,7 @@ sentences:
       - {kind: notice}
       - {row: RUN-RECORDS}
       - {client: "run driver: creates each half once", of: endpoint}
+      - {test: cotal/journal.TestNotices}
   - id: "13.7-058"
     digest: "e191ec369f89"
     must: never
@@ -438,6 +442,7 @@ sentences:
       - {kind: migration}
       - {row: RUN-RECORDS}
       - {client: "run driver: report create-only", of: endpoint}
+      - {test: cotal/journal.TestMigrations}
   - id: "13.7-061"
     digest: "7aad845c8c22"
     must: only
@@ -452,6 +457,7 @@ sentences:
       - {kind: migration}
       - {grammar: digestId}
       - {client: "run driver: derives the id from content", of: endpoint}
+      - {test: cotal/journal.TestMigrations}
   - id: "13.7-063"
     digest: "b86e74a229c7"
     must: only
@@ -459,6 +465,7 @@ sentences:
     answers:
       - {row: RUN-RECORDS}
       - {client: "run driver: creates, loses to another", of: endpoint}
+      - {test: cotal/journal.TestMigrations}
   - id: "13.7-064"
     digest: "42acbcf2cc67"
     must: ONLY

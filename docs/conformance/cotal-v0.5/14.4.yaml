@@ -26,24 +26,29 @@ sentences:
     words: "both envelopes are closed"
     answers:
       - {client: "journal reader: refuses unknown fields and kinds", of: endpoint}
+      - {test: cotal/journal.TestParseRecord}
+      - {test: cotal/journal.TestReplay}
   - id: "14.4-003"
     digest: "cd27c98cc473"
     must: only
     words: "the runtime's one record that is no step"
     answers:
       - {client: "driver: activates before any step", of: endpoint}
+      - {test: cotal/journal.TestBarrier}
   - id: "14.4-004"
     digest: "3b176173e425"
     must: MUST NOT
     words: "a step's entry is not looked into"
     answers:
       - {client: "wire layer: carries entries verbatim", of: endpoint}
+      - {test: cotal/journal.TestReplay}
   - id: "14.4-005"
     digest: "b5bfe9fdc097"
     must: MUST
     words: "ordinals must be gapless"
     answers:
       - {client: "replay: requires gapless ordinals", of: endpoint}
+      - {test: cotal/journal.TestReplay}
   - id: "14.4-006"
     digest: "ccced33589e0"
     must: MUST
@@ -52,6 +57,7 @@ sentences:
       - {row: RUN-APPEND}
       - {invariant: C256}
       - {client: "driver: stamps its own run", of: endpoint}
+      - {test: cotal/journal.TestReplay}
   - id: "14.4-007"
     digest: "faef5af5fdb4"
     must: MUST
@@ -62,6 +68,8 @@ sentences:
       - {invariant: C256}
       - {residual: JOURNAL-FORGE}
       - {client: "driver: appends with the expected sequence", of: endpoint}
+      - {test: cotal/journal.TestBarrier}
+      - {test: cotal/journal.TestKilledAndFrozenDrivers}
   - id: "14.4-008"
     digest: "cc9ff26c2c4e"
     must: never
@@ -71,7 +79,7 @@ sentences:
       - {consumer: wfjD, setting: name}
       - {profile: run-driver}
       - {row: RUN-REPLAY}
-      - {client: "whoever hands the lease over: mints it", of: service}
+      - {client: "whoever hands the lease over: mints it", of: service, stranger: "no service here leases runs; their host mints the id"}
   - id: "14.4-009"
     digest: "75f83d3230eb"
     must: only
@@ -79,33 +87,41 @@ sentences:
     answers:
       - {row: RUN-REPLAY}
       - {client: "driver: takes its head from the replay", of: endpoint}
+      - {test: cotal/journal.TestBarrier}
   - id: "14.4-010"
     digest: "c3c5b177fa79"
     must: MUST NOT
     words: "two refusals mean two things"
     answers:
       - {client: "driver: tells a stale replay from supersession", of: endpoint}
+      - {test: cotal/journal.TestBarrier}
   - id: "14.4-011"
     digest: "283586f7b5a6"
     must: MUST
     words: "a superseded driver stops"
     answers:
       - {client: "driver: stops and does not retry", of: endpoint}
+      - {test: cotal/journal.TestBarrier}
   - id: "14.4-012"
     digest: "dbd51f24e623"
     must: only
     words: "one entry at a time"
     answers:
       - {client: "driver: appends from one serial queue", of: endpoint}
+      - {test: cotal/journal.TestQueue}
   - id: "14.4-013"
     digest: "76e9030343e7"
     must: only
     words: "an unknown outcome ends the queue"
     answers:
       - {client: "driver: sends nothing behind an unknown outcome", of: endpoint}
+      - {test: cotal/journal.TestQueue}
+      - {decision: "0079"}
   - id: "14.4-014"
     digest: "47078837f9b6"
     must: MUST
     words: "append, then effect, then settle"
     answers:
       - {client: "driver: keeps durability failures from effects", of: endpoint}
+      - {test: cotal/journal.TestPerform}
+      - {test: cotal/journal.TestKilledAndFrozenDrivers}

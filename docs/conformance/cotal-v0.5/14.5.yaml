@@ -11,18 +11,22 @@ sentences:
       - {invariant: C271}
       - {residual: RUN-FORGE}
       - {client: "driver: files answers with expected revision", of: endpoint}
+      - {client: "driver: presents the token afterwards", of: endpoint, stranger: "the handler of the language presents it"}
+      - {test: cotal/journal.TestAnswers}
   - id: "14.5-002"
     digest: "01f4bfe18462"
     must: REQUIRED
     words: "a run's settle names its answer"
     answers:
       - {client: "run handler: refuses a settle without it", of: endpoint}
+      - {test: cotal/journal.TestAnswers}
   - id: "14.5-003"
     digest: "0ace57939340"
     must: never
     words: "the answerer is not who presents it"
     answers:
       - {client: "driver: records the answerer", of: endpoint}
+      - {test: cotal/journal.TestAnswers}
   - id: "14.5-004"
     digest: "d9d758bc56c7"
     must: only
@@ -32,6 +36,7 @@ sentences:
       - {row: RUN-RECORDS}
       - {invariant: C271}
       - {client: "driver: creates specs once", of: endpoint}
+      - {test: cotal/journal.TestNotices}
   - id: "14.5-005"
     digest: "bf5f363d370d"
     must: only
@@ -40,12 +45,13 @@ sentences:
       - {row: RUN-RECORDS}
       - {invariant: C271}
       - {client: "driver: checks the bound before writing", of: endpoint}
+      - {test: cotal/journal.TestNotices}
   - id: "14.5-006"
     digest: "f385a30228a0"
     must: MUST
     words: "a notice is rendered, not sent to a channel"
     answers:
-      - {client: "driver: renders notices ahead of turns", of: endpoint}
+      - {client: "driver: renders notices ahead of turns", of: endpoint, stranger: "turns and their rendering belong to the workflow language"}
   - id: "14.5-007"
     digest: "80c5e003e352"
     must: only
@@ -55,6 +61,7 @@ sentences:
       - {row: RUN-RECORDS}
       - {invariant: C271}
       - {client: "driver: creates both halves once", of: endpoint}
+      - {test: cotal/journal.TestMigrations}
   - id: "14.5-008"
     digest: "3634d83f40a4"
     must: never
