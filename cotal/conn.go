@@ -69,6 +69,8 @@ type Conn struct {
 	nc     *nats.Conn
 	caller *rail.Caller
 
+	contracts contracts
+
 	life    context.Context // ends with Close, or when the broker has closed the connection for good
 	end     context.CancelCauseFunc
 	mu      sync.Mutex
@@ -103,24 +105,6 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 		return nil, err
 	}
 	return c, nil
-}
-
-// dial opens a connection for a user of the file. It is closed with c, and c ends if the broker closes it.
-func (c *Conn) dial(u creds.User) (*nats.Conn, error) {
-	nc, err := nats.Connect(c.url, slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1),
-		nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
-		[]nats.Option{nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())})...)
-	if err != nil {
-		return nil, err
-	}
-	next := nc.ClosedHandler()
-	nc.SetClosedHandler(func(nc *nats.Conn) {
-		if c.end(fmt.Errorf("the connection has ended: %w", cmp.Or(nc.LastError(), nats.ErrConnectionClosed))); next != nil {
-			next(nc)
-		}
-	})
-	c.onClose(nc.Close)
-	return nc, nil
 }
 
 // onClose adds to what Close does. The last addition runs first.

@@ -12,7 +12,7 @@ import (
 func (c *Conn) askServices(ctx context.Context, command string, args, result any) error {
 	answer, err := c.caller.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
 	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.Unavailable && answer.Error == nil && c.nc.IsConnected() {
-		return ep.Errorf(ep.Unavailable, failure.Outcome, "the services of space %s are not running", c.space)
+		failure.Message = "the services of space " + string(c.space) + " are not running"
 	}
 	if err != nil || result == nil {
 		return err
@@ -57,17 +57,4 @@ func (c *Conn) readOne(ctx context.Context, of, name string, value any) (uint64,
 		return 0, ep.Errorf(ep.Internal, ep.NotExecuted, "%s %s is unreadable: %v", of, name, err)
 	}
 	return page.Items[0].Seq, nil
-}
-
-// resolve fetches and verifies the contract of those clusters.
-func (c *Conn) resolve(ctx context.Context, clusterDigests []string) (*ep.Contract, error) {
-	return ep.Resolve(clusterDigests, func(digest string) ([]byte, error) {
-		page, err := c.Read(ctx, ep.Query{Of: ep.OfArtifact, Name: digest})
-		if err != nil {
-			return nil, err
-		} else if len(page.Items) == 0 {
-			return nil, ep.Refuse(ep.ContractInvalid, "the space has no artifact %s", digest)
-		}
-		return ep.Canonical(page.Items[0].Data)
-	})
 }

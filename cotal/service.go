@@ -60,12 +60,13 @@ type Service struct {
 	spec      ep.ServiceSpec
 	revision  uint64 // of spec
 	handlers  map[string]Handler
+	checks    map[ep.Mode]Check
 	ready     chan struct{}
 }
 
 // Serve reads the registration of the credential's instance. With a definition, it refuses if the registered contract differs.
 func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error) {
-	s := &Service{conn: c, handlers: map[string]Handler{}, ready: make(chan struct{})}
+	s := &Service{conn: c, handlers: map[string]Handler{}, checks: map[ep.Mode]Check{}, ready: make(chan struct{})}
 	if err := s.connect(); err != nil {
 		return nil, err
 	}
@@ -165,17 +166,6 @@ func (s *Service) listen(ctx context.Context, server *rail.Server) error {
 	return s.nc.Flush()
 }
 
-// answer runs a call.
-func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
-	if in.Command.Name == ep.Describe {
-		return ep.Descriptor{Endpoint: s.Endpoint, Owner: s.spec.Owner, ClusterDigests: s.spec.ClusterDigests, Protocol: s.spec.Protocol,
-			Public: true, Commands: s.Contract.Names()}, nil
-	}
-	a := in.Address
-	return s.execute(ctx, &Request{Request: in.Request, Command: in.Command, Caller: a.Caller, Mode: a.Mode, Target: in.TargetOf(a),
-		Key: a.Caller.Tokens() + "." + in.ID, service: s})
-}
-
 // execute is the one way to a handler, for calls and for accepted submissions. What may refuse an effect runs here.
 func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
 	handle := s.handlers[r.Command.Name]
@@ -193,7 +183,7 @@ func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
 			return nil, refusal
 		}
 	}
-	return handle(ctx, r)
+	return handle(rail.WithCorrelation(ctx, r.Correlation), r)
 }
 
 // subject is one of the instance's own, on a plane such as "epe".

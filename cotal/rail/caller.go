@@ -5,7 +5,6 @@ package rail
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"iter"
 	"strings"
 	"sync"
@@ -29,21 +28,29 @@ type Caller struct {
 
 	inbox   string   // with the nonce, the transport's reply subject of a call: only the broker's "no responders" arrives there
 	pending sync.Map // nonce → chan *nats.Msg
+	recent  recent
 }
 
 // NewCaller subscribes to one inbox, which ends with the connection.
 func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (*Caller, error) {
 	c := &Caller{Conn: nc, Space: space, Self: self, Refusals: WatchRefusals(nc), inbox: nc.NewInbox() + "."}
-	_, err := nc.Subscribe(c.inbox+"*", func(msg *nats.Msg) {
+	sub, err := nc.Subscribe(c.inbox+"*", func(msg *nats.Msg) {
 		if msg.Header.Get("Status") == "503" && strings.HasPrefix(msg.Subject, c.inbox) {
 			c.signal(msg.Subject[len(c.inbox):], noResponders)
 		}
 	})
+	if err == nil {
+		sub.SetClosedHandler(func(string) {
+			for nonce := range c.pending.Range {
+				c.signal(nonce.(string), closed)
+			}
+		})
+	}
 	return c, err
 }
 
-// The broker's two proofs that nothing has received a request.
-var noResponders, refused = new(nats.Msg), new(nats.Msg)
+// What ends a call without an answer: the broker's two proofs that nothing has received it, and the end of the connection.
+var noResponders, refused, closed = new(nats.Msg), new(nats.Msg), new(nats.Msg)
 
 func (c *Caller) signal(nonce string, proof *nats.Msg) {
 	if events, ok := c.pending.Load(nonce); ok {
@@ -67,10 +74,10 @@ type Call struct {
 	GoalID      string // of a submission
 	Bind        *ep.Incarnation
 	Auth        string
-	Correlation ep.Correlation
+	Correlation ep.Correlation // if empty, that of the context
 
-	// Literal listens only for the incarnation in Bind. That is faster, but another one's refusal is not heard.
-	Literal bool
+	Repeat bool // send it again after a passing failure, where that is safe
+	Read   bool // the command is safe to run twice
 }
 
 // Answer is a reply, and who has given it according to the broker.
@@ -118,132 +125,64 @@ func (c *Caller) Prepare(call Call, deadline time.Duration) (ep.Address, *ep.Req
 
 // Call returns the first answer. Every error is an [*ep.Error] with an outcome; if it is the responder's, the answer is set too.
 func (c *Caller) Call(ctx context.Context, call Call) (Answer, error) {
-	for answer, err := range c.answers(ctx, call, 2) {
-		if err == nil && !answer.OK {
-			err = answer.Error
-		}
-		return answer, err
+	if call.Repeat {
+		return c.repeat(ctx, call)
 	}
-	panic("answers yields at least once")
+	ctx, cancel := Bounded(ctx)
+	defer cancel()
+	x, err := c.send(ctx, call, 2)
+	if err != nil {
+		return Answer{}, ep.AsReceived(err)
+	}
+	defer x.close()
+	answer, err := x.next(ctx)
+	if call.Rail == ep.Inst {
+		c.recent.note(call.Instance, answer.By, x.sent)
+	}
+	if err == nil && !answer.OK {
+		err = answer.Error
+	}
+	return answer, ep.AsReceived(err)
+}
+
+// Bounded gives a context without a deadline the [DefaultDeadline].
+func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return ctx, func() {}
+	}
+	return context.WithTimeout(ctx, DefaultDeadline)
 }
 
 // Gather yields the answers to one request as they come. An unreadable answer is an error with Answer.By set. Any other error
 // is the last: the broker's refusal, or the end of ctx.
 func (c *Caller) Gather(ctx context.Context, call Call) iter.Seq2[Answer, error] {
 	const backlog = 1024
-	return c.answers(ctx, call, backlog)
-}
-
-func (c *Caller) answers(ctx context.Context, call Call, backlog int) iter.Seq2[Answer, error] {
 	return func(yield func(Answer, error) bool) {
-		if _, ok := ctx.Deadline(); !ok {
-			var cancel func()
-			ctx, cancel = context.WithTimeout(ctx, DefaultDeadline)
-			defer cancel()
-		}
-		events := make(chan *nats.Msg, backlog)
-		a, id, stop, err := c.send(ctx, call, events)
+		ctx, cancel := Bounded(ctx)
+		defer cancel()
+		x, err := c.send(ctx, call, backlog)
 		if err != nil {
-			yield(Answer{}, err)
+			yield(Answer{}, ep.AsReceived(err))
 			return
 		}
-		defer stop()
+		defer x.close()
 		for {
-			select {
-			case <-ctx.Done():
-				yield(Answer{}, ended(ctx, ep.Unknown, a))
+			if answer, err := x.next(ctx); !yield(answer, ep.AsReceived(err)) || answer.By.Instance == "" {
 				return
-			case msg := <-events:
-				if err := c.unreceived(msg, a); err != nil {
-					yield(Answer{}, err)
-					return
-				}
-				if by, ok := a.Responder(msg.Subject); ok && !replayed(msg) && !yield(read(msg.Data, id, by, call.Bind)) {
-					return
-				}
 			}
 		}
 	}
-}
-
-// send subscribes to the call's own nonce, and then publishes (§13.2).
-func (c *Caller) send(ctx context.Context, call Call, events chan *nats.Msg) (a ep.Address, id string, stop func(), err error) {
-	deadline, _ := ctx.Deadline()
-	a, r, body, err := c.Prepare(call, max(time.Until(deadline), 1))
-	if err != nil {
-		return a, "", nil, err
-	} else if ctx.Err() != nil {
-		return a, "", nil, ended(ctx, ep.NotExecuted, a)
-	} else if !c.Conn.IsConnected() { // a buffered request could run long after its caller has given up
-		return a, "", nil, ep.Refuse(ep.Unavailable, "not connected to the broker")
-	}
-	replies, subject := a.Replies(), a.Subject()
-	if call.Literal && call.Bind != nil {
-		replies = a.Reply(*call.Bind)
-	}
-	sub, err := c.Conn.ChanSubscribe(replies, events)
-	if err != nil {
-		return a, "", nil, ep.Refuse(ep.Unavailable, "%v", err)
-	}
-	c.pending.Store(a.Nonce, events)
-	unwatch := c.Refusals.On(subject, func() { c.signal(a.Nonce, refused) })
-	stop = func() { unwatch(); c.pending.Delete(a.Nonce); _ = sub.Unsubscribe() }
-	if err := c.Conn.PublishRequest(subject, c.inbox+a.Nonce, body); err != nil {
-		stop()
-		return a, "", nil, ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
-	}
-	return a, r.ID, stop, nil
-}
-
-func (c *Caller) unreceived(msg *nats.Msg, a ep.Address) error {
-	switch msg {
-	case noResponders:
-		return ep.Refuse(ep.Unavailable, "no instance of %s serves %s", a.Endpoint, a.Command)
-	case refused:
-		return ep.Refuse(ep.PermissionDenied, "%s may not call %s", c.Self.Principal().Actor, a.Command)
-	}
-	return nil
-}
-
-func ended(ctx context.Context, outcome ep.Outcome, a ep.Address) error {
-	if errors.Is(ctx.Err(), context.Canceled) {
-		return ep.Errorf(ep.Cancelled, outcome, "the call of %s was cancelled", a.Command)
-	}
-	return ep.Errorf(ep.DeadlineExceeded, outcome, "%s has not answered %s in time", a.Endpoint, a.Command)
-}
-
-// read holds an answer to the call's bind. What it refuses keeps the outcome that the responder has stated (§13.3).
-func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answer, error) {
-	reply, err := ep.ParseReply(data, id)
-	answer := Answer{reply, by}
-	if err != nil || bind == nil {
-		return answer, err
-	}
-	outcome, bindRefused := ep.Executed, false
-	if !reply.OK {
-		outcome, bindRefused = reply.Error.Outcome, reply.Error.Has(ep.BindRefused)
-	}
-	switch {
-	case by == *bind && bindRefused:
-		return answer, ep.Errorf(ep.Internal, outcome, "%s has refused a call that was bound to it", by)
-	case by != *bind && !bindRefused:
-		failure := ep.Errorf(ep.FailedPrecondition, outcome, "the call was bound to %s, and %s has handled it", *bind, by)
-		failure.Details = []ep.Detail{{Kind: ep.UnboundResponder}}
-		return answer, failure
-	}
-	return answer, nil
-}
-
-// replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the asker names.
-func replayed(msg *nats.Msg) bool {
-	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
 }
 
 // Cast sends a request that gets no answer. It is delivered at most once, and a refusal goes to the connection's error handler.
 func (c *Caller) Cast(call Call) error {
 	a, _, body, err := c.Prepare(call, 0)
 	if err != nil {
-		return err
+		return ep.AsReceived(err)
+	} else if !c.Conn.IsConnected() {
+		return ep.AsReceived(errNotConnected())
+	} else if err := c.Conn.Publish(a.Subject(), body); err != nil {
+		return ep.AsReceived(ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err))
 	}
-	return c.Conn.Publish(a.Subject(), body)
+	return nil
 }

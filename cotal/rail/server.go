@@ -26,7 +26,7 @@ type Request struct {
 }
 
 // Handler runs a command. Its context ends at the call's deadline. An [*ep.Error] is answered as it is, with the outcome
-// executed if it has none. Any other error is answered as internal.
+// executed if it has none, and unknown if it is that of a call which the handler has made. Any other error is answered as internal.
 type Handler func(ctx context.Context, r *Request) (any, error)
 
 // Server answers the calls of one incarnation. Set its fields, then call [Server.Listen].
@@ -162,7 +162,7 @@ func (s *Server) run(ctx context.Context, r *Request, handle Handler, body []byt
 	if r.DeadlineMs > 0 && r.DeadlineMs < uint64(maxBudget.Milliseconds()) {
 		budget = time.Duration(r.DeadlineMs) * time.Millisecond
 	}
-	ctx, cancel := context.WithTimeout(ctx, budget)
+	ctx, cancel := context.WithTimeout(WithCorrelation(ctx, r.Correlation), budget)
 	defer cancel()
 	return Run(r.Command, func() (any, error) { return handle(ctx, r) })
 }
@@ -192,8 +192,8 @@ func failureOf(err error) *ep.Error {
 	case ok && failure.Code.Valid():
 		own := *failure
 		own.Outcome = cmp.Or(own.Outcome, ep.Executed)
-		if failure != err && own.Outcome == ep.NotExecuted { // wrapped: it is about a call that the handler has made
-			own.Outcome = ep.Unknown
+		if own.Received || failure != err && own.Outcome == ep.NotExecuted { // it is about a call that the handler has made
+			own.Outcome, own.Details, own.Received = ep.Unknown, nil, false
 		}
 		return &own
 	case errors.Is(err, context.DeadlineExceeded):

@@ -424,6 +424,7 @@ var table = map[string]rule{
 	"cotal/store": {may: []string{natsGo}},
 
 	"cotal/journal": {may: []string{"cotal/store", "wire/ep", natsGo}},
+	"cotal/program": {may: []string{"cotal", "wire", "wire/ep"}},
 
 	"broker/services": {
 		may:   []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads", "broker/services/commit", "broker/services/records", "broker/services/timers"},

@@ -108,6 +108,9 @@ type Contract struct {
 // Resolve fetches the clusters and their schemas, and checks every digest. A fault of theirs is [ContractInvalid]. An error of
 // fetch is returned as it is.
 func Resolve(clusterDigests []string, fetch Fetch) (*Contract, error) {
+	if len(clusterDigests) > maxClusters {
+		return nil, Refuse(ContractInvalid, "an endpoint has %d clusters, want at most %d", len(clusterDigests), maxClusters)
+	}
 	c := &Contract{Digests: clusterDigests, Commands: map[string]*Command{}, Events: map[string]*EventType{}}
 	r := resolver{fetch, map[string]*Schema{}}
 	for _, digest := range clusterDigests {

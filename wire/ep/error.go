@@ -68,6 +68,9 @@ type Error struct {
 	Message string   `json:"message"`
 	Details []Detail `json:"details,omitempty"`
 	Outcome Outcome  `json:"outcome,omitempty"`
+
+	// Received is set on the error of a call that this process has made. A handler that returns it says nothing of its own outcome.
+	Received bool `json:"-"`
 }
 
 // Detail qualifies an error.
@@ -96,6 +99,14 @@ func Errorf(code Code, outcome Outcome, format string, args ...any) *Error {
 // Refuse makes the error of a command that did not run.
 func Refuse(code Code, format string, args ...any) *Error {
 	return Errorf(code, NotExecuted, format, args...)
+}
+
+// AsReceived sets [Error.Received] if err is an [*Error], and returns err.
+func AsReceived(err error) error {
+	if e, ok := err.(*Error); ok {
+		e.Received = true
+	}
+	return err
 }
 
 // CodeOf returns the code of an [*Error], "" for nil, and [Internal] for any other error.

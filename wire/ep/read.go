@@ -52,6 +52,8 @@ type Stored struct {
 type Granted struct {
 	Commands []string `json:"commands"`     // that the named caller may ask of the instance's endpoint
 	Any      bool     `json:"any,omitzero"` // its ACL row is older than the list of capabilities, or it holds the whole endpoint
+
+	Unlisted bool `json:"unlisted,omitzero"` // the first of these: nothing is known
 }
 
 // Covers reports whether every subject that name matches is also matched by pattern. Both may have wildcards.

@@ -20,6 +20,7 @@ const maxPayloadDepth = 128
 type Schema struct {
 	Document json.RawMessage // the root, in canonical form
 	compiled *jsonschema.Schema
+	meter    *meter
 }
 
 // compile resolves references to the bundle's members, by digest, and to nothing else.
@@ -27,9 +28,12 @@ func compile(b bundle) (*Schema, error) {
 	c := jsonschema.NewCompiler()
 	c.DefaultDraft(jsonschema.Draft2020)
 	c.UseLoader(jsonschema.SchemeURLLoader{})
+	m, parts := newMeter(c), 0
 	for digest, document := range b.documents {
 		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(document))
-		if err == nil {
+		if parts += countParts(value); parts > maxSchemaParts {
+			return nil, fmt.Errorf("a schema has more than %d objects and booleans", maxSchemaParts)
+		} else if err == nil {
 			err = c.AddResource(digest, value)
 		}
 		if err != nil {
@@ -37,16 +41,19 @@ func compile(b bundle) (*Schema, error) {
 		}
 	}
 	compiled, err := c.Compile(b.root)
-	if err != nil {
+	if m.exceeded { // the library's error would quote the pattern first
+		return nil, errPatterns
+	} else if err != nil {
 		return nil, errors.New(oneLine(err))
 	}
 	if compiled.DraftVersion != 2020 {
 		return nil, fmt.Errorf("$schema, got draft %d, want 2020-12", compiled.DraftVersion)
 	}
-	return &Schema{b.documents[b.root], compiled}, nil
+	m.attach()
+	return &Schema{b.documents[b.root], compiled, m}, nil
 }
 
-// Validate checks a payload. An absent one counts as null.
+// Validate checks a payload. An absent one counts as null. A payload that takes too many steps to check is refused.
 func (s *Schema) Validate(payload []byte) error {
 	if len(payload) == 0 {
 		payload = []byte("null")
@@ -61,7 +68,7 @@ func (s *Schema) Validate(payload []byte) error {
 	if deeper(value, maxPayloadDepth) {
 		return fmt.Errorf("it nests more than %d levels deep", maxPayloadDepth)
 	}
-	err := s.compiled.Validate(value)
+	err := s.meter.validate(s.compiled, value)
 	if failure, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
 		for len(failure.Causes) > 0 {
 			failure = failure.Causes[0]

@@ -106,7 +106,7 @@ func (s *service) grants(ctx context.Context, c *call) error {
 	if acl == nil {
 		return err
 	}
-	granted := ep.Granted{Any: acl.Capabilities == nil}
+	granted := ep.Granted{Any: acl.Capabilities == nil, Unlisted: acl.Capabilities == nil}
 	for _, capability := range acl.Capabilities {
 		if slices.Contains(served, capability.Endpoint) {
 			granted.Any = granted.Any || capability.Whole

@@ -1,0 +1,52 @@
+package cotal
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const maxContracts = 256 // §13.7
+
+// contracts keeps verified contracts, the most recently used last. Their digests name them, so none goes stale.
+type contracts struct {
+	mu   sync.Mutex
+	kept []*ep.Contract
+}
+
+// use returns the contract with those digests. If none is kept, it keeps and returns fresh, which may be nil.
+func (k *contracts) use(digests []string, fresh *ep.Contract) *ep.Contract {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if i := slices.IndexFunc(k.kept, func(c *ep.Contract) bool { return slices.Equal(c.Digests, digests) }); i >= 0 {
+		fresh = k.kept[i]
+		k.kept = slices.Delete(k.kept, i, i+1)
+	}
+	if fresh != nil {
+		k.kept = append(k.kept, fresh)
+		k.kept = slices.Delete(k.kept, 0, max(0, len(k.kept)-maxContracts))
+	}
+	return fresh
+}
+
+// resolve fetches and verifies the contract of those clusters.
+func (c *Conn) resolve(ctx context.Context, clusterDigests []string) (*ep.Contract, error) {
+	if kept := c.contracts.use(clusterDigests, nil); kept != nil {
+		return kept, nil
+	}
+	contract, err := ep.Resolve(clusterDigests, func(digest string) ([]byte, error) {
+		page, err := c.Read(ctx, ep.Query{Of: ep.OfArtifact, Name: digest})
+		if err != nil {
+			return nil, err
+		} else if len(page.Items) == 0 {
+			return nil, ep.Refuse(ep.ContractInvalid, "the space has no artifact %s", digest)
+		}
+		return ep.Canonical(page.Items[0].Data)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return c.contracts.use(clusterDigests, contract), nil
+}

@@ -1,0 +1,109 @@
+package cotal
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// A client never tries for ever (§13.12). Options of nats.go can change the last two.
+const (
+	connectAttempts = 3
+	reconnectWait   = 500 * time.Millisecond
+	maxReconnects   = 600 // for each server
+)
+
+// ErrDropped means that the broker has hung up several times before it has authenticated the connection (§13.12).
+var ErrDropped = errors.New("CONNECT may exceed the broker's max_control_line; have the operator verify it")
+
+// dial opens a connection for a user of the file. It is closed with c, and c ends if the broker closes it.
+func (c *Conn) dial(u creds.User) (nc *nats.Conn, err error) {
+	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(reconnectWait),
+		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
+		[]nats.Option{nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())})
+	for range connectAttempts {
+		if nc, err = nats.Connect(c.url, options...); !dropped(err) {
+			break
+		}
+	}
+	if err != nil {
+		return nil, explain(u, err)
+	}
+	c.onClose(nc.Close)
+	c.endWith(nc, u)
+	return nc, checkFloor(nc)
+}
+
+// endWith ends c with the connection, and ends the connection if it comes back to a server below the floor.
+func (c *Conn) endWith(nc *nats.Conn, u creds.User) {
+	var admitted uint64 // the count of reconnects at the last that succeeded; nats.go runs its handlers in turn
+	reconnected, closed := nc.ReconnectHandler(), nc.ClosedHandler()
+	nc.SetReconnectHandler(func(nc *nats.Conn) {
+		admitted = nc.Stats().Reconnects
+		if err := checkFloor(nc); err != nil {
+			c.end(err)
+			nc.Close()
+		} else if reconnected != nil {
+			reconnected(nc)
+		}
+	})
+	nc.SetClosedHandler(func(nc *nats.Conn) {
+		err := cmp.Or(nc.LastError(), nats.ErrConnectionClosed)
+		if errors.Is(err, nats.ErrNoServers) && nc.Stats().Reconnects >= admitted+connectAttempts {
+			err = io.EOF // servers were there, and none has let it in
+		}
+		if c.end(fmt.Errorf("the connection has ended: %w", explain(u, err))); closed != nil {
+			closed(nc)
+		}
+	})
+}
+
+// dropped reports whether a server has accepted a connection and hung up without a reason, or because of its CONNECT line.
+func dropped(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return (op.Op == "read" || op.Op == "write") && !op.Timeout()
+	}
+	return errors.Is(err, io.EOF) || err != nil && strings.Contains(strings.ToLower(err.Error()), "maximum control line")
+}
+
+// explain says why a connection has failed. A server says "Authorization Violation" whatever is wrong with a credential.
+func explain(u creds.User, err error) error {
+	refused := slices.ContainsFunc([]error{nats.ErrAuthorization, nats.ErrAuthExpired, nats.ErrAuthRevoked},
+		func(target error) bool { return errors.Is(err, target) })
+	switch {
+	case dropped(err):
+		return fmt.Errorf("%w (the JWT has %d bytes: %v)", ErrDropped, len(u.JWT), err)
+	case !refused:
+		return err
+	case !u.Expires.IsZero() && time.Until(u.Expires) < time.Second:
+		return ep.Refuse(ep.Unauthenticated, "the credential has expired at %s", u.Expires.UTC().Format(time.RFC3339))
+	}
+	return ep.Refuse(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")
+}
+
+// checkFloor refuses a server without message schedules (§13.12). Both figures are those of its INFO.
+func checkFloor(nc *nats.Conn) error {
+	const schedulesLevel = 2 // of the JetStream API
+	version := nc.ConnectedServerVersion()
+	jetStream, level := nc.ConnectedServerJetStream()
+	var major, minor int
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // what does not parse is below the floor
+	switch {
+	case !nc.IsConnected(): // the next reconnect is checked
+	case slices.Compare([]int{major, minor}, []int{2, 12}) < 0:
+		return ep.Refuse(ep.FailedPrecondition, "the broker's version, got %.32q, want at least 2.12", version)
+	case jetStream && level < schedulesLevel:
+		return ep.Refuse(ep.FailedPrecondition, "the broker has no message schedules: JetStream API level, got %d, want %d", level, schedulesLevel)
+	}
+	return nil
+}

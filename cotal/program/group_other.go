@@ -1,0 +1,10 @@
+//go:build !unix
+
+package program
+
+import "os/exec"
+
+func ownGroup(*exec.Cmd) {}
+
+// Kill kills a started [Config.Command]. This system has no process groups, so its children go on.
+func Kill(cmd *exec.Cmd) error { return cmd.Process.Kill() }

@@ -1,0 +1,264 @@
+package program
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"os"
+	"regexp"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// restartWait is the least time between two starts of a program that takes lines.
+const restartWait = 250 * time.Millisecond
+
+// process is a running program that takes lines.
+type process struct {
+	config  *Config
+	stdin   io.WriteCloser
+	kill    func()
+	started time.Time
+	turn    chan struct{} // to write a line
+	done    chan struct{} // it has ended, and its output is read
+
+	mu      sync.Mutex
+	lastID  uint64
+	waiting map[uint64]chan answer
+	heard   time.Time // its last answer
+	hanging *time.Timer
+}
+
+// answer is a line of the program.
+type answer struct {
+	ID     uint64          `json:"id"`
+	Result json.RawMessage `json:"result"`
+	Error  *ep.Error       `json:"error"`
+}
+
+// process returns the running process, or starts one.
+func (r *Runner) process(ctx context.Context) (*process, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.current; p != nil {
+		select {
+		case <-p.done:
+		default:
+			return p, nil
+		}
+		select {
+		case <-time.After(time.Until(p.started.Add(restartWait))):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	life, kill := context.WithCancel(r.life)
+	p := &process{config: &r.config, kill: kill, started: time.Now(), turn: make(chan struct{}, 1), done: make(chan struct{}),
+		waiting: map[uint64]chan answer{}}
+	wait, err := p.start(life)
+	if err != nil {
+		kill()
+		return nil, err
+	}
+	r.current = p
+	r.running.Go(wait)
+	return p, nil
+}
+
+func (p *process) start(life context.Context) (wait func(), err error) {
+	cmd := p.config.Command(life)
+	stdout, writeEnd, err := os.Pipe() // not that of the command, whose Wait would close it before the last answers are read
+	if err != nil {
+		return nil, err
+	}
+	defer writeEnd.Close()
+	cmd.Stdout = writeEnd
+	if p.stdin, err = cmd.StdinPipe(); err == nil {
+		err = cmd.Start()
+	}
+	if err != nil {
+		stdout.Close()
+		return nil, err
+	}
+	return func() {
+		var reading sync.WaitGroup
+		reading.Go(func() { p.read(stdout); time.AfterFunc(pipeWait, p.kill) }) // without an output it can answer nothing
+		_ = cmd.Wait()
+		_ = Kill(cmd)
+		held := time.AfterFunc(pipeWait, func() { stdout.Close() }) // by a child that has left the group
+		reading.Wait()
+		held.Stop()
+		stdout.Close()
+		p.config.Log.Info("ended", "state", cmd.ProcessState.String())
+		close(p.done)
+	}, nil
+}
+
+// finish closes the input, and gives the process a moment to end.
+func (p *process) finish() {
+	p.stdin.Close()
+	select {
+	case <-p.done:
+	case <-time.After(pipeWait):
+	}
+}
+
+// ask writes a request and waits for the line with its id.
+func (r *Runner) ask(ctx context.Context, in request) (json.RawMessage, *ep.Error) {
+	p, err := r.process(ctx)
+	if err != nil {
+		return nil, r.notStarted(err)
+	}
+	answers, asked := make(chan answer, 1), time.Now()
+	p.mu.Lock()
+	p.lastID++
+	in.ID, p.waiting[p.lastID] = p.lastID, answers
+	p.mu.Unlock()
+	defer p.take(in.ID)
+	if failure := p.write(ctx, in, answers); failure != nil {
+		return nil, failure
+	}
+	select {
+	case a := <-answers:
+		return a.Result, a.Error
+	case <-ctx.Done():
+		p.suspect(in.ID, asked)
+		return nil, late(ctx, ep.Unknown)
+	case <-p.done:
+	}
+	select {
+	case a := <-answers:
+		return a.Result, a.Error
+	default:
+		return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program has ended without an answer")
+	}
+}
+
+// write does not wait for the program to read: a line is written whole even if its request has given up.
+func (p *process) write(ctx context.Context, in request, answers chan<- answer) *ep.Error {
+	line, err := ep.Marshal(in)
+	if err != nil {
+		return ep.Refuse(ep.BadRequest, "args: %v", err)
+	}
+	select {
+	case p.turn <- struct{}{}:
+	case <-ctx.Done():
+		p.suspect(in.ID, time.Now())
+		return late(ctx, ep.NotExecuted)
+	case <-p.done:
+		return ep.Refuse(ep.Unavailable, "the program has ended")
+	}
+	go func() {
+		defer func() { <-p.turn }()
+		if n, err := p.stdin.Write(append(line, '\n')); err != nil {
+			if n == 0 && p.take(in.ID) != nil {
+				answers <- answer{Error: ep.Refuse(ep.Unavailable, "the program reads no input")}
+			}
+			p.kill()
+		}
+	}()
+	return nil
+}
+
+// take ends the wait for a request, and returns its channel unless that has happened already.
+func (p *process) take(id uint64) chan answer {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	answers := p.waiting[id]
+	delete(p.waiting, id)
+	return answers
+}
+
+// suspect kills a process that has let a request run out, and answers nothing at all for Patience. Without that time a caller
+// could end it with a short deadline. It may also be busy with an earlier request; then that one's deadline decides.
+func (p *process) suspect(id uint64, asked time.Time) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for other := range p.waiting {
+		if other < id {
+			return
+		}
+	}
+	if p.hanging == nil {
+		if p.heard.After(asked) {
+			asked = p.heard
+		}
+		p.hanging = time.AfterFunc(time.Until(asked.Add(p.config.Patience)), func() {
+			p.config.Log.Error("killed", "error", "the program has answered nothing for "+p.config.Patience.String())
+			p.kill()
+		})
+	}
+}
+
+func (p *process) read(stdout io.Reader) {
+	lines := bufio.NewReaderSize(stdout, MaxAnswer)
+	for {
+		line, err := lines.ReadSlice('\n')
+		if err == bufio.ErrBufferFull {
+			p.fail(line, tooLarge(ep.Executed))
+			for skipped := 0; err == bufio.ErrBufferFull && skipped < maxOutput; skipped += len(line) {
+				line, err = lines.ReadSlice('\n')
+			}
+		} else if line = bytes.TrimSpace(line); len(line) > 0 {
+			p.deliver(line)
+		}
+		if err != nil {
+			return
+		}
+	}
+}
+
+func (p *process) deliver(line []byte) {
+	var a answer
+	if err := ep.Unmarshal(line, &a); err != nil || a.ID == 0 {
+		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program has written a line that is no JSON object with an id"))
+		return
+	}
+	if a.Error != nil {
+		a.Result, a.Error = nil, stated(a.Error)
+	} else if a.Result == nil {
+		a.Result = json.RawMessage("null")
+	}
+	p.answer(a)
+}
+
+func (p *process) answer(a answer) {
+	p.mu.Lock()
+	if p.heard = time.Now(); p.hanging != nil {
+		p.hanging.Stop()
+		p.hanging = nil
+	}
+	p.mu.Unlock()
+	if answers := p.take(a.ID); answers != nil {
+		answers <- a
+	}
+}
+
+var leadingID = regexp.MustCompile(`^\s*\{\s*["']id["']\s*:\s*(\d{1,18})\b`)
+
+// fail gives the failure to the request that a bad line begins with, else to the only one that waits.
+func (p *process) fail(line []byte, failure *ep.Error) {
+	var id uint64
+	if found := leadingID.FindSubmatch(line[:min(len(line), 64)]); found != nil {
+		id, _ = strconv.ParseUint(string(found[1]), 10, 64) // 18 digits fit
+	} else {
+		failure.Outcome = ep.Unknown
+		p.mu.Lock()
+		for only := range p.waiting {
+			if len(p.waiting) == 1 {
+				id = only
+			}
+		}
+		p.mu.Unlock()
+	}
+	if id == 0 {
+		p.config.Log.Warn("ignored", "error", failure.Message)
+		return
+	}
+	p.answer(answer{ID: id, Error: failure})
+}

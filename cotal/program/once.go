@@ -1,0 +1,96 @@
+package program
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"os/exec"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// maxOutput is how much of too large an answer is discarded, so that the program can end by itself and its outcome is known.
+const maxOutput = 16 << 20
+
+// run starts a process for one request.
+func (r *Runner) run(ctx context.Context, in request) (json.RawMessage, *ep.Error) {
+	ctx, kill := context.WithCancel(ctx)
+	defer kill()
+	defer context.AfterFunc(r.life, kill)()
+	cmd, out := r.config.Command(ctx, in.Command), &output{kill: kill}
+	deadline := ""
+	if in.Deadline != 0 {
+		deadline = strconv.FormatInt(in.Deadline, 10)
+	}
+	cmd.Env = append(cmd.Env, "COTAL_CALLER="+in.Caller, "COTAL_TARGET="+in.Target, "COTAL_KEY="+in.Key, "COTAL_DEADLINE="+deadline)
+	cmd.Stdin, cmd.Stdout = io.MultiReader(bytes.NewReader(in.Args), bytes.NewReader([]byte("\n"))), out
+	if !r.admit() {
+		return nil, ep.Refuse(ep.Unavailable, "the instance is stopping")
+	}
+	defer r.running.Done()
+	if err := cmd.Start(); err != nil && ctx.Err() != nil {
+		return nil, late(ctx, ep.NotExecuted)
+	} else if err != nil {
+		return nil, r.notStarted(err)
+	}
+	_ = cmd.Wait() // the state has all that matters
+	_ = Kill(cmd)
+	return out.result(ctx, cmd)
+}
+
+// admit counts a process, unless the runner is closed.
+func (r *Runner) admit() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.life.Err() != nil {
+		return false
+	}
+	r.running.Add(1)
+	return true
+}
+
+// output keeps the start of what a process writes.
+type output struct {
+	data    []byte
+	written int
+	kill    func()
+}
+
+// Write is that of io.Writer.
+func (o *output) Write(p []byte) (int, error) {
+	if o.written += len(p); o.written <= MaxAnswer {
+		o.data = append(o.data, p...)
+	} else if o.data = nil; o.written > maxOutput {
+		o.kill()
+	}
+	return len(p), nil
+}
+
+func (o *output) result(ctx context.Context, cmd *exec.Cmd) (json.RawMessage, *ep.Error) {
+	state, data := cmd.ProcessState, bytes.TrimSpace(o.data)
+	var failure struct {
+		Error *ep.Error `json:"error"`
+	}
+	switch {
+	case o.written > maxOutput:
+		return nil, tooLarge(ep.Unknown)
+	case ctx.Err() != nil && (state == nil || !state.Success()):
+		return nil, late(ctx, ep.Unknown)
+	case state == nil || !state.Exited():
+		return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program was killed: %v", state)
+	case !state.Success() && ep.Unmarshal(data, &failure) == nil && failure.Error != nil:
+		return nil, stated(failure.Error)
+	case !state.Success():
+		return nil, ep.Errorf(ep.Internal, ep.Executed, "the program has failed with exit code %d", state.ExitCode())
+	case o.written > MaxAnswer:
+		return nil, tooLarge(ep.Executed)
+	case len(data) == 0:
+		return json.RawMessage("null"), nil
+	}
+	if _, err := ep.Measure(data); err != nil {
+		return nil, ep.Errorf(ep.Internal, ep.Executed, "the program has written no JSON: %v", err)
+	}
+	return data, nil
+}

@@ -1,0 +1,200 @@
+// Package program lets a program in any language answer the commands of an endpoint. docs/cotal/programs.md has the protocol.
+//
+// A program runs in a process group of its own, and the whole group is killed when the program has ended or is too late.
+package program
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"log/slog"
+	"os/exec"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	// MaxAnswer bounds what a program writes for one request, in bytes.
+	MaxAnswer = 1 << 20
+	// DefaultMax is how many requests a program gets at once.
+	DefaultMax = 64
+
+	pipeWait  = time.Second     // for a child of the program that keeps its output open
+	placeWait = 5 * time.Second // of a call, for one of the places
+)
+
+// Config describes a program.
+type Config struct {
+	Args   []string // its name, and arguments that come before the command
+	Dir    string   // the current one if empty
+	Env    []string // beside this process's own, as NAME=VALUE
+	Lines  bool     // one process takes all requests, a JSON object on each line
+	Max    int      // requests at once; DefaultMax if 0
+	Stderr io.Writer
+	Log    *slog.Logger // of requests that fail and processes that end; may be nil
+
+	// Patience is how long a process with Lines may be silent before a late request ends it. If 0: 5 s.
+	Patience time.Duration
+}
+
+// Command prepares a process of the program. The end of ctx kills its group.
+func (c Config) Command(ctx context.Context, more ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, c.Args[0], append(c.Args[1:len(c.Args):len(c.Args)], more...)...)
+	cmd.Dir, cmd.Stderr, cmd.WaitDelay = c.Dir, c.Stderr, pipeWait
+	cmd.Env = append(cmd.Environ(), c.Env...)
+	cmd.Cancel = func() error { return Kill(cmd) }
+	ownGroup(cmd)
+	return cmd
+}
+
+// Runner runs a program for requests. It is safe for concurrent use.
+type Runner struct {
+	config  Config
+	places  chan struct{}
+	life    context.Context
+	end     context.CancelFunc
+	running sync.WaitGroup // processes
+
+	mu      sync.Mutex
+	current *process // with Lines
+}
+
+// Start checks that the program can be run, and starts it if it takes lines. Call [Runner.Close] at the end.
+func Start(c Config) (*Runner, error) {
+	if len(c.Args) == 0 || c.Max < 0 {
+		return nil, errors.New("want a program, and room for a request")
+	}
+	c.Log, c.Patience = cmp.Or(c.Log, slog.New(slog.DiscardHandler)), cmp.Or(c.Patience, 5*time.Second)
+	r := &Runner{config: c, places: make(chan struct{}, cmp.Or(c.Max, DefaultMax))}
+	r.life, r.end = context.WithCancel(context.Background())
+	var err error
+	if c.Lines {
+		_, err = r.process(r.life)
+	} else if c.Dir == "" { // else a relative name means another file
+		_, err = exec.LookPath(c.Args[0])
+	}
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Close kills what still runs, and waits for it. A process that takes lines first gets a second to see the end of its input.
+func (r *Runner) Close() {
+	r.mu.Lock()
+	if r.current != nil {
+		r.current.finish()
+	}
+	r.end()
+	r.mu.Unlock()
+	r.running.Wait()
+}
+
+// Serve makes the program the handler of every command that the service's contract declares, and returns their names.
+func (r *Runner) Serve(s *cotal.Service) (commands []string) {
+	for _, name := range s.Contract.Names() {
+		if s.Contract.Commands[name].Cluster != "" {
+			s.Handle(name, r.Handle)
+			commands = append(commands, name)
+		}
+	}
+	return commands
+}
+
+// Handle is a [cotal.Handler].
+func (r *Runner) Handle(ctx context.Context, req *cotal.Request) (any, error) {
+	result, failure := r.handle(ctx, req)
+	if failure != nil {
+		r.config.Log.Warn("failed", "command", req.Command.Name, "caller", req.Caller.ID, "code", failure.Code, "outcome", failure.Outcome,
+			"error", failure.Message)
+		return nil, failure
+	}
+	return result, nil
+}
+
+func (r *Runner) handle(ctx context.Context, req *cotal.Request) (json.RawMessage, *ep.Error) {
+	in := request{Command: req.Command.Name, Args: req.Args, Caller: req.Caller.ID, Key: req.Key}
+	if len(in.Args) == 0 {
+		in.Args = json.RawMessage("null")
+	}
+	if req.Target != nil {
+		in.Target = req.Target.Caller().ID
+	}
+	var full <-chan time.Time // accepted work waits for its turn; a call is refused while its caller still listens
+	if deadline, ok := ctx.Deadline(); ok {
+		if in.Deadline = deadline.UnixMilli(); req.Command.Class == wire.ClassEphemeral {
+			full = time.After(min(time.Until(deadline)/2, placeWait))
+		}
+	}
+	if failure := r.enter(ctx, full); failure != nil {
+		return nil, failure
+	}
+	defer func() { <-r.places }()
+	if r.config.Lines {
+		return r.ask(ctx, in)
+	}
+	return r.run(ctx, in)
+}
+
+func (r *Runner) enter(ctx context.Context, full <-chan time.Time) *ep.Error {
+	select {
+	case r.places <- struct{}{}:
+		return nil
+	default:
+	}
+	select {
+	case r.places <- struct{}{}:
+		return nil
+	case <-full:
+		return ep.Refuse(ep.ResourceExhausted, "the program is busy with %d requests", cap(r.places))
+	case <-ctx.Done():
+		return late(ctx, ep.NotExecuted)
+	}
+}
+
+// request is what a program is told: as a line, or in its arguments, input and environment.
+type request struct {
+	ID       uint64          `json:"id"`
+	Command  string          `json:"command"`
+	Args     json.RawMessage `json:"args"`
+	Caller   string          `json:"caller"`
+	Target   string          `json:"target,omitzero"`
+	Key      string          `json:"key"`
+	Deadline int64           `json:"deadline,omitzero"`
+}
+
+// stated completes an error that the program has written. Unless it says otherwise, it has run.
+func stated(e *ep.Error) *ep.Error {
+	code, outcome := e.Code, e.Outcome
+	if !code.Valid() {
+		code = ep.Internal
+	}
+	if outcome != ep.NotExecuted && outcome != ep.Unknown {
+		outcome = ep.Executed
+	}
+	return ep.Errorf(code, outcome, "%s", cmp.Or(e.Message, "the program has failed"))
+}
+
+func late(ctx context.Context, outcome ep.Outcome) *ep.Error {
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return ep.Errorf(ep.DeadlineExceeded, outcome, "the program has not answered in time")
+	}
+	return ep.Errorf(ep.Cancelled, outcome, "the request was cancelled before the program answered")
+}
+
+func tooLarge(outcome ep.Outcome) *ep.Error {
+	return ep.Errorf(ep.ResourceExhausted, outcome, "the program has written more than %d bytes", MaxAnswer)
+}
+
+// notStarted keeps paths of this machine from the caller. The log has them.
+func (r *Runner) notStarted(err error) *ep.Error {
+	r.config.Log.Error("not started", "error", err)
+	return ep.Refuse(ep.Unavailable, "the program cannot be started")
+}

@@ -1,0 +1,199 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// maxStrays bounds each list of answers that do not count.
+const maxStrays = 1024
+
+// Answer is what one incarnation has said to a scatter: a result, or an error.
+type Answer struct {
+	By    ep.Incarnation  `json:"by"`
+	Data  json.RawMessage `json:"data,omitzero"`
+	Error *Error          `json:"error,omitzero"`
+}
+
+// Gathered is the result of a scatter (§13.5). Each expected instance is in one of Answers, Missing and Churned.
+type Gathered struct {
+	Answers []Answer         `json:"answers"` // sorted by instance, as are Missing and Churned
+	Missing []ep.Incarnation `json:"missing"` // no answer in time
+	Churned []ep.Incarnation `json:"churned"` // restarted or registered anew meanwhile: it may never have seen the request
+
+	Unexpected []Answer `json:"unexpected"` // of an instance that was not ready when the registry was read
+	Duplicate  []Answer `json:"duplicate"`  // after an incarnation's first
+	Late       []Answer `json:"late"`       // of a missing instance, heard while the registry was read again
+}
+
+// Complete reports whether every expected instance has answered. An answer may still be an error.
+func (g *Gathered) Complete() bool { return len(g.Missing)+len(g.Churned) == 0 }
+
+// Scatter calls every instance, and waits for those that the registry has as ready. It keeps the last tenth of its deadline, at
+// most a second, to read the registry again; if that fails, it returns what it has gathered together with an error.
+func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts ...CallOption) (*Gathered, error) {
+	call, c, err := e.prepareCall(command, args, opts)
+	if err != nil {
+		return nil, err
+	} else if call.Instance != "" || call.Bind != nil {
+		return nil, ep.AsReceived(ep.Refuse(ep.BadRequest, "a scatter takes no instance and no bind"))
+	}
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	s := &scatter{command: c, answers: map[string]Answer{}, churned: map[string]bool{}, heard: map[ep.Incarnation]bool{}}
+	if s.frozen, err = e.instances(ctx); err != nil {
+		return nil, ep.AsReceived(ep.Refuse(ep.FailedPrecondition, "the registry of %s cannot be read: %v", e.Name, err))
+	}
+	if maps.DeleteFunc(s.frozen, func(_ string, i instance) bool { return !i.live }); len(s.frozen) == 0 {
+		return nil, ep.AsReceived(ep.Refuse(ep.FailedPrecondition, "the registry has no instance of %s that is ready", e.Name))
+	}
+	call.Rail = ep.All
+	g, err := s.run(ctx, e, call)
+	return g, ep.AsReceived(err)
+}
+
+// instance is what the registry says of one.
+type instance struct {
+	revision, epoch uint64
+	live            bool
+}
+
+// instances reads the registry, by instance id.
+func (e *Endpoint) instances(ctx context.Context) (map[string]instance, error) {
+	all := map[string]instance{}
+	for _, half := range []string{"spec", "status"} {
+		for q, more := (ep.Query{Of: ep.OfRecord, Name: ep.ServiceKey(e.Name, "*", half)}), true; more; {
+			page, err := e.conn.Read(ctx, q)
+			if err != nil {
+				return nil, err
+			}
+			for _, record := range page.Items {
+				id, _, _ := strings.Cut(strings.TrimPrefix(record.Subject, ep.Join("svc", ep.Token(e.Name), "")), ".")
+				var status ep.ServiceStatus
+				if i, registered := all[id]; half == "spec" {
+					all[id] = instance{revision: record.Seq}
+				} else if err := ep.Unmarshal(record.Data, &status); err != nil {
+					return nil, err
+				} else if registered {
+					all[id] = instance{i.revision, status.Epoch, status.State == ep.Ready && status.RetiredAt == 0}
+				}
+			}
+			more, q.After = page.Next > q.After, page.Next
+		}
+	}
+	return all, nil
+}
+
+// scatter classifies the answers to one request.
+type scatter struct {
+	Gathered
+	command *ep.Command
+	frozen  map[string]instance
+	answers map[string]Answer
+	churned map[string]bool
+	heard   map[ep.Incarnation]bool // of the expected ones
+	closed  bool                    // further first answers are late
+}
+
+func (s *scatter) run(ctx context.Context, e *Endpoint, call rail.Call) (*Gathered, error) {
+	deadline, _ := ctx.Deadline()
+	cutoff := time.After(time.Until(deadline) - min(time.Until(deadline)/10, time.Second))
+	listening, stop := context.WithCancel(ctx)
+	defer stop()
+	answers, reread := e.gather(listening, call), make(chan error, 1)
+	var now map[string]instance
+	for over := false; ; {
+		select {
+		case a := <-answers:
+			if a.By.Instance != "" {
+				s.add(a)
+			} else if over = true; a.Error.Outcome == ep.NotExecuted && a.Error.Code != ep.Unavailable {
+				return nil, a.Error
+			}
+		case <-cutoff:
+			over = true
+		case err := <-reread:
+			return s.result(now, err)
+		}
+		if !s.closed && (over || len(s.answers) == len(s.frozen)) {
+			s.closed = true
+			go func() {
+				var err error
+				now, err = e.instances(ctx)
+				reread <- err
+			}()
+		}
+	}
+}
+
+// gather sends the request. An answer without By is the last, and says why no more can come.
+func (e *Endpoint) gather(ctx context.Context, call rail.Call) <-chan Answer {
+	answers := make(chan Answer)
+	go func() {
+		for answer, err := range e.conn.caller.Gather(ctx, call) {
+			failure, _ := errors.AsType[*Error](err)
+			select {
+			case answers <- Answer{answer.By, answer.Data, cmp.Or(failure, answer.Error)}:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	return answers
+}
+
+func (s *scatter) add(a Answer) {
+	if a.Error == nil {
+		a.Error, _ = errors.AsType[*Error](decodeResult(s.command, a.Data, nil))
+	}
+	if a.Error != nil {
+		a.Data, a.Error.Received = nil, true
+	}
+	stray := func(list *[]Answer) {
+		if len(*list) < maxStrays {
+			*list = append(*list, a)
+		}
+	}
+	switch want, expected := s.frozen[a.By.Instance]; {
+	case !expected:
+		stray(&s.Unexpected)
+	case a.By.Epoch != want.epoch:
+		s.churned[a.By.Instance] = true
+	case s.heard[a.By]:
+		stray(&s.Duplicate)
+	case s.closed:
+		s.heard[a.By] = true
+		stray(&s.Late)
+	default:
+		s.heard[a.By], s.answers[a.By.Instance] = true, a
+	}
+}
+
+// result compares the frozen set with the registry as it is now.
+func (s *scatter) result(now map[string]instance, unreadable error) (*Gathered, error) {
+	for _, id := range slices.Sorted(maps.Keys(s.frozen)) {
+		was, is := s.frozen[id], now[id]
+		answer, answered := s.answers[id]
+		switch expected := (ep.Incarnation{Instance: id, Epoch: was.epoch}); {
+		case is.revision > was.revision || !answered && (s.churned[id] || is.epoch > was.epoch):
+			s.Churned = append(s.Churned, expected)
+		case answered:
+			s.Answers = append(s.Answers, answer)
+		default:
+			s.Missing = append(s.Missing, expected)
+		}
+	}
+	if unreadable != nil {
+		return &s.Gathered, ep.Errorf(ep.FailedPrecondition, ep.Unknown, "the registry cannot be read again, so churn may be hidden: %v", unreadable)
+	}
+	return &s.Gathered, nil
+}
