@@ -430,7 +430,6 @@ var table = map[string]rule{
 		may:   []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads", "broker/services/commit", "broker/services/records", "broker/services/timers"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
 	},
-	"broker/services/commit":  {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire/ep"}},
 	"broker/services/records": {may: []string{"broker/services/duty", "cotal/store", "wire/ep"}},
 	"broker/services/timers":  {may: []string{"broker/services/duty", "cotal/store", "wire/ep", natsGo}},
 	"broker/services/commit":  {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep"}},
