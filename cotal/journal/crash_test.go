@@ -83,12 +83,12 @@ func (w world) eachEffectIsRecorded(entries []string, effects <-chan string) {
 }
 
 func TestKilledAndFrozenDrivers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes over 44 runs, half of them on a cluster")
+	}
 	t.Parallel()
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
-			if servers > 1 && testing.Short() {
-				t.Skip("starts a cluster")
-			}
 			w := newWorld(t, servers)
 			for name, freeze := range map[string]bool{"killed": false, "frozen": true} {
 				w.sub(name, func(w world) {
