@@ -76,7 +76,7 @@ type Conn struct {
 	mu      sync.Mutex
 	closers []func()
 
-	sessions sync.WaitGroup // each tells its other side when life ends
+	sessions sync.RWMutex // read-locked by each, until it has told its other side that life has ended
 }
 
 // Connect connects as the credential's principal. If url is empty, it is the one that the file names, else nats.DefaultURL.
@@ -117,7 +117,8 @@ func (c *Conn) onClose(closer func()) {
 // Close ends all that runs on the connection.
 func (c *Conn) Close() {
 	c.end(nats.ErrConnectionClosed)
-	c.sessions.Wait()
+	c.sessions.Lock()
+	defer c.sessions.Unlock()
 	c.mu.Lock()
 	closers := c.closers
 	c.closers = nil

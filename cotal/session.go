@@ -4,8 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
+	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/cotal/session"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -41,19 +43,12 @@ func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Off
 // Accept returns the serving side once the caller has opened the session. It waits for 30 s at most. The handler's context
 // ends with its answer, so ctx must be another.
 func (o *Offer) Accept(ctx context.Context) (*session.Session, error) {
-	c := o.service.conn
-	return c.meet(ctx, o.Grant, true, func(ctx context.Context, name session.Name) (b exchange.Bearer, err error) {
-		err = c.exchange().Call(ctx, exchange.Prover{User: o.service.user, Now: time.Now}, session.AcceptRoute, name, &b)
-		return b, err
-	})
+	return party{o.service.conn, o.Grant, &o.service.user}.open(ctx)
 }
 
 // OpenSession uses a grant up, and returns when the serving side is there. A second use is a conflict, even after a failure.
 func (c *Conn) OpenSession(ctx context.Context, grant session.Grant) (*session.Session, error) {
-	return c.meet(ctx, grant, false, func(ctx context.Context, _ session.Name) (b exchange.Bearer, err error) {
-		err = c.askPlane(ctx, session.OpenRoute, grant, &b)
-		return b, err
-	})
+	return party{c, grant, nil}.open(ctx)
 }
 
 // Session calls a command whose answer is a session grant, and opens the session.
@@ -65,8 +60,38 @@ func (e *Endpoint) Session(ctx context.Context, command string, args any, opts .
 	return e.conn.OpenSession(ctx, grant)
 }
 
-func (c *Conn) meet(ctx context.Context, grant session.Grant, serving bool,
-	redeem func(context.Context, session.Name) (exchange.Bearer, error)) (*session.Session, error) {
-	return session.Side{Grant: grant, Serving: serving, Plane: c.exchange(), Redeem: redeem, Dial: c.dialBearer,
-		Life: c.life, Running: &c.sessions}.Open(ctx)
+// party is the [session.Authority] of one side.
+type party struct {
+	conn    *Conn
+	grant   session.Grant
+	serving *creds.User // nil for the caller
+}
+
+type sessionName struct {
+	ID string `json:"sessionId"`
+}
+
+func (p party) open(ctx context.Context) (*session.Session, error) {
+	return session.Side{Grant: p.grant, Serving: p.serving != nil, Authority: p, Life: p.conn.life, Running: &p.conn.sessions}.Open(ctx)
+}
+
+func (p party) Redeem(ctx context.Context, id string) (b exchange.Bearer, err error) {
+	if p.serving == nil {
+		err = p.conn.askPlane(ctx, "/v1/session/open", p.grant, &b)
+	} else {
+		err = p.conn.exchange().Call(ctx, exchange.Prover{User: *p.serving, Now: time.Now}, "/v1/session/accept", sessionName{id}, &b)
+	}
+	return b, err
+}
+
+func (p party) Dial(b exchange.Bearer) (*nats.Conn, error) { return p.conn.dialBearer(b) }
+
+func (p party) Close(ctx context.Context, b exchange.Bearer, id string) error {
+	return p.conn.exchange().Call(ctx, b, "/v1/session/close", sessionName{id}, nil)
+}
+
+func (p party) Reason(ctx context.Context, b exchange.Bearer, id string) (string, error) {
+	var answer struct{ Reason string }
+	err := p.conn.exchange().Call(ctx, b, "/v1/session/reason", sessionName{id}, &answer)
+	return answer.Reason, err
 }

@@ -20,31 +20,27 @@ const (
 	flushWait  = 500 * time.Millisecond
 )
 
-// The routes of the plane.
-const (
-	OpenRoute   = "/v1/session/open"
-	AcceptRoute = "/v1/session/accept"
-	closeRoute  = "/v1/session/close"
-	reasonRoute = "/v1/session/reason"
-)
-
-// Name is the body of the routes but [OpenRoute].
-type Name struct {
-	ID string `json:"sessionId"`
+// Authority is the authority plane, as one side of a session asks it.
+type Authority interface {
+	// Redeem returns this side's bearer. The serving side asks again after not-found.
+	Redeem(ctx context.Context, id string) (exchange.Bearer, error)
+	// Dial connects with it.
+	Dial(b exchange.Bearer) (*nats.Conn, error)
+	// Close returns when both sides are revoked.
+	Close(ctx context.Context, b exchange.Bearer, id string) error
+	// Reason is "" while the session lasts.
+	Reason(ctx context.Context, b exchange.Bearer, id string) (string, error)
 }
 
 // Side is one party to a session.
 type Side struct {
-	Grant   Grant
-	Serving bool
-	Plane   exchange.Client
-	// Redeem asks the plane for this side's bearer. The serving side asks again after not-found.
-	Redeem func(ctx context.Context, session Name) (exchange.Bearer, error)
-	Dial   func(exchange.Bearer) (*nats.Conn, error)
+	Grant     Grant
+	Serving   bool
+	Authority Authority
 
-	// When Life ends, the session does, and the other side closes it at the plane. Running counts it until it has been told.
+	// When Life ends, the session does, and the other side closes it at the plane. Running is read-locked until that is told.
 	Life    context.Context
-	Running *sync.WaitGroup
+	Running *sync.RWMutex
 
 	bearer exchange.Bearer
 }
@@ -59,7 +55,7 @@ func (side Side) Open(ctx context.Context) (*Session, error) {
 		return nil, err
 	}
 	for again := true; again; again = side.Serving && ep.CodeOf(err) == ep.NotFound && ctx.Err() == nil {
-		side.bearer, err = side.Redeem(ctx, Name{claims.ID})
+		side.bearer, err = side.Authority.Redeem(ctx, claims.ID)
 	}
 	if err != nil {
 		return nil, err
@@ -85,7 +81,7 @@ func (s *Session) connect() (err error) {
 	if s.side.Serving {
 		send, hear = hear, send
 	}
-	if s.nc, err = s.side.Dial(s.side.bearer); err != nil {
+	if s.nc, err = s.side.Authority.Dial(s.side.bearer); err != nil {
 		return err
 	}
 	s.subject = send
@@ -94,13 +90,15 @@ func (s *Session) connect() (err error) {
 		s.nc.Close()
 		return ep.Errorf(ep.Unavailable, ep.Executed, "%v", err)
 	}
-	s.side.Running.Go(func() {
+	s.side.Running.RLock()
+	go func() {
+		defer s.side.Running.RUnlock()
 		defer close(s.released)
 		s.watch(msgs)
 		_ = s.nc.FlushTimeout(flushWait) // without the end frame the other side asks the plane
 		s.nc.Close()
 		s.closeErr = s.closeAtPlane(s.side.Life)
-	})
+	}()
 	return nil
 }
 
@@ -156,16 +154,16 @@ func (s *Session) beat() {
 func (s *Session) askReason(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	var answer struct{ Reason string }
-	if err := s.side.Plane.Call(ctx, s.side.bearer, reasonRoute, Name{s.claims.ID}, &answer); ep.CodeOf(err) == ep.Expired {
+	reason, err := s.side.Authority.Reason(ctx, s.side.bearer, s.claims.ID)
+	if ep.CodeOf(err) == ep.Expired {
 		return wire.EndExpired // the bearer lasts as long as the session
 	}
-	return answer.Reason
+	return reason
 }
 
 // closeAtPlane also succeeds if the bearer is refused because the session has ended there.
 func (s *Session) closeAtPlane(ctx context.Context) error {
-	err := s.side.Plane.Call(ctx, s.side.bearer, closeRoute, Name{s.claims.ID}, nil)
+	err := s.side.Authority.Close(ctx, s.side.bearer, s.claims.ID)
 	if code := ep.CodeOf(err); (code == ep.PermissionDenied || code == ep.Expired) && s.askReason(ctx) != "" {
 		return nil
 	}
