@@ -29,6 +29,7 @@ type options struct {
 	nats []nats.Option
 
 	plane exchange.Client
+	login *login // in place of file
 }
 
 // CredentialsFile names the file that "principal activate" or "endpoint add" has written.
@@ -87,13 +88,19 @@ func Connect(url string, opts ...Option) (*Conn, error) {
 			return nil, err
 		}
 	}
-	if len(c.file.Users) == 0 {
-		return nil, errors.New("a connection needs the option CredentialsFile or Credentials")
+	if (c.login == nil) == (len(c.file.Users) == 0) {
+		return nil, errors.New("a connection needs one of the options CredentialsFile, Credentials and Login")
+	} else if c.login != nil {
+		u, err := c.login.user(c.exchange())
+		if err != nil {
+			return nil, err
+		}
+		c.file.Users = []creds.User{u}
 	}
 	c.url, c.agent = cmp.Or(url, c.file.Server, nats.DefaultURL), c.file.Users[0]
 	c.space, c.self = ep.Space(c.agent.Tag("space")), ep.Caller{ID: c.agent.Tag("principal"), UID: c.agent.Tag("uid")}
 	if c.space == "" || !c.self.Valid() {
-		return nil, fmt.Errorf("the credential has the profile %.40q and names no principal: want an agent's or an endpoint's", c.agent.Tag("profile"))
+		return nil, ep.Refuse(ep.Unauthenticated, "the credential has the profile %.40q: want an agent's or an endpoint's", c.agent.Tag("profile"))
 	}
 	c.life, c.end = context.WithCancelCause(context.Background())
 	var err error

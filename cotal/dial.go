@@ -31,6 +31,9 @@ func (c *Conn) dial(u creds.User) (nc *nats.Conn, err error) {
 	options := slices.Concat([]nats.Option{nats.Name("cotal " + u.Tag("profile")), nats.ReconnectBufSize(-1), nats.ReconnectWait(reconnectWait),
 		nats.MaxReconnects(maxReconnects), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.nats,
 		[]nats.Option{nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())})
+	if c.login != nil {
+		options = append(options, c.login.option())
+	}
 	for range connectAttempts {
 		if nc, err = nats.Connect(c.url, options...); !dropped(err) {
 			break

@@ -30,6 +30,9 @@ func (c *Conn) exchange() exchange.Client {
 
 // askPlane calls a route such as "/v1/handle/redeem" as the agent. out may be nil.
 func (c *Conn) askPlane(ctx context.Context, route string, in, out any) error {
+	if c.login != nil {
+		return c.exchange().Call(ctx, c.login, route, in, out)
+	}
 	return c.exchange().Call(ctx, exchange.Prover{User: c.agent, Now: time.Now}, route, in, out)
 }
 

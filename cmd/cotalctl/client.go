@@ -31,6 +31,9 @@ func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
+	if _, err := creds.Parse(text); err != nil {
+		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Creds), err), "cotalctl principal activate and endpoint add write one")
+	}
 	options, err := f.options()
 	if err != nil {
 		return nil, err
@@ -41,6 +44,8 @@ func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) 
 	})
 	if failure, ok := errors.AsType[*cotal.Error](err); ok {
 		return nil, clientError(fmt.Errorf("%s: %w", show.Path(f.Creds), failure))
+	} else if errors.Is(err, cotal.ErrDropped) {
+		return nil, exit.Failed(err, "cotalctl doctor reads the max_control_line of each server")
 	} else if err != nil {
 		return nil, connect.Explained("connect with "+show.Path(f.Creds), err)
 	}

@@ -99,6 +99,8 @@ type cli struct {
 	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
 	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`
 	Principal   principalCmd   `cmd:"" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
+	Serve       serveCmd       `cmd:"" help:"Let a program in any language answer the calls of an endpoint."`
+	Call        callCmd        `cmd:"" help:"Call a command of an endpoint, or list its commands."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`

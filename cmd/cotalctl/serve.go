@@ -1,0 +1,92 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strings"
+	"sync"
+	"syscall"
+
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/program"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+)
+
+type serveCmd struct {
+	clientFlags
+	outputFlag
+	Lines   bool     `help:"Start the program once, and exchange one JSON object per line with it."`
+	Max     int      `default:"64" help:"Requests that the program gets at once. Default: 64." placeholder:"N"`
+	Program []string `arg:"" passthrough:"partial" help:"The program and its first arguments."`
+}
+
+func (serveCmd) Help() string {
+	return "Runs the program for each request, with the command as its last argument and the arguments as JSON on standard input. " +
+		"COTAL_CALLER, COTAL_TARGET, COTAL_KEY and COTAL_DEADLINE are set. What it prints is the answer; an exit code other than 0 is a failure. " +
+		"It serves until Ctrl-C, and exits 3 when its credential has ended.\n\n" +
+		examples("cotalctl endpoint add com.acme.dice roll -o dice.creds", `cotalctl serve --creds dice.creds -- sh -c 'echo "{\"rolled\": 4}"'`)
+}
+
+func (c *serveCmd) Run(a *app) error {
+	if c.Program[0] == "--" {
+		c.Program = c.Program[1:]
+	}
+	if len(c.Program) == 0 || c.Max < 1 {
+		return exit.Usage(errors.New("want a program after --, and --max of at least 1"), "cotalctl serve --help")
+	}
+	// Ignoring the signal would pass that on to the program, whose pipelines need it.
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
+	log := service.NewLogBuffer(a.stderr)
+	defer log.Close(quietWait)
+	runner, err := program.Start(program.Config{Args: c.Program, Lines: c.Lines, Max: c.Max, Stderr: programLog(a, log),
+		Log: slog.New(slog.NewTextHandler(log, nil))})
+	if err != nil {
+		return exit.Failed(err, "give an executable file after --, such as ./dice.sh")
+	}
+	defer runner.Close()
+	conn, err := c.connect(a)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	ctx, cancel := c.bounded(a)
+	defer cancel()
+	s, err := conn.Serve(ctx, nil)
+	if err != nil {
+		return clientError(err)
+	}
+	return clientError(c.serve(a, s, runner.Serve(s)))
+}
+
+// programLog gives the program the real standard error where there is one: it then needs no copy, and sees a terminal.
+func programLog(a *app, log io.Writer) io.Writer {
+	if f := fileOf(a.stderr); f != nil {
+		return f
+	}
+	return log
+}
+
+func (c *serveCmd) serve(a *app, s *cotal.Service, commands []string) error {
+	var announcing sync.WaitGroup
+	defer announcing.Wait()
+	ended := make(chan struct{})
+	defer close(ended)
+	announcing.Go(func() {
+		select {
+		case <-ended:
+		case <-s.Ready():
+			if !c.json() {
+				fmt.Fprintf(a.stdout, "%s serves %s\n", s.Endpoint, strings.Join(commands, ", "))
+				return
+			}
+			_ = writeJSON(a.stdout, map[string]any{"schema": "cotalctl/serve/v1", "endpoint": s.Endpoint, "instanceId": s.Self.Instance,
+				"epoch": s.Self.Epoch, "commands": commands}) // the stream remembers a failed write
+		}
+	})
+	return s.Run(a.ctx)
+}

@@ -1,0 +1,90 @@
+package cotal
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Login takes the place of a credential file, together with [Plane]. identity returns an agent's secret or a person's OIDC
+// token, which the plane exchanges for a bearer. It is asked again whenever the bearer runs out.
+func Login(space string, identity func() (string, error)) Option {
+	return func(o *options) error {
+		o.login = &login{space: space, identity: identity, id: rand.Text()}
+		return nil
+	}
+}
+
+// login keeps the bearer of one lifecycle.
+type login struct {
+	space    string
+	identity func() (string, error)
+	id       string // of the connection, which keys its inbox
+	plane    exchange.Client
+
+	mu     sync.Mutex
+	bearer exchange.Bearer
+}
+
+// user returns the sentinel, with what an agent's JWT would say.
+func (l *login) user(plane exchange.Client) (creds.User, error) {
+	l.plane = plane
+	b, err := l.fresh()
+	if err != nil {
+		return creds.User{}, err
+	}
+	sentinel, err := creds.Parse([]byte(b.Sentinel))
+	if err != nil {
+		return creds.User{}, err
+	}
+	return creds.User{JWT: sentinel.Users[0].JWT, Seed: sentinel.Users[0].Seed, Subscribe: []string{"_INBOX_" + l.id + ".>"},
+		Tags: []string{"profile:agent", "space:" + l.space, "principal:" + b.Principal, "uid:" + b.UID}}, nil
+}
+
+// fresh returns the last bearer beside an error.
+func (l *login) fresh() (exchange.Bearer, error) {
+	const margin = 10 * time.Second
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Until(l.bearer.Expires) > margin {
+		return l.bearer, nil
+	}
+	token, err := l.identity()
+	if err != nil {
+		return l.bearer, err
+	}
+	ctx, cancel := rail.Bounded(context.Background())
+	defer cancel()
+	var next exchange.Bearer
+	if err := l.plane.Call(ctx, exchange.Bearer{Token: token}, "/v1/exchange", struct{}{}, &next); err != nil {
+		return l.bearer, err
+	} else if l.bearer.UID != "" && next.UID != l.bearer.UID {
+		return l.bearer, ep.Refuse(ep.Expired, "%s has a new lifecycle: connect again", next.Principal)
+	}
+	l.bearer = next
+	return next, nil
+}
+
+// Authorize is that of [exchange.Identity].
+func (l *login) Authorize(route string, body []byte) (string, error) {
+	b, err := l.fresh()
+	if err != nil {
+		return "", err
+	}
+	return b.Authorize(route, body)
+}
+
+func (l *login) option() nats.Option {
+	return nats.UserInfoHandler(func() (string, string) {
+		b, _ := l.fresh() // the broker refuses the old one, and that ends the connection
+		return l.id, b.Token
+	})
+}
