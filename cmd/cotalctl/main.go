@@ -181,6 +181,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		kong.Writers(result, stderr),
 		kong.Exit(func(code int) { exited = code }),
 		kong.UsageOnError(),
+		otherCommands(args),
 		kong.KindMapper(reflect.String, kong.MapperFunc(textAsGiven)),
 		kong.NamedMapper("path", kong.MapperFunc(pathAsGiven)),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
