@@ -16,14 +16,26 @@ PAGE := internal/report/testdata/browser
 build:
 	$(GO) build -o $(BIN) ./cmd/cotalctl
 
+# The slowest tests of -short: they kill processes, break clusters or wait for timeouts. test leaves them to test-services, which runs
+# more of them at a time.
+SLOW    := Killed(Space|Scoped|Principal|Deprovision|Endpoint|Trust)Converges|Killed(BesideRunning|TrustBeside)Broker
+SLOW    := $(SLOW)|(Apply|Nsc)FinishesAStopped(Run|Return)|ApplyKeepsWhomAStoppedRunDidNotRevoke|RevokeAfterAStoppedApply
+SLOW    := $(SLOW)|NscNamesTheServerThatLacksIt|NscRevokesWithoutStreams|CalloutProvision(Rotates|AddsNotesToApplyAndRevoke)
+SLOW    := $(SLOW)|FaultsOf(ACluster|ASupercluster|Processes)|SuperclusterAndLeaf|RevokedUserIsConnected|ForgedCopies
+SLOW    := $(SLOW)|SettingsOfRealServers|DigestsOfProcesses|Measure(Mint|Callout)
+SLOW    := $(SLOW)|Processes(FormOneCluster|OfSuperclusterWithLeaf)|WhatServersSay|BlastRadius|Redirects|DoctorChangesNothing
+SLOW_IN  = $(sort $(dir $(shell grep -rlE '^func Test($(SLOW))[^[:alnum:]_]' --include='*_test.go' --exclude-dir=interop .)))
+
 # The tests of every push. The long differential runs skip themselves under -short and belong to test-long.
 # Vet is left to lint, which vets more. GOGC trades memory for time: a fifth of what the tests work is collecting garbage.
 # The timeout is for a machine that is busy with other work.
 test:
-	GOGC=400 $(GO) test -short -vet=off -timeout 20m ./...
+	GOGC=400 $(GO) test -short -vet=off -timeout 20m -skip '^Test($(SLOW))$$' ./...
 
-# The commands whose tests wait for evictions and clusters, and so skip under -short.
+# SLOW, and the tests that wait for evictions and clusters and so skip under -short.
 test-services:
+	GOGC=400 $(GO) test -short -vet=off -parallel 3 -run '^Test($(SLOW))$$' $(SLOW_IN)
+	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
 	GOGC=400 $(GO) test -vet=off ./cmd/cotalctl/internal/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestScripts/^(login|plane_|handle_plane)'
 
