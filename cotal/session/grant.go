@@ -15,6 +15,7 @@ import (
 const (
 	defaultWindow, maxWindow = 64, 1024
 	defaultTTL               = time.Hour
+	clockSlack               = 30 * time.Second // that the plane's clock may be behind the signer's
 )
 
 // Grant is a signed session grant. It is JSON in an answer, and shows nothing when it is printed or logged (§13.6).
@@ -48,7 +49,7 @@ func (g Grant) Claims() (*wire.SessionGrant, error) {
 // Limits bound a session.
 type Limits struct {
 	Window uint16        // frames in flight in each direction; 64 if 0, at most 1,024
-	TTL    time.Duration // an hour if 0, less than 24
+	TTL    time.Duration // an hour if 0, at most 23
 }
 
 // Terms are what a grant says.
@@ -75,7 +76,7 @@ func (t Terms) Sign(key nkeys.KeyPair, now time.Time) (Grant, error) {
 	claims := object{"v": 1, "space": t.Space, "issuer": object{"keyId": keyID}, "sessionId": id, "nonce": rand.Text(),
 		"holder":   object{"id": t.Holder.Owner + "." + t.Holder.Actor, "lifecycleUid": t.Holder.UID, "processEpoch": t.Holder.Epoch},
 		"endpoint": t.Endpoint, "serving": t.Serving, "subjects": object{"in": in, "out": out}, "window": cmp.Or(t.Window, defaultWindow),
-		"iat": now.UnixMilli(), "exp": (now.Add(cmp.Or(t.TTL, defaultTTL)).Unix() + 1) * 1000} // a bearer ends at a whole second
+		"iat": now.Add(-clockSlack).UnixMilli(), "exp": (now.Add(cmp.Or(t.TTL, defaultTTL)).Unix() + 1) * 1000} // a bearer ends at a whole second
 	if t.Target != nil {
 		claims["target"] = t.Target.Caller()
 	}
