@@ -37,6 +37,9 @@ type Config struct {
 	// RevokeKeys revokes users in their accounts and returns nil only when every server enforces that. It may be given a key
 	// again. If it is nil, the plane records no static credential, and refuses a barrier that meets one.
 	RevokeKeys func(ctx context.Context, keys []UserKey) error
+	// Drain ends all work that is bound to a retiring lifecycle, and returns nil only when nobody that it has used for that can
+	// write any more (SPEC 13.1). It can be repeated. If it is nil, a retirement waits until others have ended the work.
+	Drain func(ctx context.Context, opID, lifecycleUID string) error
 
 	Now      func() time.Time // time.Now if nil
 	Rand     io.Reader        // the source of UIDs; crypto/rand if nil

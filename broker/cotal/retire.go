@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Retire ends a lifecycle for good and frees its alias. While an obligation of the lifecycle is unsettled it stops after the
+// Retire ends a lifecycle for good and frees its alias. While the lifecycle's obligations cannot be settled it stops after the
 // eviction, with [ErrUnfinished]. If another operation has retired the lifecycle, the error wraps [ErrRetired].
 func (p *Plane) Retire(ctx context.Context, op Op, h wire.Holder) error {
 	if err := checkHolder(h); err != nil {
@@ -43,7 +43,7 @@ func (o *operation) retirement() []ledger.Step {
 		{Name: "freeze the gate", Do: o.freeze},
 		o.whileFrozen("mark the head", o.markRetiring),
 		{Name: "revoke and evict", Do: o.revokeFamily},
-		o.whileFrozen("check the obligations", o.checkObligations),
+		o.whileFrozen("drain the obligations", o.drain),
 		o.whileFrozen("record the frontier and remove the durables", o.cleanUp),
 		{Name: "retire the gate", Do: o.retireGate},
 		{Name: "retire the head", Do: o.retireHead},
@@ -60,6 +60,13 @@ func (o *operation) markRetiring(ctx context.Context) error {
 		h.State, h.Op = rows.Retiring, o.stamp()
 		return true, nil
 	})
+}
+
+func (o *operation) drain(ctx context.Context) error {
+	if o.p.config.Drain == nil {
+		return o.checkObligations(ctx)
+	}
+	return o.p.config.Drain(ctx, o.id, o.UID)
 }
 
 // checkObligations passes only if every obligation has ended (SPEC 13.8). Accepted work counts as unsettled.

@@ -435,6 +435,7 @@ var table = map[string]rule{
 	"broker/services/commit":  {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep"}},
 
 	"broker/services/admission":     {may: []string{"cotal/store", "wire/ep", natsGo}},
+	"broker/services/drain":         {may: []string{"broker/ledger", "broker/services/admission", "cotal/store", "wire/ep", natsGo, "golang.org/x/sync/errgroup"}},
 	"broker/services/canonicalizer": {may: []string{"broker/services/admission", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo,
@@ -481,6 +482,7 @@ var table = map[string]rule{
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
 			"broker/services/duty", "broker/services/registration", "cotal/creds", "cotal/exchange", "wire/ep",
+			"broker/services/drain", jwt,
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},

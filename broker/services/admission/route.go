@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"time"
@@ -130,4 +131,24 @@ func settleLease(ctx context.Context, records store.Store, key string, d *ep.Dec
 func PoolDurable(nc *nats.Conn, space ep.Space, endpoint, pool string) *store.Durable {
 	token := ep.Token(endpoint)
 	return &store.Durable{Conn: nc, Stream: space.Stream("EPW"), Name: "pool_" + token + "_" + pool, Filter: space.Subject("epw", token, pool, ">")}
+}
+
+// MissingItem is the predicate of §13.6: it returns the item of an acceptance if that is neither in its pool nor has ended.
+// The pool is read first, because an item leaves it only after its terminal fact is stored. nc has the profile canonicalizer.
+func MissingItem(ctx context.Context, nc *nats.Conn, w ep.Work, d *ep.Decision) ([]byte, error) {
+	item, err := d.Item()
+	if err != nil {
+		return nil, err
+	}
+	e, err := store.Stream(nc, w.Space.Stream("EPW")).Get(ctx, w.Item(d.Pool()))
+	if err == nil && e.Seq != 0 && !bytes.Equal(e.Data, item) {
+		err = damaged(e.Key, "it is not the item of its acceptance")
+	}
+	if err != nil || e.Seq != 0 {
+		return nil, err
+	}
+	if end, err := EndOf(ctx, store.Stream(nc, w.Space.Stream("EPF")), w.Space, w.Endpoint, d); err != nil || end != NotEnded {
+		return nil, err
+	}
+	return item, nil
 }

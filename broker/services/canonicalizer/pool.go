@@ -1,10 +1,8 @@
 package canonicalizer
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
@@ -43,20 +41,21 @@ func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uin
 
 // enqueue makes sure that accepted work is in its pool or has ended. A fresh acceptance can have neither.
 func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool) error {
+	w := d.Work(c.Space, c.endpoint)
 	item, err := d.Item()
 	if err != nil {
 		return err
 	}
 	for ; ; fresh = false {
 		if !fresh {
-			if missing, err := c.missing(ctx, d, item); err != nil || !missing {
+			if missing, err := admission.MissingItem(ctx, c.items.Conn, w, d); err != nil || missing == nil {
 				return err
 			}
 		}
 		if c.Now().UnixMilli() >= d.WorkExpiry {
 			return c.expire(ctx, d)
 		}
-		seq, err := c.items.Update(ctx, d.Work(c.Space, c.endpoint).Item(d.Pool()), item, 0)
+		seq, err := c.items.Update(ctx, w.Item(d.Pool()), item, 0)
 		if p := c.pools[d.Pool()]; err == nil && p != nil { // an earlier contract may have had other pools
 			p.stored = append(p.stored, seq)
 		}
@@ -64,19 +63,6 @@ func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool)
 			return err
 		}
 	}
-}
-
-// missing is the predicate of §13.6. The entry is read first: it leaves the pool only after the terminal fact is stored.
-func (c *canonicalizer) missing(ctx context.Context, d *ep.Decision, item []byte) (bool, error) {
-	e, err := c.items.Get(ctx, d.Work(c.Space, c.endpoint).Item(d.Pool()))
-	if err == nil && e.Seq != 0 && !bytes.Equal(e.Data, item) {
-		err = fmt.Errorf("%s is %w: it is not the item of its acceptance", e.Key, admission.ErrDamaged)
-	}
-	if err != nil || e.Seq != 0 {
-		return false, err
-	}
-	end, err := admission.EndOf(ctx, c.facts, c.Space, c.endpoint, d)
-	return end == admission.NotEnded, err
 }
 
 // expire ends work that has never reached its pool, where nobody else would see it. That is rare, and takes the commit's login.

@@ -32,7 +32,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
 			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
 		},
-		Drain: func(context.Context, string) error { return nil },
+		Drain: s.drainer.Policy,
 	}
 	return nil
 }

@@ -72,8 +72,9 @@ func (s *Server) openPlane(ctx context.Context) error {
 	if err := s.takeClaim(ctx, oracle); err != nil {
 		return err
 	}
+	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
-		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy,
+		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
 		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
 			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
 		}})

@@ -15,6 +15,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
+	"github.com/cotalctl/cotalctl/broker/services/drain"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/identity"
@@ -46,11 +47,12 @@ type Config struct {
 
 // Server is a running plane.
 type Server struct {
-	config Config
-	log    *slog.Logger
-	space  *space.Resident
-	claim  *claim.Claim
-	plane  *cotal.Plane
+	config  Config
+	log     *slog.Logger
+	space   *space.Resident
+	claim   *claim.Claim
+	plane   *cotal.Plane
+	drainer *drain.Drainer
 
 	registrar *registration.Registrar
 

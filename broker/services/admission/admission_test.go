@@ -1,0 +1,318 @@
+package admission_test
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+var ok = cotaltest.OK
+
+const endpoint = "com.acme.jobs"
+
+type world struct {
+	*cotaltest.Journal
+	space        *cotaltest.Space
+	alice        ep.Caller
+	registration store.Store
+	own          store.Store // the records that commits write
+}
+
+func anyPolicy(ep.Policy, uint64) error { return nil }
+
+func (w world) work(id string) ep.Work {
+	return ep.Work{Space: cotaltest.Name, Endpoint: endpoint, Caller: w.alice, ID: id}
+}
+
+func (w world) acceptance(id string) *ep.Decision {
+	return &ep.Decision{V: 1, ID: id, Decision: ep.Accepted, Fingerprint: ep.Digest([]byte(id)), Caller: w.alice, SourceSeq: 7, Route: ep.Effects,
+		Request: &ep.Request{ID: id}, Target: new(w.alice.Target())}
+}
+
+func (w world) states(t *testing.T, id string) (states string) {
+	for _, r := range w.Rows(t, w.work(id).ObligationKey("*")) {
+		states += r.State
+	}
+	return states
+}
+
+// govern edits the governance head, and returns what undoes that.
+func (w world) govern(t *testing.T, change func(*ep.Govern)) (undo func()) {
+	var before []byte
+	cotaltest.Must(w.registration.Edit(t.Context(), ep.GovernKey(endpoint), func(old store.Entry) ([]byte, error) {
+		var g ep.Govern
+		before = old.Data
+		ok(t, ep.Unmarshal(old.Data, &g))
+		change(&g)
+		return ep.Marshal(g)
+	}))(t)
+	return func() { cotaltest.Must(w.registration.Append(t.Context(), ep.GovernKey(endpoint), before, nil))(t) }
+}
+
+func stage(g *ep.Govern) { g.PendingPolicyKey, g.PendingPolicyRevision = g.EnforcedPolicyKey, 1 }
+
+// TestMediator shares one space.
+func TestMediator(t *testing.T) {
+	s := cotaltest.New(t, cotaltest.Options{})
+	j, records := s.Journal(endpoint, ep.Policy{Capacity: 5}), cotaltest.Name.Bucket("records")
+	registration := s.Dial("registration", "authority", map[string]any{"endpoint": endpoint, "instance": strings.Repeat("i", 26)})
+	w := world{j, s, s.Submitter("alice").Caller, store.Bucket(registration, records), store.Bucket(j.Commit, records)}
+	t.Run("create fence", w.testCreateFence)
+	t.Run("join", w.testJoin)
+	t.Run("recheck", w.testRecheck)
+	t.Run("commit", w.testCommit)
+	t.Run("commit killed", w.testCommitKilled)
+	t.Run("forged commit", w.testForgedCommit)
+	t.Run("executor", w.testExecutor)
+	t.Run("sweep", w.testSweep)
+}
+
+func (w world) testCreateFence(t *testing.T) {
+	refused := func(id string, c admission.Claim, want ep.Code) {
+		t.Helper()
+		c.Caller = w.alice
+		if _, err := w.Mediator.Admit(t.Context(), c, w.acceptance(id)); ep.CodeOf(err) != want || (w.states(t, id) == "") == (want == "") {
+			t.Errorf("%s: got %v and the rows %q, want %q", id, err, w.states(t, id), want)
+		}
+	}
+	refused("neither", admission.Claim{}, ep.BadRequest)
+	refused("old", admission.Claim{Target: new(ep.Caller{ID: w.alice.ID, UID: strings.Repeat("a", 26)}.Target())}, ep.Expired)
+	undo := w.govern(t, stage)
+	refused("staged", admission.Claim{Under: anyPolicy}, ep.FailedPrecondition)
+	refused("staged-target-only", admission.Claim{Target: new(w.alice.Target())}, "")
+	undo()
+	undo = w.govern(t, func(g *ep.Govern) { g.EnforcedPolicyRevision++ })
+	refused("other-revision", admission.Claim{Under: anyPolicy}, ep.Internal)
+	undo()
+	key := ep.PolicyKey(endpoint, []byte(`{"capacity":1}`))
+	forged := cotaltest.Must(w.registration.Create(t.Context(), key, []byte(`{"capacity":1000}`)))(t)
+	undo = w.govern(t, func(g *ep.Govern) { g.EnforcedPolicyKey, g.EnforcedPolicyRevision = key, forged.Seq })
+	refused("other-bytes", admission.Claim{Under: anyPolicy}, ep.Internal)
+	undo()
+	refused("enforced", admission.Claim{Under: anyPolicy}, "")
+}
+
+func (w world) testJoin(t *testing.T) {
+	ctx, claim, d := t.Context(), admission.Claim{Caller: w.alice, Target: new(w.alice.Target())}, w.acceptance("join")
+	first := cotaltest.Must(w.Mediator.Admit(ctx, claim, d))(t)
+	d.SourceSeq++ // a second copy of the submission
+	if diff := cmp.Diff(first.Row(), cotaltest.Must(w.Mediator.Admit(ctx, claim, d))(t).Row()); diff != "" {
+		t.Error(diff)
+	}
+	within, cancel := first.Within(ctx)
+	defer cancel()
+	if end, bounded := within.Deadline(); !bounded || time.Until(end) > time.Minute {
+		t.Errorf("the proof lasts until %v", end)
+	}
+	for _, other := range []ep.Decision{{ID: d.ID, Fingerprint: ep.Digest(nil), Route: d.Route}, {ID: d.ID, Fingerprint: d.Fingerprint, Route: "pool.main"}} {
+		other.SourceSeq = 9
+		if _, err := w.Mediator.Admit(ctx, claim, &other); ep.CodeOf(err) != ep.Conflict {
+			t.Errorf("got %v, want a conflict", err)
+		}
+	}
+}
+
+// testRecheck moves a head after the create fence has read it. The retirement ends before the row exists.
+func (w world) testRecheck(t *testing.T) {
+	bob := w.space.Submitter("bob")
+	for id, want := range map[string]ep.Code{"retired": ep.Expired, "staged": ep.FailedPrecondition, "promoted": ep.FailedPrecondition} {
+		undo, claim, d := func() {}, admission.Claim{Caller: w.alice}, w.acceptance("recheck-"+id)
+		if id == "retired" {
+			claim.Target = new(bob.Target())
+		}
+		claim.Under = func(ep.Policy, uint64) error {
+			switch id {
+			case "retired":
+				return w.space.Retire("bob")
+			case "staged":
+				undo = w.govern(t, stage)
+			default:
+				undo = w.govern(t, func(g *ep.Govern) { g.EnforcedPolicyRevision++ })
+			}
+			return nil
+		}
+		proof, err := w.Mediator.Admit(t.Context(), claim, d)
+		undo()
+		if fact := w.Decision(t, w.work(d.ID)); proof != nil || ep.CodeOf(err) != want || fact.Error.Code != want || w.states(t, d.ID) != ep.Rejected {
+			t.Errorf("%s: got %v, the fact %v and the row %s", id, err, fact.Error, w.states(t, d.ID))
+		}
+	}
+}
+
+func (w world) writer(name string) admission.Claim {
+	return admission.Claim{Caller: ep.Caller{ID: "local." + name, UID: w.alice.UID}, Under: anyPolicy}
+}
+
+// result is the value of a record, and the states of a writer's rows.
+func (w world) result(t *testing.T, key string, c admission.Claim) string {
+	got := string(cotaltest.Must(w.own.Get(t.Context(), key))(t).Data)
+	for _, r := range w.Rows(t, "oblig.*.*."+c.Caller.Tokens()+".*") {
+		got += " " + r.State
+	}
+	return got
+}
+
+func (w world) testCommit(t *testing.T) {
+	ctx, c, key := t.Context(), w.writer("commit"), "cp.com_acme_jobs.a.status"
+	first := admission.Intent{Key: key, Value: []byte(`{"b":1, "a":2}`)}
+	ok(t, w.Mediator.Commit(ctx, c, first, w.own.Update))
+	ok(t, w.Mediator.Commit(ctx, c, first, w.own.Update))
+	if err := w.Mediator.Commit(ctx, c, admission.Intent{Key: key, Value: []byte(`{}`)}, w.own.Update); ep.CodeOf(err) != ep.Conflict {
+		t.Errorf("on an old revision: got %v", err)
+	}
+	undo := w.govern(t, stage)
+	next := admission.Intent{Key: key, BaseRevision: cotaltest.Must(w.own.Get(ctx, key))(t).Seq, Value: []byte(`{}`)}
+	if err := w.Mediator.Commit(ctx, c, next, w.own.Update); ep.CodeOf(err) != ep.FailedPrecondition {
+		t.Errorf("under a staged policy: got %v", err)
+	}
+	undo()
+	if diff := cmp.Diff(`{"b":1, "a":2} terminal terminal`, w.result(t, key, c)); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func (w world) testCommitKilled(t *testing.T) {
+	for n, want := range []string{"", " rejected", "{} terminal", "{} terminal"} { // before the row, its acceptance, the record, its end
+		b, c, key := cotaltest.NewBreaker(), w.writer(fmt.Sprint("killed", n)), fmt.Sprintf("cp.com_acme_jobs.killed%d.status", n)
+		ctx, cancel := context.WithCancel(t.Context())
+		dial := func(profile string) *nats.Conn {
+			login := duty.Login{Profile: profile, Account: duty.InAuthority, Params: duty.Params{"endpoint": endpoint}}
+			nc := cotaltest.Must(w.space.Env(b.Option()).Connect(ctx, login))(t)
+			t.Cleanup(nc.Close)
+			return nc
+		}
+		m, own := admission.New(dial(admission.Profile), cotaltest.Name, endpoint, time.Now), store.Bucket(dial("commit"), cotaltest.Name.Bucket("records"))
+		b.KillBefore(n + 1)
+		go func() { <-b.Tripped(); cancel() }()
+		if err := m.Commit(ctx, c, admission.Intent{Key: key, Value: []byte(`{}`)}, own.Update); err == nil {
+			t.Fatalf("write %d has not come", n+1)
+		}
+		ok(t, w.Mediator.Recover(t.Context(), c.Caller, w.own.Update))
+		if diff := cmp.Diff(want, w.result(t, key, c)); diff != "" {
+			t.Errorf("killed before write %d: %s", n+1, diff)
+		}
+	}
+}
+
+func (w world) testForgedCommit(t *testing.T) {
+	var head ep.Govern
+	cotaltest.Must(duty.Read(t.Context(), w.own, ep.GovernKey(endpoint), &head))(t)
+	policy := cotaltest.Must(w.own.Get(t.Context(), head.EnforcedPolicyKey))(t).Data
+	inline := ep.CommitValue{Enc: "b64u", Bytes: base64.RawURLEncoding.EncodeToString(policy)}
+	for i, c := range []struct {
+		key   string
+		value ep.CommitValue
+		lands bool
+	}{
+		{"cp.com_acme_jobs.inline.status", inline, true},
+		{"cp.com_acme_jobs.ref.status", ep.CommitValue{Enc: "ref", Key: head.EnforcedPolicyKey}, true},
+		{"cp.com_acme_jobs.x.status", ep.CommitValue{Enc: "ref", Key: "cp.com_acme_jobs.inline.status"}, false},
+		{"cp.com_acme_jobs.x.status", ep.CommitValue{Enc: "ref", Key: ep.PolicyKey(endpoint, nil)}, false},
+		{"cp.com_acme_jobs.x.status", ep.CommitValue{Enc: "b64u", Bytes: "e30"}, false},
+		{"cp.com_acme_other.x.status", inline, false},
+		{"cp.com_acme_jobs.*.status", inline, false},
+		{"lifecycle.local.status", inline, false},
+		{"govern.com_acme_jobs", inline, false},
+	} {
+		r := admission.Row{Work: w.work(fmt.Sprint("forged", i)), Target: ep.NoTarget, Obligation: ep.Obligation{State: ep.Accepted, Decision: ep.BySelf,
+			OpID: "x", PolicyRevision: 1, CommitKey: c.key, CommitBaseRevision: new(uint64), CommitValue: c.value, CommitDigest: ep.Digest(policy)}}
+		r.Revision = cotaltest.Must(w.Records.Create(t.Context(), r.Key(), cotaltest.Must(ep.Marshal(r.Obligation))(t)))(t).Seq
+		if landed, err := w.Mediator.Finish(t.Context(), &r, w.own.Update); landed != c.lands || errors.Is(err, admission.ErrDamaged) == c.lands {
+			t.Errorf("%s from %v: got %t, %v", c.key, c.value, landed, err)
+		}
+	}
+}
+
+func (w world) publish(t *testing.T, in store.Store, key string, value any) {
+	cotaltest.Must(in.Create(t.Context(), key, cotaltest.Must(ep.Marshal(value))(t)))(t)
+}
+
+func (w world) testExecutor(t *testing.T) {
+	own, foreign := &ep.Retirement{OpID: "op", Target: w.alice.UID}, &ep.Retirement{OpID: "op", Target: strings.Repeat("f", 26)}
+	for i, c := range []struct {
+		pool      string
+		by        *ep.Retirement
+		now       int64
+		committed bool
+		want      string
+	}{
+		{"main", own, 1, false, ep.WorkRetired},
+		{"main", own, 1, true, ep.WorkCommitted},
+		{"main", foreign, 100, false, ep.WorkExpired},
+		{"main", foreign, 99, false, ""},
+		{"other", own, 100, false, ""},
+	} {
+		d := w.acceptance(fmt.Sprint("item", i))
+		d.Route, d.WorkExpiry = "pool.main", 100
+		work := w.work(d.ID)
+		if w.publish(t, w.Facts, work.Fact("dec"), d); c.committed {
+			w.publish(t, w.own, work.LeaseKey("main"), ep.Lease{V: 1, SourceSeq: d.SourceSeq, Settled: &ep.Settlement{V: 1, ID: d.ID,
+				Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, Disposition: ep.WorkCommitted}})
+		}
+		err, got := admission.SettleItem(t.Context(), w.Commit, work, c.pool, c.by, time.UnixMilli(c.now)), w.Stored(t, work)
+		for _, kind := range []string{"lease", "wrk"} {
+			if c.want == "" && (err == nil || got[kind] != "") || c.want != "" && !strings.Contains(got[kind], `"disposition":"`+c.want) {
+				t.Errorf("%+v: got %v and the %s %s", c, err, kind, got[kind])
+			}
+		}
+	}
+}
+
+// testSweep also shows that no time frees a provisional row: the sweeper's clock is a year ahead.
+func (w world) testSweep(t *testing.T) {
+	ctx, facts := t.Context(), store.Stream(w.Commit, cotaltest.Name.Stream("EPF"))
+	ran := func(d *ep.Decision) ep.Effect {
+		return ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, Outcome: "ran"}
+	}
+	want := map[string]string{"undecided": ep.Provisional, "refused": ep.Rejected, "running": ep.Accepted, "ran": ep.Terminal, "bare": ep.Accepted}
+	for id := range want {
+		d := w.acceptance(id)
+		proof := cotaltest.Must(w.Mediator.Admit(ctx, admission.Claim{Caller: w.alice, Target: d.Target}, d))(t)
+		switch id {
+		case "undecided":
+		case "refused":
+			d.Decision, d.Request, d.Error = ep.Rejected, nil, &ep.Reason{Code: ep.Expired}
+			w.publish(t, w.Facts, w.work(id).Fact("dec"), d)
+		default:
+			w.publish(t, w.Facts, w.work(id).Fact("dec"), d)
+			ok(t, w.Mediator.Follow(ctx, d, proof))
+		}
+	}
+	w.publish(t, facts, w.work("ran").Fact("eff"), ran(w.acceptance("ran")))
+	w.publish(t, facts, w.work("bare").Fact("eff"), ran(w.acceptance("ran")))
+	var damage []string
+	sweeper := admission.Sweeper{Damaged: func(err error) { damage = append(damage, err.Error()) },
+		Mediator: admission.New(w.Records.Conn, cotaltest.Name, endpoint, func() time.Time { return time.Now().AddDate(1, 0, 0) })}
+	check := func() {
+		t.Helper()
+		got := map[string]string{}
+		for range 8 {
+			ok(t, sweeper.Round(ctx))
+		}
+		for id := range want {
+			got[id] = w.states(t, id)
+		}
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Error(diff)
+		}
+	}
+	if check(); strings.Count(fmt.Sprint(damage), w.work("bare").Fact("eff")) != 1 {
+		t.Errorf("the foreign completion is not named once: %v", damage)
+	}
+	w.publish(t, facts, w.work("running").Fact("eff"), ran(w.acceptance("running")))
+	want["running"] = ep.Terminal
+	check()
+}

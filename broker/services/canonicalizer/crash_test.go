@@ -1,0 +1,161 @@
+package canonicalizer_test
+
+import (
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/broker/services/canonicalizer"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// writes are those of one submission, in their order.
+var writes = map[string]string{
+	"effect":    "dec ack",
+	"action":    "bind dec ack",
+	"on-effect": "oblig dec oblig ack",
+	"on-action": "oblig bind dec oblig ack",
+	"job":       "oblig dec epw oblig ack",
+	"on-job":    "oblig dec epw oblig ack",
+}
+
+func kindsOfWrites(subjects []string) string {
+	var kinds []string
+	for _, subject := range subjects {
+		for _, kind := range []string{"oblig", "bind", "dec", "epw", "ack"} {
+			if strings.Contains(strings.ToLower(subject)+".", "."+kind+".") {
+				kinds = append(kinds, kind)
+			}
+		}
+	}
+	return strings.Join(kinds, " ")
+}
+
+// start runs a copy behind a breaker, and counts the decisions that it stores.
+func (w world) start(decided *atomic.Int32) (b *cotaltest.Breaker, stop func()) {
+	b = cotaltest.NewBreaker()
+	env := w.space.Env(b.Option())
+	env.Count = func(_, result string) {
+		if result == ep.Accepted || result == ep.Rejected {
+			decided.Add(1)
+		}
+	}
+	return b, w.space.ServicesIn(env, canonicalizer.Start)
+}
+
+func tripped(t *testing.T, b *cotaltest.Breaker) {
+	t.Helper()
+	select {
+	case <-b.Tripped():
+	case <-time.After(time.Minute):
+		t.Fatalf("the write has not come; so far: %v", b.Writes())
+	}
+}
+
+func TestStoppedBeforeEachWrite(t *testing.T) {
+	for _, servers := range []int{1, 3} {
+		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
+			if testing.Short() {
+				t.Skip("it starts the services about 100 times")
+			}
+			w := newWorld(t, servers, 1000)
+			for command := range writes {
+				t.Run(command, func(t *testing.T) { w.stopBeforeEachWrite(t, command) })
+			}
+		})
+	}
+}
+
+func (w world) stopBeforeEachWrite(t *testing.T, command string) {
+	var decided atomic.Int32
+	b, stop := w.start(&decided)
+	whole := w.Submission(w.alice, command, command+"-whole")
+	w.want(t, whole, ep.Accepted)
+	stop()
+	if diff := cmp.Diff(writes[command], kindsOfWrites(b.Writes())); diff != "" {
+		t.Fatal(diff)
+	}
+	for n := range len(strings.Fields(writes[command])) {
+		for _, how := range []string{"killed", "frozen"} {
+			s := w.Submission(w.alice, command, fmt.Sprintf("%s-%s-%d", command, how, n+1))
+			decided.Store(0)
+			seq := w.interrupt(t, s, n+1, how == "frozen", &decided)
+			if diff := cmp.Diff(w.Stored(t, whole.Work()), w.Stored(t, s.Work())); diff != "" {
+				t.Errorf("%s: %s", s.ID, diff)
+			}
+			if got := w.Decision(t, s.Work()).SourceSeq; got != seq || decided.Load() != 1 {
+				t.Errorf("%s: decided %d times, for the submission %d and not %d", s.ID, decided.Load(), got, seq)
+			}
+		}
+	}
+}
+
+// interrupt stops a copy before its nth write and lets a successor finish. A frozen copy is thawed afterwards.
+func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decided *atomic.Int32) uint64 {
+	b, stop := w.start(decided)
+	defer stop()
+	if freeze {
+		b.FreezeBefore(n)
+	} else {
+		b.KillBefore(n)
+	}
+	seq := s.Send(t)
+	tripped(t, b)
+	_, stopSuccessor := w.start(decided)
+	w.AwaitAnswer(t, seq)
+	if stopSuccessor(); freeze {
+		b.Thaw()
+		poison := w.Submission(w.alice, "effect", "none") // when the thawed copy has answered this, it is through with the other
+		poison.Body = []byte{}
+		w.AwaitAnswer(t, poison.Send(t))
+	}
+	return seq
+}
+
+// TestReconciliation shows what a submission that comes again does to the pool.
+func TestReconciliation(t *testing.T) {
+	w, ctx := newWorld(t, 1, 10), t.Context()
+	var decided atomic.Int32
+
+	b, stop := w.start(&decided)
+	done := w.Submission(w.alice, "job", "done")
+	w.want(t, done, ep.Accepted)
+	ok(t, admission.SettleItem(ctx, w.Commit, done.Work(), "main", nil, time.Now().Add(2*time.Hour)))
+	lost := w.Submission(w.alice, "job", "lost")
+	w.want(t, lost, ep.Accepted)
+	item := cotaltest.Must(w.Items.Get(ctx, lost.Work().Item("main")))(t)
+	owner := w.Owner()
+	for taken := 0; taken < 2; taken++ {
+		ok(t, cotaltest.Must(owner.Fetch(ctx, 1, time.Minute))(t)[0].Answer(ctx, store.Ack))
+	}
+	cotaltest.Await(t, "an empty pool", func() bool { return w.Stored(t, lost.Work())["item"]+w.Stored(t, done.Work())["item"] == "" })
+	w.want(t, done, ep.Accepted)
+	w.want(t, lost, ep.Accepted)
+	if got := w.kinds(t, done); got != "dec lease oblig wrk" {
+		t.Errorf("settled work has: %s", got)
+	}
+	if diff := cmp.Diff(string(item.Data), string(cotaltest.Must(w.Items.Get(ctx, item.Key))(t).Data)); diff != "" {
+		t.Errorf("lost work: %s", diff)
+	}
+	cotaltest.Await(t, "the sweep", func() bool { return w.Rows(t, done.Work().ObligationKey("*"))[0].State == ep.Terminal })
+
+	late := w.Submission(w.alice, "job", "late")
+	b.KillBefore(3) // the enqueue
+	seq := late.Send(t)
+	tripped(t, b)
+	stop()
+	env := w.space.Env()
+	env.Now = func() time.Time { return time.Now().Add(2 * time.Hour) }
+	w.space.ServicesIn(env, canonicalizer.Start)
+	w.AwaitAnswer(t, seq)
+	if got := w.Stored(t, late.Work()); got["item"] != "" || !strings.Contains(got["wrk"], `"disposition":"expired"`) || got["lease"] == "" {
+		t.Errorf("expired work has: %v", got)
+	}
+}

@@ -1,0 +1,153 @@
+package drain
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/cotal/store"
+)
+
+const (
+	// maxHeld is how many items of other targets the cleaner steps over. It is half of a pool's max_ack_pending, so the owner
+	// can go on meanwhile.
+	maxHeld = 512
+	// giveBackWait bounds the return of those items after a failure.
+	giveBackWait = 2 * time.Second
+)
+
+// cleanPools ends the target's work in pools, takes it out of them, and revokes the logins that did so. The pools are those of
+// the rows and no others.
+func (o *operation) cleanPools(ctx context.Context, rows []admission.Row) error {
+	var used []*nats.Conn
+	err := o.eachEndpoint(ctx, rows, func(m *mediator, rows []admission.Row) error {
+		byPool, pools := map[string][]admission.Row{}, []any{}
+		for _, r := range rows {
+			if byPool[r.Pool()] = append(byPool[r.Pool()], r); len(byPool[r.Pool()]) == 1 {
+				pools = append(pools, r.Pool())
+			}
+		}
+		endpoint, c := rows[0].Work.Endpoint, cleanup{operation: o, mediator: m}
+		var err error
+		if c.executor, err = o.dial(ctx, "retirement-executor", executor, map[string]any{"endpoint": endpoint, "pools": pools}); err != nil {
+			return err
+		}
+		used = append(used, c.executor)
+		defer c.executor.Close()
+		if c.cleaner, err = o.dial(ctx, "retirement-cleaner", cleaner, map[string]any{"endpoint": endpoint, "pools": pools}); err != nil {
+			return err
+		}
+		used = append(used, c.cleaner)
+		defer c.cleaner.Close()
+		for _, pool := range slices.Sorted(maps.Keys(byPool)) {
+			if err := c.clean(ctx, endpoint, pool, byPool[pool]); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if len(used) == 0 {
+		return err
+	}
+	return errors.Join(err, o.Revoke(ctx, used))
+}
+
+// cleanup is the cleaning of one endpoint's pools.
+type cleanup struct {
+	*operation
+	mediator          *mediator
+	executor, cleaner *nats.Conn
+}
+
+// clean settles by the rows and not by deliveries, so it waits for no owner and no other work.
+func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admission.Row) error {
+	var mu sync.Mutex
+	var stored []uint64
+	err := together(ctx, rows, func(ctx context.Context, r admission.Row) error {
+		seq, err := c.end(ctx, r)
+		mu.Lock()
+		defer mu.Unlock()
+		if seq != 0 {
+			stored = append(stored, seq)
+		}
+		return err
+	})
+	if err != nil || len(stored) == 0 {
+		return err
+	}
+	slices.Sort(stored)
+	return takeOut(ctx, admission.PoolDurable(c.cleaner, c.Space, endpoint, pool), stored)
+}
+
+// end has the executor settle a row's item and the cleaner read the terminal fact. It returns the item's sequence, or 0 if it
+// is not in the pool.
+func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
+	d, err := c.mediator.Acceptance(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	if err := admission.SettleItem(ctx, c.executor, r.Work, r.Pool(), c.retires, c.Now()); err != nil {
+		return 0, err
+	}
+	if end, err := admission.EndOf(ctx, store.Stream(c.cleaner, c.Space.Stream("EPF")), c.Space, r.Work.Endpoint, d); err != nil {
+		return 0, err
+	} else if end == admission.NotEnded {
+		return 0, fmt.Errorf("%s has no terminal fact yet", r.Work.Item(r.Pool()))
+	}
+	item, err := store.Stream(c.mediator.probe, c.Space.Stream("EPW")).Get(ctx, r.Work.Item(r.Pool()))
+	return item.Seq, err
+}
+
+// takeOut acknowledges the ended items with these sequences, in rising order. The broker takes an acknowledgement only for what
+// it has delivered to somebody, so the rest is pulled, and other items that come with it are held and then given back.
+// What lies behind more than maxHeld others stays: it has ended, and the owner drops it when it gets there.
+func takeOut(ctx context.Context, pool *store.Durable, ended []uint64) (err error) {
+	var held []string
+	defer func() {
+		pool.Close()
+		err = errors.Join(err, giveBack(ctx, pool.Conn, held))
+	}()
+	for more := true; ; {
+		info, err := pool.Info(ctx)
+		if err != nil {
+			return err
+		}
+		delivered, _ := slices.BinarySearch(ended, info.Delivered.Stream+1)
+		err = together(ctx, ended[:delivered], func(ctx context.Context, seq uint64) error {
+			return store.Reply(ctx, pool.Conn, pool.AckSubject(seq, info.Delivered.Consumer), store.Ack)
+		})
+		if ended = ended[delivered:]; err != nil || len(ended) == 0 || len(held) >= maxHeld || !more && delivered == 0 {
+			return err
+		}
+		batch, err := pool.Fetch(ctx, min(len(ended), maxHeld-len(held)), 0) // so few cannot reach past the last
+		for _, m := range batch {
+			if _, ours := slices.BinarySearch(ended, m.Seq); !ours {
+				held = append(held, m.Reply)
+			}
+		}
+		if more = len(batch) > 0; err != nil {
+			return err
+		}
+	}
+}
+
+func giveBack(ctx context.Context, nc *nats.Conn, held []string) error {
+	if ctx.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), giveBackWait)
+		defer cancel()
+	}
+	for _, ackSubject := range held { // one after the other keeps their order
+		if err := store.Reply(ctx, nc, ackSubject, store.Nak); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,348 @@
+package drain_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/broker/services/drain"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+var ok = cotaltest.OK
+
+const endpoint = "com.acme.jobs"
+
+type world struct {
+	*cotaltest.Journal
+	space *cotaltest.Space
+	alice cotaltest.Submitter
+}
+
+func newWorld(t *testing.T, servers int) world {
+	s := cotaltest.New(t, cotaltest.Options{Servers: servers})
+	j := s.Journal(endpoint, ep.Policy{Capacity: 100_000})
+	return world{j, s, s.Submitter("alice", j.Definition)}
+}
+
+// attempt is a drainer on real logins that notes what it asks of the plane. The tests in plane_test.go have the plane itself.
+type attempt struct {
+	*drain.Drainer
+	mu     sync.Mutex
+	events []string
+	conns  []*nats.Conn
+}
+
+func (a *attempt) note(event string) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.events = append(a.events, event)
+}
+
+func (w world) attempt(t *testing.T, more ...nats.Option) *attempt {
+	a := new(attempt)
+	a.Drainer = &drain.Drainer{Space: cotaltest.Name, Now: time.Now,
+		Dial: func(ctx context.Context, profile string, params map[string]any, options ...nats.Option) (*nats.Conn, error) {
+			nc, err := w.space.Env(append(options, more...)...).Connect(ctx, duty.Login{Profile: profile, Account: duty.InAuthority, Params: params})
+			if actor, _ := params["actor"].(string); err == nil && actor != "" {
+				if a.note(fmt.Sprint("login ", actor[:5], " ", params["pools"])); nc.Opts.AllowReconnect {
+					t.Errorf("%s reconnects", profile)
+				}
+				a.mu.Lock()
+				defer a.mu.Unlock()
+				a.conns = append(a.conns, nc)
+			}
+			return nc, err
+		},
+		Scan: func(ctx context.Context, pattern string) (rows []ledger.Row, _ error) {
+			a.note("scan")
+			for e, err := range w.Records.List(ctx, pattern, 0) {
+				if err != nil {
+					return nil, err
+				}
+				rows = append(rows, ledger.Row{Key: e.Key, Value: e.Data, Revision: e.Seq})
+			}
+			return rows, nil
+		},
+		Revoke: func(_ context.Context, conns []*nats.Conn) error {
+			a.note(fmt.Sprint("revoke ", len(conns)))
+			return nil
+		},
+		Evict: func(_ context.Context, principal string) error { a.note("evict " + principal[6:11]); return nil },
+	}
+	return a
+}
+
+// stages are how far a writer has come with each piece of work of [world.leave].
+var stages = []string{"provisional", "decided", "decided-job", "effect", "action", "job", "leased-job", "committed-job", "ran",
+	"self-provisional", "self-accepted", "self-superseded"}
+
+func (w world) work(target ep.Caller, stage string) ep.Work {
+	return ep.Work{Space: cotaltest.Name, Endpoint: endpoint, Caller: w.alice.Caller, ID: target.UID + "-" + stage}
+}
+
+func put(t *testing.T, in store.Store, key string, value any) {
+	t.Helper()
+	cotaltest.Must(in.Create(t.Context(), key, cotaltest.Must(ep.Marshal(value))(t)))(t)
+}
+
+func commitKey(w ep.Work) string { return "cp.com_acme_jobs." + w.ID + ".status" }
+
+// leave stores what a writer leaves that has stopped at a stage. The target need not be a lifecycle of the plane.
+func (w world) leave(t *testing.T, target ep.Caller, stage string) {
+	work, own := w.work(target, stage), store.Bucket(w.Commit, cotaltest.Name.Bucket("records"))
+	row := ep.Obligation{State: ep.Accepted, OpID: "x", MappingRevision: 1}
+	if strings.HasSuffix(stage, "provisional") || strings.HasPrefix(stage, "decided") {
+		row.State = ep.Provisional
+	}
+	if strings.HasPrefix(stage, "self") {
+		row.Decision, row.CommitKey, row.CommitBaseRevision, row.PolicyRevision = ep.BySelf, commitKey(work), new(uint64), 1
+		row.CommitValue, row.CommitDigest = ep.CommitValue{Enc: "b64u", Bytes: "e30"}, ep.Digest([]byte("{}"))
+		if put(t, w.Records, work.ObligationKey(target.UID), row); stage == "self-superseded" {
+			put(t, own, row.CommitKey, "other")
+		}
+		return
+	}
+	d := &ep.Decision{V: 1, ID: work.ID, Decision: ep.Accepted, Fingerprint: ep.Digest([]byte(work.ID)), Caller: work.Caller, SourceSeq: 1,
+		Request: &ep.Request{ID: work.ID}, Target: new(target.Target()), Route: ep.Effects}
+	if strings.HasSuffix(stage, "job") {
+		d.Route, d.WorkExpiry, row.PolicyRevision = "pool.main", time.Now().Add(time.Hour).UnixMilli(), 1
+	} else if stage == "action" {
+		d.Request.GoalID = work.ID
+	}
+	row.Decision, row.Fingerprint, row.SourceSeq, row.Route = ep.ByFact, d.Fingerprint, d.SourceSeq, d.Route
+	if put(t, w.Records, work.ObligationKey(target.UID), row); stage != "provisional" {
+		put(t, w.Facts, work.Fact("dec"), d)
+	}
+	if d.Pool() != "" && row.State == ep.Accepted {
+		cotaltest.Must(w.Items.Create(t.Context(), work.Item("main"), cotaltest.Must(d.Item())(t)))(t)
+	}
+	lease := ep.Lease{V: 1, SourceSeq: 1, Attempt: 1, FencingToken: 1}
+	switch stage {
+	case "committed-job": // the owner has died before the fact
+		lease.Settled = &ep.Settlement{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: 1, Disposition: ep.WorkCommitted}
+		fallthrough
+	case "leased-job":
+		put(t, own, work.LeaseKey("main"), lease)
+	case "ran":
+		put(t, store.Stream(w.Commit, w.Facts.Name), work.Fact("eff"),
+			ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: 1, Outcome: "ran"})
+	}
+}
+
+func (w world) target(t *testing.T, name string, stages ...string) ep.Caller {
+	target := ep.Caller{ID: "local.target", UID: name + strings.Repeat("0", 26-len(name))}
+	for _, stage := range stages {
+		w.leave(t, target, stage)
+	}
+	return target
+}
+
+// ends says in words how each stage's work stands.
+func (w world) ends(t *testing.T, target ep.Caller, stages ...string) map[string]string {
+	all := map[string]string{}
+	for _, stage := range stages {
+		work := w.work(target, stage)
+		stored := w.Stored(t, work)
+		words := []string{w.Rows(t, work.ObligationKey("*"))[0].State}
+		for _, kind := range []string{"dec", "eff", "result", "lease", "wrk"} {
+			for _, word := range []string{"rejected", "cancelled", "ran", "retired", "committed"} {
+				if strings.Contains(stored[kind], `:"`+word+`"`) {
+					words = append(words, kind+":"+word)
+				}
+			}
+		}
+		if stored["item"] != "" {
+			words = append(words, "in the pool")
+		}
+		if e := cotaltest.Must(w.Records.Get(t.Context(), commitKey(work)))(t); e.Seq != 0 {
+			words = append(words, string(e.Data))
+		}
+		all[stage] = strings.Join(words, " ")
+	}
+	return all
+}
+
+var retired = map[string]string{
+	"provisional":      "rejected dec:rejected",
+	"decided":          "terminal eff:cancelled",
+	"decided-job":      "terminal lease:retired wrk:retired",
+	"effect":           "terminal eff:cancelled",
+	"action":           "terminal result:cancelled",
+	"job":              "terminal lease:retired wrk:retired",
+	"leased-job":       "terminal lease:retired wrk:retired",
+	"committed-job":    "terminal lease:committed wrk:committed",
+	"ran":              "terminal eff:ran",
+	"self-provisional": "rejected",
+	"self-accepted":    "terminal {}",
+	"self-superseded":  `terminal "other"`,
+}
+
+// awaitEnds waits, because an acknowledged item leaves its stream a moment later.
+func (w world) awaitEnds(t *testing.T, target ep.Caller, want map[string]string) {
+	t.Helper()
+	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
+		if diff := cmp.Diff(want, w.ends(t, target, slices.Collect(maps.Keys(want))...)); diff == "" {
+			return
+		} else if time.Now().After(deadline) {
+			t.Fatalf("%s: %s", target.UID, diff)
+		}
+	}
+}
+
+// TestDrain shares one space.
+func TestDrain(t *testing.T) {
+	w := newWorld(t, 1)
+	t.Run("order", w.testOrder)
+	t.Run("no obligations", w.testNoObligations)
+	t.Run("fence fails", w.testFenceFails)
+	t.Run("shared pool", w.testSharedPool)
+	t.Run("policy", w.testPolicy)
+	t.Run("damage", w.testDamage)
+}
+
+func (w world) testOrder(t *testing.T) {
+	target, a := w.target(t, "order", stages...), w.attempt(t)
+	ok(t, a.Retire(t.Context(), "op1", target.UID))
+	w.awaitEnds(t, target, retired)
+	var got []string
+	for events := a.events; len(events) > 0; { // events of one kind in a row come in any order
+		n := 1
+		for n < len(events) && events[n][:4] == events[0][:4] {
+			n++
+		}
+		got, events = append(got, strings.Join(slices.Compact(slices.Sorted(slices.Values(events[:n]))), ", ")), events[n:]
+	}
+	want := []string{"scan", "login epapl <nil>, login epcan <nil>, login eprec <nil>", "scan", "evict epapl, evict epcan, evict eprec",
+		"login epcln [main], login epexe [main]", "revoke 2", "evict epcln, evict epexe"}
+	if diff := cmp.Diff(want, got); diff != "" || slices.ContainsFunc(a.conns, (*nats.Conn).IsConnected) {
+		t.Errorf("a login is still open, or: %s", diff)
+	}
+	var result ep.Result
+	cotaltest.Must(duty.Read(t.Context(), w.Facts, w.work(target, "action").Fact("goal", "result"), &result))(t)
+	if by := `{"cancelledBy":{"opId":"op1","target":"` + target.UID + `"}}`; string(result.Data) != by || result.OutcomeDigest != ep.Digest([]byte(by)) {
+		t.Errorf("got the result %s with the digest %s", result.Data, result.OutcomeDigest)
+	}
+	again := w.attempt(t) // as after a crash: it cannot know that the first attempt's principals are gone
+	ok(t, again.Retire(t.Context(), "op1", target.UID))
+	if slices.Sort(again.events); fmt.Sprint(again.events) != "[evict epapl evict epcan evict epcln evict epexe evict eprec scan]" {
+		t.Errorf("a second attempt: got %v", again.events)
+	}
+}
+
+func (w world) testNoObligations(t *testing.T) {
+	a := w.attempt(t)
+	a.Dial = nil
+	if ok(t, a.Retire(t.Context(), "op", w.target(t, "none").UID)); fmt.Sprint(a.events) != "[scan]" {
+		t.Errorf("got %v, want one scan", a.events)
+	}
+}
+
+// testFenceFails: the drain does not report success, so no frontier is recorded, while one of its principals may live.
+func (w world) testFenceFails(t *testing.T) {
+	target, silent := w.target(t, "fence", "effect", "job"), errors.New("a server is silent")
+	for _, step := range []string{"epcan", "revoke", "epcln", "epexe", "nothing"} {
+		a, failing := w.attempt(t), func(name string) error { return map[bool]error{true: silent}[strings.Contains(name, step)] }
+		a.Evict = func(_ context.Context, principal string) error { return failing(principal) }
+		a.Revoke = func(context.Context, []*nats.Conn) error { return failing("revoke") }
+		if err := a.Retire(t.Context(), "op", target.UID); errors.Is(err, silent) == (step == "nothing") {
+			t.Errorf("%s fails: got %v", step, err)
+		}
+		if got := w.ends(t, target, "job")["job"]; step == "epcan" && got != "accepted in the pool" {
+			t.Errorf("the cleaner has run before the fence: %s", got)
+		}
+	}
+	w.awaitEnds(t, target, map[string]string{"job": retired["job"]})
+}
+
+// testSharedPool has items of others before and behind the target's, and an owner that holds one of each.
+func (w world) testSharedPool(t *testing.T) {
+	ctx, owner := t.Context(), w.Owner()
+	defer owner.Close()
+	held, target := w.target(t, "held", "leased-job"), w.target(t, "shared", "leased-job")
+	var holds []*store.Delivery
+	for len(holds) < 2 {
+		holds = append(holds, cotaltest.Must(owner.Fetch(ctx, 1, time.Minute))(t)...)
+	}
+	before := w.target(t, "before", "job")
+	w.leave(t, target, "job")
+	behind := w.target(t, "behind", "job")
+	lease := w.Stored(t, w.work(held, "leased-job"))["lease"]
+
+	ok(t, w.attempt(t).Retire(ctx, "op", target.UID))
+	w.awaitEnds(t, target, map[string]string{"job": retired["job"], "leased-job": retired["leased-job"]})
+	for other, stage := range map[ep.Caller]string{held: "leased-job", before: "job", behind: "job"} {
+		w.awaitEnds(t, other, map[string]string{stage: "accepted in the pool"})
+	}
+	got := map[string]uint64{}
+	for len(got) < 2 {
+		for _, m := range cotaltest.Must(owner.Fetch(ctx, 10, time.Minute))(t) {
+			got[m.Subject], holds = m.Attempt, append(holds, m)
+		}
+	}
+	want := map[string]uint64{w.work(before, "job").Item("main"): 2, w.work(behind, "job").Item("main"): 1}
+	if diff := cmp.Diff(want, got) + cmp.Diff(lease, w.Stored(t, w.work(held, "leased-job"))["lease"]); diff != "" {
+		t.Error(diff)
+	}
+	for _, m := range holds {
+		ok(t, m.Answer(ctx, store.Ack))
+	}
+}
+
+func (w world) testPolicy(t *testing.T) {
+	target := w.target(t, "policy", stages...)
+	ok(t, w.attempt(t).Policy(t.Context(), endpoint))
+	w.awaitEnds(t, target, map[string]string{"provisional": "provisional", "effect": "accepted", "job": "accepted in the pool",
+		"decided-job": "accepted in the pool", "self-provisional": "rejected", "self-accepted": "terminal {}"})
+}
+
+func (w world) testDamage(t *testing.T) {
+	bare := w.target(t, "bare", "effect")
+	put(t, store.Stream(w.Commit, w.Facts.Name), w.work(bare, "effect").Fact("eff"), map[string]int{"v": 1})
+	open := w.target(t, "open")
+	put(t, w.Records, w.work(open, "x").ObligationKey(open.UID), map[string]string{"state": "terminal"})
+	for _, target := range []ep.Caller{bare, open} {
+		err := w.attempt(t).Retire(t.Context(), "op", target.UID)
+		if !errors.Is(err, ledger.ErrCorrupt) || !errors.Is(err, admission.ErrDamaged) || !strings.Contains(err.Error(), target.UID) {
+			t.Errorf("%s: got %v", target.UID, err)
+		}
+	}
+}
+
+func TestKilledBeforeEachWrite(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it drains about 150 times")
+	}
+	for _, servers := range []int{1, 3} {
+		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
+			w := newWorld(t, servers)
+			for i, stage := range stages {
+				for n, killed := 1, true; killed; n++ {
+					target, b := w.target(t, fmt.Sprintf("s%dw%dx", i, n), stage), cotaltest.NewBreaker()
+					b.KillBefore(n)
+					err := w.attempt(t, b.Option()).Retire(t.Context(), "op", target.UID)
+					if killed = len(b.Writes()) == n; killed == (err == nil) || n == 1 && !killed {
+						t.Fatalf("%s, write %d: got %v after %v", stage, n, err, b.Writes())
+					} else if killed {
+						ok(t, w.attempt(t).Retire(t.Context(), "op", target.UID))
+					}
+					w.awaitEnds(t, target, map[string]string{stage: retired[stage]})
+				}
+			}
+		})
+	}
+}
