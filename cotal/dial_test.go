@@ -1,0 +1,136 @@
+package cotal_test
+
+import (
+	"bufio"
+	"errors"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// doorway dials the real server, and can edit its INFO or hang up on a CONNECT.
+type doorway struct {
+	info  func(string) string
+	drop  atomic.Bool
+	dials atomic.Int64
+	last  atomic.Pointer[net.Conn]
+}
+
+type doorwayConn struct {
+	net.Conn
+	in io.Reader
+}
+
+func (c doorwayConn) Read(p []byte) (int, error) { return c.in.Read(p) }
+
+func (d *doorway) Dial(network, address string) (net.Conn, error) {
+	conn, err := net.Dial(network, address)
+	if err != nil {
+		return nil, err
+	}
+	d.dials.Add(1)
+	d.last.Store(&conn)
+	rest := bufio.NewReader(conn)
+	info, err := rest.ReadString('\n')
+	if d.info != nil {
+		info = d.info(info)
+	}
+	if d.drop.Load() {
+		return doorwayConn{conn, strings.NewReader(info)}, err
+	}
+	return doorwayConn{conn, io.MultiReader(strings.NewReader(info), rest)}, err
+}
+
+func TestDial(t *testing.T) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	file := s.Activate("alice", nil)
+	connect := func(d *doorway) (*cotal.Conn, error) {
+		c, err := cotal.Connect(s.URL, cotal.Credentials(file), cotal.NATS(nats.SetCustomDialer(d), nats.MaxReconnects(4),
+			nats.ReconnectWait(time.Millisecond), nats.ReconnectJitter(0, 0), nats.Timeout(time.Minute)))
+		if err == nil {
+			t.Cleanup(c.Close)
+		}
+		return c, err
+	}
+	for field, want := range map[string]string{`"version":"2.12.0"`: "ok", `"version":"3.0.0"`: "ok", `"api_lvl":2`: "ok",
+		`"version":"2.11.9"`: "failed-precondition not-executed", `"version":"2.9.0"`: "failed-precondition not-executed",
+		`"api_lvl":1`: "failed-precondition not-executed"} {
+		name, _, _ := strings.Cut(field, ":")
+		_, err := connect(&doorway{info: func(info string) string { return regexp.MustCompile(name+`:[^,}]*`).ReplaceAllString(info, field) }})
+		ends(t, field, err, want)
+	}
+
+	d := new(doorway)
+	c := cotaltest.Must(connect(d))(t)
+	d.drop.Store(true)
+	(*d.last.Load()).Close()
+	<-c.Done()
+	if !errors.Is(c.Err(), cotal.ErrDropped) || d.dials.Swap(0) != 5 {
+		t.Errorf("dropped at each reconnect: got %v", c.Err())
+	}
+	if _, err := connect(d); !errors.Is(err, cotal.ErrDropped) || d.dials.Load() != 3 {
+		t.Errorf("dropped at each connect: got %v after %d attempts", err, d.dials.Load())
+	}
+}
+
+// TestEndOfCredentials takes seconds, because each barrier waits for logins in flight.
+func TestEndOfCredentials(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for barriers and an expiry")
+	}
+	t.Parallel()
+	s, def := cotaltest.New(t, cotaltest.Options{}), diceAt("com.acme.dice")
+	s.Services()
+	file := s.Endpoint(def)
+	conn := s.Connect(file)
+	old, stop := runDice(t, conn, rolled)
+	params := granting(cotaltest.GrantInstance(def, old.Self.Instance, "roll"))
+	secret, plane := s.Secret("bob", params)
+	bob := cotaltest.Must(cotal.Connect(s.URL, cotal.Plane(plane), cotal.Login("main", func() (string, error) { return secret, nil })))(t)
+	defer bob.Close()
+	dice := cotaltest.Must(bob.Endpoint(t.Context(), def.Endpoint))(t)
+	ends(t, "with a secret", dice.Call(t.Context(), "roll", nil, nil, cotal.OnInstance(old.Self.Instance)), "ok")
+	ends(t, "not granted", dice.Call(t.Context(), "cheat", nil, nil), "permission-denied not-executed")
+	ends(t, "not declared", dice.Call(t.Context(), "melt", nil, nil), "unimplemented not-executed")
+
+	var expiring sync.WaitGroup
+	short := s.ActivateFor("carol", time.Second)
+	expiring.Go(func() {
+		c, err := cotal.Connect(s.URL, cotal.Credentials(short))
+		if err == nil {
+			defer c.Close()
+			<-c.Done()
+			err = c.Err()
+		}
+		if ep.CodeOf(err) != ep.Unauthenticated || !strings.Contains(err.Error(), "has expired at") {
+			t.Errorf("expired: got %v", err)
+		}
+	})
+	defer expiring.Wait()
+
+	next := s.TakeoverInstance(def.Endpoint, old.Self.Instance)
+	<-conn.Done()
+	ends(t, "superseded", conn.Err(), "unauthenticated not-executed")
+	_ = stop()
+	_, err := cotal.Connect(s.URL, cotal.Credentials(file))
+	ends(t, "the old file", err, "unauthenticated not-executed")
+	runDice(t, s.Connect(next), rolled)
+	ends(t, "the successor", dice.Call(t.Context(), "roll", nil, nil, cotal.OnInstance(old.Self.Instance)), "ok")
+	ends(t, "bound to the old", dice.Call(t.Context(), "roll", nil, nil, cotal.Bind(dice.By)), "expired not-executed")
+
+	cotaltest.OK(t, s.Retire("bob"))
+	<-bob.Done()
+	ends(t, "retired", bob.Err(), "unauthenticated not-executed")
+}

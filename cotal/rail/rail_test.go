@@ -1,0 +1,210 @@
+package rail_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const patience = time.Minute
+
+var (
+	alice = ep.Caller{ID: "local.alice", UID: strings.Repeat("a", 26)}
+	self  = ep.Incarnation{Instance: strings.Repeat("i", 26), Epoch: 3}
+	dice  = ep.Definition{Endpoint: "com.acme.dice", Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "roll"}}}}
+)
+
+// rig is a server and a caller with the credentials of their profiles. A call with the arguments "wait" runs until released.
+type rig struct {
+	caller   *rail.Caller
+	server   *rail.Server
+	call     rail.Call
+	runs     atomic.Int64
+	released chan struct{}
+	observed chan *ep.Error
+}
+
+func newRig(t *testing.T) *rig {
+	s := cotaltest.New(t, cotaltest.Options{})
+	contract, _, err := dice.Build()
+	cotaltest.OK(t, err)
+	command := contract.Commands["roll"]
+	r := &rig{call: rail.Call{Op: command.Op(dice.Endpoint)}, released: make(chan struct{}), observed: make(chan *ep.Error, 20_000)}
+	r.server = &rail.Server{Space: cotaltest.Name, Endpoint: dice.Endpoint, Self: self,
+		Observe: func(_ ep.Address, failure *ep.Error, _ time.Duration) { r.observed <- failure },
+		Conn: s.Dial("endpoint-serve", "space", map[string]any{"endpoint": dice.Endpoint, "instance": self.Instance, "epoch": "3",
+			"commands": []any{map[string]any{"name": "roll", "class": "ephemeral"}}})}
+	cotaltest.OK(t, r.server.Listen(t.Context(), command, func(_ context.Context, req *rail.Request) (any, error) {
+		if r.runs.Add(1); string(req.Args) == `"wait"` {
+			<-r.released
+		}
+		return req.Address.Nonce, nil
+	}, ep.All, ep.Inst))
+	cotaltest.OK(t, r.server.Conn.Flush())
+	nc := s.Dial("agent", "space", map[string]any{"owner": "local", "actor": "alice", "uid": alice.UID, "capabilities": []any{cotaltest.Grant(dice)}})
+	r.caller = cotaltest.Must(rail.NewCaller(nc, cotaltest.Name, alice))(t)
+	return r
+}
+
+func TestRail(t *testing.T) {
+	r := newRig(t)
+	t.Run("bodies", r.bodies)
+	t.Run("nonces", r.nonces)
+	t.Run("flood", r.flood)
+	t.Run("end", r.end)
+}
+
+// bodies sends requests that claim more than their subjects say.
+func (r *rig) bodies(t *testing.T) {
+	nc, other := r.caller.Conn, strings.Repeat("b", 26)
+	a, request, good, err := r.caller.Prepare(r.call, patience)
+	cotaltest.OK(t, err)
+	inbox := nc.NewInbox()
+	replies, elsewhere := cotaltest.Must(nc.SubscribeSync(a.Replies()))(t), cotaltest.Must(nc.SubscribeSync(inbox))(t)
+	send := func(subject string, header nats.Header, old, edited string) {
+		body := strings.Replace(string(good), old, edited, 1)
+		cotaltest.OK(t, nc.PublishMsg(&nats.Msg{Subject: subject, Reply: inbox, Header: header, Data: []byte(body)}))
+	}
+	for _, tt := range []struct {
+		old, new string
+		want     ep.Code
+	}{
+		{`"local.alice"`, `"local.bob"`, ep.SenderMismatch},
+		{`"from"`, `"target":{"owner":"local","actor":"bob","lifecycleUid":"` + other + `"},"from"`, ep.TargetMismatch},
+		{`"from"`, `"bind":{"instanceId":"` + self.Instance + `","epoch":2},"from"`, ep.Expired},
+		{`"from"`, `"bind":{"instanceId":"` + other + `","epoch":3},"from"`, ep.FailedPrecondition},
+		{`"roll"`, `"cheat"`, ep.OpMismatch},
+		{`"ephemeral"`, `"journal"`, ep.ClassMismatch},
+		{`"inputDigest"`, `"other"`, ep.ContractMismatch},
+		{`"v":1`, `"v":2`, ep.UnsupportedVersion},
+		{`"v":1`, `"v":2,"v":1`, ep.BadRequest},
+		{`"from"`, `"deadlineMs":-1,"from"`, ep.BadRequest},
+		{`"from"`, `"replyTo":"` + inbox + `","reply":"` + inbox + `","epoch":9,"auth":"all","from"`, ""}, // no meaning, so no effect of theirs
+	} {
+		send(a.Subject(), nil, tt.old, tt.new)
+		msg, reply := cotaltest.Must(replies.NextMsg(patience))(t), ep.Reply{Error: &ep.Error{}}
+		cotaltest.OK(t, json.Unmarshal(msg.Data, &reply))
+		<-r.observed
+		if refused := tt.want != ""; reply.Error.Code != tt.want || refused != (reply.Error.Outcome == ep.NotExecuted) ||
+			refused != (r.runs.Swap(0) == 0) || msg.Subject != a.Reply(self) || !refused && reply.ID != request.ID {
+			t.Errorf("%s: got %s on %s, want %q", tt.new, msg.Data, msg.Subject, tt.want)
+		}
+	}
+	// These three get no reply, and only the cast runs. So the next reply is that of the last call.
+	send(a.Subject(), nats.Header{nats.JSStream: {"CHAT"}}, "", "")
+	send(strings.TrimSuffix(a.Subject(), a.Nonce)+"short", nil, "", "")
+	send(a.Subject(), nil, `"replyExpected":true`, `"replyExpected":false`)
+	<-r.observed
+	send(a.Subject(), nil, request.ID, "last")
+	last := string(cotaltest.Must(replies.NextMsg(patience))(t).Data)
+	if astray, _, _ := elsewhere.Pending(); !strings.Contains(last, `"id":"last"`) || r.runs.Swap(0) != 2 || astray != 0 {
+		t.Errorf("got %s, and %d replies where the sender has asked for them", last, astray)
+	}
+}
+
+func (r *rig) nonces(t *testing.T) {
+	before, seen, call := r.caller.Conn.NumSubscriptions(), map[string]bool{}, r.call
+	call.ID = "same"
+	for range 10 {
+		answer := cotaltest.Must(r.caller.Call(t.Context(), call))(t)
+		if nonce := string(answer.Data); seen[nonce] || len(nonce) < 2+26 || answer.By != self { // 26 letters of base32 have 130 bits
+			t.Errorf("got the nonce %s from %v", nonce, answer.By)
+		}
+		seen[string(answer.Data)] = true
+	}
+	if got := r.caller.Conn.NumSubscriptions(); got != before {
+		t.Errorf("got %d subscriptions, want %d", got, before)
+	}
+}
+
+// flood holds the handlers until all calls beyond the bound are refused.
+func (r *rig) flood(t *testing.T) {
+	const places = 1024
+	calls := 10_000
+	if testing.Short() {
+		calls = 1500
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 5*patience)
+	defer cancel()
+	var answered, refused atomic.Int64
+	var callers sync.WaitGroup
+	call, before := r.call, heap()
+	call.Args = "wait"
+	for range calls {
+		callers.Go(func() {
+			_, err := r.caller.Call(ctx, call)
+			if failure, failed := errors.AsType[*ep.Error](err); !failed {
+				answered.Add(1)
+			} else if refused.Add(1); failure.Code != ep.ResourceExhausted || failure.Outcome != ep.NotExecuted {
+				t.Error(err)
+			}
+		})
+	}
+	cotaltest.Await(t, "the refusals", func() bool { return refused.Load() >= int64(calls-places) })
+	if grown := heap() - before; grown > 64<<20 {
+		t.Errorf("the heap of caller, broker and server has grown by %d MiB", grown>>20)
+	}
+	close(r.released)
+	if callers.Wait(); answered.Load() != places {
+		t.Errorf("got %d answers, want %d", answered.Load(), places)
+	}
+}
+
+func heap() int64 {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc)
+}
+
+// end drains a server that is busy, and closes a caller that waits.
+func (r *rig) end(t *testing.T) {
+	r.released = make(chan struct{})
+	r.runs.Store(0)
+	call, ended := r.call, make(chan error)
+	call.Args = "wait"
+	go func() { _, err := r.caller.Call(t.Context(), call); ended <- err }()
+	cotaltest.Await(t, "the handler", func() bool { return r.runs.Load() == 1 })
+	var draining sync.WaitGroup
+	draining.Go(func() { r.server.Drain(t.Context()) })
+	want := func(err error, code ep.Code, outcome ep.Outcome) bool {
+		failure, ok := errors.AsType[*ep.Error](err)
+		return ok && failure.Code == code && failure.Outcome == outcome
+	}
+	cotaltest.Await(t, "no responders", func() bool {
+		_, err := r.caller.Call(t.Context(), r.call)
+		return want(err, ep.Unavailable, ep.NotExecuted)
+	})
+	r.caller.Conn.Close()
+	if err := <-ended; !want(err, ep.Unavailable, ep.Unknown) {
+		t.Errorf("closed while it waits: got %#v", err)
+	}
+	close(r.released)
+	draining.Wait()
+}
+
+func TestBackoff(t *testing.T) {
+	for attempt, bound := range map[int]time.Duration{0: 250 * time.Millisecond, 1: 500 * time.Millisecond, 5: 8 * time.Second, 6: 15 * time.Second,
+		99: 15 * time.Second} {
+		least, most := bound, time.Duration(0)
+		for range 1000 {
+			pause := rail.Backoff(attempt)
+			least, most = min(least, pause), max(most, pause)
+		}
+		if least < 0 || least > bound/10 || most < bound*9/10 || most > bound {
+			t.Errorf("attempt %d: got %v to %v, want 0 to %v", attempt, least, most, bound)
+		}
+	}
+}
