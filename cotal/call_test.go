@@ -193,7 +193,7 @@ func (r *callRig) targets(t *testing.T) {
 		ends(t, "nudge", e.Call(t.Context(), "nudge", nil, &actor, opts...), want)
 		return actor
 	}
-	bob := r.Agent("bob", nil).Self().Target()
+	bob := r.Agent(r.alice.Self().Principal().Owner+".bob", nil).Self().Target()
 	if got := nudge(r.dice, "ok", cotal.OnSelf()) + nudge(r.dice, "ok", cotal.Target(ep.Owner, bob)); got != "alicebob" {
 		t.Errorf("got the targets %s", got)
 	}
@@ -214,7 +214,7 @@ func (r *callRig) targets(t *testing.T) {
 			return map[bool]error{false: errors.New("no child")}[req.Target.Actor == "bob"]
 		})
 	})
-	family := cotaltest.Must(r.Agent("parent", granting(grant)).Endpoint(t.Context(), def.Endpoint))(t)
+	family := cotaltest.Must(r.Agent(bob.Owner+".parent", granting(grant)).Endpoint(t.Context(), def.Endpoint))(t)
 	nudge(family, "ok", cotal.Target(ep.Child, bob))
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Child, r.alice.Self().Target()))
 	nudge(family, "permission-denied not-executed", cotal.Target(ep.Ledger, bob))
