@@ -35,9 +35,8 @@ func (c *Conn) Endpoint(ctx context.Context, name string) (*Endpoint, error) {
 func (e *Endpoint) describe(ctx context.Context) error {
 	answer, err := e.conn.caller.Call(ctx, rail.Call{Op: ep.Op{Endpoint: e.Name, Command: ep.Describe}})
 	if ep.CodeOf(err) == ep.Unavailable && answer.Error == nil {
-		var spec ep.ServiceSpec
-		if seq, _ := e.conn.readOne(ctx, ep.OfRecord, ep.ServiceKey(e.Name, "*", "spec"), &spec); seq != 0 {
-			e.Descriptor = ep.Descriptor{Endpoint: e.Name, Owner: spec.Owner, ClusterDigests: spec.ClusterDigests, Protocol: spec.Protocol}
+		var found bool
+		if e.Descriptor, found = e.registered(ctx); found {
 			return nil
 		}
 		return ep.Refuse(ep.Unavailable, "no instance of %s is running", e.Name)

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cotal/rail"
@@ -59,38 +58,6 @@ func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts .
 	call.Rail = ep.All
 	g, err := s.run(ctx, e, call)
 	return g, ep.AsReceived(err)
-}
-
-// instance is what the registry says of one.
-type instance struct {
-	revision, epoch uint64
-	live            bool
-}
-
-// instances reads the registry, by instance id.
-func (e *Endpoint) instances(ctx context.Context) (map[string]instance, error) {
-	all := map[string]instance{}
-	for _, half := range []string{"spec", "status"} {
-		for q, more := (ep.Query{Of: ep.OfRecord, Name: ep.ServiceKey(e.Name, "*", half)}), true; more; {
-			page, err := e.conn.Read(ctx, q)
-			if err != nil {
-				return nil, err
-			}
-			for _, record := range page.Items {
-				id, _, _ := strings.Cut(strings.TrimPrefix(record.Subject, ep.Join("svc", ep.Token(e.Name), "")), ".")
-				var status ep.ServiceStatus
-				if i, registered := all[id]; half == "spec" {
-					all[id] = instance{revision: record.Seq}
-				} else if err := ep.Unmarshal(record.Data, &status); err != nil {
-					return nil, err
-				} else if registered {
-					all[id] = instance{i.revision, status.Epoch, status.State == ep.Ready && status.RetiredAt == 0}
-				}
-			}
-			more, q.After = page.Next > q.After, page.Next
-		}
-	}
-	return all, nil
 }
 
 // scatter classifies the answers to one request.

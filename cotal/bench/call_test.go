@@ -1,0 +1,97 @@
+package bench
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type throw struct {
+	Sides int    `json:"sides"`
+	Label string `json:"label"`
+}
+
+type thrown struct {
+	Rolled int `json:"rolled"`
+}
+
+// callWays returns a plain request, a call on the class rail, and one on the instance rail.
+func callWays(t testing.TB) (plain, class, instance func() error) {
+	def := ep.Definition{Endpoint: "com.acme.dice", Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "roll"},
+		Input: json.RawMessage(`{"type":"object","required":["sides"],"additionalProperties":false,
+			"properties":{"sides":{"type":"integer","minimum":2},"label":{"type":"string","maxLength":64}}}`),
+		Output: json.RawMessage(`{"type":"object","required":["rolled"],"properties":{"rolled":{"type":"integer","minimum":1}}}`)}}}
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.Services()
+	service := cotaltest.Must(s.Connect(s.Endpoint(def)).Serve(t.Context(), &def))(t)
+	service.Handle("roll", func(_ context.Context, r *cotal.Request) (any, error) {
+		var in throw
+		err := r.Decode(&in)
+		return thrown{in.Sides}, err
+	})
+	var serving sync.WaitGroup
+	serving.Go(func() { _ = service.Run(t.Context()) }) // a failure shows in the calls
+	t.Cleanup(serving.Wait)
+	<-service.Ready()
+	alice := s.Agent("alice", map[string]any{"capabilities": []any{cotaltest.GrantInstance(def, service.Self.Instance)}})
+	dice := cotaltest.Must(alice.Endpoint(t.Context(), def.Endpoint))(t)
+	call := func(opts ...cotal.CallOption) func() error {
+		return func() error { return dice.Call(context.Background(), "roll", throw{6, "first"}, new(thrown), opts...) }
+	}
+	return plainRequest(t), call(), call(cotal.OnInstance(service.Self.Instance))
+}
+
+// plainRequest sends the same arguments and result, with no envelope and no schema. No profile of a space may do that, so it has
+// a server of its own.
+func plainRequest(t testing.TB) func() error {
+	server := natstest.Start(t)
+	user := server.User(t, jwt.Permissions{})
+	asking, answering := server.Connect(t, user), server.Connect(t, user)
+	cotaltest.Must(answering.QueueSubscribe("dice.roll", "dice", func(msg *nats.Msg) { _ = msg.Respond([]byte(`{"rolled":6}`)) }))(t)
+	cotaltest.OK(t, answering.Flush())
+	return func() error {
+		_, err := asking.Request("dice.roll", []byte(`{"sides":6,"label":"first"}`), time.Minute)
+		return err
+	}
+}
+
+func TestTimingCalls(t *testing.T) {
+	measuring(t)
+	plain, class, instance := callWays(t)
+	took := medians(p50(t, 2000, plain), p50(t, 2000, class), p50(t, 2000, instance))
+	rates := medians(rate(t, 16, 1000, plain), rate(t, 16, 300, class), rate(t, 16, 500, instance))
+	report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
+		"instance run in one process. The plain request carries the same payloads, and neither side parses them.", "plain NATS request",
+		figure{what: "class rail, p50, µs", got: took[1], beside: took[0], atMost: 3.5},
+		figure{what: "class rail, 16 callers, calls/s", got: rates[1], beside: rates[0], atLeast: 0.15},
+		figure{what: "instance rail, p50, µs", got: took[2], beside: took[0], atMost: 2.2},
+		figure{what: "instance rail, 16 callers, calls/s", got: rates[2], beside: rates[0], atLeast: 0.35})
+}
+
+// BenchmarkCalls is for profiles.
+func BenchmarkCalls(b *testing.B) {
+	plain, class, instance := callWays(b)
+	for name, op := range map[string]func() error{"plain": plain, "class": class, "instance": instance} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			b.SetParallelism(8)
+			b.RunParallel(func(pb *testing.PB) {
+				for pb.Next() {
+					if err := op(); err != nil {
+						b.Error(err)
+					}
+				}
+			})
+		})
+	}
+}

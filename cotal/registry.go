@@ -1,0 +1,64 @@
+package cotal
+
+import (
+	"context"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// instance is what the registry says of one.
+type instance struct {
+	revision, epoch uint64
+	live            bool
+}
+
+// instances reads the registry, by instance id. It leaves out those that are removed.
+func (e *Endpoint) instances(ctx context.Context) (map[string]instance, error) {
+	all := map[string]instance{}
+	err := eachServiceRecord(ctx, e, "spec", func(id string, revision uint64, spec ep.ServiceSpec) {
+		if !spec.Removed {
+			all[id] = instance{revision: revision}
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, eachServiceRecord(ctx, e, "status", func(id string, _ uint64, status ep.ServiceStatus) {
+		if i, registered := all[id]; registered {
+			all[id] = instance{i.revision, status.Epoch, status.State == ep.Ready && status.RetiredAt == 0}
+		}
+	})
+}
+
+// registered returns what the newest registration of an instance says, and false if none can be read.
+func (e *Endpoint) registered(ctx context.Context) (d ep.Descriptor, found bool) {
+	err := eachServiceRecord(ctx, e, "spec", func(_ string, _ uint64, spec ep.ServiceSpec) {
+		if !spec.Removed {
+			d, found = ep.Descriptor{Endpoint: e.Name, Owner: spec.Owner, ClusterDigests: spec.ClusterDigests, Protocol: spec.Protocol}, true
+		}
+	})
+	return d, found && err == nil
+}
+
+// eachServiceRecord reads one half of the record of every instance, the oldest first.
+func eachServiceRecord[T any](ctx context.Context, e *Endpoint, half string, use func(id string, revision uint64, value T)) error {
+	for q := (ep.Query{Of: ep.OfRecord, Name: ep.ServiceKey(e.Name, "*", half)}); ; {
+		page, err := e.conn.Read(ctx, q)
+		if err != nil {
+			return err
+		}
+		for _, record := range page.Items {
+			var value T
+			if err := ep.Unmarshal(record.Data, &value); err != nil {
+				return err
+			}
+			id, _, _ := strings.Cut(strings.TrimPrefix(record.Subject, ep.Join("svc", ep.Token(e.Name), "")), ".")
+			use(id, record.Seq, value)
+		}
+		if page.Next <= q.After {
+			return nil
+		}
+		q.After = page.Next
+	}
+}
