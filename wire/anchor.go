@@ -12,7 +12,7 @@ const (
 )
 
 // anchorRoles are all roles of §13.10.
-var anchorRoles = []string{roleHandles, "traits", "receipts", "resume", roleSessions, "authz-slots", "obligations", "payments"}
+var anchorRoles = []string{roleHandles, RoleTraits, RoleReceipts, "resume", roleSessions, "authz-slots", RoleObligations, "payments"}
 
 var (
 	roleGrammar   = tokenGrammar{"role", expression(`^(` + strings.Join(anchorRoles, "|") + `)$`), 0, "one of " + strings.Join(anchorRoles, ", ")}
@@ -104,6 +104,8 @@ func (r *handleReader) anchorScope(a *Anchor, n *jsonNode) {
 		for _, entry := range r.list(scope[role], true) {
 			if role == roleHandles {
 				a.Ceiling = append(a.Ceiling, r.grant(entry))
+			} else if role == RoleTraits && entry.kind == jsonString && entry.text == ">" { // the space's own authority
+				a.Attests[role] = append(a.Attests[role], entry.text)
 			} else {
 				a.Attests[role] = append(a.Attests[role], r.text(entry, domainGrammar))
 			}

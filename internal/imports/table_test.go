@@ -407,7 +407,7 @@ var table = map[string]rule{
 		mayNotName: pureIO,
 	},
 	"wire/ep": {
-		may:        []string{"wire", "github.com/go-json-experiment/json", jsonschema},
+		may:        []string{"wire", "github.com/go-json-experiment/json", jsonschema, nkeys},
 		never:      map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML},
 		mayNotName: pureIO,
 	},
@@ -438,7 +438,7 @@ var table = map[string]rule{
 	"broker/services/drain":         {may: []string{"broker/ledger", "broker/services/admission", "cotal/store", "wire/ep", natsGo, "golang.org/x/sync/errgroup"}},
 	"broker/services/canonicalizer": {may: []string{"broker/services/admission", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
-	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo,
+	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo, nkeys,
 		"golang.org/x/sync/errgroup", "golang.org/x/sync/semaphore"}},
 	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 

@@ -53,6 +53,8 @@ type Declaration struct {
 	Guard  string `json:"guard,omitzero"`  // the endpoint that must allow each effect
 	Priced bool   `json:"priced,omitzero"` // it needs a proof of payment, and leaves a receipt
 
+	Reauthorize bool `json:"reauthorize,omitzero"` // an action fails at a checkpoint if its caller may no longer ask for it
+
 	Ceiling             Size   `json:"admissionCeiling,omitzero"` // of a submission
 	ReadinessDeadlineMs uint64 `json:"readinessDeadlineMs,omitzero"`
 }
@@ -242,8 +244,8 @@ func (c *Command) check() error {
 		return errors.New("a journal command needs an admissionCeiling with maxBytes, maxDepth and maxItems")
 	case c.Pool != "" && (c.Action || !wire.ValidCommand(c.Pool)):
 		return errors.New("a pool's name is 1 to 32 of a-z 0-9 -, and an action has none")
-	case c.ReadinessDeadlineMs != 0 && !c.Action:
-		return errors.New("only an action has a readiness deadline")
+	case (c.ReadinessDeadlineMs != 0 || c.Reauthorize) && !c.Action:
+		return errors.New("only an action has a readiness deadline, or is reauthorized")
 	case c.Guard != "" && !wire.ValidEndpoint(c.Guard):
 		return fmt.Errorf("guard, got %.80q, want the name of an endpoint", c.Guard)
 	}

@@ -100,6 +100,8 @@ type Govern struct {
 	ClusterDigests []string            `json:"clusterDigests"`     // that all instances serve; none until a registration has finished
 	Bindings       map[string][]string `json:"bindings,omitempty"` // the governed traits of each command; they only grow
 
+	Traits map[string]Governance `json:"traits,omitempty"` // those in force, with their values; only an operator's revision lowers them
+
 	EnforcedPolicyKey      string `json:"enforcedPolicyKey,omitzero"` // an endpoint has a policy if it has a pool
 	EnforcedPolicyRevision uint64 `json:"enforcedPolicyRevision,omitzero"`
 	PendingPolicyKey       string `json:"pendingPolicyKey,omitzero"`

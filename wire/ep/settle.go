@@ -19,6 +19,7 @@ const (
 	StepCommit     = "commit"     // caller, id, that lease, and data or error
 	StepName       = "name"       // caller, id, name
 	StepUnname     = "unname"     // caller, id, name
+	StepReceipt    = "receipt"    // caller, id, data: the signed form of [Settled.Unsigned]
 	StepChanges    = "changes"    // cursor, forMs: wait for a cancel or for the end of a checkpoint
 )
 
@@ -58,6 +59,7 @@ type Settled struct {
 	Checkpoint *CheckpointStatus `json:"checkpoint,omitzero"`
 	Lease      *Lease            `json:"lease,omitzero"`
 	Retiring   bool              `json:"retiring,omitzero"` // the target is no longer active: its retirement ends the work
+	Unsigned   *Receipt          `json:"unsigned,omitzero"` // the work is done once the instance has signed this and handed it in
 
 	// Of StepChanges:
 	Cursor  uint64   `json:"cursor,omitzero"`
@@ -79,6 +81,8 @@ type Claim struct {
 	Attempt  uint64 `json:"attempt,omitzero"`  // how many runs have had it
 	Launched string `json:"launched,omitzero"` // the one run that has started the effect
 	Cancel   string `json:"cancel,omitzero"`   // the mode of a cancel
+
+	Ended ReceiptOutcome `json:"ended,omitzero"` // of an effect that gets a receipt; written before its fact
 }
 
 // NameClaim is the record of which acceptance has a name, under epname.<endpoint>.<name>. A free name has only V.

@@ -77,7 +77,7 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 }
 
 // follow writes what follows from a terminal fact. It runs before every answer that lets the instance acknowledge, so a kill
-// between the fact and these writes is repaired. Each of them must be safe to repeat. Receipts belong here too.
+// between the fact and these writes is repaired. Each of them must be safe to repeat.
 func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (ep.Settled, error) {
 	if end.Result == nil {
 		return end, nil

@@ -64,6 +64,7 @@ var steps = map[string]struct {
 	ep.StepCommit:     {poolWork, (*endpoint).commit},
 	ep.StepName:       {anyWork, (*endpoint).claimName},
 	ep.StepUnname:     {anyWork, (*endpoint).claimName},
+	ep.StepReceipt:    {anyWork, (*endpoint).storeReceipt},
 	ep.StepChanges:    {noWork, (*endpoint).awaitChanges},
 }
 
@@ -119,7 +120,11 @@ func (s *service) run(ctx context.Context, r *request) (none ep.Settled, err err
 			return none, ep.Refuse(ep.FailedPrecondition, "the route %s has no step %s", r.d.Route, r.Step)
 		}
 	}
-	return step.run(e, ctx, r)
+	answer, err := step.run(e, ctx, r)
+	if err != nil {
+		return none, err
+	}
+	return e.askForReceipt(ctx, r, answer)
 }
 
 // authorize admits only the current incarnation of the instance that the request names.

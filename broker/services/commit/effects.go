@@ -57,6 +57,15 @@ func (e *endpoint) conclude(ctx context.Context, d *ep.Decision, state ep.State,
 	return e.accept(ctx, d, ep.Settled{Result: winner})
 }
 
+func (e *endpoint) concludeEffect(ctx context.Context, d *ep.Decision) (ep.Settled, error) {
+	winner, err := create(ctx, e.facts, e.work(d).Fact("eff"),
+		ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, TS: e.now(), Outcome: "ran"})
+	if err != nil {
+		return ep.Settled{}, err
+	}
+	return e.accept(ctx, d, ep.Settled{Effect: winner})
+}
+
 // claim moves the acceptance's [ep.Claim] for a run. The run may go on only if the answer's claim names it.
 func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	if !ep.ValidID(r.Run) {
@@ -70,7 +79,9 @@ func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, er
 		return e.conclude(ctx, r.d, ep.GoalUncertain, nil, ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "no success within %d ms", bound))
 	}
 	c, err := edit(ctx, e.records, e.claimKey(r.d), func(c *ep.Claim) error { advance(c, r, e.now()); return nil })
-	if err == nil && (c.Cancel == ep.Terminate || c.Cancel != "" && c.Run == "") {
+	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a kill came between the outcome and the fact
+		return e.concludeEffect(ctx, r.d)
+	} else if err == nil && (c.Cancel == ep.Terminate || c.Cancel != "" && c.Run == "") {
 		return e.concludeCancelled(ctx, r.d, c)
 	}
 	return ep.Settled{Claim: c}, err
@@ -80,7 +91,7 @@ func advance(c *ep.Claim, r *request, now int64) {
 	// An instance that asks for its own claim under a new run has been restarted.
 	if free := c.Until <= now || c.Instance == r.Instance; r.Step == ep.StepClaim && c.Run != r.Run && free {
 		if c.Run = ""; c.Cancel == "" { // no run starts after a cancel
-			*c = ep.Claim{V: 1, Instance: r.Instance, Run: r.Run, Attempt: c.Attempt + 1, Launched: c.Launched}
+			*c = ep.Claim{V: 1, Instance: r.Instance, Run: r.Run, Attempt: c.Attempt + 1, Launched: c.Launched, Ended: c.Ended}
 		}
 	}
 	switch {
@@ -109,12 +120,10 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 		return answer, err
 	}
 	if !isAction(d) {
-		answer.Effect, err = create(ctx, e.facts, e.work(d).Fact("eff"),
-			ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, TS: e.now(), Outcome: "ran"})
-		if err != nil {
+		if err := e.noteOutcome(ctx, r); err != nil {
 			return answer, err
 		}
-		return e.accept(ctx, d, answer)
+		return e.concludeEffect(ctx, d)
 	}
 	if !r.State.Terminal() || (r.State == ep.GoalSucceeded) != (r.Error == nil) {
 		return answer, ep.Refuse(ep.BadRequest, "want the state succeeded, or another terminal state with an error")

@@ -28,7 +28,10 @@ func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
 	}
 	tokens := strings.Split(c.Name, ".")
 	kind, endpoint := tokens[0], ep.Name(tokens[1])
-	if !slices.Contains(endpointKinds, kind) {
+	if kind == "handle" { // an instance compares a sturdy handle with the registered one
+		served, err := s.instances.served(ctx, c.who)
+		return len(served) > 0, err
+	} else if !slices.Contains(endpointKinds, kind) {
 		return false, nil
 	}
 	registry := kind == "svc" || kind == "contracts"

@@ -2,15 +2,11 @@ package registration
 
 import (
 	"context"
-	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
-
-// clockSlack lets an instance whose clock is behind sign at once.
-const clockSlack = time.Minute
 
 // AddAnchor lets the key of an instance's credential sign sessions, receipts and obligations of its endpoint (§13.10).
 func (r *Registrar) AddAnchor(ctx context.Context, c cotal.Credential) error {
@@ -19,7 +15,7 @@ func (r *Registrar) AddAnchor(ctx context.Context, c cotal.Credential) error {
 		scope[role] = []string{c.Endpoint}
 	}
 	return r.storeAnchor(ctx, map[string]any{"keyId": c.ID, "publicKey": c.ID, "owner": c.Principal, "roles": roles, "scope": scope,
-		"validFrom": r.Now().Add(-clockSlack).UnixMilli(), "validTo": c.Expires.UnixMilli()})
+		"validFrom": r.Now().Add(-ep.ClockSlack).UnixMilli(), "validTo": c.Expires.UnixMilli()})
 }
 
 func (r *Registrar) storeAnchor(ctx context.Context, anchor map[string]any) error {

@@ -29,40 +29,6 @@ func checkPolicy(p ep.Policy, c *ep.Contract) error {
 // maxPolicyNumber is ten years in milliseconds, which keeps every sum of times from an overflow.
 const maxPolicyNumber uint64 = 10 * 365 * 24 * 3600 * 1000
 
-func traits(c *ep.Command) (urns []string) {
-	if c.Guard != "" {
-		urns = append(urns, ep.Guarded)
-	}
-	if c.Priced {
-		urns = append(urns, ep.Priced)
-	}
-	return urns
-}
-
-// bind adds the governed traits of a contract to those that an endpoint has ever had.
-func bind(bindings map[string][]string, c *ep.Contract) map[string][]string {
-	all := map[string][]string{}
-	maps.Copy(all, bindings)
-	for name, command := range c.Commands {
-		if urns := traits(command); urns != nil {
-			all[name] = urns // checkBindings has shown that none is lost
-		}
-	}
-	return all
-}
-
-func checkBindings(bindings map[string][]string, c *ep.Contract) error {
-	for _, name := range c.Names() {
-		for _, urn := range bindings[name] {
-			if !slices.Contains(traits(c.Commands[name]), urn) {
-				return refuse(ep.PermissionDenied, "keep it, or give the command another name",
-					"%s has had the trait %s, which a command never loses", name, urn)
-			}
-		}
-	}
-	return nil
-}
-
 // checkCompatible admits only additions to a cluster, unless it has a new URN (§13.7).
 func (r *Registrar) checkCompatible(ctx context.Context, p *proposal) error {
 	old, err := r.Contract(ctx, p.head.ClusterDigests)
@@ -109,8 +75,6 @@ func compatibleCommand(old, next *ep.Command) error {
 		return errors.New("its class, action, pool or effect differs")
 	case old.Targeted != next.Targeted || slices.ContainsFunc(old.Modes, func(m ep.Mode) bool { return !next.Admits(m) }):
 		return errors.New("it has lost a mode")
-	case old.Guard != "" && old.Guard != next.Guard:
-		return errors.New("it has another guard")
 	case !old.Ceiling.Within(next.Ceiling):
 		return errors.New("its admissionCeiling is lower")
 	}

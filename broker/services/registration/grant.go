@@ -102,9 +102,6 @@ func (call Call) grant(c *ep.Command) cotal.Params {
 	return grant
 }
 
-// GuardCommand is the command of a guard that an instance's agent may call without a grant of the operator's.
-const GuardCommand = "guard"
-
 // Guards returns the endpoints that guard a command, sorted.
 func Guards(c *ep.Contract) (guards []string) {
 	for _, command := range c.Commands {
@@ -118,6 +115,6 @@ func Guards(c *ep.Contract) (guards []string) {
 
 // GuardCapability lets an agent ask a guard, which need not be registered yet.
 func GuardCapability(guard string) cotal.Params {
-	command := &ep.Command{Declaration: ep.Declaration{Name: GuardCommand, Class: wire.ClassEphemeral}}
+	command := &ep.Command{Declaration: ep.Declaration{Name: ep.GuardCommand, Class: wire.ClassEphemeral}}
 	return cotal.Params{"endpoint": guard, "commands": []any{Call{}.grant(command)}}
 }

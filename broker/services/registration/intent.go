@@ -178,7 +178,8 @@ func (a attempt) promote(ctx context.Context) error {
 			head.EnforcedPolicyKey, head.EnforcedPolicyRevision = head.PendingPolicyKey, head.PendingPolicyRevision
 			head.PendingPolicyKey, head.PendingPolicyRevision = "", 0
 		}
-		head.ClusterDigests, head.Private, head.Bindings = a.Spec.ClusterDigests, a.Spec.Private, bind(head.Bindings, a.contract)
+		head.ClusterDigests, head.Private = a.Spec.ClusterDigests, a.Spec.Private
+		bindTraits(head, a.contract)
 		if head.Instances == nil {
 			head.Instances = map[string]string{}
 		}

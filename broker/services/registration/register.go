@@ -33,6 +33,8 @@ type Request struct {
 	// It is also asked for the other instances that a changed contract affects. It is not called for the services.
 	Grants func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error)
 	ID     string // of an instance of the services: the UID of their lifecycle
+
+	Revise []string // the commands whose governed traits may be stripped or changed
 }
 
 // Result says what a registration has done.
@@ -63,7 +65,7 @@ func (r *Registrar) Register(ctx context.Context, req Request) (Result, error) {
 	}
 	defer unlock()
 	p := &proposal{request: req}
-	for _, step := range []func(context.Context, *proposal) error{r.readHead, r.chooseContract, r.chooseInstances, r.check} {
+	for _, step := range []func(context.Context, *proposal) error{r.readHead, r.chooseContract, r.attach, r.chooseInstances, r.check} {
 		if err := step(ctx, p); err != nil {
 			return Result{}, err
 		}
@@ -184,9 +186,6 @@ func lookup(head ep.Govern, instance string) (name, id string) {
 
 // check refuses all that can be foreseen: once it has the slot, a registration only goes forward.
 func (r *Registrar) check(ctx context.Context, p *proposal) error {
-	if err := checkBindings(p.head.Bindings, p.contract); err != nil {
-		return err
-	}
 	who := p.principal(p.ID)
 	if err := r.OfEndpoint.Check(ServeParams(p.Spec.Endpoint, p.contract, who, ep.Incarnation{Instance: p.ID, Epoch: 1})); err != nil {
 		return refuse(ep.ContractInvalid, "split it into several endpoints", "no credential can serve %s: %v", p.Spec.Endpoint, err)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 	"golang.org/x/sync/semaphore"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -48,6 +49,8 @@ type Registrar struct {
 	OfEndpoint, OfInstance Durables // those that an instance needs, and those that are its alone
 	// Drain returns when no obligation of the endpoint is unresolved (§13.8). A new policy is staged meanwhile.
 	Drain func(ctx context.Context, endpoint string) error
+	// TraitKey returns a key of the space's trait authority: always the same one for a generation.
+	TraitKey func(generation int) (nkeys.KeyPair, error)
 
 	domains sync.Map // domain → *semaphore.Weighted
 	resumed uint64   // the revision up to which no head had a slot

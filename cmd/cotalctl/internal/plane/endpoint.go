@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
@@ -29,6 +30,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	name := ep.Space(s.space.Name)
 	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
 		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.space.Holders(space.Endpoint), OfInstance: s.space.Holders(space.Instance),
+		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
 		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
 			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
 		},
@@ -52,7 +54,7 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 		return out, err
 	}
 	result, err := s.registrar.Register(ctx, registration.Request{Definition: in.Definition, Instance: in.Instance, Owner: ownerToken(in.Owner),
-		NewOwner: ownerOf("", registration.Domain(endpoint)),
+		NewOwner: ownerOf("", registration.Domain(endpoint)), Revise: in.Revise,
 		Grants: func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error) {
 			return s.instanceGrants(ctx, in, who, c, kept, named)
 		}})

@@ -73,8 +73,12 @@ func (s *Server) redeem(ctx context.Context, in api.Redemption) (api.Bearer, err
 	if err != nil {
 		return api.Bearer{}, err
 	}
+	commands, err := s.grantable(ctx, in.Chain)
+	if err != nil {
+		return api.Bearer{}, err
+	}
 	access, err := s.plane.Redeem(ctx, cotal.Redemption{ID: cmp.Or(in.ID, rand.Text()), Presenter: act.credential(),
-		Chain: artifacts(in.Chain), Commands: s.config.Commands, TTL: time.Duration(in.Seconds) * time.Second,
+		Chain: artifacts(in.Chain), Commands: commands, TTL: time.Duration(in.Seconds) * time.Second,
 		Check: func(a cotal.Access) error {
 			if _, err := s.claims(a.Profile, actOf(a.Credential), a.Params); err != nil {
 				return api.Errorf(string(cotal.ContractInvalid), "ask the issuer for a narrower handle", "%s", failureOf(err).Message)

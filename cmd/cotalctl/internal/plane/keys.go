@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
+	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -74,6 +75,13 @@ func (k exchangeKeys) sign(claims []byte) (string, error) {
 		return "", err
 	}
 	return signed.CompactSerialize()
+}
+
+// traitKey signs the definitions and attachments of governed traits. No agent's secret begins with this text.
+func (k exchangeKeys) traitKey(generation int) (nkeys.KeyPair, error) {
+	mac := hmac.New(sha256.New, k.Secrets)
+	fmt.Fprintf(mac, "trait authority %d", generation)
+	return nkeys.FromRawSeed(nkeys.PrefixByteUser, mac.Sum(nil))
 }
 
 // incarnation is a lifecycle between two takeovers.

@@ -21,10 +21,11 @@ type Call = registration.Call
 
 // Registration asks for an instance of an endpoint, and for its credential file.
 type Registration struct {
-	Definition ep.Definition  `json:"definition"`         // without commands: as it is registered
-	Instance   string         `json:"instance,omitempty"` // its name or its id
-	Owner      string         `json:"owner,omitempty"`    // an owner token, or the name of an agent
-	Params     map[string]any `json:"params,omitempty"`   // of the instance's agent
+	Definition ep.Definition  `json:"definition"`             // without commands: as it is registered
+	Instance   string         `json:"instance,omitempty"`     // its name or its id
+	Owner      string         `json:"owner,omitempty"`        // an owner token, or the name of an agent
+	Params     map[string]any `json:"params,omitempty"`       // of the instance's agent
+	Revise     []string       `json:"reviseTraits,omitempty"` // the commands whose governed traits may be stripped or changed
 	Calls      []Call         `json:"calls,omitempty"`
 	Creds      bool           `json:"creds,omitempty"`
 	TTL        time.Duration  `json:"ttl,omitempty"`
