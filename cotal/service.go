@@ -29,12 +29,17 @@ type Handler func(ctx context.Context, r *Request) (any, error)
 type Request struct {
 	ep.Request
 	Command *ep.Command
-	Caller  ep.Caller  // authenticated by the broker
-	Mode    ep.Mode    // of a call
+	Caller  ep.Caller // authenticated by the broker
+	Mode    ep.Mode
 	Target  *ep.Target // nil if the command is untargeted
 	Key     string     // for idempotency: the same if this request is run again
 
+	// Of an accepted submission:
+	SourceSeq uint64
+	Attempt   uint64 // 1 in its first run
+
 	service *Service
+	run     *run // nil for a call
 }
 
 // Decode reads the arguments into v. Its error can be returned from the handler.
@@ -53,6 +58,9 @@ type Service struct {
 	Self     ep.Incarnation
 	Contract *ep.Contract // as it is registered
 
+	// Concurrency is how many handlers of journal commands run at a time: 32 if it is 0. Set it before [Service.Run].
+	Concurrency int
+
 	conn      *Conn
 	user      creds.User // of nc
 	nc        *nats.Conn // hears calls, and publishes replies, events and requests for records and timers
@@ -62,11 +70,15 @@ type Service struct {
 	handlers  map[string]Handler
 	checks    map[ep.Mode]Check
 	ready     chan struct{}
+	activity  activity
+	fail      context.CancelCauseFunc // ends Run with an error
+	failed    context.Context
 }
 
 // Serve reads the registration of the credential's instance. With a definition, it refuses if the registered contract differs.
 func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error) {
 	s := &Service{conn: c, handlers: map[string]Handler{}, checks: map[ep.Mode]Check{}, ready: make(chan struct{})}
+	s.failed, s.fail = context.WithCancelCause(c.life)
 	if err := s.connect(); err != nil {
 		return nil, err
 	}
@@ -124,41 +136,52 @@ func (s *Service) Handle(command string, h Handler) { s.handlers[command] = h }
 // Ready is closed when [Service.Run] listens.
 func (s *Service) Ready() <-chan struct{} { return s.ready }
 
-// Run registers the instance as ready and serves. When ctx ends it lets handlers finish, and returns nil. Call it once.
+// Run registers the instance as ready and serves. When ctx ends it lets handlers finish, and returns nil. It returns an error
+// if the instance is not recorded as ready, or is superseded later. Call it once.
 func (s *Service) Run(ctx context.Context) error {
 	for name := range s.handlers {
 		if s.Contract.Commands[name] == nil {
 			return fmt.Errorf("%s has no command %q", s.Endpoint, name)
 		}
 	}
-	work, cancel := context.WithCancel(s.conn.life)
+	work, cancel := context.WithCancel(s.failed)
 	defer cancel()
-	server := &rail.Server{Conn: s.nc, Space: s.conn.space, Endpoint: s.Endpoint, Self: s.Self}
-	if err := s.writeStatus(ctx, ep.Ready); err != nil {
-		return err
-	}
-	err := s.listen(work, server)
+	server, j := &rail.Server{Conn: s.nc, Space: s.conn.space, Endpoint: s.Endpoint, Self: s.Self}, newJournal(s)
+	err := s.start(ctx, work, server, j)
 	if err == nil {
+		s.activity.until(time.Now())
 		close(s.ready)
 		select {
 		case <-ctx.Done():
-		case <-s.conn.Done():
-			err = s.conn.Err()
+		case <-s.failed.Done():
+			err = context.Cause(s.failed)
 		}
+	} else if ctx.Err() != nil {
+		err = nil
 	}
 	patience, stop := context.WithTimeout(s.conn.life, drainWait)
 	defer stop()
 	var stopping sync.WaitGroup
-	stopping.Go(func() { _ = s.writeStatus(patience, ep.Stopped) }) // if it fails, a scatter reports the instance as missing
+	stopping.Go(func() { _, _ = s.writeStatus(patience, ep.Stopped) }) // if it fails, a scatter reports the instance as missing
+	stopping.Go(func() { j.stop(patience) })
 	server.Drain(patience)
 	stopping.Wait()
+	j.endLife()
 	return err
 }
 
-func (s *Service) listen(ctx context.Context, server *rail.Server) error {
+// start registers first, and then listens (§13.14).
+func (s *Service) start(ctx, work context.Context, server *rail.Server, j *journal) error {
+	ctx, cancel := context.WithTimeout(ctx, rail.DefaultDeadline)
+	defer cancel()
+	if err := s.register(ctx); err != nil {
+		return err
+	} else if err := j.start(ctx); err != nil {
+		return err
+	}
 	for _, name := range s.Contract.Names() {
 		if c := s.Contract.Commands[name]; c.Class == wire.ClassEphemeral {
-			if err := server.Listen(ctx, c, s.answer, ep.All, ep.Inst); err != nil {
+			if err := server.Listen(work, c, j.serve(name), ep.All, ep.Inst); err != nil {
 				return err
 			}
 		}
@@ -166,8 +189,41 @@ func (s *Service) listen(ctx context.Context, server *rail.Server) error {
 	return s.nc.Flush()
 }
 
+// register returns when the record writer has stored that the instance is ready, or says why it never will.
+func (s *Service) register(ctx context.Context) error {
+	seq, err := s.writeStatus(ctx, ep.Ready)
+	if err != nil {
+		return err
+	}
+	for pause := time.Millisecond; ; pause = min(2*pause, time.Second/4) {
+		var status ep.ServiceStatus
+		var own ep.Mapping
+		err := s.conn.insist(ctx, 0, func(ctx context.Context) (err error) {
+			if _, err = s.conn.readOne(ctx, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"), &status); err == nil {
+				_, err = s.conn.readOne(ctx, ep.OfMapping, s.conn.self.ID, &own)
+			}
+			return err
+		})
+		switch {
+		case err != nil:
+			return err
+		case own.Epoch != s.Self.Epoch:
+			return ep.Refuse(ep.Expired, "%s is superseded: the epoch is %d", s.Self, own.Epoch)
+		case status.State == ep.Escalated:
+			return ep.Refuse(ep.FailedPrecondition, "instance %s of %s has restarted too often, and is escalated", s.Self.Instance, s.Endpoint)
+		case status.SourceSeq >= seq:
+			return nil
+		case store.Sleep(ctx, pause) != nil:
+			return ep.Refuse(ep.Unavailable, "the services have not recorded that instance %s of %s is ready", s.Self.Instance, s.Endpoint)
+		}
+	}
+}
+
 // execute is the one way to a handler, for calls and for accepted submissions. What may refuse an effect runs here.
 func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
+	if err := s.authorize(ctx, r); err != nil {
+		return nil, err
+	}
 	handle := s.handlers[r.Command.Name]
 	if handle == nil {
 		return nil, ep.Refuse(ep.Unimplemented, "this instance has no handler for %s", r.Command.Name)
@@ -191,16 +247,23 @@ func (s *Service) subject(plane string, tokens ...string) string {
 	return s.conn.space.Subject(plane, ep.Token(s.Endpoint), s.Self.Instance, strconv.FormatUint(s.Self.Epoch, 10), ep.Join(tokens...))
 }
 
-// writeRecord asks the record writer to store a value under a key.
-func (s *Service) writeRecord(ctx context.Context, key string, value any) error {
+// send stores a message of the instance in the stream of a kind such as "EPE", and returns its sequence.
+func (s *Service) send(ctx context.Context, stream, subject string, value any) (seq uint64, err error) {
 	data, err := ep.Marshal(value)
-	if err == nil {
-		_, err = store.Stream(s.nc, s.conn.space.Stream("EPR")).Append(ctx, s.subject("epr", key), data, nil)
+	if err != nil {
+		return 0, err
 	}
-	return err
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	return store.Stream(s.nc, s.conn.space.Stream(stream)).Append(ctx, subject, data, nil)
 }
 
-func (s *Service) writeStatus(ctx context.Context, state string) error {
+// writeRecord asks the record writer to store a value under a key.
+func (s *Service) writeRecord(ctx context.Context, key string, value any) (seq uint64, err error) {
+	return s.send(ctx, "EPR", s.subject("epr", key), value)
+}
+
+func (s *Service) writeStatus(ctx context.Context, state string) (seq uint64, err error) {
 	return s.writeRecord(ctx, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"),
 		ep.ServiceStatus{Epoch: s.Self.Epoch, State: state, ObservedSpecRevision: s.revision})
 }

@@ -29,6 +29,9 @@ const Superseded = "ai.cotal.ep.superseded"
 // CachedOutcome is the kind of [Detail] that has the terminal fact of the work that a command came too late for.
 const CachedOutcome = "ai.cotal.ep.cached-outcome"
 
+// FactRoom is how many bytes of the broker's max_payload a terminal fact keeps beside its data or error.
+const FactRoom = 4096
+
 // Settle is the arguments of the command settle, by which an instance hands in to the commit service. Every step may be sent again.
 type Settle struct {
 	Step     string `json:"step"`
@@ -47,6 +50,7 @@ type Settle struct {
 	Timer  Timer           `json:"timer,omitzero"`
 	Cancel CancelArgs      `json:"cancel,omitzero"`
 	Resume ResumeArgs      `json:"resume,omitzero"`
+	Pool   string          `json:"pool,omitzero"` // that a worker has named: the acceptance must be routed there
 	Lease  Lease           `json:"lease,omitzero"`
 	Cursor uint64          `json:"cursor,omitzero"`
 }

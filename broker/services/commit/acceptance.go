@@ -8,9 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// factRoom is what a fact or a lease may need beside its outcome.
-const factRoom = 4096
-
 func (e *endpoint) now() int64 { return e.Now().UnixMilli() }
 
 func (e *endpoint) work(d *ep.Decision) ep.Work { return d.Work(e.Space, e.name) }
@@ -65,7 +62,7 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 			return nil, ep.Refuse(ep.BadRequest, "data: %v", err)
 		}
 	}
-	if size, room := len(data)+len(failure), int(e.facts.Conn.MaxPayload())-factRoom; size > room {
+	if size, room := len(data)+len(failure), int(e.facts.Conn.MaxPayload())-ep.FactRoom; size > room {
 		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes, and a fact holds %d", size, room)
 	}
 	if c := e.contract.Commands[r.d.Request.Op.Command]; r.Error == nil && c != nil && c.OutputDigest == r.d.ContractDigests.Output {

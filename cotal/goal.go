@@ -1,0 +1,180 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// terminal is the query for the submission's terminal fact.
+func (s *Submission) terminal() ep.Query {
+	e := s.endpoint
+	subject := e.own(s.ID).Fact("eff")
+	if pool := s.Decision.Pool(); pool != "" {
+		subject = e.own(s.ID).Fact("wrk." + pool)
+	} else if s.GoalID != "" {
+		subject = e.own(s.GoalID).Fact("goal", "result")
+	}
+	return ep.Query{Of: ep.OfResults, Name: e.conn.factName(subject)}
+}
+
+// Wait returns how the work has ended. The end of pool work and of a plain journal command comes in the form of a goal's.
+// An error is about the wait, never about the work.
+func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
+	page, err := s.endpoint.conn.awaitPage(ctx, s.terminal())
+	if err != nil {
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result yet: %v", s.ID, err)
+	}
+	s.Close()
+	return s.parseEnd(page.Items[0].Data)
+}
+
+// Result waits for the end of the work, and reads its result into out, which may be nil. If the work has not succeeded, the
+// [*Error] has the detail [ep.CachedOutcome].
+func (s *Submission) Result(ctx context.Context, out any) error {
+	end, err := s.Wait(ctx)
+	switch {
+	case err != nil:
+		return err
+	case end.State != ep.GoalSucceeded:
+		code := map[ep.State]ep.Code{ep.GoalCancelled: ep.Cancelled, ep.GoalExpired: ep.Expired}[end.State]
+		failure := *cmp.Or(end.Error, ep.Errorf(cmp.Or(code, ep.Internal), ep.Unknown, "%s is %s", s.ID, end.State))
+		return ep.AsReceived(withOutcome(&failure, end))
+	case out == nil || end.Data == nil:
+		return nil
+	}
+	if err := ep.Unmarshal(end.Data, out); err != nil {
+		return ep.Errorf(ep.Internal, ep.Executed, "the result of %s: %v", s.ID, err)
+	}
+	return nil
+}
+
+// withOutcome attaches a terminal fact to an error.
+func withOutcome(failure *Error, fact any) *Error {
+	data, _ := ep.Marshal(fact) // it has been read from JSON
+	failure.Details = append([]ep.Detail{{Kind: ep.CachedOutcome, Data: data}}, failure.Details...)
+	return failure
+}
+
+// parseEnd reads the terminal fact closed, and compares it with the acceptance.
+func (s *Submission) parseEnd(data []byte) (end ep.Result, err error) {
+	switch {
+	case s.Decision.Pool() != "":
+		end, err = poolEnd(data)
+	case s.GoalID == "":
+		end, err = effectEnd(data)
+	default:
+		if err = ep.UnmarshalClosed(data, &end); err == nil && end.Data != nil {
+			if digest, _ := ep.DigestOf(end.Data); digest != end.OutcomeDigest {
+				err = errors.New("its data do not have its digest")
+			}
+		}
+	}
+	if err == nil && (end.V != 1 || end.Fingerprint != s.Decision.Fingerprint || !end.State.Terminal()) {
+		err = errors.New("it does not match the acceptance")
+	}
+	if err != nil {
+		return ep.Result{}, ep.Errorf(ep.Internal, ep.Unknown, "the result of %s is damaged: %v", s.ID, err)
+	}
+	return end, nil
+}
+
+func poolEnd(data []byte) (ep.Result, error) {
+	var f ep.Settlement
+	err := ep.UnmarshalClosed(data, &f)
+	state := map[string]ep.State{ep.WorkCommitted: ep.GoalSucceeded, ep.WorkExpired: ep.GoalExpired, ep.WorkRetired: ep.GoalCancelled}[f.Disposition]
+	if state == ep.GoalSucceeded && f.Error != nil {
+		state = ep.GoalFailed
+	}
+	return ep.Result{V: f.V, Fingerprint: f.Fingerprint, State: state, Data: f.Data, Error: f.Error, TS: f.TS}, err
+}
+
+func effectEnd(data []byte) (ep.Result, error) {
+	var f ep.Effect
+	err := ep.UnmarshalClosed(data, &f)
+	end := ep.Result{V: f.V, Fingerprint: f.Fingerprint, TS: f.TS}
+	if f.Outcome == "ran" && f.Cancelled == nil {
+		end.State = ep.GoalSucceeded
+	} else if f.Outcome == "cancelled" && f.Cancelled != nil {
+		end.State = ep.GoalCancelled
+	}
+	return end, err
+}
+
+// Status returns what the work is doing now. Only a goal has states between accepted and its end.
+func (s *Submission) Status(ctx context.Context) (ep.GoalStatus, error) {
+	c, status := s.endpoint.conn, ep.GoalStatus{State: ep.GoalAccepted}
+	page, err := c.Read(ctx, s.terminal())
+	if err == nil && len(page.Items) > 0 {
+		end, err := s.parseEnd(page.Items[0].Data)
+		return ep.GoalStatus{State: end.State}, err
+	} else if err == nil && s.GoalID != "" {
+		_, err = c.readOne(ctx, ep.OfRecord, s.endpoint.own(s.GoalID).Key("goal", "status"), &status)
+	}
+	return status, err
+}
+
+// Progress yields what the goal reports from its submission or pick-up on, and ends with the goal. One loop may run at a time.
+func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		if s.progress == nil {
+			yield(Event{}, ep.Refuse(ep.FailedPrecondition, "only an action reports progress"))
+			return
+		}
+		waiting, stop := context.WithCancelCause(ctx)
+		defer stop(nil)
+		go func() { // the result ends the feed
+			if _, err := s.Wait(waiting); err != nil {
+				stop(err)
+			}
+		}()
+		s.progress.events(waiting, yield)
+	}
+}
+
+// Cancel asks to cancel the goal, in the mode [ep.Graceful] or [ep.Terminate]. A graceful cancel may still lose to the result.
+// A goal that has ended is failed-precondition, with the detail [ep.CachedOutcome].
+func (s *Submission) Cancel(ctx context.Context, mode string) error {
+	if s.GoalID == "" {
+		return ep.Refuse(ep.FailedPrecondition, "only an action can be cancelled")
+	}
+	return s.endpoint.Call(ctx, ep.CancelGoal, ep.CancelArgs{GoalID: s.GoalID, Mode: mode}, nil)
+}
+
+// Waiting returns the token of the checkpoint that the goal waits at, as soon as there is one.
+func (s *Submission) Waiting(ctx context.Context) (token string, err error) {
+	if s.GoalID == "" {
+		return "", ep.Refuse(ep.FailedPrecondition, "only an action waits at a checkpoint")
+	}
+	e := s.endpoint
+	for record, err := range e.conn.WatchRecord(ctx, e.own(s.GoalID).Key("goal")) {
+		var goal ep.GoalStatus
+		var checkpoint ep.CheckpointStatus
+		if err == nil {
+			err = ep.Unmarshal(record.Status, &goal)
+		}
+		if err == nil && goal.Checkpoint != nil { // the goal's status may lag behind a resume
+			_, err = e.conn.readOne(ctx, ep.OfRecord, ep.CheckpointKey(e.Name, goal.Checkpoint.ID, "status"), &checkpoint)
+		}
+		if err != nil || checkpoint.State == ep.CheckpointWaiting {
+			return checkpoint.Timer.ID, err
+		} else if goal.State.Terminal() {
+			break
+		}
+	}
+	return "", ep.Refuse(ep.FailedPrecondition, "goal %s has ended", s.GoalID)
+}
+
+// Resume is [Endpoint.Resume].
+func (s *Submission) Resume(ctx context.Context, token, answerID string) error {
+	return s.endpoint.Resume(ctx, token, answerID)
+}
+
+// Resume lets the goal at a checkpoint go on. Only its holder may, and once: a second resume is conflict, unless it repeats the
+// first one's [ID]. answerID may be "". It names an answer and does not hold one.
+func (e *Endpoint) Resume(ctx context.Context, token, answerID string, opts ...CallOption) error {
+	return e.Call(ctx, ep.Resume, ep.ResumeArgs{Token: token, AnswerID: answerID}, nil, opts...)
+}

@@ -1,0 +1,225 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	defaultConcurrency = 32
+	pullWait           = 2 * time.Second
+	progressInterval   = 10 * time.Second // at which the broker hears that a delivery is being worked on
+	handInWait         = 2 * time.Second  // for the last hand-ins of a service that stops
+)
+
+// journal is the part of a [Service] that runs accepted submissions.
+type journal struct {
+	*Service
+	// They end in this order when the service stops: taking work, the handlers, handing in.
+	intake, work, life          context.Context
+	endIntake, endWork, endLife context.CancelFunc
+
+	slots   chan struct{} // one for each handler that runs
+	loops   sync.WaitGroup
+	runs    sync.WaitGroup
+	changes changeListeners
+
+	mu   sync.Mutex
+	held map[string]*store.Delivery // by subject
+}
+
+func newJournal(s *Service) *journal {
+	j := &journal{Service: s, slots: make(chan struct{}, cmp.Or(max(s.Concurrency, 0), defaultConcurrency)), held: map[string]*store.Delivery{}}
+	j.life, j.endLife = context.WithCancel(s.conn.life)
+	j.work, j.endWork = context.WithCancel(j.life)
+	j.intake, j.endIntake = context.WithCancel(j.work)
+	return j
+}
+
+// start proves the instance's durables, and begins to work them off.
+func (j *journal) start(ctx context.Context) error {
+	if !j.Contract.Journaled() {
+		return nil
+	} else if j.authority == nil {
+		return ep.Refuse(ep.PermissionDenied, "the credential binds no durable of %s: cotalctl endpoint add writes a new one", j.Endpoint)
+	}
+	sources := map[*store.Durable]func(*store.Delivery){j.effects(): j.takeEffect}
+	for _, pool := range j.Contract.Pools() {
+		if own, err := j.worksPool(pool); err != nil {
+			return err
+		} else if own {
+			sources[j.pool(pool)] = func(m *store.Delivery) { j.takeItem(pool, m) }
+		} else if err := j.pool(pool).GiveBack(ctx); err != nil {
+			return err
+		}
+	}
+	for d := range sources {
+		// All that is pending comes again, whoever has it. The commit service then leaves live work where it is.
+		if err := d.GiveBack(ctx); err != nil {
+			return err
+		}
+	}
+	for d, take := range sources {
+		j.loops.Go(func() { j.pull(d, take) })
+	}
+	j.loops.Go(j.reportProgress)
+	j.loops.Go(j.followChanges)
+	if j.hasTimers() {
+		j.loops.Go(j.consumeFires)
+	}
+	return nil
+}
+
+// stop takes no more work, lets the handlers finish while patience lasts, and gives the rest back.
+func (j *journal) stop(patience context.Context) {
+	j.endIntake()
+	for {
+		j.mu.Lock()
+		left := len(j.held)
+		j.mu.Unlock()
+		if left == 0 || j.failed.Err() != nil || store.Sleep(patience, 10*time.Millisecond) != nil {
+			break
+		}
+	}
+	j.endWork()
+	defer time.AfterFunc(handInWait, j.endLife).Stop()
+	j.loops.Wait()
+	j.runs.Wait()
+	if j.authority != nil {
+		_ = j.authority.FlushTimeout(handInWait) // what is not given back comes again after ack_wait
+	}
+}
+
+// pull hands deliveries to take, but no more than handlers are free: the rest is for other instances.
+func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
+	defer d.Close()
+	for reconnects := d.Conn.Stats().Reconnects; j.acquire(j.intake) == nil; {
+		<-j.slots
+		batch, err := d.Fetch(j.intake, max(cap(j.slots)-len(j.slots), 1), pullWait)
+		for _, m := range batch {
+			take(m)
+		}
+		if now := d.Conn.Stats().Reconnects; err == nil && now != reconnects { // deliveries may have been lost on the way
+			reconnects, err = now, d.GiveBack(j.intake)
+		}
+		if err != nil && j.intake.Err() == nil {
+			j.fail(err)
+			return
+		}
+	}
+}
+
+func (j *journal) acquire(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	select {
+	case j.slots <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// hold notes that a run has the delivery. It returns false if one has it already.
+func (j *journal) hold(m *store.Delivery) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.held[m.Subject] != nil {
+		return false
+	}
+	j.held[m.Subject] = m
+	j.activity.begin()
+	return true
+}
+
+func (j *journal) drop(m *store.Delivery) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	delete(j.held, m.Subject)
+	j.activity.end()
+}
+
+func (j *journal) reportProgress() {
+	for store.Sleep(j.work, progressInterval) == nil {
+		j.mu.Lock()
+		for _, m := range j.held {
+			_ = j.authority.Publish(m.Reply, []byte(store.InProgress)) // if it is lost, the claim still keeps others off
+		}
+		j.mu.Unlock()
+	}
+}
+
+// later has a delivery come again after a time. If that is lost, it comes after ack_wait.
+func (j *journal) later(ackSubject string, after time.Duration) {
+	_ = j.authority.Publish(ackSubject, fmt.Appendf(nil, `%s {"delay":%d}`, store.Nak, max(after, time.Millisecond)))
+}
+
+// acknowledge is for work that has its terminal fact. If it is lost, the delivery comes again and finds that fact.
+func (j *journal) acknowledge(ackSubject string) {
+	ctx, cancel := context.WithTimeout(j.life, progressInterval)
+	defer cancel()
+	_ = store.Reply(ctx, j.authority, ackSubject, store.Ack)
+}
+
+// settleOnce takes one step at the commit service. An answer that the instance is superseded ends [Service.Run].
+func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
+	step.Endpoint, step.Incarnation = s.Endpoint, s.Self
+	err = s.conn.askServices(ctx, ep.SettleCommand, step, &answer)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Has(ep.Superseded) {
+		s.fail(ep.Refuse(refusal.Code, "%s", refusal.Message))
+	}
+	return answer, err
+}
+
+// settle hands a step in again and again while the services are away.
+func (s *Service) settle(ctx context.Context, step ep.Settle) (answer ep.Settled, err error) {
+	err = s.conn.insist(ctx, 0, func(ctx context.Context) (err error) { answer, err = s.settleOnce(ctx, step); return err })
+	return answer, err
+}
+
+// activity says since when an instance has had nothing to do.
+type activity struct {
+	mu    sync.Mutex
+	busy  int
+	since time.Time
+}
+
+func (a *activity) begin() { a.mu.Lock(); a.busy++; a.mu.Unlock() }
+func (a *activity) end()   { a.mu.Lock(); a.busy--; a.mu.Unlock(); a.until(time.Now()) }
+
+func (a *activity) until(t time.Time) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if t.After(a.since) {
+		a.since = t
+	}
+}
+
+func (a *activity) idleFor() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.busy > 0 || a.since.IsZero() {
+		return 0
+	}
+	return max(time.Since(a.since), 0)
+}
+
+// Idle returns nil once the running instance has had no call, no accepted work and no leased item for that long, or the error
+// of ctx. A virtual endpoint then ends the context of [Service.Run].
+func (s *Service) Idle(ctx context.Context, d time.Duration) error {
+	d = max(d, time.Millisecond)
+	for s.activity.idleFor() < d {
+		if err := store.Sleep(ctx, d-s.activity.idleFor()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,55 @@
+package cotal
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// passing reports whether an error says only that there is no answer now.
+func passing(err error) bool {
+	code := ep.CodeOf(err)
+	return code == ep.Unavailable || code == ep.DeadlineExceeded || code == ep.ResourceExhausted
+}
+
+// insist repeats a request that is safe to repeat, until it is answered or ctx or the connection ends. A request that a dying
+// service has taken is never answered, so each attempt has its own time: wait, and more after each silence.
+func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(context.Context) error) error {
+	const firstMargin, lastMargin = 2 * time.Second, 16 * time.Second
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.life, cancel)()
+	margin, doubt := firstMargin, false
+	for failures := 0; ; failures++ {
+		bounded, done := context.WithTimeout(ctx, wait+margin)
+		err := attempt(bounded)
+		done()
+		failure, ok := errors.AsType[*Error](err)
+		if !ok {
+			return err
+		} else if failure.Code == ep.DeadlineExceeded {
+			margin = min(2*margin, lastMargin)
+		}
+		doubt = doubt || failure.Outcome != ep.NotExecuted
+		if !passing(err) || store.Sleep(ctx, rail.Backoff(failures)) != nil {
+			if doubt && failure.Outcome == ep.NotExecuted {
+				failure.Outcome = ep.Unknown
+			}
+			return failure
+		}
+	}
+}
+
+// awaitPage reads until the page has an item, or ctx ends.
+func (c *Conn) awaitPage(ctx context.Context, q ep.Query) (page ep.Page, err error) {
+	const first, last = time.Second, 10 * time.Second
+	for wait := first; err == nil && len(page.Items) == 0; wait = min(2*wait, last) {
+		q.After, q.WaitMs = max(q.After, page.Next), uint64(wait.Milliseconds())
+		err = c.insist(ctx, wait, func(ctx context.Context) (err error) { page, err = c.Read(ctx, q); return err })
+	}
+	return page, err
+}

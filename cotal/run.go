@@ -1,0 +1,303 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Causes of the end of a journal handler's context, by [context.Cause]. A service that stops ends it with [context.Canceled].
+var (
+	ErrCancelled = errors.New("the caller has cancelled the goal") // the handler may compensate, or still succeed
+	ErrEnded     = errors.New("the work has ended, or is another run's")
+)
+
+const (
+	bounce = time.Second // after which work comes again that cannot run here now
+	// A run asks whether it may go on after firstKeep, and then less and less often.
+	firstKeep, lastKeep = 500 * time.Millisecond, 10 * time.Second
+)
+
+// run is one attempt at an acceptance, on either route.
+type run struct {
+	*journal
+	request  *Request
+	template ep.Settle // names the acceptance, and the claim or the lease
+	due      time.Time // of an action's readiness, or of an item's expiry
+
+	cancelled bool        // the caller has asked for it
+	dropped   bool        // the handler was stopped for a reason that is not its failure
+	uncertain atomic.Bool // an earlier run had launched the effect
+	parked    atomic.Bool // the handler has been told to leave the work to another run
+
+	slotMu  sync.Mutex
+	hasSlot bool
+}
+
+func (j *journal) effects() *store.Durable {
+	name := ep.Token(j.Endpoint)
+	return &store.Durable{Conn: j.authority, Stream: j.conn.space.Stream("EPF"), Name: "eff_" + name, Filter: j.conn.space.Subject("epf", name, "dec.>")}
+}
+
+// takeEffect starts the run for a decision. Rejections and pool routes have none.
+func (j *journal) takeEffect(m *store.Delivery) {
+	d, err := ep.ParseDecision(j.conn.space, j.Endpoint, m.Subject, m.Data)
+	if err != nil {
+		return // it stays pending, where an operator sees it
+	} else if d.Decision != ep.Accepted || d.Route != ep.Effects {
+		_ = j.authority.Publish(m.Reply, []byte(store.Ack)) // if it is lost, the decision is skipped again
+		return
+	}
+	r := j.newRun(d.Request, d.Caller, d.Fingerprint, d.SourceSeq)
+	if r.template.Run = rand.Text(); d.ReadinessDeadlineMs != 0 {
+		r.due = time.UnixMilli(d.TS + int64(d.ReadinessDeadlineMs))
+	}
+	r.start(m)
+}
+
+func (j *journal) newRun(accepted *ep.Request, caller ep.Caller, fingerprint string, sourceSeq uint64) *run {
+	r := &run{journal: j, template: ep.Settle{Caller: caller, ID: accepted.ID}}
+	r.request = &Request{Request: *accepted, Command: j.Contract.Commands[accepted.Op.Command], Caller: caller, Key: fingerprint,
+		SourceSeq: sourceSeq, service: j.Service, run: r}
+	if t := accepted.Target; t != nil {
+		r.request.Target = new(t.Caller().Target()) // without the revision, which has had its say at the acceptance
+	} else if c := r.request.Command; c != nil && c.Targeted {
+		r.request.Target = new(caller.Target())
+	}
+	return r
+}
+
+func (r *run) pooled() bool { return r.template.Run == "" }
+
+// step is the request for a step of the effects route, or for the one that does the same in a pool.
+func (r *run) step(name string) ep.Settle {
+	step := r.template
+	if step.Step = name; r.pooled() {
+		step.Step = cmp.Or(map[string]string{ep.StepClaim: ep.StepLease, ep.StepKeep: ep.StepRenew, ep.StepYield: ep.StepRenew,
+			ep.StepFinish: ep.StepCommit}[name], name)
+		if name != ep.StepYield {
+			step.ForMs = ep.MaxLeaseMs
+		}
+	}
+	return step
+}
+
+// has reports whether the answer leaves the work to this run.
+func (r *run) has(answer ep.Settled) bool {
+	if l := answer.Lease; l != nil {
+		return l.Settled == nil && l.Worker == r.conn.self && l.Attempt == r.template.Lease.Attempt && !answer.Retiring
+	}
+	return answer.Claim != nil && answer.Claim.Run == r.template.Run
+}
+
+// start runs the delivery to its end: acknowledged after the terminal fact, or given back.
+func (r *run) start(m *store.Delivery) {
+	if !r.hold(m) {
+		return
+	} else if r.takeSlot(r.intake) != nil {
+		r.drop(m)
+		r.later(m.Reply, 0)
+		return
+	}
+	r.runs.Go(func() {
+		answer, err := r.settle(r.intake, r.step(ep.StepClaim))
+		if err == nil && r.has(answer) {
+			answer, err = r.supervise(answer)
+		} else {
+			r.freeSlot()
+		}
+		if err == nil && answer.Done() {
+			r.acknowledge(m.Reply)
+			r.drop(m)
+			return
+		}
+		pause := bounce
+		if r.intake.Err() != nil {
+			pause = 0
+		} else if err != nil {
+			pause = rail.Backoff(int(m.Attempt))
+		}
+		r.drop(m) // first, so that the next delivery finds no run
+		r.later(m.Reply, pause)
+	})
+}
+
+func (r *run) takeSlot(ctx context.Context) (err error) {
+	r.slotMu.Lock()
+	defer r.slotMu.Unlock()
+	if !r.hasSlot {
+		err = r.acquire(ctx)
+		r.hasSlot = err == nil
+	}
+	return err
+}
+
+func (r *run) freeSlot() {
+	r.slotMu.Lock()
+	defer r.slotMu.Unlock()
+	if r.hasSlot {
+		r.hasSlot = false
+		<-r.slots
+	}
+}
+
+// supervise runs the handler, and meanwhile keeps the claim and hears of a cancel, a deadline or a retirement.
+func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
+	var changed chan struct{}
+	if l := granted.Lease; l != nil {
+		r.request.Attempt, r.template.Lease.FencingToken = l.FencingToken, l.FencingToken
+	} else if r.request.Attempt = granted.Claim.Attempt; r.request.GoalID != "" {
+		var stop func()
+		changed, stop = r.changes.listen(r.request.Key)
+		defer stop()
+	}
+	ctx, interrupt := context.WithCancelCause(r.work)
+	defer interrupt(ErrEnded)
+	outcome := make(chan ep.Settle, 1)
+	go func() { outcome <- r.handle(ctx) }()
+	for pause := firstKeep; ; pause = min(2*pause, lastKeep) {
+		if left := time.Until(r.due); !r.due.IsZero() {
+			pause = min(pause, max(left, firstKeep/5))
+		}
+		select {
+		case step := <-outcome:
+			return r.finish(step)
+		case <-r.work.Done():
+			return r.abandon(outcome)
+		case <-changed:
+		case <-time.After(pause):
+		}
+		if answer, err := r.keep(ctx, interrupt); passing(err) {
+			pause = firstKeep
+		} else if ep.CodeOf(err) != ep.Cancelled && !answer.Retiring && !r.has(answer) || answer.Done() {
+			return answer, err
+		}
+	}
+}
+
+// keep asks once whether the run may go on, and interrupts the handler if its goal is cancelled or its target retiring.
+func (r *run) keep(handler context.Context, interrupt context.CancelCauseFunc) (ep.Settled, error) {
+	ctx, cancel := context.WithTimeout(r.work, lastKeep/2)
+	defer cancel()
+	answer, err := r.settleOnce(ctx, r.step(ep.StepKeep))
+	if answer.Retiring {
+		r.dropped = true
+		interrupt(ErrEnded)
+	} else if r.has(answer) && answer.Claim != nil && answer.Claim.Cancel != "" && handler.Err() == nil {
+		r.cancelled = true
+		r.report(ctx, ep.GoalStatus{State: ep.GoalCancelling})
+		interrupt(ErrCancelled)
+	}
+	return answer, err
+}
+
+// handle runs the handler, and returns the step that hands its outcome in.
+func (r *run) handle(ctx context.Context) ep.Settle {
+	defer r.freeSlot()
+	step, c := r.step(ep.StepFinish), r.request.Command
+	if c == nil || c.Op(r.Endpoint) != r.request.Op {
+		step.Error = ep.Refuse(ep.ContractMismatch, "%s was accepted under another contract", r.request.Op.Command)
+		return step
+	}
+	if r.request.Mode, step.Error = r.mode(); step.Error != nil {
+		return step
+	}
+	r.report(ctx, ep.GoalStatus{State: ep.GoalRunning})
+	step.Data, step.Error = rail.Run(c, func() (any, error) { return r.execute(ctx, r.request) })
+	return step
+}
+
+// mode finds the mode that the work was submitted in. An acceptance does not name it, but its fingerprint covers it.
+func (r *run) mode() (ep.Mode, *Error) {
+	in := r.request
+	if !in.Command.Targeted {
+		return ep.Untargeted, nil
+	}
+	body, _ := ep.Marshal(in.Request) // it has been read from JSON
+	for _, mode := range in.Command.Modes {
+		a := ep.Address{Endpoint: r.Endpoint, Command: in.Command.Name, Mode: mode, Caller: in.Caller}
+		if fingerprint, _ := ep.Fingerprint(a, body); fingerprint == in.Key {
+			return mode, nil
+		}
+	}
+	return "", ep.Refuse(ep.TargetMismatch, "the accepted request fits no mode of %s", in.Command.Name)
+}
+
+// report asks the record writer for a goal's status. That is only a projection, so a failure does not stop the goal.
+func (r *run) report(ctx context.Context, status ep.GoalStatus) {
+	if r.request.GoalID != "" {
+		ctx, cancel := context.WithTimeout(ctx, lastKeep)
+		defer cancel()
+		goal := ep.Work{Endpoint: r.Endpoint, Caller: r.request.Caller, ID: r.request.GoalID}
+		_, _ = r.writeRecord(ctx, goal.Key("goal", "status"), status)
+	}
+}
+
+// abandon gives the handler of a service that stops a last moment, and then leaves the work to another run.
+func (r *run) abandon(outcome chan ep.Settle) (ep.Settled, error) {
+	select {
+	case step := <-outcome:
+		return r.finish(step)
+	case <-time.After(handInWait / 2):
+		return r.yield(r.work.Err())
+	}
+}
+
+func (r *run) yield(why error) (ep.Settled, error) {
+	ctx, cancel := context.WithTimeout(r.life, handInWait)
+	defer cancel()
+	answer, err := r.settleOnce(ctx, r.step(ep.StepYield)) // if that fails, the claim runs out
+	if answer.Done() {
+		return answer, err
+	}
+	return answer, why
+}
+
+// finish hands the outcome in, unless the handler has only been unable to run.
+func (r *run) finish(step ep.Settle) (ep.Settled, error) {
+	failure, plain := step.Error, r.request.GoalID == "" && !r.pooled()
+	switch {
+	case failure == nil || r.cancelled || r.uncertain.Load():
+	case r.dropped || r.work.Err() != nil || r.parked.Load():
+		return r.yield(failure)
+	case failure.Outcome == ep.NotExecuted && (passing(failure) || plain && failure.Code == ep.Unimplemented):
+		return r.yield(failure)
+	}
+	if plain {
+		step.Data = nil // its fact says only that it has run
+	} else if body, _ := ep.Marshal(step); int64(len(body)) > r.conn.nc.MaxPayload()-ep.FactRoom {
+		step.Data, step.Error = nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the result has %d bytes, more than a fact holds", len(body))
+	}
+	step.State = r.state(step.Error)
+	answer, err := r.settle(r.life, step)
+	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Code == ep.BadRequest { // such as a number that no double holds
+		step.Data, step.Error = nil, ep.Errorf(ep.Internal, ep.Executed, "the result cannot be recorded: %s", refusal.Message)
+		step.State = r.state(step.Error)
+		return r.settle(r.life, step)
+	}
+	return answer, err
+}
+
+func (r *run) state(failure *Error) ep.State {
+	switch {
+	case r.request.GoalID == "":
+		return ""
+	case failure == nil:
+		return ep.GoalSucceeded
+	case r.uncertain.Load():
+		return ep.GoalUncertain
+	case r.cancelled || failure.Code == ep.Cancelled:
+		return ep.GoalCancelled
+	case failure.Code == ep.Expired:
+		return ep.GoalExpired
+	}
+	return ep.GoalFailed
+}
