@@ -23,19 +23,14 @@ func (s *Service) answer(ctx context.Context, in *rail.Request) (any, error) {
 	}
 	r := &Request{Request: in.Request, Command: in.Command, Caller: a.Caller, Mode: a.Mode, Target: in.TargetOf(a),
 		Key: a.Caller.Tokens() + "." + in.ID, service: s}
-	return s.execute(ctx, r)
-}
-
-// authorize runs the check of the request's mode.
-func (s *Service) authorize(ctx context.Context, r *Request) error {
-	if check := s.checks[r.Mode]; check != nil {
+	if check := s.checks[a.Mode]; check != nil {
 		if err := check(ctx, r); err != nil {
-			return ep.Refuse(ep.PermissionDenied, "%s may not act on that target: %v", r.Caller.ID, err)
+			return nil, ep.Refuse(ep.PermissionDenied, "%s may not act on that target: %v", a.Caller.ID, err)
 		}
-	} else if r.Mode == ep.Child || r.Mode == ep.Ledger {
-		return ep.Refuse(ep.PermissionDenied, "this instance has no check for the mode %s", r.Mode)
+	} else if a.Mode == ep.Child || a.Mode == ep.Ledger {
+		return nil, ep.Refuse(ep.PermissionDenied, "this instance has no check for the mode %s", a.Mode)
 	}
-	return nil
+	return s.execute(ctx, r)
 }
 
 // describe shows a private endpoint only as far as the ledger's grants of the caller reach, and never from a weaker source (§13.7).

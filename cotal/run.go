@@ -207,28 +207,9 @@ func (r *run) handle(ctx context.Context) ep.Settle {
 		step.Error = ep.Refuse(ep.ContractMismatch, "%s was accepted under another contract", r.request.Op.Command)
 		return step
 	}
-	if r.request.Mode, step.Error = r.mode(); step.Error != nil {
-		return step
-	}
 	r.report(ctx, ep.GoalStatus{State: ep.GoalRunning})
 	step.Data, step.Error = rail.Run(c, func() (any, error) { return r.execute(ctx, r.request) })
 	return step
-}
-
-// mode finds the mode that the work was submitted in. An acceptance does not name it, but its fingerprint covers it.
-func (r *run) mode() (ep.Mode, *Error) {
-	in := r.request
-	if !in.Command.Targeted {
-		return ep.Untargeted, nil
-	}
-	body, _ := ep.Marshal(in.Request) // it has been read from JSON
-	for _, mode := range in.Command.Modes {
-		a := ep.Address{Endpoint: r.Endpoint, Command: in.Command.Name, Mode: mode, Caller: in.Caller}
-		if fingerprint, _ := ep.Fingerprint(a, body); fingerprint == in.Key {
-			return mode, nil
-		}
-	}
-	return "", ep.Refuse(ep.TargetMismatch, "the accepted request fits no mode of %s", in.Command.Name)
 }
 
 // report asks the record writer for a goal's status. That is only a projection, so a failure does not stop the goal.

@@ -1,0 +1,91 @@
+package commit_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func TestPools(t *testing.T) {
+	shared(t, map[string]func(*testing.T, *world){"commit": testCommit, "expired lease": testExpiredLease, "own handler": testOwnHandler,
+		"work expiry": testWorkExpiry})
+}
+
+func testCommit(t *testing.T, w *world) {
+	_, bob := w.caller("bob", ep.LeaseWork, ep.CommitWork)
+	first, pending := w.serve(w.creds, nil), w.pending()
+	job := w.submit("job", 3)
+	refused(t, second(bob.Lease(w.ctx, "other", 0)), ep.NotFound)
+	l := cotaltest.Must(bob.Lease(w.ctx, "jobs", time.Minute))(t)
+	equal(t, ep.LeaseTuple{Pool: "jobs", Caller: w.alice.Self(), ID: job.ID, Attempt: 1, FencingToken: 1}, l.LeaseTuple)
+	equal(t, job.Decision.Fingerprint, l.Item.Fingerprint)
+
+	first.stop() // another instance takes the commit, and its start takes nothing from the worker
+	w.serve(w.instance("second"), nil)
+	var none ep.Leased
+	cotaltest.OK(t, w.e.Call(w.ctx, ep.LeaseWork, ep.LeaseArgs{Pool: "jobs", WaitMs: 100}, &none))
+	equal(t, ep.Leased{}, none)
+	forged, elsewhere := l.LeaseTuple, l.LeaseTuple
+	forged.FencingToken, elsewhere.Pool = 2, "other"
+	refused(t, w.e.Call(w.ctx, ep.CommitWork, ep.CommitArgs{Lease: l.LeaseTuple}, nil), ep.PermissionDenied)
+	refused(t, bob.Call(w.ctx, ep.CommitWork, ep.CommitArgs{Lease: forged}, nil), ep.Conflict)
+	refused(t, bob.Call(w.ctx, ep.CommitWork, ep.CommitArgs{Lease: elsewhere}, nil), ep.FailedPrecondition)
+	refused(t, bob.Call(w.ctx, ep.CommitWork, ep.CommitArgs{Lease: l.LeaseTuple, Data: []byte(`"no number"`)}, nil), ep.BadRequest)
+	cotaltest.Await(t, "only the item", func() bool { return pending() == 1 })
+	cotaltest.OK(t, errors.Join(l.Renew(w.ctx), l.Commit(w.ctx, 6, nil), l.Commit(w.ctx, 7, nil)))
+	equal(t, 0, pending())
+	w.ends(job, "succeeded 6")
+	refused(t, w.e.Call(w.ctx, ep.CommitWork, ep.CommitArgs{Lease: l.LeaseTuple}, nil), ep.Conflict)
+	refused(t, l.Renew(w.ctx), ep.Conflict)
+
+	job = w.submit("job", 4)
+	cotaltest.OK(t, cotaltest.Must(bob.Lease(w.ctx, "jobs", 0))(t).Commit(w.ctx, nil, ep.Refuse(ep.NotFound, "no")))
+	w.ends(job, "failed not-found")
+}
+
+func testExpiredLease(t *testing.T, w *world) {
+	w.serve(w.creds, nil)
+	job := w.submit("job", 3)
+	old := cotaltest.Must(w.e.Lease(w.ctx, "jobs", 50*time.Millisecond))(t)
+	time.Sleep(time.Until(old.Deadline))
+	refused(t, old.Commit(w.ctx, 1, nil), ep.Expired) // even before another worker has it
+	refused(t, old.Renew(w.ctx), ep.Expired)
+	next := cotaltest.Must(w.e.Lease(w.ctx, "jobs", time.Minute))(t)
+	if next.Attempt <= old.Attempt || next.FencingToken != 2 {
+		t.Errorf("after %+v comes %+v", old.LeaseTuple, next.LeaseTuple)
+	}
+	refused(t, old.Commit(w.ctx, 1, nil), ep.Conflict)
+	cotaltest.OK(t, next.Commit(w.ctx, 2, nil))
+	refused(t, old.Commit(w.ctx, 1, nil), ep.Conflict)
+	w.ends(job, "succeeded 2")
+}
+
+func testOwnHandler(t *testing.T, w *world) {
+	job := w.submit("job", 3)
+	w.serve(w.creds, handlers{"job": double})
+	w.ends(job, "succeeded 6")
+	w.drained()
+
+	w = newWorld(t, w.Space, func(d *ep.Definition) {
+		d.Commands = append(d.Commands, ep.CommandDefinition{Declaration: ep.Declaration{Name: "chore", Pool: "jobs"}})
+	})
+	if err := w.open(w.creds, handlers{"job": double}).Run(w.ctx); err == nil || !strings.Contains(err.Error(), "chore has none") {
+		t.Errorf("with handlers for half a pool: %v", err)
+	}
+}
+
+func testWorkExpiry(t *testing.T, w *world) {
+	w = newWorld(t, w.Space, func(d *ep.Definition) { d.Policy = ep.Policy{Capacity: 4, WorkExpiryMs: 1000} })
+	g, job := newGate(), w.submit("job", 3)
+	time.Sleep(time.Until(time.UnixMilli(job.Decision.WorkExpiry)))
+	w.serve(w.creds, handlers{"job": g.handle})
+	w.ends(job, "expired")
+	equal(t, 0, len(g.started))
+	job = w.submit("job", 4) // it is dead at its expiry, leased or not
+	equal(t, ep.Expired, ep.CodeOf(job.Result(w.ctx, nil)))
+	w.drained()
+}

@@ -1,0 +1,241 @@
+package commit_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// These tests drive package cotal against the real services, so they show both sides of settle.
+
+// patience is less than ack_wait and than a claim: a test fails if work waits for either.
+const patience = 40 * time.Second
+
+var worlds atomic.Int32
+
+// world is an endpoint of its own in a space, with one instance's file and a caller.
+type world struct {
+	*cotaltest.Space
+	t     *testing.T
+	ctx   context.Context
+	def   ep.Definition
+	creds []byte // of the instance "first"
+	alice *cotal.Conn
+	e     *cotal.Endpoint
+}
+
+func definition(name string) ep.Definition {
+	number, owner := json.RawMessage(`{"type":["number","null"]}`), []ep.Mode{ep.Owner}
+	return ep.Definition{Endpoint: name, Events: []ep.EventDefinition{{Name: "built", Payload: number}}, Commands: []ep.CommandDefinition{
+		{Declaration: ep.Declaration{Name: "build", Action: true}, Input: number},
+		{Declaration: ep.Declaration{Name: "spawn", Action: true, ReadinessDeadlineMs: 500}},
+		{Declaration: ep.Declaration{Name: "coach", Action: true, Modes: owner}, Output: number},
+		{Declaration: ep.Declaration{Name: "note", Class: wire.ClassJournal}},
+		{Declaration: ep.Declaration{Name: "job", Pool: "jobs"}, Output: number},
+		{Declaration: ep.Declaration{Name: "ping"}},
+	}}
+}
+
+func newWorld(t *testing.T, s *cotaltest.Space, changes ...func(*ep.Definition)) *world {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+	w := &world{Space: s, t: t, ctx: ctx, def: definition(fmt.Sprintf("com.acme.w%d", worlds.Add(1)))}
+	for _, change := range changes {
+		change(&w.def)
+	}
+	w.creds = w.instance("first")
+	w.alice, w.e = w.caller("alice")
+	return w
+}
+
+func (w *world) instance(name string) []byte {
+	return cotaltest.Must(w.Register(w.def, name, nil))(w.t)
+}
+
+func (w *world) name(agent string) string {
+	return agent + strings.TrimPrefix(w.def.Endpoint, "com.acme.")
+}
+
+func (w *world) caller(name string, commands ...string) (*cotal.Conn, *cotal.Endpoint) {
+	w.t.Helper()
+	c := w.Agent(w.name(name), map[string]any{"reads": "mediated", "capabilities": []any{cotaltest.Grant(w.def, commands...)}})
+	return c, cotaltest.Must(c.Endpoint(w.ctx, w.def.Endpoint))(w.t)
+}
+
+type handlers = map[string]cotal.Handler
+
+// instance is a service that runs.
+type instance struct {
+	*cotal.Service
+	conn  *cotal.Conn
+	stop  func()
+	ended chan error
+}
+
+// open reads the registration, and does not run yet.
+func (w *world) open(creds []byte, all handlers, opts ...cotal.Option) *instance {
+	w.t.Helper()
+	i := &instance{conn: w.Connect(creds, opts...), ended: make(chan error, 1)}
+	i.Service = cotaltest.Must(i.conn.Serve(w.ctx, &w.def))(w.t)
+	for name, h := range all {
+		i.Handle(name, h)
+	}
+	return i
+}
+
+func (w *world) run(i *instance) *instance {
+	w.t.Helper()
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { i.ended <- i.Run(ctx) })
+	i.stop = func() { cancel(); running.Wait() }
+	w.t.Cleanup(func() { i.conn.Close(); i.stop() })
+	select {
+	case <-i.Ready():
+	case err := <-i.ended:
+		w.t.Fatalf("Run: %v", err)
+	}
+	return i
+}
+
+func (w *world) serve(creds []byte, all handlers, opts ...cotal.Option) *instance {
+	w.t.Helper()
+	return w.run(w.open(creds, all, opts...))
+}
+
+func (w *world) submit(command string, args any, opts ...cotal.CallOption) *cotal.Submission {
+	w.t.Helper()
+	return cotaltest.Must(w.e.Submit(w.ctx, command, args, opts...))(w.t)
+}
+
+// ends waits for the end of the work, and compares its state and its data or code.
+func (w *world) ends(s *cotal.Submission, want string) {
+	w.t.Helper()
+	end := cotaltest.Must(s.Wait(w.ctx))(w.t)
+	got := string(end.State) + " " + string(end.Data)
+	if end.Error != nil {
+		got += string(end.Error.Code)
+	}
+	if strings.TrimSpace(got) != want {
+		w.t.Fatalf("%s has ended as %q (%v), want %q", s.ID, got, end.Error, want)
+	}
+}
+
+func (w *world) reaches(s *cotal.Submission, state ep.State) {
+	w.t.Helper()
+	cotaltest.Await(w.t, "the state "+string(state), func() bool { return cotaltest.Must(s.Status(w.ctx))(w.t).State == state })
+}
+
+// stores reads with the endpoint's own commit login.
+func (w *world) stores() (facts, records store.Store) {
+	nc := w.Dial("commit", "authority", map[string]any{"endpoint": w.def.Endpoint})
+	return store.Stream(nc, cotaltest.Name.Stream("EPF")), store.Bucket(nc, cotaltest.Name.Bucket("records"))
+}
+
+// pending returns a count of what the endpoint's decisions and its pool still hold.
+func (w *world) pending() func() int {
+	nc := w.Dial("endpoint-serve", "authority", map[string]any{"endpoint": w.def.Endpoint, "instance": strings.Repeat("a", 26), "epoch": "1",
+		"commands": []any{map[string]any{"name": "note", "class": "journal"}}, "pools": []any{"jobs"}})
+	name := ep.Token(w.def.Endpoint)
+	return func() (n int) {
+		for kind, durable := range map[string]string{"EPF": "eff_" + name, "EPW": "pool_" + name + "_jobs"} {
+			info := cotaltest.Must((&store.Durable{Conn: nc, Stream: cotaltest.Name.Stream(kind), Name: durable}).Info(w.ctx))(w.t)
+			n += info.NumAckPending + int(info.NumPending)
+		}
+		return n
+	}
+}
+
+func (w *world) drained() {
+	w.t.Helper()
+	pending := w.pending()
+	cotaltest.Await(w.t, "all acknowledgements", func() bool { return pending() == 0 })
+}
+
+func receive[T any](w *world, ch <-chan T) (v T) {
+	w.t.Helper()
+	select {
+	case v = <-ch:
+	case <-w.ctx.Done():
+		w.t.Fatal("nothing has arrived")
+	}
+	return v
+}
+
+func equal[T any](t *testing.T, want, got T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
+
+// refused checks an error's code, and that it proves that nothing has run.
+func refused(t *testing.T, err error, code ep.Code) *cotal.Error {
+	t.Helper()
+	failure, ok := errors.AsType[*cotal.Error](err)
+	if !ok || failure.Code != code || failure.Outcome != ep.NotExecuted {
+		t.Fatalf("got %#v, want %s and not-executed", err, code)
+	}
+	return failure
+}
+
+func second[T any](_ T, err error) error { return err }
+
+func answer(v any) cotal.Handler {
+	return func(context.Context, *cotal.Request) (any, error) { return v, nil }
+}
+
+func double(_ context.Context, r *cotal.Request) (any, error) {
+	var n int
+	err := r.Decode(&n)
+	return 2 * n, err
+}
+
+// gate is a handler that says when it has started, and runs until it is opened or interrupted.
+type gate struct {
+	started chan *cotal.Request
+	open    chan struct{}
+	causes  chan error
+}
+
+func newGate() *gate {
+	return &gate{make(chan *cotal.Request, 64), make(chan struct{}), make(chan error, 64)}
+}
+
+func (g *gate) handle(ctx context.Context, r *cotal.Request) (any, error) {
+	g.started <- r
+	select {
+	case <-g.open:
+		return 1, nil
+	case <-ctx.Done():
+		g.causes <- context.Cause(ctx)
+		return nil, ctx.Err()
+	}
+}
+
+// shared is the space of the tests that only need an endpoint of their own.
+func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	s.Services()
+	var all sync.WaitGroup
+	for name, test := range tests { // they mostly wait, so they do not queue for -parallel
+		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, newWorld(t, s)) }) })
+	}
+	all.Wait()
+}
