@@ -106,7 +106,11 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 	}
 	m := &minting{env: r.within(ctx), dir: r.Dir, record: r.record, contract: r.Contract, topology: r.Topology,
 		profile: r.Contract.Profiles[d.Profile]}
-	return m.finish(cred, issuer, nil, r.input(d.Values), nil)
+	out, err := m.finish(cred, issuer, nil, r.input(d.Values), nil)
+	if err == nil && d.Account == "" {
+		out.Others = compile.Accounts(r.Contract, r.Topology, m.profile)[1:]
+	}
+	return out, err
 }
 
 // signSealed signs a JWT without an expiry. Only Dial may call it: its user's key never leaves the connection's memory.
