@@ -169,6 +169,11 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 			if m := d.delivery(msg); m != nil {
 				batch = append(batch, m)
 			} else if status := msg.Header.Get("Status"); msg.Subject == reply && status != "" {
+				// On a cluster a 409 overtakes the messages that it ends. It says how many of the batch were not sent.
+				if unsent, err := strconv.Atoi(msg.Header.Get("Nats-Pending-Messages")); err == nil && status == "409" && len(batch) < limit-unsent {
+					limit -= unsent
+					continue
+				}
 				if len(batch) == 0 && status != "404" && status != "408" { // keeps a loop from spinning
 					return nil, cmp.Or(Sleep(ctx, min(wait, 4*pause)), d.missing(ctx))
 				}
