@@ -21,6 +21,7 @@ type Schema struct {
 	Document json.RawMessage // the root, in canonical form
 	compiled *jsonschema.Schema
 	meter    *meter
+	plain    *plain
 }
 
 // compile resolves references to the bundle's members, by digest, and to nothing else.
@@ -29,6 +30,7 @@ func compile(b bundle) (*Schema, error) {
 	c.DefaultDraft(jsonschema.Draft2020)
 	c.UseLoader(jsonschema.SchemeURLLoader{})
 	m, parts := newMeter(c), 0
+	var root any
 	for digest, document := range b.documents {
 		value, err := jsonschema.UnmarshalJSON(bytes.NewReader(document))
 		if parts += countParts(value); parts > maxSchemaParts {
@@ -38,6 +40,8 @@ func compile(b bundle) (*Schema, error) {
 		}
 		if err != nil {
 			return nil, err
+		} else if digest == b.root {
+			root = value
 		}
 	}
 	compiled, err := c.Compile(b.root)
@@ -50,7 +54,7 @@ func compile(b bundle) (*Schema, error) {
 		return nil, fmt.Errorf("$schema, got draft %d, want 2020-12", compiled.DraftVersion)
 	}
 	m.attach()
-	return &Schema{b.documents[b.root], compiled, m}, nil
+	return &Schema{b.documents[b.root], compiled, m, plainOf(root)}, nil
 }
 
 // Validate checks a payload. An absent one counts as null. A payload that takes too many steps to check is refused.
@@ -61,6 +65,13 @@ func (s *Schema) Validate(payload []byte) error {
 	if string(s.Document) == "{}" || string(s.Document) == `{"type":"object"}` && payload[0] == '{' {
 		return nil // reading or writing the envelope has checked the syntax
 	}
+	if s.plain.admits(payload) {
+		return nil
+	}
+	return s.validate(payload)
+}
+
+func (s *Schema) validate(payload []byte) error {
 	var value any
 	if err := Unmarshal(payload, &value); err != nil {
 		return err
