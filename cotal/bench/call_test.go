@@ -51,17 +51,27 @@ func callWays(t testing.TB) (plain, class, instance func() error) {
 	return plainRequest(t), call(), call(cotal.OnInstance(service.Self.Instance))
 }
 
-// plainRequest sends the same arguments and result, with no envelope and no schema. No profile of a space may do that, so it has
-// a server of its own.
+// plainRequest sends the same arguments and result as JSON, with no envelope and no schema. No profile of a space may do that, so
+// it has a server of its own.
 func plainRequest(t testing.TB) func() error {
 	server := natstest.Start(t)
-	user := server.User(t, jwt.Permissions{})
+	granted := jwt.Permission{Allow: []string{"dice.roll", "_INBOX.>"}}
+	user := server.User(t, jwt.Permissions{Pub: granted, Sub: granted})
 	asking, answering := server.Connect(t, user), server.Connect(t, user)
-	cotaltest.Must(answering.QueueSubscribe("dice.roll", "dice", func(msg *nats.Msg) { _ = msg.Respond([]byte(`{"rolled":6}`)) }))(t)
+	cotaltest.Must(answering.QueueSubscribe("dice.roll", "dice", func(msg *nats.Msg) {
+		var in throw
+		_ = json.Unmarshal(msg.Data, &in) // none of these can fail unseen: the caller reads the answer
+		out, _ := json.Marshal(thrown{in.Sides})
+		_ = msg.Respond(out)
+	}))(t)
 	cotaltest.OK(t, answering.Flush())
 	return func() error {
-		_, err := asking.Request("dice.roll", []byte(`{"sides":6,"label":"first"}`), time.Minute)
-		return err
+		in, _ := json.Marshal(throw{6, "first"})
+		msg, err := asking.Request("dice.roll", in, time.Minute)
+		if err != nil {
+			return err
+		}
+		return json.Unmarshal(msg.Data, new(thrown))
 	}
 }
 
@@ -71,7 +81,7 @@ func TestTimingCalls(t *testing.T) {
 	took := medians(p50(t, 2000, plain), p50(t, 2000, class), p50(t, 2000, instance))
 	rates := medians(rate(t, 16, 1000, plain), rate(t, 16, 300, class), rate(t, 16, 500, instance))
 	report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
-		"instance run in one process. The plain request carries the same payloads, and neither side parses them.", "plain NATS request",
+		"instance run in one process. The plain request carries the same arguments and result as JSON, between users with permissions.", "plain NATS request",
 		figure{what: "class rail, p50, µs", got: took[1], beside: took[0], atMost: 3.5},
 		figure{what: "class rail, 16 callers, calls/s", got: rates[1], beside: rates[0], atLeast: 0.15},
 		figure{what: "instance rail, p50, µs", got: took[2], beside: took[0], atMost: 2.2},

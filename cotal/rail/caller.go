@@ -28,14 +28,14 @@ type Caller struct {
 
 	inbox   string   // with the nonce, the transport's reply subject of a call: only the broker's "no responders" arrives there
 	pending sync.Map // nonce → chan *nats.Msg
-	recent  recent
+	idle    idleLines
 }
 
 // NewCaller subscribes to one inbox, which ends with the connection.
 func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (*Caller, error) {
 	c := &Caller{Conn: nc, Space: space, Self: self, Refusals: WatchRefusals(nc), inbox: nc.NewInbox() + "."}
 	sub, err := nc.Subscribe(c.inbox+"*", func(msg *nats.Msg) {
-		if msg.Header.Get("Status") == "503" && strings.HasPrefix(msg.Subject, c.inbox) {
+		if msg.Header.Get("Status") == "503" && !replayed(msg) && strings.HasPrefix(msg.Subject, c.inbox) {
 			c.signal(msg.Subject[len(c.inbox):], noResponders)
 		}
 	})
@@ -130,14 +130,13 @@ func (c *Caller) Call(ctx context.Context, call Call) (Answer, error) {
 	}
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
-	x, err := c.send(ctx, call, 2)
+	x, err := c.send(ctx, call, 8)
 	if err != nil {
 		return Answer{}, ep.AsReceived(err)
 	}
-	defer x.close()
 	answer, err := x.next(ctx)
-	if call.Rail == ep.Inst {
-		c.recent.note(call.Instance, answer.By, x.sent)
+	if err != nil || !reusable(call) || !c.idle.keep(x.line) {
+		x.close()
 	}
 	if err == nil && !answer.OK {
 		err = answer.Error

@@ -3,7 +3,6 @@ package rail
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -11,58 +10,48 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// exchange is a request on its way, with the subscription to its answers.
+// exchange is a request on its way.
 type exchange struct {
-	caller  *Caller
-	address ep.Address
-	id      string
-	bind    *ep.Incarnation
-	sent    time.Time
-	events  chan *nats.Msg
-	sub     *nats.Subscription
-	unwatch func()
+	*line
+	id   string
+	bind *ep.Incarnation
 }
 
 // errNotConnected refuses what would wait in a buffer, and run long after its caller has given up.
 func errNotConnected() error { return ep.Refuse(ep.Unavailable, "not connected to the broker") }
 
 // send subscribes to the call's own nonce, and then publishes (§13.2). ctx has a deadline.
-func (c *Caller) send(ctx context.Context, call Call, backlog int) (*exchange, error) {
+func (c *Caller) send(ctx context.Context, call Call, backlog int) (exchange, error) {
 	if call.Correlation == (ep.Correlation{}) {
 		call.Correlation = CorrelationOf(ctx)
 	}
 	deadline, _ := ctx.Deadline()
-	now := time.Now()
-	a, r, body, err := c.Prepare(call, max(deadline.Sub(now), 1))
+	a, r, body, err := c.Prepare(call, max(time.Until(deadline), 1))
 	if err != nil {
-		return nil, err
+		return exchange{}, err
 	} else if ctx.Err() != nil {
-		return nil, ended(ctx, ep.NotExecuted, a)
+		return exchange{}, ended(ctx, ep.NotExecuted, a)
 	} else if !c.Conn.IsConnected() {
-		return nil, errNotConnected()
+		return exchange{}, errNotConnected()
 	}
-	x := &exchange{caller: c, address: a, id: r.ID, bind: call.Bind, sent: now, events: make(chan *nats.Msg, backlog)}
-	if x.sub, err = c.Conn.ChanSubscribe(c.recent.replies(a, now), x.events); err != nil {
-		return nil, ep.Refuse(ep.Unavailable, "%v", err)
+	x := exchange{id: r.ID, bind: call.Bind}
+	if reusable(call) {
+		x.line = c.idle.take(a)
 	}
-	subject, nonce := a.Subject(), a.Nonce
-	c.pending.Store(nonce, x.events)
-	x.unwatch = c.Refusals.On(subject, func() { c.signal(nonce, refused) })
-	if err := c.Conn.PublishRequest(subject, c.inbox+nonce, body); err != nil {
+	if x.line == nil {
+		if x.line, err = c.listen(a, backlog); err != nil {
+			return x, ep.Refuse(ep.Unavailable, "%v", err)
+		}
+	}
+	if err := c.Conn.PublishRequest(x.subject, x.sentinel, body); err != nil {
 		x.close()
-		return nil, ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
+		return x, ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
 	}
 	return x, nil
 }
 
-func (x *exchange) close() {
-	x.unwatch()
-	x.caller.pending.Delete(x.address.Nonce)
-	_ = x.sub.Unsubscribe() // fails only on a closed connection
-}
-
 // next waits for an answer. Answer.By is empty if none can come any more.
-func (x *exchange) next(ctx context.Context) (Answer, error) {
+func (x exchange) next(ctx context.Context) (Answer, error) {
 	for a := &x.address; ; {
 		select {
 		case <-ctx.Done():
@@ -76,8 +65,12 @@ func (x *exchange) next(ctx context.Context) (Answer, error) {
 			case closed:
 				return Answer{}, ep.Errorf(ep.Unavailable, ep.Unknown, "the connection has ended before %s has answered", a.Endpoint)
 			}
-			if by, ok := a.Responder(msg.Subject); ok && !replayed(msg) && (a.Rail != ep.Inst || by.Instance == a.Instance) {
-				return read(msg.Data, x.id, by, x.bind)
+			by, ok := x.responder(msg.Subject)
+			if !ok || replayed(msg) {
+				continue
+			}
+			if answer, err := read(msg.Data, x.id, by, x.bind); !x.reused || answer.ID == x.id || answer.ID == "" {
+				return answer, err // else it is a second answer to an earlier call
 			}
 		}
 	}
@@ -123,44 +116,4 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 // replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the asker names.
 func replayed(msg *nats.Msg) bool {
 	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
-}
-
-// recent remembers at which epoch instances have just answered. A subscription with a wildcard makes the server walk its match
-// cache twice; one that names the incarnation does not. It cannot miss a successor, because a takeover lasts seconds.
-type recent struct {
-	mu    sync.Mutex
-	heard map[string]heard // by instance
-}
-
-type heard struct {
-	by    ep.Incarnation
-	asked time.Time // it was alive after this
-}
-
-const (
-	recentFor = 100 * time.Millisecond
-	maxRecent = 256
-)
-
-// replies is the subject to listen on for a request that is sent now.
-func (r *recent) replies(a ep.Address, now time.Time) string {
-	if a.Rail == ep.Inst {
-		r.mu.Lock()
-		last, ok := r.heard[a.Instance]
-		r.mu.Unlock()
-		if ok && last.by.Instance != "" && now.Sub(last.asked) < recentFor {
-			return a.Reply(last.by)
-		}
-	}
-	return a.Replies()
-}
-
-// note takes the end of a call. by is empty if there was no answer.
-func (r *recent) note(instance string, by ep.Incarnation, asked time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.heard == nil || len(r.heard) >= maxRecent {
-		r.heard = map[string]heard{}
-	}
-	r.heard[instance] = heard{by, asked}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"runtime"
 	"strings"
 	"sync"
@@ -30,6 +31,7 @@ var (
 type rig struct {
 	caller   *rail.Caller
 	server   *rail.Server
+	command  *ep.Command
 	call     rail.Call
 	runs     atomic.Int64
 	released chan struct{}
@@ -41,19 +43,14 @@ func newRig(t *testing.T) *rig {
 	contract, _, err := dice.Build()
 	cotaltest.OK(t, err)
 	command := contract.Commands["roll"]
-	r := &rig{call: rail.Call{Op: command.Op(dice.Endpoint)}, released: make(chan struct{}), observed: make(chan *ep.Error, 20_000)}
+	r := &rig{command: command, call: rail.Call{Op: command.Op(dice.Endpoint)}, released: make(chan struct{}), observed: make(chan *ep.Error, 20_000)}
 	r.server = &rail.Server{Space: cotaltest.Name, Endpoint: dice.Endpoint, Self: self,
 		Observe: func(_ ep.Address, failure *ep.Error, _ time.Duration) { r.observed <- failure },
 		Conn: s.Dial("endpoint-serve", "space", map[string]any{"endpoint": dice.Endpoint, "instance": self.Instance, "epoch": "3",
 			"commands": []any{map[string]any{"name": "roll", "class": "ephemeral"}}})}
-	cotaltest.OK(t, r.server.Listen(t.Context(), command, func(_ context.Context, req *rail.Request) (any, error) {
-		if r.runs.Add(1); string(req.Args) == `"wait"` {
-			<-r.released
-		}
-		return req.Address.Nonce, nil
-	}, ep.All, ep.Inst))
+	cotaltest.OK(t, r.server.Listen(t.Context(), command, r.handle, ep.All, ep.Inst))
 	cotaltest.OK(t, r.server.Conn.Flush())
-	nc := s.Dial("agent", "space", map[string]any{"owner": "local", "actor": "alice", "uid": alice.UID, "capabilities": []any{cotaltest.Grant(dice)}})
+	nc := s.Dial("agent", "space", map[string]any{"owner": "local", "actor": "alice", "uid": alice.UID, "capabilities": []any{cotaltest.GrantInstance(dice, self.Instance)}})
 	r.caller = cotaltest.Must(rail.NewCaller(nc, cotaltest.Name, alice))(t)
 	return r
 }
@@ -62,6 +59,7 @@ func TestRail(t *testing.T) {
 	r := newRig(t)
 	t.Run("bodies", r.bodies)
 	t.Run("nonces", r.nonces)
+	t.Run("lines", r.lines)
 	t.Run("flood", r.flood)
 	t.Run("end", r.end)
 }
@@ -116,10 +114,12 @@ func (r *rig) bodies(t *testing.T) {
 
 func (r *rig) nonces(t *testing.T) {
 	before, seen, call := r.caller.Conn.NumSubscriptions(), map[string]bool{}, r.call
-	call.ID = "same"
-	for range 10 {
+	for i := range 20 {
+		if i == 10 { // the id of the caller's choice cannot tell answers apart
+			call.Rail, call.Instance, call.ID = ep.Inst, self.Instance, "same"
+		}
 		answer := cotaltest.Must(r.caller.Call(t.Context(), call))(t)
-		if nonce := string(answer.Data); seen[nonce] || len(nonce) < 2+26 || answer.By != self { // 26 letters of base32 have 130 bits
+		if nonce := string(answer.Data); seen[nonce] || len(nonce) < 3+26 || answer.By != self { // 26 letters of base32 have 130 bits
 			t.Errorf("got the nonce %s from %v", nonce, answer.By)
 		}
 		seen[string(answer.Data)] = true
@@ -127,6 +127,43 @@ func (r *rig) nonces(t *testing.T) {
 	if got := r.caller.Conn.NumSubscriptions(); got != before {
 		t.Errorf("got %d subscriptions, want %d", got, before)
 	}
+}
+
+// lines calls an instance of which two processes run, so that each call gets two answers.
+func (r *rig) lines(t *testing.T) {
+	twin := &rail.Server{Conn: r.server.Conn, Space: r.server.Space, Endpoint: dice.Endpoint, Self: self}
+	cotaltest.OK(t, twin.Listen(t.Context(), r.command, r.handle, ep.Inst))
+	cotaltest.OK(t, twin.Conn.Flush())
+	defer twin.Drain(t.Context())
+	before, call, nonces := r.caller.Conn.NumSubscriptions(), r.call, sync.Map{}
+	call.Rail, call.Instance = ep.Inst, self.Instance
+	var reused atomic.Bool
+	var callers sync.WaitGroup
+	for k := range 4 {
+		callers.Go(func() {
+			for i, call := 0, call; i < 100; i++ {
+				call.Args = k*100 + i
+				answer, err := r.caller.Call(t.Context(), call)
+				nonce, args, _ := strings.Cut(string(answer.Data), " ")
+				if _, again := nonces.Swap(nonce, true); err != nil || args != fmt.Sprint(call.Args, `"`) {
+					t.Errorf("call %d: got %s, %v", call.Args, answer.Data, err)
+				} else if again {
+					reused.Store(true)
+				}
+			}
+		})
+	}
+	if callers.Wait(); !reused.Load() {
+		t.Error("no line has carried a second call")
+	}
+	cotaltest.Await(t, "the end of the lines", func() bool { return r.caller.Conn.NumSubscriptions() == before })
+}
+
+func (r *rig) handle(_ context.Context, req *rail.Request) (any, error) {
+	if r.runs.Add(1); string(req.Args) == `"wait"` {
+		<-r.released
+	}
+	return req.Address.Nonce + " " + string(req.Args), nil
 }
 
 // flood holds the handlers until all calls beyond the bound are refused.

@@ -48,11 +48,14 @@ type Server struct {
 	bytes    int
 	stopped  bool
 	running  sync.WaitGroup
+	once     sync.Once
+	jobs     chan func() // to a goroutine that waits
 }
 
 // Listen subscribes to a command on the class rail and on further rails. Handlers get contexts below ctx.
 // The broker has the subscriptions after the connection's next flush.
 func (s *Server) Listen(ctx context.Context, c *ep.Command, handle Handler, more ...ep.Rail) error {
+	s.once.Do(func() { s.jobs = make(chan func()) })
 	name := ep.Token(s.Endpoint)
 	for _, rail := range append([]ep.Rail{ep.One}, more...) {
 		route, queue := name, ""
@@ -115,12 +118,36 @@ func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg
 		s.answer(r, began, nil, refusal)
 		return
 	}
-	go func() {
+	job := func() {
 		defer s.running.Done()
 		data, failure := s.run(ctx, r, handle, msg.Data)
-		s.release(a.Caller, len(msg.Data))
+		s.release(r.Address.Caller, len(msg.Data))
 		s.answer(r, began, data, failure)
-	}()
+	}
+	select {
+	case s.jobs <- job:
+	default:
+		go s.work(job)
+	}
+}
+
+// work stays for further jobs while they come quickly, because a new goroutine must grow its stack for each.
+func (s *Server) work(job func()) {
+	job()
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for busy := false; ; {
+		select {
+		case job := <-s.jobs:
+			job()
+			busy = true
+		case <-tick.C:
+			if !busy {
+				return
+			}
+			busy = false
+		}
+	}
 }
 
 func (s *Server) admit(caller ep.Caller, size int) *ep.Error {

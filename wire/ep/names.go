@@ -7,14 +7,23 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
+// alphabet is a set of characters. Each contains those before it.
+type alphabet int
+
 const (
-	hexChars = "0123456789abcdef"
-	uidChars = hexChars + "ghijklmnopqrstuvwxyz"
-	idChars  = uidChars + "ABCDEFGHIJKLMNOPQRSTUVWXYZ_-"
+	hexChars alphabet = iota // 0-9 a-f
+	uidChars                 // and g-z
+	idChars                  // and A-Z _ -
 )
 
-func fits(s, chars string, least, most int) bool {
-	return len(s) >= least && len(s) <= most && strings.Trim(s, chars) == ""
+func fits(s string, chars alphabet, least, most int) bool {
+	for _, c := range []byte(s) {
+		if !('0' <= c && c <= '9' || 'a' <= c && c <= 'f' || chars >= uidChars && 'g' <= c && c <= 'z' ||
+			chars >= idChars && ('A' <= c && c <= 'Z' || c == '_' || c == '-')) {
+			return false
+		}
+	}
+	return len(s) >= least && len(s) <= most
 }
 
 // ValidID reports whether s is the id of a request, a goal, a timer, a checkpoint or a session.

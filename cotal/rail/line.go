@@ -1,0 +1,108 @@
+package rail
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// line is a nonce with the subscription to its answers. It carries one call at a time (§13.2).
+type line struct {
+	address           ep.Address
+	subject, sentinel string
+	events            chan *nats.Msg
+	close             func()
+
+	reused    bool
+	over      bool // it takes no further call; guarded by idleLines.mu
+	lastReply string
+	lastBy    ep.Incarnation
+}
+
+func (c *Caller) listen(a ep.Address, backlog int) (*line, error) {
+	nonce := a.Nonce
+	l := &line{address: a, subject: a.Subject(), sentinel: c.inbox + nonce, events: make(chan *nats.Msg, backlog)}
+	sub, err := c.Conn.ChanSubscribe(a.Replies(), l.events)
+	if err != nil {
+		return nil, err
+	}
+	c.pending.Store(nonce, l.events)
+	unwatch := c.Refusals.On(l.subject, func() { c.signal(nonce, refused) })
+	l.close = func() {
+		unwatch()
+		c.pending.Delete(nonce)
+		_ = sub.Unsubscribe() // fails only on a closed connection
+	}
+	return l, nil
+}
+
+// responder returns who has answered on a subject. On the instance rail only that instance counts.
+func (l *line) responder(subject string) (ep.Incarnation, bool) {
+	if subject != l.lastReply {
+		by, ok := l.address.Responder(subject)
+		if !ok || l.address.Rail == ep.Inst && by.Instance != l.address.Instance {
+			return by, false
+		}
+		l.lastReply, l.lastBy = subject, by
+	}
+	return l.lastBy, true
+}
+
+// reusable reports whether the call may take the line of an answered one (ADR 76). On the instance rail a nonce is known to
+// the next recipient alone, and a drawn id tells the answers apart. On the class rail another instance would know it.
+func reusable(call Call) bool { return call.Rail == ep.Inst && call.ID == "" }
+
+const (
+	lineLife     = time.Second
+	maxIdleLines = 64
+)
+
+// idleLines keeps lines whose call is answered. A new subject misses each of the server's caches, and a new subscription with
+// wildcards makes it walk one of them twice.
+type idleLines struct {
+	mu    sync.Mutex
+	lines []*line
+}
+
+// take returns a line to the same address, whatever its nonce, or nil.
+func (idle *idleLines) take(a ep.Address) *line {
+	idle.mu.Lock()
+	defer idle.mu.Unlock()
+	for i, l := range slices.Backward(idle.lines) {
+		if a.Nonce = l.address.Nonce; a == l.address && len(l.events) == 0 {
+			idle.lines, l.reused = slices.Delete(idle.lines, i, i+1), true
+			return l
+		}
+	}
+	return nil
+}
+
+// keep reports whether it has taken the line. If not, the caller closes it.
+func (idle *idleLines) keep(l *line) bool {
+	idle.mu.Lock()
+	defer idle.mu.Unlock()
+	if l.over || len(idle.lines) >= maxIdleLines {
+		return false
+	}
+	if !l.reused {
+		time.AfterFunc(lineLife, func() { idle.end(l) })
+	}
+	idle.lines = append(idle.lines, l)
+	return true
+}
+
+func (idle *idleLines) end(l *line) {
+	idle.mu.Lock()
+	i := slices.Index(idle.lines, l)
+	if l.over = true; i >= 0 {
+		idle.lines = slices.Delete(idle.lines, i, i+1)
+	}
+	idle.mu.Unlock()
+	if i >= 0 {
+		l.close()
+	}
+}
