@@ -80,6 +80,9 @@ func (c *Checkpoint) Extend(ctx context.Context, within time.Duration) error {
 // expired. Return any error from the handler. A handler that waits does not count towards [Service.Concurrency].
 func (c *Checkpoint) Wait(ctx context.Context) (answerID string, err error) {
 	r := c.run
+	if err := r.request.reauthorize(ctx); err != nil {
+		return "", err
+	}
 	changed, stop := r.changes.listen(c.Token)
 	defer stop()
 	for overdue := 0; ; {
@@ -113,7 +116,7 @@ func (c *Checkpoint) goOn(ctx context.Context, status ep.CheckpointStatus) error
 	if c.run.report(ctx, ep.GoalStatus{State: ep.GoalRunning}); status.State != ep.CheckpointResumed {
 		return ep.Errorf(ep.Expired, ep.Unknown, "checkpoint %s has not been resumed in time", c.step.Name)
 	}
-	return nil
+	return c.run.request.reauthorize(ctx)
 }
 
 func (s *Service) hasTimers() bool {

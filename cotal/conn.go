@@ -71,6 +71,7 @@ type Conn struct {
 	caller *rail.Caller
 
 	contracts contracts
+	redeemed  *Redeemed // set if this is the connection of a handle
 
 	life    context.Context // ends with Close, or when the broker has closed the connection for good
 	end     context.CancelCauseFunc

@@ -99,6 +99,7 @@ func (e *Endpoint) prepare(command string, args any, opts []CallOption) (rail.Ca
 		return rail.Call{}, nil, ep.AsReceived(ep.Refuse(ep.Unimplemented, "%s has no command %.40q", e.Name, command))
 	}
 	call := rail.Call{Op: c.Op(e.Name), Args: args, Read: e.Effect(command) == ep.Read}
+	e.conn.redeemed.present(c, &call)
 	for _, opt := range opts {
 		opt(&call)
 	}

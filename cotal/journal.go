@@ -175,6 +175,10 @@ func (s *Service) settleOnce(ctx context.Context, step ep.Settle) (answer ep.Set
 	err = s.conn.askServices(ctx, ep.SettleCommand, step, &answer)
 	if refusal, ok := errors.AsType[*Error](err); ok && refusal.Has(ep.Superseded) {
 		s.fail(ep.Refuse(refusal.Code, "%s", refusal.Message))
+	} else if err == nil && answer.Unsigned != nil {
+		if err := s.signReceipt(ctx, *answer.Unsigned); err != nil {
+			return ep.Settled{}, err
+		}
 	}
 	return answer, err
 }

@@ -110,9 +110,12 @@ func (j *journal) assign(ctx context.Context, pool string, m *store.Delivery, st
 	case l.Worker != asked.Worker || l.Attempt != asked.Attempt || answer.Retiring:
 		j.later(m.Reply, max(time.Until(time.UnixMilli(l.LeaseDeadline)), bounce))
 	default:
-		leased := j.leased(ep.LeaseTuple{Pool: pool, Caller: item.Caller, ID: item.ID, Attempt: l.Attempt, FencingToken: l.FencingToken}, l)
-		leased.Item = item
-		return leased, nil
+		tuple := ep.LeaseTuple{Pool: pool, Caller: item.Caller, ID: item.ID, Attempt: l.Attempt, FencingToken: l.FencingToken}
+		if j.admitItem(m, item, tuple, asked.Worker) {
+			leased := j.leased(tuple, l)
+			leased.Item = item
+			return leased, nil
+		}
 	}
 	return ep.Leased{}, nil
 }

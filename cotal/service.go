@@ -38,8 +38,12 @@ type Request struct {
 	SourceSeq uint64
 	Attempt   uint64 // 1 in its first run
 
+	Obligations []ep.Attenuation // of the command's guard: verified, and applied by [Service.Obey]
+
 	service *Service
-	run     *run // nil for a call
+	run     *run                    // nil for a call
+	leased  bool                    // a worker runs it, and no handler
+	narrow  context.CancelCauseFunc // ends the handler of a goal that is reauthorized
 }
 
 // Decode reads the arguments into v. Its error can be returned from the handler.
@@ -69,6 +73,7 @@ type Service struct {
 	revision  uint64 // of spec
 	handlers  map[string]Handler
 	checks    map[ep.Mode]Check
+	gate      gate
 	ready     chan struct{}
 	activity  activity
 	fail      context.CancelCauseFunc // ends Run with an error
@@ -174,7 +179,9 @@ func (s *Service) Run(ctx context.Context) error {
 func (s *Service) start(ctx, work context.Context, server *rail.Server, j *journal) error {
 	ctx, cancel := context.WithTimeout(ctx, rail.DefaultDeadline)
 	defer cancel()
-	if err := s.register(ctx); err != nil {
+	if err := s.checkGate(); err != nil {
+		return err
+	} else if err := s.register(ctx); err != nil {
 		return err
 	} else if err := j.start(ctx); err != nil {
 		return err
@@ -224,19 +231,25 @@ func (s *Service) execute(ctx context.Context, r *Request) (any, error) {
 	handle := s.handlers[r.Command.Name]
 	if handle == nil {
 		return nil, ep.Refuse(ep.Unimplemented, "this instance has no handler for %s", r.Command.Name)
+	} else if err := s.checkTarget(ctx, r); err != nil {
+		return nil, err
 	}
+	return s.governed(rail.WithCorrelation(ctx, r.Correlation), r, handle)
+}
+
+func (s *Service) checkTarget(ctx context.Context, r *Request) error {
 	if r.Target != nil {
 		var mapping ep.Mapping
 		revision, err := s.conn.readOne(ctx, ep.OfMapping, r.Target.Caller().ID, &mapping)
 		if err != nil {
-			return nil, ep.Refuse(ep.Unavailable, "the target cannot be resolved: %v", err)
+			return ep.Refuse(ep.Unavailable, "the target cannot be resolved: %v", err)
 		}
 		mapping.Revision = revision
 		if refusal := mapping.Current(*r.Target); refusal != nil {
-			return nil, refusal
+			return refusal
 		}
 	}
-	return handle(rail.WithCorrelation(ctx, r.Correlation), r)
+	return nil
 }
 
 // subject is one of the instance's own, on a plane such as "epe".

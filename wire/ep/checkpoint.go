@@ -2,6 +2,7 @@ package ep
 
 import (
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -27,6 +28,11 @@ const MaxWait = 365 * 24 * time.Hour
 // CheckpointKey is the key of a checkpoint's record. half is "spec" or "status".
 func CheckpointKey(endpoint, token, half string) string {
 	return Join("cp", Token(endpoint), token, half)
+}
+
+// CheckpointToken is the token of the checkpoint that an acceptance makes under a name.
+func CheckpointToken(fingerprint string, sourceSeq uint64, name string) string {
+	return strings.TrimPrefix(Digest(fmt.Appendf(nil, "%s %d %s", fingerprint, sourceSeq, name)), "sha256:")[:32]
 }
 
 // CheckpointSpec says which goal waits at a checkpoint, and who may resume it. It never changes.

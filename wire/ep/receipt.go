@@ -39,6 +39,13 @@ type ReceiptOutcome struct {
 	Code Code `json:"code,omitzero"`
 }
 
+// Receipted reports whether an acceptance gets a receipt. A payment counts too, in case the contract has changed since.
+func (d *Decision) Receipted(c *Contract) bool {
+	slot, _ := ParseSlot(d.Request.Auth) // the instance refuses one that is unreadable
+	command := c.Commands[d.Request.Op.Command]
+	return command != nil && command.Priced || slot.Payment != "" || slot.Receipt
+}
+
 // ReceiptFact is the subject of the receipt of an acceptance.
 func (d *Decision) ReceiptFact(space Space, endpoint string) string {
 	return d.Work(space, endpoint).Fact("receipt", strconv.FormatUint(d.SourceSeq, 10))

@@ -13,7 +13,7 @@ type Chain []json.RawMessage
 // Slot is the content of a request's auth slot. The text leaves its form open (§13.3).
 type Slot struct {
 	V       int    `json:"v"`
-	Handles Chain  `json:"handles,omitempty"`
+	Handles Chain  `json:"handles,omitzero"`
 	Payment string `json:"payment,omitzero"` // a proof, in the form that the endpoint's author has chosen
 	Receipt bool   `json:"receipt,omitzero"` // asks for the receipt of a journal command that is not priced
 }

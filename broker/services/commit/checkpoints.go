@@ -3,8 +3,6 @@ package commit
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -17,7 +15,7 @@ func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled,
 	} else if !ep.ValidID(r.Name) || !holder.Valid() || r.ForMs == 0 || r.ForMs > uint64(ep.MaxWait.Milliseconds()) {
 		return none, ep.Refuse(ep.BadRequest, "a checkpoint needs a name of 1 to 64 of A-Z a-z 0-9 _ -, a holder, and a deadline within a year")
 	}
-	token := strings.TrimPrefix(ep.Digest(fmt.Appendf(nil, "%s %d %s", d.Fingerprint, d.SourceSeq, r.Name)), "sha256:")[:32]
+	token := ep.CheckpointToken(d.Fingerprint, d.SourceSeq, r.Name)
 	spec, _ := ep.Marshal(ep.CheckpointSpec{V: 1, Caller: d.Caller, ID: d.ID, GoalID: d.Request.GoalID, Holder: holder}) // valid tokens
 	stored, err := e.records.Create(ctx, ep.CheckpointKey(e.name, token, "spec"), spec)
 	if err != nil {

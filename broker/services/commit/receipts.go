@@ -6,17 +6,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// receipted reports whether an acceptance gets a receipt. A payment counts too, in case the contract has changed since.
-func (e *endpoint) receipted(d *ep.Decision) bool {
-	slot, _ := ep.ParseSlot(d.Request.Auth) // the instance refuses one that is unreadable
-	c := e.contract.Commands[d.Request.Op.Command]
-	return c != nil && c.Priced || slot.Payment != "" || slot.Receipt
-}
-
 // noteOutcome keeps how an effect has ended for its receipt, because its fact is closed and says only that it ran (§13.9).
 // The first outcome stays.
 func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
-	if !e.receipted(r.d) {
+	if !r.d.Receipted(e.contract) {
 		return nil
 	}
 	outcome := ep.ReceiptOutcome{OK: true}
@@ -36,7 +29,7 @@ func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
 
 // owed derives the receipt of work that has ended. It is nil if the work gets none, or has one.
 func (e *endpoint) owed(ctx context.Context, d *ep.Decision, end ep.Settled) (*ep.Receipt, error) {
-	if !end.Done() || !e.receipted(d) {
+	if !end.Done() || !d.Receipted(e.contract) {
 		return nil, nil
 	} else if stored, err := e.facts.Get(ctx, d.ReceiptFact(e.Space, e.name)); err != nil || stored.Seq != 0 {
 		return nil, err
@@ -71,7 +64,7 @@ func (e *endpoint) storeReceipt(ctx context.Context, r *request) (none ep.Settle
 	end, err := e.terminal(ctx, r.d)
 	if err != nil {
 		return none, err
-	} else if !end.Done() || !e.receipted(r.d) {
+	} else if !end.Done() || !r.d.Receipted(e.contract) {
 		return none, ep.Refuse(ep.FailedPrecondition, "%s has not ended, or gets no receipt", r.d.ID)
 	}
 	derived, err := e.owed(ctx, r.d, end)

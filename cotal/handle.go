@@ -1,0 +1,190 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Issuer signs capability handles (§13.6). Its key must be a trust anchor with the role handles.
+type Issuer struct {
+	Space string
+	KeyID string
+	Key   nkeys.KeyPair
+}
+
+// Terms are what a handle says.
+type Terms struct {
+	ID     string // drawn if empty
+	Holder ep.Caller
+	Grants []wire.HandleGrant
+	For    time.Duration // a child ends with its parent at the latest
+	Epoch  uint64        // the holder's, for a live handle; with 0 it is sturdy, and needs [Conn.RegisterHandle]
+}
+
+// Issue signs a handle that has no parent.
+func (i Issuer) Issue(t Terms) (ep.Chain, error) { return i.sign(nil, nil, t) }
+
+// Attenuate signs a child of the last handle of a chain, and returns the longer chain. The key must belong to that handle's holder.
+func (i Issuer) Attenuate(parent ep.Chain, t Terms) (ep.Chain, error) {
+	last, err := leaf(parent)
+	if err != nil {
+		return nil, err
+	}
+	return i.sign(parent, last, t)
+}
+
+func leaf(chain ep.Chain) (*wire.Handle, error) {
+	if len(chain) == 0 {
+		return nil, ep.Refuse(ep.ContractInvalid, "the chain is empty")
+	}
+	h, err := wire.ParseHandle(chain[len(chain)-1])
+	if err != nil {
+		return nil, ep.Refuse(ep.ContractInvalid, "handle: %v", err)
+	}
+	return h, nil
+}
+
+func (i Issuer) sign(chain ep.Chain, parent *wire.Handle, t Terms) (ep.Chain, error) {
+	if i.Key == nil {
+		return nil, ep.Refuse(ep.BadRequest, "the issuer has no key")
+	}
+	now := time.Now()
+	draft := ep.HandleDraft{ID: cmp.Or(t.ID, rand.Text()), Space: i.Space, KeyID: i.KeyID, Holder: t.Holder, Grants: t.Grants,
+		IssuedAt: now.UnixMilli(), Expires: now.Add(t.For).UnixMilli(), Epoch: t.Epoch}
+	if parent != nil {
+		draft.ParentDigest, draft.IssuedAt, draft.Expires = parent.Digest, max(draft.IssuedAt, parent.Start()), min(draft.Expires, parent.Expires)
+	}
+	signed, err := ep.Signer{Key: i.Key}.Sign(draft)
+	if err != nil {
+		return nil, ep.Refuse(ep.BadRequest, "handle: %v", err)
+	}
+	chain = append(slices.Clone(chain), signed)
+	h, err := leaf(chain)
+	if err != nil {
+		return nil, err
+	} else if parent != nil {
+		if wider := wire.Widenings(parent, h); len(wider) > 0 {
+			return nil, ep.Refuse(ep.PermissionDenied, "the handle exceeds its parent: %s", wider[0].What)
+		}
+	}
+	return chain, nil
+}
+
+type chainBody struct {
+	Chain   ep.Chain `json:"chain"`
+	Seconds uint32   `json:"ttlSeconds,omitempty"`
+}
+
+// RegisterHandle puts the last handle of a chain in force, if that is sturdy. Its key must belong to this principal.
+func (c *Conn) RegisterHandle(ctx context.Context, chain ep.Chain) error {
+	return ep.AsReceived(c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil))
+}
+
+// RevokeHandle revokes the last handle of a chain, and returns when all that was redeemed through it is disconnected.
+// Its key must belong to this principal.
+func (c *Conn) RevokeHandle(ctx context.Context, chain ep.Chain) error {
+	h, err := leaf(chain)
+	if err != nil {
+		return err
+	}
+	return ep.AsReceived(c.askPlane(ctx, "/v1/handle/revoke", map[string]string{"keyId": h.Issuer, "id": h.ID}, nil))
+}
+
+// Redeemed is a second connection of a handle's holder, with exactly the handle's grants.
+type Redeemed struct {
+	Expires time.Time // then the broker ends it
+
+	conn, holder *Conn
+	chain        ep.Chain
+}
+
+// Redeem has the plane verify a chain, and connects with what it confers. That lasts for ttl: 5 minutes if 0, an hour at most,
+// and no longer than the handle or c.
+func (c *Conn) Redeem(ctx context.Context, chain ep.Chain, ttl time.Duration) (*Redeemed, error) {
+	if ttl < 0 || ttl > time.Hour {
+		return nil, ep.Refuse(ep.BadRequest, "ttl, got %s, want at most an hour", ttl)
+	}
+	var b exchange.Bearer
+	if err := c.askPlane(ctx, "/v1/handle/redeem", chainBody{chain, uint32((ttl + time.Second - 1) / time.Second)}, &b); err != nil {
+		return nil, ep.AsReceived(err)
+	}
+	nc, err := c.dialBearer(b)
+	if err != nil {
+		return nil, ep.AsReceived(err)
+	}
+	r := &Redeemed{Expires: b.Expires, holder: c, chain: chain}
+	r.conn = &Conn{space: c.space, self: c.self, nc: nc, redeemed: r}
+	r.conn.life, r.conn.end = context.WithCancelCause(c.life)
+	context.AfterFunc(r.conn.life, nc.Close)
+	nc.SetClosedHandler(func(*nats.Conn) {
+		r.conn.end(ep.Refuse(ep.Expired, "the redeemed credential has expired or is revoked"))
+	})
+	if r.conn.caller, err = rail.NewCaller(nc, c.space, c.self); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Endpoint is [Conn.Endpoint] for an endpoint that the handle names. Contracts and results are read by the holder's own connection.
+func (r *Redeemed) Endpoint(ctx context.Context, name string) (*Endpoint, error) {
+	e, err := r.holder.Endpoint(ctx, name)
+	if err == nil && !e.Descriptor.Public { // describe knows only the holder's own grants
+		var spec ep.ServiceSpec
+		if seq, _ := r.holder.readOne(ctx, ep.OfRecord, ep.ServiceKey(name, e.By.Instance, "spec"), &spec); seq != 0 {
+			e.Descriptor.ClusterDigests = spec.ClusterDigests
+			err = ep.AsReceived(e.resolve(ctx))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	e.conn = r.conn
+	return e, nil
+}
+
+// Done is closed when the connection has ended for good.
+func (r *Redeemed) Done() <-chan struct{} { return r.conn.Done() }
+
+// Close ends the connection. The holder's own goes on.
+func (r *Redeemed) Close() { r.conn.Close(); r.conn.nc.Close() }
+
+// present adds the handle to a goal that is reauthorized: the endpoint knows of no other grant. r may be nil.
+func (r *Redeemed) present(c *ep.Command, call *rail.Call) {
+	if r != nil && c.Reauthorize {
+		WithHandle(r.chain)(call)
+	}
+}
+
+// WithHandle presents a handle with a request. That only narrows: the credential and the handle must both allow the request.
+func WithHandle(chain ep.Chain) CallOption {
+	return inSlot(func(s *ep.Slot) { s.Handles = append(ep.Chain{}, chain...) }) // an empty chain is sent too, and refused
+}
+
+// inSlot changes the auth slot, and keeps what other options have put there.
+func inSlot(change func(*ep.Slot)) CallOption {
+	return func(c *rail.Call) {
+		slot, err := ep.ParseSlot(c.Auth)
+		if err != nil {
+			return // the endpoint refuses it
+		}
+		slot.V = 1
+		change(&slot)
+		if text, err := ep.MarshalCanonical(slot); err == nil {
+			c.Auth = string(text)
+		} else {
+			c.Auth = "unreadable" // without a slot the request would not be narrowed
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package cotal
+
+import (
+	"context"
+	"encoding/json"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// PaymentVerifier checks a proof of payment for a request, and returns what identifies the payment, however its proof is spelled.
+// It must not use the payment up, because each run of a request asks again. An [*Error] with the code unavailable has the request
+// run later; any other error refuses it.
+type PaymentVerifier func(ctx context.Context, r *Request, proof string) (payment string, err error)
+
+// VerifyPayments sets the verifier of all priced commands. Without one, [Service.Run] refuses to serve them.
+func (s *Service) VerifyPayments(v PaymentVerifier) { s.gate.payments = v }
+
+// WithPayment sends the proof of payment for a priced command. One payment is good for one request id.
+func WithPayment(proof string) CallOption { return inSlot(func(s *ep.Slot) { s.Payment = proof }) }
+
+// WithReceipt asks for the receipt of a journal command that is not priced.
+func WithReceipt() CallOption { return inSlot(func(s *ep.Slot) { s.Receipt = true }) }
+
+func (s *Service) verifyPayment(ctx context.Context, r *Request, proof string) (payment string, err error) {
+	switch name := r.Command.Name; {
+	case !r.Command.Priced && proof == "":
+		return "", nil
+	case !r.Command.Priced:
+		return "", ep.Refuse(ep.BadRequest, "%s is not priced, and takes no payment", name)
+	case proof == "":
+		return "", ep.Refuse(ep.PermissionDenied, "%s is priced, and the request has no proof of payment", name)
+	}
+	switch payment, err = s.gate.payments(ctx, r, proof); {
+	case ep.CodeOf(err) == ep.Unavailable:
+		return "", err
+	case err != nil:
+		return "", ep.Refuse(ep.PermissionDenied, "the proof of payment: %v", err)
+	case payment == "":
+		return "", ep.Refuse(ep.Internal, "the verifier has named no payment")
+	}
+	return payment, nil
+}
+
+// spend binds a payment to the request's id, for all instances and for good.
+func spend(ctx context.Context, r *Request, payment string) error {
+	err := r.ClaimName(ctx, reservedName("payment", payment))
+	if ep.CodeOf(err) == ep.AlreadyExists {
+		return ep.Refuse(ep.Conflict, "the payment has been used for another request")
+	}
+	return err
+}
+
+// signReceipt hands in the receipt that the commit service has derived. Until that succeeds the work is not acknowledged.
+func (s *Service) signReceipt(ctx context.Context, receipt ep.Receipt) error {
+	var signed json.RawMessage
+	signer, err := s.signer()
+	if err == nil {
+		receipt.Seal = signer.Seal()
+		signed, err = signer.Sign(receipt)
+	}
+	if err == nil {
+		_, err = s.settleOnce(ctx, ep.Settle{Step: ep.StepReceipt, Caller: receipt.Caller, ID: receipt.RequestID, Data: signed})
+	}
+	if err != nil {
+		return ep.Errorf(ep.CodeOf(err), ep.Executed, "%s has ended, and its receipt is not stored yet: %v", receipt.RequestID, err)
+	}
+	return nil
+}
+
+// Receipt is a verified receipt (§13.10).
+type Receipt struct {
+	ep.Receipt
+	Signed json.RawMessage // to keep, or to pass to [Conn.VerifyReceipt]
+}
+
+// Receipt waits for the end of the work and for its receipt. It verifies the signature, and compares the receipt with the
+// acceptance and the terminal fact. Its errors say nothing about whether the work has run.
+func (s *Submission) Receipt(ctx context.Context) (*Receipt, error) {
+	r, err := s.receipt(ctx)
+	if failure, ok := err.(*Error); ok {
+		return nil, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s", failure.Message)
+	}
+	return r, err
+}
+
+func (s *Submission) receipt(ctx context.Context) (*Receipt, error) {
+	c, d, name := s.endpoint.conn, s.Decision, s.endpoint.Name
+	if !d.Receipted(s.endpoint.Contract) {
+		return nil, ep.Refuse(ep.FailedPrecondition, "%s is not priced, and was submitted without WithReceipt", d.Request.Op.Command)
+	}
+	stored, err := c.awaitPage(ctx, ep.Query{Of: ep.OfResults, Name: c.factName(d.ReceiptFact(c.space, name))})
+	if err != nil {
+		return nil, err
+	}
+	r, err := c.verifyReceipt(ctx, stored.Items[0].Data)
+	if err != nil {
+		return nil, err
+	}
+	terminal, err := c.readData(ctx, ep.OfResults, s.terminal().Name)
+	if err != nil {
+		return nil, err
+	} else if _, err := s.parseEnd(terminal); err != nil {
+		return nil, err
+	}
+	end := ep.Settled{Lease: new(ep.Lease), Claim: &ep.Claim{Ended: r.Outcome}} // the fact of an effect has no outcome to compare
+	into := any(&end.Effect)
+	if d.Pool() != "" {
+		into = &end.Lease.Settled
+	} else if s.GoalID != "" {
+		into = &end.Result
+	}
+	if ep.Unmarshal(terminal, into) != nil || !r.Attests(d.Receipt(c.space, name, end)) {
+		return nil, ep.Refuse(ep.PermissionDenied, "the receipt of %s differs from its acceptance or its result", s.ID)
+	}
+	return r, nil
+}
+
+func (c *Conn) verifyReceipt(ctx context.Context, signed []byte) (*Receipt, error) {
+	r, err := c.trust(ctx).Receipt(signed)
+	if err != nil {
+		return nil, err
+	}
+	return &Receipt{*r, signed}, nil
+}
+
+// VerifyReceipt checks a receipt of any caller against the space's anchors, and against the arguments and the result that it is said
+// to be about. nil is an absent value. The receipt then says who has asked what, and how that ended.
+func (c *Conn) VerifyReceipt(ctx context.Context, signed []byte, args, result any) (*Receipt, error) {
+	r, err := c.verifyReceipt(ctx, signed)
+	if err != nil {
+		return nil, err
+	} else if !hasDigest(args, r.ArgsDigest) || !hasDigest(result, r.ResultDigest) {
+		return nil, ep.Refuse(ep.PermissionDenied, "the receipt is about other arguments, or another result")
+	}
+	return r, nil
+}
+
+// hasDigest lets nil stand for null too, which is what a handler without a result returns.
+func hasDigest(value any, digest string) bool {
+	own, err := ep.DigestOf(value)
+	return err == nil && own == digest || value == nil && digest == ""
+}
