@@ -1,8 +1,9 @@
 package main
 
 import (
-	"bytes"
+	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -160,10 +161,37 @@ func (c *callCmd) send(ctx context.Context, a *app, e *cotal.Endpoint, args any)
 			return c.printGathered(a, gathered, err)
 		}
 		return c.end(a, nil, err)
+	case command != nil && command.Class == wire.ClassJournal:
+		return c.submit(ctx, a, e, args, options)
 	default:
 		err = e.Call(ctx, c.Command, args, &result, options...)
 	}
 	return c.end(a, result, err)
+}
+
+// submit hands in a journal command and waits for its end: as long as that takes, unless --timeout is given.
+func (c *callCmd) submit(ctx context.Context, a *app, e *cotal.Endpoint, args any, options []cotal.CallOption) error {
+	id, result := cmp.Or(c.ID, rand.Text()), json.RawMessage("null")
+	s, err := e.Submit(ctx, c.Command, args, append(options, cotal.ID(id))...)
+	if err == nil {
+		defer s.Close()
+		if fmt.Fprintf(a.stderr, "cotalctl: accepted with the id %s\n", id); !a.given["timeout"] {
+			ctx = a.ctx
+		}
+		for event, err := range s.Progress(ctx) {
+			if err != nil { // only an action has progress, and the wait for the result says all else
+				break
+			}
+			fmt.Fprintf(a.stderr, "cotalctl: progress: %s\n", resultText(event.Data))
+		}
+		err = s.Result(ctx, &result)
+	}
+	failure, _ := errors.AsType[*cotal.Error](err)
+	err = c.end(a, result, err)
+	if coded, ok := errors.AsType[*exit.Error](err); ok && failure != nil && failure.Outcome == ep.Unknown && !failure.Has(ep.CachedOutcome) {
+		coded.Hint = "the work may go on: the same call with --id " + id + " waits for it, and does not run it again"
+	}
+	return err
 }
 
 // end prints the result of a call, or returns its error.
@@ -177,25 +205,4 @@ func (c *callCmd) end(a *app, result json.RawMessage, err error) error {
 		_ = writeJSON(a.stdout, called{Schema: calledSchema, Error: failure}) // the stream remembers a failed write
 	}
 	return clientError(err)
-}
-
-// resultText is JSON on one line, with a space after each colon and comma, and with nothing that a terminal takes for a command.
-func resultText(data json.RawMessage) string {
-	var compact bytes.Buffer
-	if json.Compact(&compact, data) != nil {
-		return "null" // it is absent
-	}
-	var text strings.Builder
-	quoted, escape := false, false
-	for _, r := range compact.String() {
-		if r >= 0x7f && r <= 0x9f { // JSON escapes only the lower control characters
-			fmt.Fprintf(&text, `\u%04x`, r)
-			continue
-		}
-		if text.WriteRune(r); !quoted && (r == ':' || r == ',') {
-			text.WriteByte(' ')
-		}
-		quoted, escape = quoted != (r == '"' && !escape), r == '\\' && !escape
-	}
-	return text.String()
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -97,4 +98,25 @@ func (c *callCmd) printGathered(a *app, g *cotal.Gathered, unsure error) error {
 		return exit.Failed(fmt.Errorf("%d of %d instances have given a result", results, expected), "")
 	}
 	return clientError(unsure)
+}
+
+// resultText is JSON on one line, with a space after each colon and comma, and with nothing that a terminal takes for a command.
+func resultText(data json.RawMessage) string {
+	var compact bytes.Buffer
+	if json.Compact(&compact, data) != nil {
+		return "null" // it is absent
+	}
+	var text strings.Builder
+	quoted, escape := false, false
+	for _, r := range compact.String() {
+		if r >= 0x7f && r <= 0x9f { // JSON escapes only the lower control characters
+			fmt.Fprintf(&text, `\u%04x`, r)
+			continue
+		}
+		if text.WriteRune(r); !quoted && (r == ':' || r == ',') {
+			text.WriteByte(' ')
+		}
+		quoted, escape = quoted != (r == '"' && !escape), r == '\\' && !escape
+	}
+	return text.String()
 }

@@ -15,8 +15,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// restartWait is the least time between two starts of a program that takes lines.
-const restartWait = 250 * time.Millisecond
+const (
+	restartWait = 250 * time.Millisecond // the least time between two starts of a program that takes lines
+	maxProgress = 16                     // reports of one request that wait to be published; further ones are dropped
+)
 
 // process is a running program that takes lines.
 type process struct {
@@ -39,6 +41,8 @@ type answer struct {
 	ID     uint64          `json:"id"`
 	Result json.RawMessage `json:"result"`
 	Error  *ep.Error       `json:"error"`
+
+	Progress json.RawMessage `json:"progress"` // in place of both: the answer is still to come
 }
 
 // process returns the running process, or starts one.
@@ -109,38 +113,40 @@ func (p *process) finish() {
 }
 
 // ask writes a request and waits for the line with its id.
-func (r *Runner) ask(ctx context.Context, in request) (json.RawMessage, *ep.Error) {
+func (r *Runner) ask(ctx context.Context, in request, progress func(json.RawMessage)) (json.RawMessage, *ep.Error) {
 	p, err := r.process(ctx)
 	if err != nil {
 		return nil, r.notStarted(err)
 	}
-	answers, asked := make(chan answer, 1), time.Now()
+	answers, asked := make(chan answer, maxProgress+1), time.Now()
 	p.mu.Lock()
 	p.lastID++
 	in.ID, p.waiting[p.lastID] = p.lastID, answers
 	p.mu.Unlock()
-	defer p.take(in.ID)
-	if failure := p.write(ctx, in, answers); failure != nil {
+	defer p.forget(in.ID)
+	if failure := p.write(ctx, in); failure != nil {
 		return nil, failure
 	}
-	select {
-	case a := <-answers:
-		return a.Result, a.Error
-	case <-ctx.Done():
-		p.suspect(in.ID, asked)
-		return nil, late(ctx, ep.Unknown)
-	case <-p.done:
-	}
-	select {
-	case a := <-answers:
-		return a.Result, a.Error
-	default:
-		return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program has ended without an answer")
+	for {
+		select {
+		case a := <-answers:
+			if a.Progress == nil {
+				return a.Result, a.Error
+			}
+			progress(a.Progress)
+		case <-ctx.Done():
+			p.suspect(in.ID, asked)
+			return nil, late(ctx, ep.Unknown)
+		case <-p.done:
+			if len(answers) == 0 {
+				return nil, ep.Errorf(ep.Internal, ep.Unknown, "the program has ended without an answer")
+			}
+		}
 	}
 }
 
 // write does not wait for the program to read: a line is written whole even if its request has given up.
-func (p *process) write(ctx context.Context, in request, answers chan<- answer) *ep.Error {
+func (p *process) write(ctx context.Context, in request) *ep.Error {
 	line, err := ep.Marshal(in)
 	if err != nil {
 		return ep.Refuse(ep.BadRequest, "args: %v", err)
@@ -156,8 +162,8 @@ func (p *process) write(ctx context.Context, in request, answers chan<- answer) 
 	go func() {
 		defer func() { <-p.turn }()
 		if n, err := p.stdin.Write(append(line, '\n')); err != nil {
-			if n == 0 && p.take(in.ID) != nil {
-				answers <- answer{Error: ep.Refuse(ep.Unavailable, "the program reads no input")}
+			if n == 0 {
+				p.answer(answer{ID: in.ID, Error: ep.Refuse(ep.Unavailable, "the program reads no input")})
 			}
 			p.kill()
 		}
@@ -165,13 +171,10 @@ func (p *process) write(ctx context.Context, in request, answers chan<- answer) 
 	return nil
 }
 
-// take ends the wait for a request, and returns its channel unless that has happened already.
-func (p *process) take(id uint64) chan answer {
+func (p *process) forget(id uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	answers := p.waiting[id]
 	delete(p.waiting, id)
-	return answers
 }
 
 // suspect kills a process that has let a request run out, and answers nothing at all for Patience. Without that time a caller
@@ -220,8 +223,10 @@ func (p *process) deliver(line []byte) {
 		return
 	}
 	if a.Error != nil {
-		a.Result, a.Error = nil, stated(a.Error)
-	} else if a.Result == nil {
+		a = answer{ID: a.ID, Error: stated(a.Error)}
+	} else if a.Result != nil {
+		a.Progress = nil
+	} else {
 		a.Result = json.RawMessage("null")
 	}
 	p.answer(a)
@@ -229,13 +234,15 @@ func (p *process) deliver(line []byte) {
 
 func (p *process) answer(a answer) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if p.heard = time.Now(); p.hanging != nil {
 		p.hanging.Stop()
 		p.hanging = nil
 	}
-	p.mu.Unlock()
-	if answers := p.take(a.ID); answers != nil {
-		answers <- a
+	if answers := p.waiting[a.ID]; answers != nil && (a.Progress == nil || len(answers) < maxProgress) {
+		if answers <- a; a.Progress == nil {
+			delete(p.waiting, a.ID)
+		}
 	}
 }
 

@@ -135,6 +135,7 @@ const linesScript = `while read -r line; do
 	*'"pid"'*) echo "{\"id\": $id, \"result\": $$}" ;;
 	*'"pair"'*) if [ "$first" ]; then echo "{\"id\": $id, \"result\": 2}"; echo "{\"id\": $first, \"result\": 1}"; first=; else first=$id; fi ;;
 	*'"refuse"'*) echo "{\"id\": $id, \"error\": {\"code\": \"not-found\", \"outcome\": \"not-executed\"}}" ;;
+	*'"steps"'*) for step in $(seq 40); do echo "{\"id\": $id, \"progress\": $step}"; done; echo "{\"id\": $id, \"result\": 40}" ;;
 	*'"broken"'*) echo "{\"id\": $id, \"result\": four}" ;;
 	*'"text"'*) echo four ;;
 	*'"large"'*) printf '{"id": %s, "result": ' $id; head -c 2000000 /dev/zero | tr '\0' 1; echo '}' ;;
@@ -150,7 +151,7 @@ func TestLines(t *testing.T) {
 	want(t, "echo", line, `{"id":1,"command":"echo","args":{"a":1},"caller":"local.alice","key":"k1"`)
 	pid := call(t.Context(), r, "pid", "")
 	for command, result := range map[string]string{"refuse": "not-found not-executed", "broken": "internal executed", "text": "internal unknown",
-		"large": "resource-exhausted executed"} {
+		"large": "resource-exhausted executed", "steps": "40"} {
 		want(t, command, call(t.Context(), r, command, ""), result)
 	}
 	var pair [2]string

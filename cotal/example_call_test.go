@@ -1,0 +1,99 @@
+package cotal_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func ExampleEndpoint_Call() {
+	ctx := context.Background()
+	c, err := cotal.Connect("", cotal.CredentialsFile("alice.creds"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	dice, err := c.Endpoint(ctx, "com.acme.dice")
+	if err != nil {
+		log.Fatal(err)
+	}
+	var out struct {
+		Rolled int `json:"rolled"`
+	}
+	err = dice.Call(ctx, "roll", map[string]int{"sides": 6}, &out)
+	if failure, ok := errors.AsType[*cotal.Error](err); ok && failure.Outcome == ep.NotExecuted {
+		log.Print("safe to send again: ", failure)
+	}
+}
+
+func ExampleEndpoint_Scatter() {
+	ctx := context.Background()
+	c, err := cotal.Connect("", cotal.CredentialsFile("alice.creds"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	dice, err := c.Endpoint(ctx, "com.acme.dice")
+	if err != nil {
+		log.Fatal(err)
+	}
+	gathered, err := dice.Scatter(ctx, "roll", map[string]int{"sides": 6})
+	if err != nil {
+		log.Fatal(err)
+	}
+	for _, answer := range gathered.Answers {
+		fmt.Println(answer.By.Instance, string(answer.Data), answer.Error)
+	}
+	fmt.Println("complete:", gathered.Complete(), "missing:", gathered.Missing)
+}
+
+func ExampleConn_Serve() {
+	ctx := context.Background()
+	c, err := cotal.Connect("", cotal.CredentialsFile("dice.creds"))
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer c.Close()
+	s, err := c.Serve(ctx, nil)
+	if err != nil {
+		log.Fatal(err)
+	}
+	s.Handle("roll", func(ctx context.Context, r *cotal.Request) (any, error) {
+		var in struct {
+			Sides int `json:"sides"`
+		}
+		if err := r.Decode(&in); err != nil {
+			return nil, err
+		} else if in.Sides < 1 {
+			return nil, ep.Refuse(ep.BadRequest, "a die needs a side")
+		}
+		return map[string]int{"rolled": 1 + rand.N(in.Sides)}, nil
+	})
+	if err := s.Run(ctx); err != nil {
+		log.Fatal(err)
+	}
+}
+
+func TestGoPageShowsTheExamples(t *testing.T) {
+	page, examples := cotaltest.Must(os.ReadFile("../docs/cotal/go.md"))(t), cotaltest.Must(os.ReadFile("example_call_test.go"))(t)
+	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllSubmatch(page, -1)
+	words := func(code []byte) string { return strings.Join(strings.Fields(string(code)), " ") }
+	for _, block := range blocks {
+		if !strings.Contains(words(examples), words(block[1])) {
+			t.Errorf("no example has\n%s", block[1])
+		}
+	}
+	if len(blocks) < 4 {
+		t.Errorf("got %d blocks of code, want 4", len(blocks))
+	}
+}
