@@ -69,6 +69,7 @@ type Conn struct {
 	agent  creds.User
 	nc     *nats.Conn
 	caller *rail.Caller
+	chat   chat
 
 	contracts contracts
 	redeemed  *Redeemed // set if this is the connection of a handle

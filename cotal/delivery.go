@@ -28,13 +28,16 @@ func (c *Conn) askServices(ctx context.Context, command string, args, result any
 
 // Read asks the space's read service for one page. The service compares the query with what the principal may read.
 func (c *Conn) Read(ctx context.Context, q ep.Query) (page ep.Page, err error) {
-	if err = c.askServices(ctx, ep.ReadCommand, q, &page); err == nil && len(page.Items) == 1 && page.Items[0].Size > 0 {
-		err = c.readParts(ctx, q, &page.Items[0])
+	err = c.askServices(ctx, ep.ReadCommand, q, &page)
+	for i := 0; i < len(page.Items) && err == nil; i++ {
+		if page.Items[i].Size > 0 {
+			err = c.readParts(ctx, ep.Query{Of: q.Of, Name: q.Name, After: q.After, Since: q.Since, Max: 1}, &page.Items[i])
+		}
 	}
 	return page, err
 }
 
-// readParts completes an item that is too large for one answer.
+// readParts completes an item that has come as bytes: one that is no I-JSON, or too large for one answer.
 func (c *Conn) readParts(ctx context.Context, q ep.Query, item *ep.Stored) error {
 	for item.Data = item.Part; len(item.Data) < item.Size; {
 		var page ep.Page

@@ -27,6 +27,8 @@ type Conn struct {
 	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
 	Tags    []string // of the user JWT
 
+	Subscriptions []string // only from [Evictor.Subscribers]
+
 	// TagsUnknown is set if this may be a login through a callout, on a server release that drops the tags of those.
 	TagsUnknown bool
 }
@@ -50,11 +52,12 @@ type connInfo struct {
 	Start               time.Time
 	User                string `json:"authorized_user"`
 	Tags                []string
+	Subs                []string `json:"subscriptions_list"`
 }
 
 // connections lists the accounts on the servers, for one user name or for all. It asks for a single page: paging by offset skips
 // connections when others close in between.
-func (e *Evictor) connections(ctx context.Context, servers []server, user string) (conns []Conn, failure error) {
+func (e *Evictor) connections(ctx context.Context, servers []server, user string, subs bool) (conns []Conn, failure error) {
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
 	}
@@ -66,7 +69,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, user string
 			return nil, fmt.Errorf("%w: %w", ErrIncomplete, ctx.Err())
 		}
 	}
-	body, err := json.Marshal(map[string]any{"auth": true, "limit": math.MaxInt32, "user": user})
+	body, err := json.Marshal(map[string]any{"auth": true, "limit": math.MaxInt32, "user": user, "subscriptions": subs})
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +106,7 @@ func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
 			err = fmt.Errorf("%w: server %s listed a connection without an ID", ErrIncomplete, s.Name)
 		default:
 			c := Conn{ServerID: s.ID, ServerName: s.Name, CID: info.CID, Account: account, IP: info.IP, Start: info.Start,
-				Name: info.Name, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags}
+				Name: info.Name, User: info.User, UserKey: userKey(info.JWT), Tags: info.Tags, Subscriptions: info.Subs}
 			c.TagsUnknown = !showsTags && c.UserKey == ""
 			conns = append(conns, c)
 		}

@@ -78,10 +78,17 @@ func New(c Config) (*Evictor, error) {
 // come those that were seen. A match that reads tags must heed [Conn.TagsUnknown], as [Evictor.Find] does.
 func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, error) {
 	servers, rosterErr := e.roster(ctx)
-	conns, err := e.connections(ctx, servers, "")
+	conns, err := e.connections(ctx, servers, "", false)
 	if match != nil {
 		conns = slices.DeleteFunc(conns, func(c Conn) bool { return !match(c) })
 	}
+	return conns, cmp.Or(rosterErr, err)
+}
+
+// Subscribers returns all connections with their subscriptions. With an error come those that were seen.
+func (e *Evictor) Subscribers(ctx context.Context) ([]Conn, error) {
+	servers, rosterErr := e.roster(ctx)
+	conns, err := e.connections(ctx, servers, "", true)
 	return conns, cmp.Or(rosterErr, err)
 }
 

@@ -40,7 +40,7 @@ func (v *eviction) first(ctx context.Context) error {
 		if user != "" && v.target.match != nil {
 			continue
 		}
-		found, err := v.target.filter(v.connections(ctx, servers, user))
+		found, err := v.target.filter(v.connections(ctx, servers, user, false))
 		failure = cmp.Or(failure, err, v.drop(ctx, found))
 	}
 	return failure

@@ -11,7 +11,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services/canonicalizer"
 	"github.com/cotalctl/cotalctl/broker/services/commit"
+	"github.com/cotalctl/cotalctl/broker/services/delivery"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/feed"
 	"github.com/cotalctl/cotalctl/broker/services/reads"
 	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/broker/services/timers"
@@ -28,6 +30,8 @@ func All() []Service {
 	return []Service{
 		// Messages:
 		reads.Start,
+		delivery.Start,
+		feed.Start,
 
 		// Decisions:
 		canonicalizer.Start,

@@ -59,6 +59,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl plane serve", "cotalctl principal activate", "cotalctl principal takeover", "cotalctl principal retire",
 			"cotalctl principal show", "cotalctl principal token": // a plane ends mint agent; TestLongPlanePage runs them
 		case "cotalctl serve", "cotalctl call": // they need the services; testdata/script/call.txtar runs them
+		case "cotalctl agent", "cotalctl say", "cotalctl history": // as well; testdata/script/chat.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

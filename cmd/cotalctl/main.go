@@ -101,6 +101,9 @@ type cli struct {
 	Principal   principalCmd   `cmd:"" help:"Activate, take over, retire or show the agents and people of a space that has a plane."`
 	Serve       serveCmd       `cmd:"" help:"Let a program in any language answer the calls of an endpoint."`
 	Call        callCmd        `cmd:"" help:"Call a command of an endpoint, or list its commands."`
+	Agent       agentCmd       `cmd:"" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
+	Say         sayCmd         `cmd:"" help:"Send one message to a channel, a peer or a role."`
+	History     historyCmd     `cmd:"" help:"Print what a space has kept of a channel."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`

@@ -33,6 +33,7 @@ type Durable struct {
 	Stream, Name  string
 	Filter        string // "" accepts any
 	MaxAckPending int    // 0 accepts any
+	BatchBytes    int64  // of one pull: 8 MiB if 0, and at least twice the broker's max_payload
 
 	inbox string
 	sub   *nats.Subscription
@@ -153,7 +154,8 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 	}
 	d.pulls++
 	limit, reply := min(limit, MaxBatch), d.inbox+strconv.FormatUint(d.pulls, 10)
-	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, max(maxBatchBytes, 2*d.Conn.MaxPayload()), wait)
+	size := max(cmp.Or(d.BatchBytes, maxBatchBytes), 2*d.Conn.MaxPayload())
+	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, size, wait)
 	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !transient(err) {
 		return nil, d.fail(err)
 	}

@@ -412,12 +412,14 @@ var table = map[string]rule{
 		mayNotName: pureIO,
 	},
 	"cotal": {
-		may:   []string{"cotal/creds", "cotal/exchange", "cotal/session", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo, nkeys},
+		may:   []string{"cotal/backlog", "cotal/creds", "cotal/exchange", "cotal/session", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo, nkeys},
 		never: map[string]string{natsServer: whyClient, jwt: whyClient, yaml: whyClient, opa: whyClient},
 	},
 	"cotal/bench":    {},
 	"cotal/exchange": {may: []string{"cotal/creds", "wire/ep", natsGo, nkeys}},
 	"cotal/session":  {may: []string{"cotal/exchange", "wire", "wire/ep", natsGo, nkeys}},
+
+	"cotal/backlog": {may: []string{"cotal/store", "wire", "wire/ep", natsGo}},
 
 	"cotal/creds": {may: []string{nkeys}},
 	"cotal/rail":  {may: []string{"wire", "wire/ep", natsGo}},
@@ -427,7 +429,8 @@ var table = map[string]rule{
 	"cotal/program": {may: []string{"cotal", "wire", "wire/ep"}},
 
 	"broker/services": {
-		may:   []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads", "broker/services/commit", "broker/services/records", "broker/services/timers"},
+		may: []string{"broker/services/canonicalizer", "broker/services/duty", "broker/services/reads",
+			"broker/services/delivery", "broker/services/feed", "broker/services/commit", "broker/services/records", "broker/services/timers"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer},
 	},
 	"broker/services/records": {may: []string{"broker/services/duty", "cotal/store", "wire/ep"}},
@@ -440,9 +443,12 @@ var table = map[string]rule{
 
 	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo, nkeys,
 		"golang.org/x/sync/errgroup", "golang.org/x/sync/semaphore"}},
-	"broker/services/duty": {may: []string{"cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+	"broker/services/duty": {may: []string{"cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 
-	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo,
+		"github.com/go-json-experiment/json"}},
+	"broker/services/delivery": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"cmd/cotalctl/cotaltest": {may: []string{all}, test: true},
 

@@ -3,6 +3,7 @@ package ep
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 )
 
 // ACL is what a lifecycle may do, as its provisioning has stored it under [Caller.Dash].
@@ -48,4 +49,14 @@ func (a *ACL) ReadersOf(kind string) (readers []Reader) {
 		}
 	}
 	return readers
+}
+
+// ParseDash is the inverse of [Caller.Dash].
+func ParseDash(key string) (Caller, bool) {
+	parts := strings.Split(key, "-")
+	if len(parts) != 3 {
+		return Caller{}, false
+	}
+	c := Caller{parts[0] + "." + parts[1], parts[2]}
+	return c, c.Valid()
 }

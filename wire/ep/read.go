@@ -1,6 +1,7 @@
 package ep
 
 import (
+	"cmp"
 	"encoding/json"
 	"strings"
 )
@@ -29,6 +30,24 @@ type Query struct {
 	Max    int    `json:"max,omitzero"`    // items
 	WaitMs uint64 `json:"waitMs,omitzero"` // how long to wait for a first item
 	Offset int    `json:"offset,omitzero"` // of the next part of a first item that no answer holds whole
+	Since  int64  `json:"since,omitzero"`  // of a channel: epoch milliseconds before which nothing is returned
+
+	// Answers to items of durables, by their receipts. A query that has answers or Release takes no items unless it sets Max.
+	Ack     []string `json:"ack,omitempty"`
+	Nak     []string `json:"nak,omitempty"`    // to be delivered again
+	Term    []string `json:"term,omitempty"`   // invalid, and never to be delivered again
+	Release bool     `json:"release,omitzero"` // end the reads that wait, and deliver again what has no answer
+}
+
+// OnlyAnswers reports whether the query takes no items.
+func (q Query) OnlyAnswers() bool {
+	return q.Max == 0 && (q.Release || len(q.Ack)+len(q.Nak)+len(q.Term) > 0)
+}
+
+// Limit is the most items that the page may have.
+func (q Query) Limit() int {
+	const usual, most = 100, 256
+	return min(cmp.Or(q.Max, usual), most)
 }
 
 // Page is the answer to read. What does not exist is a page without items.
@@ -42,8 +61,9 @@ type Stored struct {
 	Subject string          `json:"subject"` // of a record, its key
 	Seq     uint64          `json:"seq"`     // of a record, its revision
 	Data    json.RawMessage `json:"data,omitzero"`
+	Receipt string          `json:"receipt,omitzero"` // of an item of a durable
 
-	// In place of Data, if no answer holds it whole:
+	// In place of Data, if that is no I-JSON or no answer holds it whole:
 	Size int    `json:"size,omitzero"`
 	Part []byte `json:"part,omitzero"` // from Query.Offset on
 }

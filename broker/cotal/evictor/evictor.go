@@ -1,5 +1,6 @@
 // Package evictor serves and calls the commands of Cotal's endpoint delivery that need the system account: evict-principal,
-// principal-liveness and plane-liveness. The authority plane holds no system credential (§13.13), so it asks through a [Client].
+// principal-liveness, plane-liveness and live-channels. The authority plane and the services hold no system credential (§13.13),
+// so they ask through a [Client].
 package evictor
 
 import (

@@ -43,7 +43,7 @@ type Outcome struct {
 	Took      time.Duration
 }
 
-// Service answers the three commands. Several services share the requests.
+// Service answers the commands. Several services share the requests.
 type Service struct {
 	conn     *nats.Conn
 	config   Config
@@ -68,6 +68,9 @@ func Serve(nc *nats.Conn, c Config) (*Service, error) {
 		s.subscribe(claimOp(), withArgs(s.planeLiveness)), nc.FlushTimeout(flushWait))
 	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) {
 		err = last
+	}
+	if err == nil { // not checked: a credential from before this command lacks it, and serves the others
+		err = errors.Join(s.subscribe(channelsOp(), withArgs(s.liveChannels)), nc.FlushTimeout(flushWait))
 	}
 	if err != nil {
 		s.unsubscribe()

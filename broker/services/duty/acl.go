@@ -38,3 +38,11 @@ func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Calle
 	}
 	return row, err
 }
+
+// Refusal is the answer to a call that is safe to repeat: an error of a store becomes unavailable.
+func Refusal(err error) error {
+	if _, refused := errors.AsType[*ep.Error](err); err == nil || refused {
+		return err
+	}
+	return ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
+}

@@ -18,13 +18,18 @@ type Delivery struct {
 	Conn     *nats.Conn // of the profile delivery, in the space's account
 	handlers map[string]rail.Handler
 	server   *rail.Server
+
+	// Serving ends when the copy begins to stop. A call that only waits answers then, so that its caller turns to the next copy.
+	Serving context.Context
+	stop    context.CancelFunc
 }
 
 // OpenDelivery logs in for the group. It hears no call before [Delivery.Listen].
 func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
-	d := &Delivery{nc, map[string]rail.Handler{}, &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
+	d := &Delivery{Conn: nc, handlers: map[string]rail.Handler{}, server: &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,
 		Self: ep.Incarnation{Instance: g.Self.UID, Epoch: g.Epoch}, MaxInFlight: maxCalls, MaxPerCaller: maxCallsOfOne}}
+	d.Serving, d.stop = context.WithCancel(g.ctx)
 	d.server.Observe = func(a ep.Address, failure *ep.Error, _ time.Duration) {
 		if failure == nil {
 			g.Count(a.Command, "ok")
@@ -54,4 +59,7 @@ func (d *Delivery) Listen(ctx context.Context) error {
 }
 
 // Drain is [rail.Server.Drain].
-func (d *Delivery) Drain(ctx context.Context) { d.server.Drain(ctx) }
+func (d *Delivery) Drain(ctx context.Context) {
+	d.stop()
+	d.server.Drain(ctx)
+}

@@ -36,8 +36,10 @@ func (s *service) named(ctx context.Context, c *call, from *source, may func(con
 		return err
 	} else if !allowed {
 		return denied(c)
+	} else if err := from.await(ctx, c); err != nil {
+		return err
 	}
-	return from.await(ctx, c)
+	return s.confirm(ctx, c, len(c.page.Items))
 }
 
 func denied(c *call) error {
@@ -85,10 +87,10 @@ func (from *source) lastSeq(ctx context.Context, age time.Duration) uint64 {
 
 func (from *source) read(ctx context.Context, c *call) error {
 	if strings.ContainsAny(c.Name, "*>") {
-		return list(ctx, c, from.Store, from.prefix+c.Name, isJSON)
+		return list(ctx, c, from.Store, from.prefix+c.Name, func(e store.Entry) bool { return isJSON(e.Data) })
 	}
 	e, err := from.Get(ctx, from.prefix+c.Name)
-	if errors.Is(err, store.ErrMarker) || err == nil && e.Seq != 0 && !isJSON(e) {
+	if errors.Is(err, store.ErrMarker) || err == nil && e.Seq != 0 && !isJSON(e.Data) {
 		return ep.Refuse(ep.FailedPrecondition, "%s is deleted or damaged", c.Name)
 	} else if err == nil && e.Seq > c.After {
 		c.page.add(ep.Stored{Subject: e.Key, Seq: e.Seq, Data: e.Data})
@@ -96,13 +98,9 @@ func (from *source) read(ctx context.Context, c *call) error {
 	return err
 }
 
-func isJSON(e store.Entry) bool {
-	_, err := ep.Measure(e.Data)
-	return err == nil
-}
-
 // list fills the page with the entries that match a pattern and are good. It looks at a bounded number of others.
 func list(ctx context.Context, c *call, from store.Store, pattern string, good func(store.Entry) bool) error {
+	const maxSkipped = 256
 	after, skipped := c.After, 0
 	for e, err := range from.List(ctx, pattern, after) {
 		if e.Seq == 0 {
@@ -113,7 +111,7 @@ func list(ctx context.Context, c *call, from store.Store, pattern string, good f
 			c.page.Next = after
 			break
 		}
-		if after = e.Seq; c.page.full() || skipped > maxItems {
+		if after = e.Seq; c.page.full() || skipped > maxSkipped {
 			c.page.Next = after
 			break
 		}
@@ -126,7 +124,7 @@ func (s *service) artifact(ctx context.Context, c *call) error {
 	data, err := s.Registry.Artifact(ctx, c.Name)
 	if data == nil {
 		return err
-	} else if !isJSON(store.Entry{Data: data}) {
+	} else if !isJSON(data) {
 		return ep.Refuse(ep.ContractInvalid, "artifact %s is no JSON", c.Name)
 	}
 	c.page.add(ep.Stored{Subject: s.Space.Artifact(c.Name), Data: data})

@@ -4,8 +4,9 @@ package reads
 
 import (
 	"context"
-	"errors"
 	"time"
+
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/rail"
@@ -20,10 +21,13 @@ const (
 
 type service struct {
 	*duty.Group
+	endpoint       *duty.Delivery
+	mediator       *nats.Conn // in the space's account, for what is the same for every caller
 	acls           store.Store
 	facts, records *source
+	roster         *store.Mirror[duty.Peer]
 	instances      instances
-	maxPayload     func() int64
+	logins         logins
 }
 
 // call is one read by a caller whose lifecycle is current.
@@ -31,30 +35,39 @@ type call struct {
 	ep.Query
 	who   ep.Caller
 	acl   *ep.ACL
+	began time.Time
 	until time.Time // the end of its wait
 	page  pager
 }
 
 // Start adds the command read.
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
-	mediator, err := g.Dial(ctx, "read-mediator", duty.InAuthority, duty.Params{"endpoint": ep.Delivery})
+	own := duty.Params{"endpoint": ep.Delivery}
+	acls, err := g.Dial(ctx, "read-mediator", duty.InAuthority, own)
+	if err != nil {
+		return err
+	}
+	mediator, err := g.Dial(ctx, "read-mediator", duty.InSpace, own)
 	if err != nil {
 		return err
 	}
 	// The writer of facts reads those of every endpoint: no grant can confine a read from the leader.
-	commit, err := g.Dial(ctx, "commit", duty.InAuthority, duty.Params{"endpoint": ep.Delivery})
+	commit, err := g.Dial(ctx, "commit", duty.InAuthority, own)
 	if err != nil {
 		return err
 	}
-	s := &service{Group: g, acls: store.Bucket(mediator, g.Space.Bucket("acl")), maxPayload: d.Conn.MaxPayload,
+	s := &service{Group: g, endpoint: d, mediator: mediator, acls: store.Bucket(acls, g.Space.Bucket("acl")),
 		facts:   &source{Store: store.Stream(commit, g.Space.Stream("EPF")), prefix: g.Space.Subject("epf", "")},
-		records: &source{Store: g.Registry.Records}, instances: instances{records: g.Registry.Records, keys: map[string][]string{}}}
+		records: &source{Store: g.Registry.Records}, roster: duty.Roster(mediator, g.Space),
+		instances: instances{records: g.Registry.Records, keys: map[string][]string{}},
+		logins:    logins{group: g, limit: maxLogins, open: map[loginKey]*login{}}}
+	g.Go("read", s.logins.closeIdle)
 	d.Handle(ep.ReadCommand, s.read)
 	return nil
 }
 
 func (s *service) read(ctx context.Context, r *rail.Request) (any, error) {
-	c, began := &call{who: r.Address.Caller}, time.Now()
+	c := &call{who: r.Address.Caller, began: time.Now()}
 	err := ep.UnmarshalClosed(r.Args, &c.Query)
 	if err != nil {
 		return nil, ep.Refuse(ep.BadRequest, "the query is unreadable: %v", err)
@@ -62,19 +75,27 @@ func (s *service) read(ctx context.Context, r *rail.Request) (any, error) {
 		return nil, ep.Refuse(ep.BadRequest, "max, offset or after is out of range")
 	}
 	deadline, _ := ctx.Deadline()
-	c.until = began.Add(min(time.Duration(min(c.WaitMs, uint64(maxWait.Milliseconds())))*time.Millisecond, deadline.Sub(began)-answerTime))
-	c.page = newPager(c.Query, int(s.maxPayload()))
+	c.until = c.began.Add(min(time.Duration(min(c.WaitMs, uint64(maxWait.Milliseconds())))*time.Millisecond, deadline.Sub(c.began)-answerTime))
+	c.page = newPager(c.Query, int(s.endpoint.Conn.MaxPayload()))
+	if c.WaitMs > 0 {
+		var cancel func()
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(s.endpoint.Serving, cancel)()
+	}
 	if c.acl, err = s.Registry.Authorize(ctx, s.acls, c.who); err == nil {
 		err = s.fill(ctx, c)
 	}
-	if err == nil && len(c.page.Items) > 0 && time.Since(began) > answerTime { // the lifecycle may have ended during the wait
-		_, err = s.Registry.Authorize(ctx, s.acls, c.who)
+	return c.page.Page, duty.Refusal(err)
+}
+
+// confirm authorizes a call again that has waited for its items: the lifecycle may have ended meanwhile.
+func (s *service) confirm(ctx context.Context, c *call, items int) (err error) {
+	if items == 0 || time.Since(c.began) < answerTime {
+		return nil
 	}
-	if _, refused := errors.AsType[*ep.Error](err); err != nil && !refused {
-		s.Count("read", "failed")
-		err = ep.Refuse(ep.Unavailable, "%v", err)
-	}
-	return c.page.Page, err
+	c.acl, err = s.Registry.Authorize(ctx, s.acls, c.who)
+	return err
 }
 
 func (s *service) fill(ctx context.Context, c *call) error {
@@ -85,10 +106,22 @@ func (s *service) fill(ctx context.Context, c *call) error {
 		return s.mapping(ctx, c)
 	case ep.OfGrants:
 		return s.grants(ctx, c)
-	case ep.OfRecord:
+	case ep.OfChannel:
+		return s.history(ctx, c)
+	case ep.OfChannels:
+		return s.channels(ctx, c)
+	case ep.OfRoster:
+		return s.presence(ctx, c)
+	}
+	switch {
+	case c.Name == "" && accountOf[c.Of] != "":
+		return s.pending(ctx, c)
+	case c.Of == ep.OfRecord:
 		return s.named(ctx, c, s.records, s.mayReadRecord)
-	case ep.OfDecisions, ep.OfResults:
+	case c.Of == ep.OfDecisions, c.Of == ep.OfResults:
 		return s.named(ctx, c, s.facts, s.mayReadFact)
+	case accountOf[c.Of] != "":
+		return ep.Refuse(ep.BadRequest, "a read of %s takes no name", c.Of)
 	}
 	return ep.Refuse(ep.BadRequest, "there is no read of %.40q", c.Of)
 }

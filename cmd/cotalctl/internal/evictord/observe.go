@@ -71,6 +71,9 @@ func (p *Process) observe(o evictor.Outcome) {
 	if o.Err != nil {
 		level, attrs = slog.LevelWarn, append(attrs, "error", o.Err)
 	}
+	if o.Command == evictor.LiveChannels { // asked every few seconds, by a caller that logs a failure itself
+		level = slog.LevelDebug
+	}
 	p.config.Log.Log(context.Background(), level, o.Command, attrs...)
 }
 

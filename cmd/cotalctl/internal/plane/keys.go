@@ -122,4 +122,4 @@ func digest(parts ...string) string {
 func newID() string { return digest(rand.Text()) }
 
 // ownerOf derives an owner token (§2). The issuer is "" for a name that the operator chose.
-func ownerOf(issuer, subject string) string { return "u_" + digest("owner", issuer, subject) }
+func ownerOf(issuer, subject string) string { return wire.DeriveOwner(issuer, subject) }

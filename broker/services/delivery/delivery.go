@@ -1,0 +1,119 @@
+// Package delivery keeps the durable backstop of channels (§7, §8). It records who is a member, copies each message of CHAT into
+// INBOX for its members and mentions, and hands each copy on to DLV once it has authorized it again.
+package delivery
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	fanOutBatch = 32 // messages: with 1,000 members their copies are stored well within ack_wait
+	upkeepTime  = 10 * time.Second
+)
+
+type service struct {
+	*duty.Group
+	conn     *nats.Conn // in the space's account
+	members  *store.Mirror[duty.Member]
+	roster   *store.Mirror[duty.Peer]
+	acls     *store.Cache[*ep.ACL]
+	mappings *store.Cache[*ep.Mapping]
+
+	// A join or a leave holds this for reading, and the fan-out for writing while it chooses recipients. So no message is
+	// routed between the capture of a cursor and its write.
+	routing sync.RWMutex
+	routed  uint64 // the last sequence of CHAT whose recipients may have been chosen
+}
+
+// Start proves the durables fanout and reader, and adds the commands join, leave and list.
+func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
+	authority, err := g.Dial(ctx, "delivery", duty.InAuthority, nil)
+	if err != nil {
+		return err
+	}
+	fanout := &store.Durable{Conn: d.Conn, Stream: g.Space.Stream("CHAT"), Name: "fanout", Filter: g.Space.Subject("chat.>")}
+	reader := &store.Durable{Conn: d.Conn, Stream: g.Space.Stream("INBOX"), Name: "reader", Filter: g.Space.Subject("dinbox.>")}
+	info, err := fanout.Info(ctx)
+	if err != nil {
+		return err
+	} else if _, err := reader.Info(ctx); err != nil {
+		return err
+	}
+	s := &service{Group: g, conn: d.Conn, routed: info.Delivered.Stream, members: duty.Members(authority, g.Space), roster: duty.Roster(d.Conn, g.Space),
+		acls:     &store.Cache[*ep.ACL]{Store: store.Bucket(authority, g.Space.Bucket("acl")), Pattern: ">", Parse: parse[ep.ACL]},
+		mappings: &store.Cache[*ep.Mapping]{Store: g.Registry.Records, Pattern: ep.MappingKey("*.*"), Parse: parse[ep.Mapping]}}
+	if err := s.renewLease(ctx); err != nil {
+		return err
+	}
+	d.Handle(ep.JoinCommand, s.command(s.join))
+	d.Handle(ep.LeaveCommand, s.command(s.leave))
+	d.Handle(ep.ListCommand, s.list)
+	g.Go("fanout", func(ctx context.Context) error { return fanout.Consume(ctx, fanOutBatch, s.fanOut) })
+	g.Go("reader", func(ctx context.Context) error { return reader.Consume(ctx, store.MaxBatch, s.handOff) })
+	g.Go("delivery", s.upkeep)
+	return nil
+}
+
+// parse gives nil for a row that was never written, and a row that allows nothing for one that is deleted or damaged.
+func parse[T any](e store.Entry) *T {
+	row := new(T)
+	if e.Seq == 0 {
+		return nil
+	} else if ep.Unmarshal(e.Data, row) != nil {
+		return new(T)
+	}
+	return row
+}
+
+// refresh makes [service.mayRead] as fresh as a read from the leader.
+func (s *service) refresh(ctx context.Context) error {
+	return errors.Join(s.acls.Refresh(ctx), s.mappings.Refresh(ctx))
+}
+
+// mayRead reports whether the lifecycle is current and its read ACL covers the channel.
+func (s *service) mayRead(ctx context.Context, who ep.Caller, channel string) (bool, error) {
+	acl, err := s.acls.Get(ctx, who.Dash())
+	if err != nil || acl == nil || !acl.MayRead(channel) {
+		return false, err
+	}
+	m, err := s.mappings.Get(ctx, ep.MappingKey(who.ID))
+	return err == nil && (m == nil || m.Current(who.Target()) == nil), err
+}
+
+func (s *service) upkeep(ctx context.Context) error {
+	for store.Sleep(ctx, upkeepTime) == nil {
+		if err := errors.Join(s.renewLease(ctx), s.sweep(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// renewLease shows agents that the backstop is ready. The row gates nothing, and ends by its age.
+func (s *service) renewLease(ctx context.Context) error {
+	type lease struct {
+		ep.Incarnation
+		TS int64 `json:"ts"`
+	}
+	leases, other := store.Bucket(s.conn, s.Space.Bucket("delivery")), lease{}
+	old, err := leases.Get(ctx, "lease")
+	if err != nil && !errors.Is(err, store.ErrMarker) {
+		return err
+	} else if ep.Unmarshal(old.Data, &other) == nil && other.Instance == s.Self.UID && other.Epoch > s.Epoch {
+		return nil // a successor's
+	}
+	data, _ := ep.Marshal(lease{ep.Incarnation{Instance: s.Self.UID, Epoch: s.Epoch}, s.Now().UnixMilli()}) // a text and numbers
+	if _, err := leases.Update(ctx, "lease", data, old.Seq); !errors.Is(err, store.ErrLost) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package delivery
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// post is a message of CHAT that may be surfaced.
+type post struct {
+	ep.Stored
+	channel  string
+	live     bool     // the class of its channel
+	mentions []string // that get a copy
+}
+
+// fanOut stores the copies of a batch, and then acknowledges it. Each recipient gets its copies in order.
+func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
+	posts, err := s.posts(ctx, batch)
+	if err != nil {
+		return err
+	}
+	copies, err := s.route(ctx, posts, batch[len(batch)-1].Seq)
+	if err != nil {
+		return err
+	}
+	err = store.Each(ctx, slices.Collect(maps.Keys(copies)), func(ctx context.Context, who ep.Caller) error {
+		for _, p := range copies[who] {
+			if err := s.put(ctx, "INBOX", "dinbox", who, p.Stored, p.live); err != nil {
+				return err
+			}
+			s.Count("fanout", "copied")
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return store.Each(ctx, batch, func(ctx context.Context, m *store.Delivery) error {
+		if slices.ContainsFunc(posts, func(p *post) bool { return p.Seq == m.Seq }) {
+			return m.Answer(ctx, store.Ack)
+		}
+		s.Count("fanout", "junk")
+		return m.Answer(ctx, store.Term)
+	})
+}
+
+// posts leaves out the permanent anomalies of §4.
+func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
+	classes := map[string]wire.DeliveryClass{}
+	for _, m := range batch {
+		d, err := wire.Receive(m.Subject, m.Data)
+		channel := d.Subject.Channel
+		if err != nil || ep.CheckChannel(channel) != nil {
+			continue
+		}
+		if classes[channel] == "" {
+			config, err := backlog.Config(ctx, s.conn, s.Space, channel)
+			if err != nil {
+				return nil, err
+			}
+			classes[channel] = config.DeliveryClass
+		}
+		p := &post{Stored: ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, channel: channel, live: classes[channel] == wire.ClassLive}
+		if posts = append(posts, p); p.live {
+			p.mentions = slices.Compact(slices.Sorted(slices.Values(d.Message.Mentions)))
+		}
+	}
+	return posts, nil
+}
+
+// route chooses the recipients of each post: its channel's members, or on a live channel those whom it mentions.
+func (s *service) route(ctx context.Context, posts []*post, last uint64) (map[ep.Caller][]*post, error) {
+	members, err := s.pass(ctx, last)
+	if err = errors.Join(err, s.refresh(ctx)); err != nil {
+		return nil, err
+	}
+	var names map[string]ep.Caller
+	if slices.ContainsFunc(posts, func(p *post) bool { return len(p.mentions) > 0 }) {
+		if names, err = s.names(ctx); err != nil {
+			return nil, err
+		}
+	}
+	copies := map[ep.Caller][]*post{}
+	for _, p := range posts {
+		for _, who := range p.recipients(members, names) {
+			if allowed, err := s.mayRead(ctx, who, p.channel); err != nil {
+				return nil, err
+			} else if allowed {
+				copies[who] = append(copies[who], p)
+			}
+		}
+	}
+	return copies, nil
+}
+
+func (p *post) recipients(members map[string]duty.Member, names map[string]ep.Caller) (all []ep.Caller) {
+	for _, name := range p.mentions {
+		if names[name].Valid() {
+			all = append(all, names[name])
+		}
+	}
+	if !p.live {
+		for _, member := range members {
+			if member.Include(p.channel, p.Seq) {
+				all = append(all, member.Caller)
+			}
+		}
+	}
+	return all
+}
+
+// pass returns the members for the messages up to a sequence. Whoever joins later begins after it.
+func (s *service) pass(ctx context.Context, last uint64) (map[string]duty.Member, error) {
+	s.routing.Lock()
+	defer s.routing.Unlock()
+	s.routed = max(s.routed, last)
+	return s.members.Rows(ctx)
+}
+
+// names resolves the names in presence. One that several peers have resolves to the zero value (§4). A peer that has said
+// goodbye still has its name, unless a live one has it too.
+func (s *service) names(ctx context.Context) (map[string]ep.Caller, error) {
+	peers, err := s.roster.Rows(ctx)
+	if err != nil {
+		return nil, err
+	}
+	live, offline := map[string]ep.Caller{}, map[string]ep.Caller{}
+	for id, peer := range peers {
+		names, name, who := live, strings.ToLower(peer.Card.Name), ep.Caller{ID: id, UID: peer.LifecycleUID}
+		if peer.Status == wire.StatusOffline {
+			names = offline
+		}
+		if _, taken := names[name]; taken {
+			who = ep.Caller{}
+		}
+		names[name] = who // presence is only a claim: mayRead compares the lifecycle with the mapping
+	}
+	maps.Copy(offline, live)
+	return offline, nil
+}
+
+// put stores a copy. Its message id keeps a second attempt from being stored; the id of the message itself is its sender's choice.
+func (s *service) put(ctx context.Context, stream, kind string, who ep.Caller, m ep.Stored, mention bool) error {
+	seq := strconv.FormatUint(m.Seq, 10)
+	header := nats.Header{nats.MsgIdHdr: {seq + "." + who.Dash()}, ep.CopySubject: {m.Subject}, ep.CopySeq: {seq}}
+	if mention {
+		header.Set(ep.CopyMention, "1")
+	}
+	to, subject := store.Stream(s.conn, s.Space.Stream(stream)), s.Space.Subject(kind, who.Tokens())
+	_, err := to.Append(ctx, subject, m.Data, header)
+	if errors.Is(err, nats.ErrMaxPayload) { // the member reads it from the channel's history
+		_, err = to.Append(ctx, subject, nil, header)
+	}
+	return err
+}

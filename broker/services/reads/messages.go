@@ -1,0 +1,84 @@
+package reads
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// history reads a channel. The read ACL bounds that, not the membership (§7).
+func (s *service) history(ctx context.Context, c *call) error {
+	if err := ep.CheckChannel(c.Name); err != nil {
+		return err
+	} else if !c.acl.MayRead(c.Name) {
+		return denied(c)
+	}
+	return s.logins.with(ctx, c, duty.InSpace, func(l *login) error {
+		page, err := l.history.Page(ctx, c.Query)
+		c.page.Next = page.Next
+		c.page.addAll(page.Items)
+		return err
+	})
+}
+
+// pending reads what waits in the caller's durables. What the page cannot hold stays first in line.
+func (s *service) pending(ctx context.Context, c *call) error {
+	if backlog.NewQueue(nil, s.Space, c.who, c.acl, c.Of) == nil {
+		return ep.Refuse(ep.PermissionDenied, "%s has no durable for %s", c.who.ID, c.Of)
+	}
+	return s.logins.with(ctx, c, accountOf[c.Of], func(l *login) error {
+		queue, dropped := l.queues[c.Of], ep.Query{}
+		items, err := queue.Read(ctx, c.Query, c.until)
+		if err == nil {
+			err = s.confirm(ctx, c, len(items))
+		}
+		for ; err == nil && len(items) > 0; items = items[1:] {
+			if origin, _ := wire.ParseSubject(items[0].Subject); origin.Kind == wire.KindChat && !c.acl.MayRead(origin.Channel) {
+				dropped.Term = append(dropped.Term, items[0].Receipt) // the channel has left the ACL since the copy was made (§7)
+			} else if !c.page.add(items[0]) || c.page.cut {
+				break
+			}
+		}
+		if queue.PutBack(items); len(dropped.Term) > 0 {
+			_, _ = queue.Read(ctx, dropped, c.until) // if it fails, they come again and are dropped again
+		}
+		return err
+	})
+}
+
+// channels reads the state of one channel, or the registry. Both are public in a space (§9).
+func (s *service) channels(ctx context.Context, c *call) error {
+	if c.Name == "" {
+		return list(ctx, c, store.Bucket(s.mediator, s.Space.Bucket("channels")), ">", func(e store.Entry) bool {
+			var config wire.ChannelConfig
+			return (e.Key == wire.DefaultsKey || wire.ValidateChannel(e.Key) == nil) && ep.Unmarshal(e.Data, &config) == nil && config.Validate() == nil
+		})
+	} else if err := ep.CheckChannel(c.Name); err != nil {
+		return err
+	}
+	state, err := backlog.State(ctx, s.mediator, s.Space, c.Name)
+	if err != nil {
+		return err
+	}
+	return c.page.addValue(c.Name, state.Frontier, state)
+}
+
+// presence reads the roster. A peer that has sent a heartbeat between two pages is in both.
+func (s *service) presence(ctx context.Context, c *call) error {
+	peers, err := s.roster.Rows(ctx)
+	var items []ep.Stored
+	for key, p := range peers {
+		if p.Entry.Seq > c.After {
+			items = append(items, ep.Stored{Subject: key, Seq: p.Entry.Seq, Data: p.Entry.Data})
+		}
+	}
+	slices.SortFunc(items, func(a, b ep.Stored) int { return cmp.Compare(a.Seq, b.Seq) })
+	c.page.addAll(items)
+	return err
+}

@@ -1,0 +1,90 @@
+package backlog
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// durable is one of a queue's.
+type durable struct {
+	store.Durable
+	shared bool                                    // with the other holders of a role
+	open   func(*store.Delivery) (ep.Stored, bool) // refuses what has no place in it
+	pull   *pull                                   // that is under way
+}
+
+func asStored(m *store.Delivery) (ep.Stored, bool) {
+	return ep.Stored{Subject: m.Subject, Seq: m.Seq, Data: m.Data}, true
+}
+
+// durablesOf names the durables that a read without a name takes from (§8, §13.9).
+func durablesOf(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of string) (all []*durable) {
+	add := func(stream, name string, open func(*store.Delivery) (ep.Stored, bool)) {
+		all = append(all, &durable{Durable: store.Durable{Conn: nc, Stream: stream, Name: name, BatchBytes: 1}, open: open, shared: of == ep.OfTasks})
+	}
+	grant := func(r ep.Reader) string { return r.Grant + "-" + strings.Trim(string(r.N), `"`) }
+	switch of {
+	case ep.OfDirect:
+		add(space.Stream("DM"), "dm_"+who.Dash(), asStored)
+		add(space.Stream("DLV"), "dlv_"+who.Dash(), func(m *store.Delivery) (ep.Stored, bool) { return OpenCopy(space, m.Msg) })
+	case ep.OfTasks:
+		if acl.Role != "" {
+			add(space.Stream("TASK"), "svc_"+acl.Role, asStored)
+		}
+	case ep.OfDecisions, ep.OfResults:
+		kind := map[string]string{ep.OfDecisions: "dec", ep.OfResults: "goal"}[of]
+		for _, r := range acl.ReadersOf(kind) {
+			add(space.Stream("EPF"), kind+"_"+who.UID+"-"+ep.Token(r.Endpoint), asStored)
+		}
+	case ep.OfEvents:
+		for _, r := range append(acl.ReadersOf("events"), acl.ReadersOf("progress")...) {
+			add(space.Stream("EPE"), "eve_"+who.UID+"-"+ep.Token(r.Endpoint)+"-"+grant(r), asStored)
+		}
+	case ep.OfRecord:
+		for _, r := range acl.ReadersOf("record") {
+			if bucket := space.Bucket("records"); r.Subtree != "" {
+				add("KV_"+bucket, "rec_"+who.UID+"-"+grant(r), func(m *store.Delivery) (ep.Stored, bool) {
+					return ep.Stored{Subject: strings.TrimPrefix(m.Subject, "$KV."+bucket+"."), Seq: m.Seq, Data: m.Data}, true
+				})
+			}
+		}
+	}
+	return all
+}
+
+// OpenCopy returns the message of CHAT that a durable copy holds. It has no data if the copy only refers to it.
+func OpenCopy(space ep.Space, msg *nats.Msg) (ep.Stored, bool) {
+	subject := msg.Header.Get(ep.CopySubject)
+	origin, unparsed := wire.ParseSubject(subject)
+	seq, err := strconv.ParseUint(msg.Header.Get(ep.CopySeq), 10, 53)
+	return ep.Stored{Subject: subject, Seq: seq, Data: msg.Data},
+		err == nil && seq > 0 && unparsed == nil && origin.Kind == wire.KindChat && origin.Space == string(space) && origin.Validate() == nil
+}
+
+// receipt is durable.streamSequence.consumerSequence. It holds all that an answer needs, so any copy of the services takes it.
+func receipt(d *durable, m *store.Delivery) string {
+	return d.Name + "." + strconv.FormatUint(m.Seq, 10) + "." + strconv.FormatUint(m.ConsumerSeq, 10)
+}
+
+// Entry is the part of a receipt that stays the same when the item is delivered again.
+func Entry(receipt string) string { return receipt[:max(strings.LastIndexByte(receipt, '.'), 0)] }
+
+// ackSubject refuses the receipt of another queue.
+func (q *Queue) ackSubject(receipt string) (string, error) {
+	if parts := strings.Split(receipt, "."); len(parts) == 3 {
+		seq, errSeq := strconv.ParseUint(parts[1], 10, 63)
+		delivery, errDelivery := strconv.ParseUint(parts[2], 10, 63)
+		for _, d := range q.durables {
+			if d.Name == parts[0] && errSeq == nil && errDelivery == nil {
+				return d.AckSubject(seq, delivery), nil
+			}
+		}
+	}
+	return "", ep.Refuse(ep.BadRequest, "%.200q is no receipt of this read", receipt)
+}

@@ -1,0 +1,226 @@
+package backlog
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxPull    = 10 * time.Second // a pull is lost with its connection, and this is how long that goes unnoticed
+	ackWait    = time.Minute
+	maxAnswers = 1024 // of one query
+)
+
+// Queue takes from the durables of one kind of read as from one. The broker does the waiting. It is safe for concurrent use.
+type Queue struct {
+	conn     *nats.Conn
+	durables []*durable
+
+	mu       sync.Mutex
+	held     []ep.Stored     // delivered, and not yet taken
+	lent     map[string]loan // delivered, and not yet answered, by [Entry]
+	failure  error
+	releases int
+	changed  chan struct{} // closed and replaced when any of these changes
+}
+
+type loan struct {
+	receipt string
+	at      time.Time
+}
+
+type pull struct {
+	ends   time.Time
+	cancel func()
+	done   chan struct{}
+}
+
+// NewQueue returns the queue of a kind such as [ep.OfDirect], or nil if the ACL row gives the lifecycle no such durable.
+func NewQueue(nc *nats.Conn, space ep.Space, who ep.Caller, acl *ep.ACL, of string) *Queue {
+	durables := durablesOf(nc, space, who, acl, of)
+	if len(durables) == 0 {
+		return nil
+	}
+	return &Queue{conn: nc, durables: durables, lent: map[string]loan{}, changed: make(chan struct{})}
+}
+
+// Read sends the query's answers, and then takes items. It waits for a first one until that time.
+func (q *Queue) Read(ctx context.Context, query ep.Query, until time.Time) ([]ep.Stored, error) {
+	err := q.answer(ctx, map[string][]string{store.Ack: query.Ack, store.Nak: query.Nak, store.Term: query.Term})
+	if err == nil && query.Release {
+		err = q.release(ctx)
+	}
+	if err != nil || query.OnlyAnswers() {
+		return nil, err
+	}
+	return q.take(ctx, query.Limit(), until)
+}
+
+// PutBack makes items that were taken the next to be taken.
+func (q *Queue) PutBack(items []ep.Stored) {
+	if len(items) > 0 {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.held = slices.Concat(items, q.held)
+		q.wake()
+	}
+}
+
+func (q *Queue) wake() {
+	close(q.changed)
+	q.changed = make(chan struct{})
+}
+
+func (q *Queue) take(ctx context.Context, limit int, until time.Time) (items []ep.Stored, err error) {
+	over := time.NewTimer(time.Until(until))
+	defer over.Stop()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for first, releases := true, q.releases; releases == q.releases && ctx.Err() == nil; first = false {
+		if n := min(limit, len(q.held)); n > 0 {
+			items = slices.Clone(q.held[:n])
+			q.held = slices.Delete(q.held, 0, n)
+			return items, nil
+		} else if err, q.failure = q.failure, nil; err != nil {
+			return nil, err
+		}
+		waiting := time.Now().Before(until)
+		for _, d := range q.durables {
+			if d.pull == nil && (first || waiting) {
+				q.start(d, limit, until)
+			}
+		}
+		if !waiting && !slices.ContainsFunc(q.durables, func(d *durable) bool { return d.pull != nil && !d.pull.ends.After(until) }) {
+			break
+		}
+		changed := q.changed
+		q.mu.Unlock()
+		select {
+		case <-changed:
+		case <-over.C:
+		case <-ctx.Done():
+		}
+		q.mu.Lock()
+	}
+	return nil, ctx.Err()
+}
+
+// start pulls from one durable. The pull can outlast the read that started it: what it brings is held for the next.
+func (q *Queue) start(d *durable, limit int, until time.Time) {
+	ctx, cancel := context.WithCancel(context.Background())
+	p, wait := &pull{until, cancel, make(chan struct{})}, max(time.Until(until), 0)
+	if d.pull = p; wait > maxPull {
+		p.ends, wait = time.Now().Add(maxPull), maxPull
+	}
+	go func() {
+		defer close(p.done)
+		defer cancel()
+		batch, err := d.Fetch(ctx, limit, wait)
+		if ctx.Err() != nil {
+			err = nil
+			d.Close() // the broker drops a pull that has no listener
+		}
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.hold(d, batch)
+		if d.pull = nil; err != nil {
+			q.failure = err
+		}
+		q.wake()
+	}()
+}
+
+func (q *Queue) hold(d *durable, batch []*store.Delivery) {
+	if len(q.lent) > maxAnswers {
+		maps.DeleteFunc(q.lent, func(_ string, l loan) bool { return time.Since(l.at) > ackWait })
+	}
+	for _, m := range batch {
+		item, ok := d.open(m)
+		if !ok {
+			_ = q.conn.Publish(m.Reply, []byte(store.Term)) // if it is lost, the junk comes again
+			continue
+		}
+		item.Receipt = receipt(d, m)
+		q.held, q.lent[Entry(item.Receipt)] = append(q.held, item), loan{item.Receipt, time.Now()}
+	}
+}
+
+// answer returns when the broker has all the answers.
+func (q *Queue) answer(ctx context.Context, receipts map[string][]string) error {
+	var answers []*nats.Msg
+	answered := map[string]bool{}
+	for answer, list := range receipts {
+		for _, receipt := range list {
+			subject, err := q.ackSubject(receipt)
+			if err != nil {
+				return err
+			} else if len(answers) == maxAnswers {
+				return ep.Refuse(ep.BadRequest, "a query has at most %d answers", maxAnswers)
+			}
+			answers, answered[Entry(receipt)] = append(answers, &nats.Msg{Subject: subject, Data: []byte(answer)}), true
+		}
+	}
+	q.mu.Lock()
+	q.held = slices.DeleteFunc(q.held, func(item ep.Stored) bool { return answered[Entry(item.Receipt)] })
+	maps.DeleteFunc(q.lent, func(entry string, _ loan) bool { return answered[entry] })
+	q.mu.Unlock()
+	return store.Each(ctx, answers, func(ctx context.Context, msg *nats.Msg) error { return store.Request(ctx, q.conn, msg, nil) })
+}
+
+// release has the broker deliver again what has no answer: all of the lifecycle's own durables, whoever took it, and of a role's
+// what this queue took.
+func (q *Queue) release(ctx context.Context) error {
+	q.stop()
+	q.mu.Lock()
+	lent := q.lent
+	q.held, q.lent = nil, map[string]loan{}
+	q.mu.Unlock()
+	var receipts []string
+	for _, l := range lent {
+		if time.Since(l.at) < ackWait && len(receipts) < maxAnswers { // after that, another holder of the role may have it
+			receipts = append(receipts, l.receipt)
+		}
+	}
+	if q.durables[0].shared {
+		return q.answer(ctx, map[string][]string{store.Nak: receipts})
+	}
+	return store.Each(ctx, q.durables, func(ctx context.Context, d *durable) error { return d.GiveBack(ctx) })
+}
+
+// stop ends the reads that wait, and the pulls.
+func (q *Queue) stop() {
+	q.mu.Lock()
+	var pulls []*pull
+	for _, d := range q.durables {
+		if d.pull != nil {
+			pulls = append(pulls, d.pull)
+		}
+	}
+	q.releases++
+	q.wake()
+	q.mu.Unlock()
+	for _, p := range pulls {
+		p.cancel()
+		<-p.done
+	}
+}
+
+// Close stops the queue and gives back what no read has taken. The connection must be flushed or closed after it.
+func (q *Queue) Close() {
+	q.stop()
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for _, item := range q.held {
+		subject, _ := q.ackSubject(item.Receipt)       // it is this queue's
+		_ = q.conn.Publish(subject, []byte(store.Nak)) // if it is lost, the item returns after ack_wait
+	}
+	q.held = nil
+}

@@ -1,0 +1,168 @@
+package cotal
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// chat is what a connection keeps for messages and presence. A connection that only calls endpoints never fills it.
+type chat struct {
+	once     sync.Once
+	history  *backlog.History          // nil if the reads are mediated
+	queues   map[string]*backlog.Queue // as well
+	receiver *receiver
+
+	joining sync.Mutex // held through a join or a leave
+	joined  map[string]*Membership
+
+	mu   sync.Mutex
+	role string
+
+	beating  sync.Mutex
+	presence wire.Presence // it has a status once the broker has stored one
+}
+
+// messaging finds out from the credential whether the principal reads for itself.
+func (c *Conn) messaging() *chat {
+	ch := &c.chat
+	ch.once.Do(func() {
+		ch.joined, ch.receiver = map[string]*Membership{}, newReceiver(c)
+		const next = "$JS.API.CONSUMER.MSG.NEXT."
+		if roles := after(c.agent.Publish, next+c.space.Stream("TASK")+".svc_"); len(roles) > 0 {
+			ch.role = roles[0]
+		}
+		if slices.Contains(c.agent.Publish, next+c.space.Stream("DM")+".dm_"+c.self.Dash()) || !c.listsGrants() && c.mayBind() {
+			ch.history, ch.queues = backlog.NewHistory(c.nc, c.space, c.self), map[string]*backlog.Queue{}
+			for _, of := range []string{ep.OfDirect, ep.OfTasks} {
+				ch.queues[of] = backlog.NewQueue(c.nc, c.space, c.self, &ep.ACL{Role: ch.role}, of)
+			}
+		}
+	})
+	return ch
+}
+
+// listsGrants is false for a login, and for the user of a scoped key: their JWTs do not say what they may do.
+func (c *Conn) listsGrants() bool { return len(c.agent.Publish) > 0 }
+
+// mayBind asks the broker whether the principal reads its direct messages itself.
+func (c *Conn) mayBind() bool {
+	ctx, cancel := context.WithTimeout(c.life, stepWait)
+	defer cancel()
+	subject := "$JS.API.CONSUMER.INFO." + c.space.Stream("DM") + ".dm_" + c.self.Dash()
+	return c.unlessRefused(ctx, subject, "bind", func(ctx context.Context) error {
+		return store.Request(ctx, c.nc, &nats.Msg{Subject: subject}, nil)
+	}) == nil
+}
+
+// direct reports whether the credential has JetStream reads of its own.
+func (ch *chat) direct() bool { return ch.history != nil }
+
+// after returns the rest of each grant that has the prefix.
+func after(grants []string, prefix string) (rests []string) {
+	for _, grant := range grants {
+		if rest, ok := strings.CutPrefix(grant, prefix); ok {
+			rests = append(rests, rest)
+		}
+	}
+	return rests
+}
+
+// Channels returns the channels and patterns that the principal may read, and those that it may post to.
+func (c *Conn) Channels(ctx context.Context) (read, post []string, err error) {
+	if c.listsGrants() {
+		return after(c.agent.Subscribe, c.space.Subject("chat.*.*.")), after(c.agent.Publish, c.space.Subject("chat", c.self.ID, "")), nil
+	}
+	var acl ep.ACL
+	_, err = c.readOne(ctx, ep.OfGrants, "", &acl)
+	return acl.AllowSubscribe, acl.AllowPublish, err
+}
+
+// role is advice for peers. Only a JWT with direct reads names it, so without the services it may stay unknown.
+func (c *Conn) role(ctx context.Context) string {
+	ch, acl := c.messaging(), ep.ACL{}
+	if !ch.direct() || !c.listsGrants() {
+		ctx, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		_, _ = c.readOne(ctx, ep.OfGrants, "", &acl)
+	}
+	ch.mu.Lock()
+	defer ch.mu.Unlock()
+	if acl.Role != "" {
+		ch.role = acl.Role
+	}
+	return ch.role
+}
+
+// readMessages reads a channel, direct messages or tasks: on the principal's own connection if it may, else by [Conn.Read].
+func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err error) {
+	ch, wait := c.messaging(), time.Duration(q.WaitMs)*time.Millisecond
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	switch {
+	case !ch.direct(), q.Of == ep.OfTasks && !c.listsGrants():
+		return c.Read(ctx, q)
+	case q.Of == ep.OfChannel:
+		err = c.unlessRefused(ctx, ch.history.CreateSubject(q.Name), "read "+q.Name, func(ctx context.Context) (err error) {
+			page, err = ch.history.Page(ctx, q)
+			return err
+		})
+	case ch.queues[q.Of] == nil:
+		err = ep.Refuse(ep.PermissionDenied, "%s has no role", c.self.Principal().Actor)
+	default:
+		page.Items, err = ch.queues[q.Of].Read(ctx, q, time.Now().Add(wait))
+	}
+	return page, brokerError(err, ep.NotExecuted)
+}
+
+// unlessRefused runs a request that publishes on a subject, and ends it at once if the broker refuses that.
+func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request func(context.Context) error) error {
+	if !c.nc.IsConnected() {
+		return ep.Refuse(ep.Unavailable, "not connected to the broker")
+	}
+	ctx, refuse := context.WithCancelCause(ctx)
+	defer refuse(nil)
+	denial := ep.Refuse(ep.PermissionDenied, "%s may not %s", c.self.Principal().Actor, what)
+	defer c.caller.Refusals.On(subject, func() { refuse(denial) })()
+	err := request(ctx)
+	if err != nil && context.Cause(ctx) == error(denial) {
+		return denial
+	}
+	return err
+}
+
+// brokerError gives the error of a request to JetStream its code. outcome is that of a request without an answer.
+func brokerError(err error, outcome ep.Outcome) error {
+	switch _, coded := errors.AsType[*Error](err); {
+	case err == nil || coded:
+		return err
+	case store.CodeOf(err) == store.CodeNoConsumer:
+		return ep.Refuse(ep.FailedPrecondition, "the lifecycle is not provisioned, or has ended: %v", err)
+	case store.CodeOf(err) != 0:
+		return ep.Refuse(ep.Unavailable, "%v", err)
+	case errors.Is(err, context.Canceled):
+		return ep.Errorf(ep.Cancelled, outcome, "%v", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return ep.Errorf(ep.DeadlineExceeded, outcome, "%v", err)
+	}
+	return ep.Errorf(ep.Unavailable, outcome, "%v", err)
+}
+
+// curable reports whether the same request can succeed later.
+func curable(err error) bool {
+	return slices.Contains([]ep.Code{ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Conflict}, ep.CodeOf(err))
+}
+
+// backoff is the pause before the nth attempt, from 0.
+func backoff(n int) time.Duration { return 125 * time.Millisecond << min(n, 4) }

@@ -1,0 +1,97 @@
+package cotal
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Message is a received message. From.ID, Kind, Channel, To and ToService are those of the subject, which the broker has
+// authenticated. All else, From.Name too, is the sender's claim.
+type Message struct {
+	wire.CotalMessage
+	Kind       wire.DeliveryKind
+	Historical bool // it was sent before the channel was joined
+
+	receiver *receiver // nil for a message of [Conn.History]
+	state    *seen
+}
+
+// Text joins the parts that are text.
+func (m *Message) Text() string {
+	var texts []string
+	for _, p := range m.Parts {
+		if p.Kind == wire.PartText {
+			texts = append(texts, p.Text)
+		}
+	}
+	return strings.Join(texts, "\n")
+}
+
+// Time is when its sender says that it was sent.
+func (m *Message) Time() time.Time { return time.UnixMilli(int64(m.TS)) }
+
+// Ack says that the message has been handled. Without it, a durable message comes again after a minute, or on the next
+// connection. Call it for every message of [Conn.Messages]: one that came live can have a durable copy.
+func (m *Message) Ack() error { return m.answer(store.Ack) }
+
+// Nak has a durable message delivered again at once: that of a role, to any of its holders.
+func (m *Message) Nak() error { return m.answer(store.Nak) }
+
+func (m *Message) answer(answer string) error {
+	if m.receiver == nil {
+		return nil
+	}
+	return m.receiver.answer(m.state, answer)
+}
+
+// open is the surfacing boundary (§3 to §5). An error is a permanent anomaly.
+func (c *Conn) open(item ep.Stored) (*Message, error) {
+	d, err := wire.Receive(item.Subject, item.Data)
+	if err != nil {
+		return nil, err
+	} else if d.Subject.Space != string(c.space) || d.Message.ID == "" {
+		return nil, errors.New("it has no id, or is of another space")
+	}
+	m := &Message{CotalMessage: d.Message, Kind: d.Kind}
+	if m.Channel, m.To, m.ToService = d.Subject.Channel, "", d.Subject.Role; d.Kind == wire.DeliveryDM {
+		m.To = d.Subject.Recipient.Dot()
+	}
+	return m, nil
+}
+
+// History yields what the space has kept of a channel, or of a pattern of channels, oldest first. since may be the zero time.
+// It needs no membership. An error is the last thing yielded.
+func (c *Conn) History(ctx context.Context, channel string, since time.Time) iter.Seq2[*Message, error] {
+	return func(yield func(*Message, error) bool) {
+		q := ep.Query{Of: ep.OfChannel, Name: channel}
+		if !since.IsZero() {
+			q.Since = max(since.UnixMilli(), 0)
+		}
+		if err := ep.CheckChannel(channel); err != nil {
+			yield(nil, err)
+			return
+		}
+		for more := true; more; {
+			page, err := c.readMessages(ctx, q)
+			if err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, item := range page.Items {
+				if m, err := c.open(item); err == nil {
+					if m.Historical = true; !yield(m, nil) {
+						return
+					}
+				}
+			}
+			q.After, more = page.Next, page.Next != 0
+		}
+	}
+}

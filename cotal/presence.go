@@ -1,0 +1,151 @@
+package cotal
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// What a principal can say that it is doing. It is offline after [Conn.Close].
+const (
+	Idle    = wire.StatusIdle
+	Waiting = wire.StatusWaiting
+	Working = wire.StatusWorking
+)
+
+// SetStatus publishes the principal's presence, and repeats it every 2 s until Close (§6).
+func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activity string) error {
+	p := wire.Presence{Status: status, Activity: activity, LifecycleUID: c.self.UID, TS: float64(time.Now().UnixMilli()),
+		Card: wire.AgentCard{ID: c.self.ID, Name: c.self.Principal().Actor, Kind: wire.CardAgent, Role: c.role(ctx), ProtocolVersion: "0.4"}}
+	if len(c.file.Users) > 1 {
+		p.Card.Kind = wire.CardEndpoint
+	}
+	body, _ := ep.Marshal(p) // without a body the next check fails
+	if _, ok := backlog.ParsePresence(c.self.ID, body); !ok || status == wire.StatusOffline {
+		return ep.Refuse(ep.BadRequest, "want the status idle, waiting or working, and an activity of at most 15,000 bytes of UTF-8")
+	}
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	ch := c.messaging()
+	ch.beating.Lock()
+	defer ch.beating.Unlock()
+	err := c.unlessRefused(ctx, c.presenceSubject(c.self.ID), "publish its presence", func(ctx context.Context) error {
+		_, err := store.Bucket(c.nc, c.space.Bucket("presence")).Append(ctx, c.self.ID, body, nil)
+		return err
+	})
+	if err != nil {
+		return brokerError(err, ep.Unknown)
+	} else if ch.presence.Status == "" {
+		go c.keepBeating()
+		c.onClose(c.beat)
+	}
+	ch.presence = p
+	return nil
+}
+
+func (c *Conn) presenceSubject(key string) string {
+	return "$KV." + c.space.Bucket("presence") + "." + key
+}
+
+func (c *Conn) keepBeating() {
+	for store.Sleep(c.life, wire.HeartbeatInterval) == nil {
+		c.beat()
+	}
+}
+
+// beat waits for no answer: the next one follows soon, and peers take silence for offline.
+func (c *Conn) beat() {
+	ch := c.messaging()
+	ch.beating.Lock()
+	defer ch.beating.Unlock()
+	if ch.presence.TS = float64(time.Now().UnixMilli()); c.life.Err() != nil {
+		ch.presence.Status, ch.presence.Activity = wire.StatusOffline, ""
+	}
+	body, _ := ep.Marshal(ch.presence) // SetStatus has written the same
+	_ = c.nc.Publish(c.presenceSubject(c.self.ID), body)
+}
+
+// Roster returns the principals that have sent a heartbeat in the last 6 s, by id. One that has said goodbye, or whose
+// heartbeat has an older time, is offline. All of an entry but its id is the peer's own claim.
+func (c *Conn) Roster(ctx context.Context) ([]wire.Presence, error) {
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	peers, read := map[string]wire.Presence{}, c.pagePresence
+	if c.messaging().direct() {
+		read = c.watchPresence
+	}
+	err := read(ctx, func(key string, data []byte) {
+		if p, ok := backlog.ParsePresence(key, data); ok {
+			p.Status = p.At(time.Now(), wire.LivenessWindow)
+			peers[key] = p
+		} else {
+			delete(peers, key)
+		}
+	})
+	if err != nil {
+		return nil, brokerError(err, ep.NotExecuted)
+	}
+	return slices.SortedFunc(maps.Values(peers), func(a, b wire.Presence) int { return cmp.Compare(a.Card.ID, b.Card.ID) }), nil
+}
+
+func (c *Conn) pagePresence(ctx context.Context, add func(key string, data []byte)) error {
+	for q := (ep.Query{Of: ep.OfRoster, Max: store.MaxBatch}); ; {
+		page, err := c.Read(ctx, q)
+		for _, item := range page.Items {
+			add(item.Subject, item.Data)
+		}
+		if q.After = page.Next; err != nil || page.Next == 0 {
+			return err
+		}
+	}
+}
+
+// watchPresence reads the bucket in the only way that an agent may: by a consumer that pushes, and then ends by itself.
+func (c *Conn) watchPresence(ctx context.Context, add func(key string, data []byte)) error {
+	sub, err := c.nc.SubscribeSync(c.nc.NewInbox())
+	if err != nil {
+		return err
+	}
+	defer sub.Unsubscribe()
+	stream, name := "KV_"+c.space.Bucket("presence"), rand.Text()
+	body, _ := json.Marshal(map[string]any{"stream_name": stream, "config": nats.ConsumerConfig{Name: name, DeliverSubject: sub.Subject,
+		AckPolicy: nats.AckNonePolicy, InactiveThreshold: time.Second, MemoryStorage: true, Replicas: 1}})
+	for request := (&nats.Msg{Subject: "$JS.API.CONSUMER.CREATE." + stream + "." + name, Data: body}); ; {
+		var info nats.ConsumerInfo
+		if err := store.Request(ctx, c.nc, request, &info); err != nil {
+			return err
+		}
+		if read, _ := sub.Delivered(); info.NumPending == 0 && read >= int64(info.Delivered.Consumer) || c.readPushed(ctx, sub, add) {
+			return nil
+		}
+		request = &nats.Msg{Subject: "$JS.API.CONSUMER.INFO." + stream + "." + name} // what was pending may have expired
+	}
+}
+
+// readPushed reports whether it has read the last entry before the consumer fell silent.
+func (c *Conn) readPushed(ctx context.Context, sub *nats.Subscription, add func(key string, data []byte)) bool {
+	for {
+		soon, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
+		msg, err := sub.NextMsgWithContext(soon)
+		if cancel(); err != nil {
+			return false
+		}
+		add(strings.TrimPrefix(msg.Subject, c.presenceSubject("")), msg.Data)
+		if meta, err := msg.Metadata(); err == nil && meta.NumPending == 0 {
+			return true
+		}
+	}
+}

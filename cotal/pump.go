@@ -1,0 +1,148 @@
+package cotal
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	pollWait  = 10 * time.Second // of one read of the durables; below the default deadline
+	pollBatch = 64
+	closeWait = 2 * time.Second
+)
+
+// answer is for one item of a durable. Without a receipt there is nothing to send.
+type answer struct{ of, receipt, verdict string }
+
+// start runs the goroutines that read the durables, until the connection ends.
+func (r *receiver) start() {
+	r.conn.onClose(r.running.Wait)
+	answered := make(chan struct{})
+	r.running.Go(func() { r.sendLater(); close(answered) })
+	r.running.Go(func() { r.pump(ep.OfDirect, pollBatch, answered) })
+	r.running.Go(func() { r.pump(ep.OfTasks, 1, answered) })
+}
+
+// pump reads one kind of durables. It begins by taking back what an earlier connection has left unanswered, and ends by
+// giving back its own, so that neither waits for ack_wait.
+func (r *receiver) pump(of string, limit int, answered <-chan struct{}) {
+	life, release := r.conn.life, true
+	for failures := 0; life.Err() == nil; {
+		if of == ep.OfTasks && !release { // a task that waits here is kept from the other holders of the role
+			select {
+			case <-r.demand:
+			case <-life.Done():
+				continue
+			}
+		}
+		q := ep.Query{Of: of, Max: limit, WaitMs: uint64(pollWait.Milliseconds())}
+		if release {
+			q = ep.Query{Of: of, Release: true}
+		}
+		err := r.forward(life, q)
+		switch {
+		case err == nil:
+			failures, release = 0, false
+			continue
+		case of == ep.OfTasks && ep.CodeOf(err) == ep.PermissionDenied: // it has no role
+			return
+		case of == ep.OfDirect && failures == 1 && life.Err() == nil: // a single failure is a takeover, or a reconnect
+			r.notify(fmt.Errorf("direct messages and durable copies wait: %w", err))
+		}
+		failures, release = failures+1, release || of == ep.OfDirect // an answer may have been lost with its items
+		_ = store.Sleep(life, backoff(failures-1))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+	defer cancel()
+	if <-answered; !release && r.conn.nc.IsConnected() {
+		_, _ = r.conn.readMessages(ctx, ep.Query{Of: of, Release: true})
+	}
+}
+
+// forward reads one page, and hands its items to the reader one by one.
+func (r *receiver) forward(ctx context.Context, q ep.Query) error {
+	page, err := r.conn.readMessages(ctx, q)
+	for i := 0; i < len(page.Items) && err == nil; i++ {
+		item := durableItem{page.Items[i], q.Of}
+		if err = r.resolve(ctx, &item.Stored); err == nil {
+			select {
+			case r.durable <- item:
+			case <-ctx.Done():
+				err = ctx.Err()
+			}
+		}
+	}
+	return err
+}
+
+// resolve reads the message that a copy only refers to. If the channel no longer keeps it, the item stays junk.
+func (r *receiver) resolve(ctx context.Context, item *ep.Stored) error {
+	origin, _ := wire.ParseSubject(item.Subject)
+	if len(item.Data) > 0 || origin.Kind != wire.KindChat {
+		return nil
+	}
+	page, err := r.conn.readMessages(ctx, ep.Query{Of: ep.OfChannel, Name: origin.Channel, After: item.Seq - 1, Max: 1})
+	if ep.CodeOf(err) == ep.PermissionDenied {
+		return nil
+	} else if len(page.Items) == 1 && page.Items[0].Seq == item.Seq && page.Items[0].Subject == item.Subject {
+		item.Data = page.Items[0].Data
+	}
+	return err
+}
+
+// answerLater is for duplicates and junk.
+func (r *receiver) answerLater(a answer) {
+	if a.receipt != "" {
+		select {
+		case r.later <- a:
+		case <-r.conn.Done():
+		}
+	}
+}
+
+// sendLater sends those answers in batches, and the last ones when the connection ends.
+func (r *receiver) sendLater() {
+	for {
+		var first answer
+		select {
+		case first = <-r.later:
+		case <-r.conn.Done():
+		}
+		ctx, cancel := context.WithTimeout(context.Background(), closeWait)
+		_ = r.send(ctx, append(r.waitingAnswers(), first)...) // what is lost here is delivered and answered again
+		if cancel(); first.receipt == "" {
+			return
+		}
+	}
+}
+
+func (r *receiver) waitingAnswers() (all []answer) {
+	for range len(r.later) {
+		all = append(all, <-r.later)
+	}
+	return all
+}
+
+// send returns when the broker has the answers.
+func (r *receiver) send(ctx context.Context, answers ...answer) error {
+	for _, of := range []string{ep.OfDirect, ep.OfTasks} {
+		q := ep.Query{Of: of}
+		lists := map[string]*[]string{store.Ack: &q.Ack, store.Nak: &q.Nak, store.Term: &q.Term}
+		for _, a := range answers {
+			if a.of == of && a.receipt != "" {
+				*lists[a.verdict] = append(*lists[a.verdict], a.receipt)
+			}
+		}
+		if q.OnlyAnswers() {
+			if _, err := r.conn.readMessages(ctx, q); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package cotal
+
+import (
+	"context"
+	"crypto/sha256"
+	"iter"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/backlog"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxLive, maxLiveBytes = 1024, 8 << 20 // that wait for the reader
+	maxSeen               = 16_384        // ids that are remembered at least, and half of the most
+	maxNotices            = 64
+)
+
+// receiver merges the live tail, the backfills and the durables into one sequence that has each message once (§7).
+type receiver struct {
+	conn    *Conn
+	pumps   sync.Once
+	running sync.WaitGroup
+
+	live      chan liveMessage
+	liveBytes atomic.Int64
+	dropped   atomic.Int64
+	durable   chan durableItem // has no buffer: a slow reader leaves the messages in the broker
+	demand    chan struct{}    // is served only while a reader waits
+	notices   chan error
+	wake      chan struct{} // there is a new backfill
+	later     chan answer   // that no reader waits for
+
+	mu           sync.Mutex
+	backfills    []*backfill
+	recent, past map[[16]byte]*seen
+}
+
+type liveMessage struct {
+	*nats.Msg
+	of *Membership
+}
+
+type durableItem struct {
+	ep.Stored
+	of string
+}
+
+// seen is the state of a message that has been yielded. The receiver's mutex guards it.
+type seen struct {
+	answer      string // that the reader has given
+	of, receipt string // of its durable copy, once that is here
+}
+
+func newReceiver(c *Conn) *receiver {
+	return &receiver{conn: c, live: make(chan liveMessage, maxLive), durable: make(chan durableItem), demand: make(chan struct{}),
+		notices: make(chan error, maxNotices), wake: make(chan struct{}, 1), later: make(chan answer, store.MaxBatch), recent: map[[16]byte]*seen{}}
+}
+
+// Messages yields the messages of joined channels, direct messages, and the tasks of the principal's role, each id once. It also
+// yields the durable copies of channels that the principal has joined on an earlier connection and not left.
+//
+// An error reports a shortfall, and the loop may go on: live messages that were dropped for a slow reader
+// ([ep.ResourceExhausted]), durables that cannot be read, a channel without its backstop. The sequence ends with ctx or with
+// the connection, and the last error says which. Several loops share the messages.
+func (c *Conn) Messages(ctx context.Context) iter.Seq2[*Message, error] {
+	return func(yield func(*Message, error) bool) {
+		r := c.messaging().receiver
+		r.pumps.Do(r.start)
+		for ctx.Err() == nil && c.Err() == nil {
+			if m, err := r.next(ctx); (m != nil || err != nil) && !yield(m, err) {
+				return
+			}
+		}
+		if err := c.Err(); err != nil {
+			yield(nil, err)
+		} else {
+			yield(nil, ctx.Err())
+		}
+	}
+}
+
+// next may return neither a message nor an error.
+func (r *receiver) next(ctx context.Context) (*Message, error) {
+	if n := r.dropped.Swap(0); n > 0 {
+		return nil, ep.Errorf(ep.ResourceExhausted, ep.Executed, "the reader is too slow: %d live messages were dropped; durable ones still arrive", n)
+	}
+	select {
+	case err := <-r.notices:
+		return nil, err
+	default:
+	}
+	if m, busy, err := r.backfill(ctx); busy {
+		return m, err
+	}
+	select {
+	case <-ctx.Done():
+	case <-r.conn.Done():
+	case <-r.wake:
+	case r.demand <- struct{}{}:
+	case err := <-r.notices:
+		return nil, err
+	case item := <-r.durable:
+		return r.admit(item), nil
+	case msg := <-r.live:
+		if r.liveBytes.Add(-int64(len(msg.Data))); msg.of.life.Err() == nil {
+			return r.admit(durableItem{Stored: ep.Stored{Subject: msg.Subject, Data: msg.Data}}), nil
+		}
+	}
+	return nil, nil
+}
+
+// hear takes a live message. It never blocks the connection.
+func (r *receiver) hear(m liveMessage) {
+	m.Header = nil // only the payload is counted
+	if size := int64(len(m.Data)); r.liveBytes.Add(size) <= maxLiveBytes+size {
+		select {
+		case r.live <- m:
+			return
+		default:
+		}
+	}
+	r.liveBytes.Add(-int64(len(m.Data)))
+	r.dropped.Add(1)
+}
+
+func (r *receiver) notify(err error) {
+	select {
+	case r.notices <- err:
+	default: // the reader has not seen the earlier ones yet
+	}
+}
+
+// admit returns the message, or nil if it is junk or has been yielded. The reader's answer goes to the durable copy, whichever
+// of the two comes first (§4).
+func (r *receiver) admit(item durableItem) *Message {
+	m, err := r.conn.open(item.Stored)
+	if err != nil {
+		r.answerLater(answer{item.of, item.Receipt, store.Term})
+		return nil
+	}
+	sum := sha256.Sum256([]byte(item.Subject + " " + m.ID)) // with the subject, so that no sender can use up another's id
+	r.mu.Lock()
+	state, known := r.lookUp([16]byte(sum[:]))
+	again := state.answer == store.Nak && item.Receipt != "" ||
+		state.answer == "" && item.Receipt != "" && backlog.Entry(item.Receipt) == backlog.Entry(state.receipt)
+	acked := state.answer == store.Ack
+	if again {
+		state.answer = ""
+	}
+	if item.Receipt != "" && !acked {
+		state.of, state.receipt = item.of, item.Receipt
+	}
+	r.mu.Unlock()
+	if acked {
+		r.answerLater(answer{item.of, item.Receipt, store.Ack})
+	}
+	if known && !again {
+		return nil
+	}
+	m.receiver, m.state = r, state
+	return m
+}
+
+func (r *receiver) lookUp(id [16]byte) (state *seen, known bool) {
+	if state = r.recent[id]; state != nil {
+		return state, true
+	} else if state, known = r.past[id]; !known {
+		state = new(seen)
+	}
+	if len(r.recent) >= maxSeen {
+		r.past, r.recent = r.recent, map[[16]byte]*seen{}
+	}
+	r.recent[id] = state
+	return state, known
+}
+
+// answer notes the reader's answer, and sends it if the durable copy is here. After a failure it can be sent again.
+func (r *receiver) answer(state *seen, verdict string) error {
+	r.mu.Lock()
+	a := answer{state.of, state.receipt, verdict}
+	if state.answer == store.Ack && verdict != store.Ack {
+		r.mu.Unlock()
+		return ep.Refuse(ep.FailedPrecondition, "the message has been acknowledged")
+	}
+	state.answer = verdict
+	r.mu.Unlock()
+	return r.send(r.conn.life, a)
+}

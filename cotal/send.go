@@ -1,0 +1,109 @@
+package cotal
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Destination is where a message goes: a [Channel], a [Peer] or a [Role].
+type Destination struct {
+	kind wire.Kind
+	name string
+}
+
+// Channel is everybody who listens on a channel.
+func Channel(name string) Destination { return Destination{wire.KindChat, name} }
+
+// Peer is one principal: owner.actor, or the bare name that an agent was activated by.
+func Peer(id string) Destination { return Destination{wire.KindInst, id} }
+
+// Role is one of the agents that have a role.
+func Role(name string) Destination { return Destination{wire.KindSvc, name} }
+
+// SendOption adds to a message.
+type SendOption func(*wire.CotalMessage)
+
+// Mention wakes peers by their names. On a live channel, each that may read it gets a durable copy.
+func Mention(names ...string) SendOption {
+	return func(m *wire.CotalMessage) {
+		for _, name := range names {
+			m.Mentions = append(m.Mentions, strings.ToLower(name))
+		}
+	}
+}
+
+// ReplyTo names the message that this one answers.
+func ReplyTo(id string) SendOption { return func(m *wire.CotalMessage) { m.ReplyTo = id } }
+
+// InContext names the conversation that the message belongs to.
+func InContext(id string) SendOption { return func(m *wire.CotalMessage) { m.ContextID = id } }
+
+// Parts adds content after the text: data, artifacts, extensions.
+func Parts(parts ...wire.Part) SendOption {
+	return func(m *wire.CotalMessage) { m.Parts = append(m.Parts, parts...) }
+}
+
+// Send returns when the broker has stored the message. That does not say that a peer or a holder of the role exists.
+func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...SendOption) error {
+	_, err := c.Post(ctx, to, text, opts...)
+	return err
+}
+
+// Post is [Conn.Send], and returns the id of the message.
+func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...SendOption) (string, error) {
+	m, stream, what := c.compose(to, text, opts)
+	if to.name == "" {
+		return "", ep.Refuse(ep.BadRequest, "a message needs a channel, a peer or a role")
+	} else if err := m.Validate(); err != nil {
+		return "", ep.Refuse(ep.BadRequest, "%v", err)
+	}
+	subject, _ := m.Subject() // Validate has checked it
+	body, err := ep.Marshal(m)
+	if err != nil {
+		return "", ep.Refuse(ep.BadRequest, "the message is no I-JSON: %v", err)
+	}
+	ctx, cancel := rail.Bounded(ctx)
+	defer cancel()
+	err = c.unlessRefused(ctx, subject.String(), what+to.name, func(ctx context.Context) error {
+		_, err := store.Stream(c.nc, c.space.Stream(stream)).Append(ctx, subject.String(), body, nats.Header{nats.MsgIdHdr: {m.ID}})
+		return err
+	})
+	if errors.Is(err, nats.ErrMaxPayload) {
+		err = ep.Refuse(ep.ResourceExhausted, "the message has %d bytes and a header, and the broker takes %d", len(body), c.nc.MaxPayload())
+	}
+	return m.ID, brokerError(err, ep.Unknown)
+}
+
+func (c *Conn) compose(to Destination, text string, opts []SendOption) (m wire.CotalMessage, stream, what string) {
+	ch := c.messaging()
+	ch.mu.Lock()
+	m = wire.CotalMessage{ID: rand.Text(), TS: float64(time.Now().UnixMilli()), Space: string(c.space),
+		From: wire.EndpointRef{ID: c.self.ID, Name: c.self.Principal().Actor, Role: ch.role}}
+	ch.mu.Unlock()
+	for _, opt := range opts {
+		opt(&m)
+	}
+	if text != "" || len(m.Parts) == 0 {
+		m.Parts = append([]wire.Part{wire.TextPart(text)}, m.Parts...)
+	}
+	switch to.kind {
+	case wire.KindInst:
+		m.To = wire.FullID(to.name)
+		return m, "DM", "write to "
+	case wire.KindSvc:
+		m.ToService = to.name
+		return m, "TASK", "write to the role "
+	}
+	m.Channel = to.name
+	return m, "CHAT", "post to "
+}

@@ -1,0 +1,61 @@
+package ep
+
+import (
+	"slices"
+
+	"github.com/cotalctl/cotalctl/wire"
+)
+
+// ChannelArgs is the arguments of the commands join and leave.
+type ChannelArgs struct {
+	Channel string  `json:"channel"`         // or a pattern of channels
+	Cursor  *uint64 `json:"cursor,omitzero"` // of a join: the last sequence of CHAT that the caller saw before it subscribed
+}
+
+// Membership is an interval of CHAT in which a lifecycle gets durable copies of a channel (§7). It is the answer to join.
+type Membership struct {
+	Channel     string  `json:"channel"`
+	JoinCursor  uint64  `json:"joinCursor"`
+	LeaveCursor *uint64 `json:"leaveCursor,omitzero"`
+}
+
+// Memberships is the row of a lifecycle in the members bucket, oldest first, and the answer to leave and list.
+type Memberships struct {
+	Memberships []Membership `json:"memberships"`
+}
+
+// Include reports whether a message of a channel lies in one of the intervals.
+func (all Memberships) Include(channel string, seq uint64) bool {
+	return slices.ContainsFunc(all.Memberships, func(m Membership) bool {
+		return seq > m.JoinCursor && (m.LeaveCursor == nil || seq <= *m.LeaveCursor) && Covers(m.Channel, channel)
+	})
+}
+
+// Open returns the memberships that have not been left.
+func (all Memberships) Open() Memberships {
+	return Memberships{slices.DeleteFunc(slices.Clone(all.Memberships), func(m Membership) bool { return m.LeaveCursor != nil })}
+}
+
+// ChannelState is the answer to a read of [OfChannels] with a name: the effective configuration, and the frontier of CHAT.
+type ChannelState struct {
+	Replay        bool               `json:"replay"`
+	ReplayWindow  string             `json:"replayWindow,omitzero"`
+	DeliveryClass wire.DeliveryClass `json:"deliveryClass"`
+	Frontier      uint64             `json:"frontier"`
+}
+
+// The headers of a durable copy. Its payload is that of the message, or empty if both together exceed the broker's max_payload.
+const (
+	CopySubject = "Cotal-Subject"  // on which the broker took the message: it names sender and channel
+	CopySeq     = "Cotal-Sequence" // of the message in CHAT
+	CopyMention = "Cotal-Mention"  // set if the copy is for a mention, and not for a membership
+)
+
+// CheckChannel refuses what is neither a channel nor a pattern of channels.
+func CheckChannel(channel string) error {
+	const maxBytes = 512
+	if len(channel) > maxBytes || wire.ValidateChannelPattern(channel) != nil {
+		return Refuse(BadRequest, "%.200q is no channel: want dotted names of letters, digits, _ and -, in at most %d bytes", channel, maxBytes)
+	}
+	return nil
+}
