@@ -167,7 +167,7 @@ func (r *callRig) outcomes(t *testing.T) {
 func (r *callRig) routes(t *testing.T) {
 	r.answer(rolled)
 	self, other := r.service.Self, strings.Repeat("b", 26)
-	if r.dice.By != self || !r.dice.Descriptor.Public {
+	if r.dice.By != self || !r.dice.Descriptor.Public || r.dice.Descriptor.Protocol.V != 2 || r.dice.Effect("roll") != ep.Write {
 		t.Errorf("described by %v as %+v, want %v", r.dice.By, r.dice.Descriptor, self)
 	}
 	for _, tt := range []struct {

@@ -114,6 +114,10 @@ func (r *rig) bodies(t *testing.T) {
 
 func (r *rig) nonces(t *testing.T) {
 	before, seen, call := r.caller.Conn.NumSubscriptions(), map[string]bool{}, r.call
+	_, first, _, _ := r.caller.Prepare(call, patience)
+	if _, second, _, _ := r.caller.Prepare(call, patience); first.ID == second.ID {
+		t.Errorf("two requests have the id %s", first.ID)
+	}
 	for i := range 20 {
 		if i == 10 { // the id of the caller's choice cannot tell answers apart
 			call.Rail, call.Instance, call.ID = ep.Inst, self.Instance, "same"
@@ -124,8 +128,8 @@ func (r *rig) nonces(t *testing.T) {
 		}
 		seen[string(answer.Data)] = true
 	}
-	if got := r.caller.Conn.NumSubscriptions(); got != before {
-		t.Errorf("got %d subscriptions, want %d", got, before)
+	if got := r.caller.Conn.NumSubscriptions(); got != before || r.runs.Load() != 20 { // no result is kept, so a known id runs again
+		t.Errorf("got %d subscriptions and %d runs, want %d and 20", got, r.runs.Load(), before)
 	}
 }
 

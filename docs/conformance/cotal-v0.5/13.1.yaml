@@ -150,6 +150,7 @@ sentences:
       - {row: RECW-GET}
       - {row: COMMIT-RECORDS-GET}
       - {client: "superseded process: stops serving", of: endpoint}
+      - {test: cotal.TestEndOfCredentials}
   - id: "13.1-020"
     digest: "011366949033"
     must: only

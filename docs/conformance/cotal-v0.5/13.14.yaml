@@ -22,6 +22,7 @@ sentences:
       - {invariant: C221}
       - {invariant: C222}
       - {client: "endpoint: registers before it serves", of: endpoint}
+      - {test: cotal.TestEndOfCredentials}
   - id: "13.14-003"
     digest: "7f28c660466b"
     must: only
@@ -40,6 +41,7 @@ sentences:
       - {row: SERVE-ONE-DESCRIBE}
       - {row: DESCRIBE}
       - {client: "endpoint: fails closed without that view", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.14-005"
     digest: "52760fffd3a8"
     must: only
@@ -49,6 +51,7 @@ sentences:
       - {invariant: C141}
       - {invariant: C231}
       - {client: "endpoint: ignores payload reply targets", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.14-006"
     digest: "66a44251a8ff"
     must: never
@@ -56,6 +59,8 @@ sentences:
     answers:
       - {residual: REQUEST-UNTRUSTED}
       - {client: "endpoint: authorizes by the subject", of: endpoint}
+      - {test: rail.TestRail}
+      - {test: ep.TestRequestCheck}
   - id: "13.14-007"
     digest: "ef450b51c018"
     must: only
@@ -119,3 +124,4 @@ sentences:
     answers:
       - {client: "caller: refuses descriptors of an unknown protocol", of: caller}
       - {client: "caller: repeats no write without proof", of: caller}
+      - {test: cotal.TestCalls}

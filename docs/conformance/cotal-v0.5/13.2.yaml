@@ -65,6 +65,7 @@ sentences:
     words: "one outstanding call per nonce"
     answers:
       - {client: "caller: drops the older subscription of a nonce", of: caller}
+      - {test: rail.TestRail}
   - id: "13.2-009"
     digest: "7caee239a34d"
     must: only
@@ -85,6 +86,7 @@ sentences:
     answers:
       - {variant: target}
       - {client: "parsers: dispatch on the mode token", of: endpoint}
+      - {test: ep.TestSubjectForms}
   - id: "13.2-012"
     digest: "ee070d7d8eac"
     must: never
@@ -98,6 +100,8 @@ sentences:
     words: "an undefined shape has no sender"
     answers:
       - {client: "endpoint handlers: drop undefined shapes", of: endpoint}
+      - {test: ep.TestSubjectWithoutSender}
+      - {test: rail.TestRail}
   - id: "13.2-014"
     digest: "1a3212c4b0b4"
     must: MUST NOT
@@ -123,6 +127,8 @@ sentences:
       - {invariant: C203}
       - {invariant: C210}
       - {client: "endpoint: refuses a target in the body", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
   - id: "13.2-017"
     digest: "e3b8867809bc"
     must: NEVER
@@ -187,18 +193,22 @@ sentences:
     words: "a redeemed target is checked for currency"
     answers:
       - {client: "endpoint handler: the target is still current", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
   - id: "13.2-022"
     digest: "950a02299f37"
     must: MUST
     words: "child: spawner checked against durable state"
     answers:
       - {client: "endpoint handler: fresh check of the spawner", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.2-023"
     digest: "ffe88aa42c23"
     must: MUST
     words: "ledger: read afresh, fail closed"
     answers:
       - {client: "endpoint handler: fresh read of its ledger", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.2-024"
     digest: "e3b60eaf7e14"
     must: only
@@ -223,6 +233,8 @@ sentences:
     words: "target resolved right before the effect"
     answers:
       - {client: "endpoint handler: resolves, refuses mismatch and expiry", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: cotal.TestCalls}
   - id: "13.2-027"
     digest: "9a41faa0b623"
     must: never
@@ -236,6 +248,7 @@ sentences:
     words: "policy of a handler narrows"
     answers:
       - {client: "endpoint handler: its policy widens nothing", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.2-029"
     digest: "85099e5858d4"
     must: MUST
@@ -243,6 +256,7 @@ sentences:
     answers:
       - {residual: REQUEST-UNTRUSTED}
       - {client: "responder: derives the reply from the subject", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.2-030"
     digest: "5383fafe619b"
     must: only
@@ -275,12 +289,15 @@ sentences:
     words: "another incarnation refuses before effects"
     answers:
       - {client: "responder: refuses a foreign bind first", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.2-034"
     digest: "6d445c09383b"
     must: never
     words: "bind narrows, and is no authority"
     answers:
       - {client: "caller: rejects an incoherent refusal", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.2-035"
     digest: "ddca49028569"
     must: only
@@ -294,6 +311,7 @@ sentences:
     answers:
       - {row: REPLY}
       - {client: "caller: subscribes before publishing, persists no nonce", of: caller}
+      - {test: rail.TestRail}
   - id: "13.2-037"
     digest: "b6de13b47f6a"
     must: never

@@ -7,6 +7,7 @@ sentences:
     words: "request: schema version"
     answers:
       - {client: "endpoint: refuses other envelope versions", of: endpoint}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-002"
     digest: "4137b01e1395"
     must: MUST
@@ -14,6 +15,7 @@ sentences:
     answers:
       - {grammar: id}
       - {client: "caller: one id per request", of: caller}
+      - {test: rail.TestRail}
   - id: "13.3-003"
     digest: "21ae26c2ffa8"
     must: never
@@ -28,12 +30,15 @@ sentences:
     words: "request: operation"
     answers:
       - {client: "caller: names endpoint, command, digests", of: caller}
+      - {test: rail.TestRail}
   - id: "13.3-005"
     digest: "def67ba2e144"
     must: MUST
     words: "the operation agrees with the subject"
     answers:
       - {client: "endpoint: refuses an op-mismatch", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-006"
     digest: "5188841357d6"
     must: REQUIRED
@@ -41,24 +46,30 @@ sentences:
     answers:
       - {row: DESCRIBE}
       - {client: "caller: pins both digests", of: caller}
+      - {test: rail.TestRail}
   - id: "13.3-007"
     digest: "36769dcfa606"
     must: never
     words: "missing or foreign digest refused first"
     answers:
       - {client: "endpoint: refuses before any effect", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-008"
     digest: "4137b01e1395"
     must: MUST
     words: "request: class"
     answers:
       - {client: "caller: declares the class", of: caller}
+      - {test: rail.TestRail}
   - id: "13.3-009"
     digest: "8472b400ba21"
     must: MUST
     words: "the class is the command's"
     answers:
       - {client: "endpoint: refuses a class-mismatch", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-010"
     digest: "5d77849bd916"
     must: never
@@ -72,12 +83,14 @@ sentences:
     words: "request: is a reply expected"
     answers:
       - {client: "caller: states call or cast", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-012"
     digest: "0f9b95e69e02"
     must: MUST NOT
     words: "casts get no reply"
     answers:
       - {client: "responder: publishes nothing on a cast", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.3-013"
     digest: "fc10789566de"
     must: never
@@ -100,12 +113,14 @@ sentences:
     answers:
       - {variant: target}
       - {client: "endpoint: refuses a supplied target", of: endpoint}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-016"
     digest: "79d843f63524"
     must: MUST
     words: "target owner equals its token"
     answers:
       - {client: "endpoint: compares body and subject", of: endpoint}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-017"
     digest: "c362e604e725"
     must: MUST
@@ -113,12 +128,15 @@ sentences:
     answers:
       - {variant: target}
       - {client: "endpoint: compares with the current mapping", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.3-018"
     digest: "64ab3e568045"
     must: MUST
     words: "another incarnation refuses a bind"
     answers:
       - {client: "responder: refuses ahead of the gate", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-019"
     digest: "06ed8429fd9a"
     must: MUST
@@ -126,6 +144,7 @@ sentences:
     answers:
       - {row: EP-INST}
       - {client: "endpoint: compares bind and subject", of: endpoint}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-020"
     digest: "bc4c68ac7f5d"
     must: only
@@ -138,6 +157,7 @@ sentences:
     words: "request: sender"
     answers:
       - {client: "caller: names itself", of: caller}
+      - {test: rail.TestRail}
   - id: "13.3-022"
     digest: "d2c59a375e24"
     must: MUST
@@ -147,18 +167,22 @@ sentences:
       - {invariant: C202}
       - {invariant: C209}
       - {client: "endpoint: compares from with the subject", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.3-023"
     digest: "20f8cbbd2cd2"
     must: MUST
     words: "deadline on calls and submissions"
     answers:
       - {client: "caller: states a deadline", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-024"
     digest: "89a9bf7ef1ef"
     must: never
     words: "the deadline is bounded"
     answers:
       - {client: "endpoint: refuses an unbounded deadline", of: endpoint}
+      - {test: ep.TestRequestCheck}
   - id: "13.3-025"
     digest: "b2657b35d939"
     must: never
@@ -177,36 +201,42 @@ sentences:
     words: "reply: version"
     answers:
       - {client: "responder: states the version", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.3-028"
     digest: "4137b01e1395"
     must: MUST
     words: "reply: id"
     answers:
       - {client: "responder: echoes the id", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.3-029"
     digest: "4137b01e1395"
     must: MUST
     words: "reply: ok"
     answers:
       - {client: "responder: states ok", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.3-030"
     digest: "46e8b6b6a805"
     must: only
     words: "outcome by whether the handler ran"
     answers:
       - {client: "responder: states whether the handler ran", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.3-031"
     digest: "941c264c6d90"
     must: MUST
     words: "doubt is unknown"
     answers:
       - {client: "responder: says unknown, never guesses", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.3-032"
     digest: "dd9e5ad76176"
     must: MUST
     words: "no outcome reads as unknown"
     answers:
       - {client: "caller: reads omission as unknown", of: caller}
+      - {test: ep.TestParseReply}
   - id: "13.3-033"
     digest: "f0da81c11067"
     must: only
@@ -219,6 +249,8 @@ sentences:
     words: "a caller classifies its own refusals"
     answers:
       - {client: "caller: classifies by what it observed", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: rail.TestRail}
   - id: "13.3-035"
     digest: "4462a2c4e081"
     must: never
@@ -231,18 +263,22 @@ sentences:
     words: "unpublished is not executed"
     answers:
       - {client: "caller: classifies as not executed", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-037"
     digest: "d4eec3d18229"
     must: MUST
     words: "a held refusal's outcome is adopted"
     answers:
       - {client: "caller: adopts the responder's outcome", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-038"
     digest: "d30283967451"
     must: MUST
     words: "no-responders trusted on the sentinel alone"
     answers:
       - {client: "caller: trusts no other subject's status", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: rail.TestRail}
   - id: "13.3-039"
     digest: "c53223a77738"
     must: only
@@ -255,6 +291,7 @@ sentences:
     words: "a reply proves handling alone"
     answers:
       - {client: "caller: infers no execution from arrival", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-041"
     digest: "aef08ff8704a"
     must: never
@@ -275,12 +312,14 @@ sentences:
       - {invariant: C141}
       - {invariant: C613}
       - {client: "caller: reads the responder from the subject", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.3-044"
     digest: "080fdeb3639d"
     must: only
     words: "envelopes narrow, never widen"
     answers:
       - {client: "handlers: honor nothing beyond the grant", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.3-045"
     digest: "3db54c6ab914"
     must: only
@@ -295,3 +334,5 @@ sentences:
     words: "extension codes under reverse-DNS"
     answers:
       - {client: "extensions: prefix their error codes", of: endpoint}
+      - {test: ep.TestParseReply}
+      - {test: program.TestOneProcessForEachRequest}

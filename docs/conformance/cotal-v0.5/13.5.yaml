@@ -8,6 +8,8 @@ sentences:
     answers:
       - {client: "responder: publishes nothing on a cast", of: endpoint}
       - {client: "caller: awaits no reply to a cast", of: caller}
+      - {test: rail.TestRail}
+      - {test: cotal.TestCalls}
   - id: "13.5-002"
     digest: "a9919e188205"
     must: only
@@ -75,21 +77,26 @@ sentences:
       - {row: READER-REC-BIND}
       - {decision: "0021"}
       - {client: "caller: freezes the set at send time", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: cotal.TestScatterClasses}
   - id: "13.5-010"
     digest: "bc8702b953fd"
     must: never
     words: "second replies are reported"
     answers:
       - {client: "caller: classifies duplicates, drops none", of: caller}
+      - {test: cotal.TestScatterClasses}
   - id: "13.5-011"
     digest: "499ab32ffc91"
     must: never
     words: "a changed incarnation is churn"
     answers:
       - {client: "caller: counts no churn", of: caller}
+      - {test: cotal.TestScatterClasses}
   - id: "13.5-012"
     digest: "73e864314b7e"
     must: never
     words: "replies from outside count for nothing"
     answers:
       - {client: "caller: classifies as unexpected", of: caller}
+      - {test: cotal.TestScatterClasses}

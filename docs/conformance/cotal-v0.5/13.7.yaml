@@ -16,6 +16,7 @@ sentences:
     answers:
       - {client: "contract author: declares it", of: endpoint}
       - {client: "registration: refuses a missing one", of: service}
+      - {test: ep.TestDeclarations}
   - id: "13.7-003"
     digest: "d302e171b09e"
     must: never
@@ -40,12 +41,14 @@ sentences:
     words: "write is unsafe to repeat"
     answers:
       - {client: "caller: assumes it unsafe", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-007"
     digest: "88fb47aec765"
     must: MUST NOT
     words: "no automatic repeat of a write"
     answers:
       - {client: "caller: proof of non-execution first", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-008"
     digest: "424d4173267f"
     must: only
@@ -64,24 +67,28 @@ sentences:
     words: "without proof a re-issue is a repeat"
     answers:
       - {client: "caller: repeats nothing without proof", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-011"
     digest: "f05bbce5809b"
     must: MUST
     words: "effect needs version 2 on every command"
     answers:
       - {client: "instance: registers and describes version 2", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.7-012"
     digest: "7af1fcf2aacd"
     must: MUST
     words: "version 1 commands count as writes"
     answers:
       - {client: "caller: treats them as writes", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-013"
     digest: "4c29304af640"
     must: MUST
     words: "unknown versions are not resolved"
     answers:
       - {client: "caller: refuses unknown protocol versions", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-014"
     digest: "e01de6d73347"
     must: only
@@ -100,6 +107,7 @@ sentences:
     words: "unknown version: fail, do not invoke"
     answers:
       - {client: "caller: fails the resolve", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.7-017"
     digest: "ab5d60ec9479"
     must: only
@@ -112,12 +120,14 @@ sentences:
     words: "schemas are closed bundles"
     answers:
       - {client: "registration: validates under this profile", of: service}
+      - {test: ep.TestSchemaProfile}
   - id: "13.7-019"
     digest: "48ec1bda3f6f"
     must: MUST NOT
     words: "no ambient resolution"
     answers:
       - {client: "validator: resolves by digest alone", of: endpoint}
+      - {test: ep.TestSchemaProfile}
   - id: "13.7-020"
     digest: "06b827c449ef"
     must: never
@@ -138,6 +148,7 @@ sentences:
     answers:
       - {residual: ARTIFACT-SQUAT}
       - {client: "reader: compares bytes with the digest", of: caller}
+      - {test: ep.TestClosureDigest}
   - id: "13.7-023"
     digest: "1f1815533a61"
     must: only
@@ -495,18 +506,21 @@ sentences:
       - {row: LISTENER-SERVE}
       - {row: DESCRIBE}
       - {client: "endpoint: answers it", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.7-067"
     digest: "cfcff8e2c928"
     must: only
     words: "scoped answers from a trusted view"
     answers:
       - {client: "endpoint: asks the authorization ledger afresh", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.7-068"
     digest: "66eecda357c8"
     must: never
     words: "visibility is not reachability"
     answers:
       - {client: "endpoint: decides visibility by authority", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.7-069"
     digest: "ac4622a234eb"
     must: MUST
@@ -514,12 +528,16 @@ sentences:
     answers:
       - {client: "caller: pins both", of: caller}
       - {client: "endpoint: rejects their absence", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.7-070"
     digest: "22ad6a411475"
     must: MUST
     words: "pinned digests are honored or refused"
     answers:
       - {client: "endpoint: honors or rejects contract-mismatch", of: endpoint}
+      - {test: ep.TestRequestCheck}
+      - {test: rail.TestRail}
   - id: "13.7-071"
     digest: "07118874a3fc"
     must: MUST

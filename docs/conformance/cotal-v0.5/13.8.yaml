@@ -21,12 +21,14 @@ sentences:
     answers:
       - {resource: EPF, setting: max_age}
       - {client: "responder: keeps results for the ephemeral horizon", of: endpoint}
+      - {test: rail.TestRail}
   - id: "13.8-004"
     digest: "23764b5f592f"
     must: MUST
     words: "past the horizon a re-send is new work"
     answers:
       - {client: "caller: takes a late re-send as new", of: caller}
+      - {test: cotal.TestCalls}
   - id: "13.8-005"
     digest: "3f6fb77057a1"
     must: never
@@ -251,6 +253,8 @@ sentences:
     words: "retry what is idempotent, with backoff"
     answers:
       - {client: "caller: retries idempotent operations with bounded backoff", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: rail.TestBackoff}
   - id: "13.8-037"
     digest: "00ea6463ed50"
     must: never
@@ -258,6 +262,8 @@ sentences:
     answers:
       - {client: "endpoint: always has a deadline", of: endpoint}
       - {client: "caller: always sets a deadline", of: caller}
+      - {test: cotal.TestCalls}
+      - {test: ep.TestRequestCheck}
   - id: "13.8-038"
     digest: "33cc3cb49c0c"
     must: only

@@ -46,6 +46,7 @@ sentences:
       - {client: "endpoint's validator: checks the mapping's currency", of: endpoint}
       - {invariant: C208}
       - {invariant: C213}
+      - {test: cotal.TestCalls}
   - id: "13.9-004"
     digest: "66ca2c5e1181"
     must: only
@@ -54,12 +55,14 @@ sentences:
       - {variant: target}
       - {residual: REQUEST-UNTRUSTED}
       - {client: "endpoint's validator: refuses what it cannot prove", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.9-005"
     digest: "a944ebf535e1"
     must: only
     words: "a handler takes away and never adds"
     answers:
       - {client: "endpoint handler: refuses more than the broker does", of: endpoint}
+      - {test: cotal.TestCalls}
   - id: "13.9-006"
     digest: "8e6b7f422eed"
     must: only
@@ -1579,6 +1582,7 @@ sentences:
       - {invariant: C286}
       - {invariant: C295}
       - {client: "readers: compare an artifact with its digest", of: caller}
+      - {test: ep.TestClosureDigest}
   - id: "13.9-151"
     digest: "3eabfdf241cb"
     must: only
