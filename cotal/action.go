@@ -65,6 +65,7 @@ func (r *Request) Once(ctx context.Context) error {
 	case c.Launched == c.Run:
 		return nil
 	case c.Launched == "":
+		r.run.cancelled.Store(true)
 		return ep.Refuse(ep.Cancelled, "%v", ErrCancelled)
 	}
 	r.run.uncertain.Store(true)
@@ -116,7 +117,7 @@ func closedArgs(in *rail.Request, args any) error {
 
 // cancel looks for the goal among those of the caller that the broker has authenticated, so no other can cancel it.
 func (j *journal) cancel(ctx context.Context, in *rail.Request) (any, error) {
-	step := ep.Settle{Step: ep.StepCancel, Caller: in.Address.Caller}
+	step := ep.Settle{Step: ep.StepCancel, Caller: in.Address.Caller, ID: in.ID}
 	if err := closedArgs(in, &step.Cancel); err != nil {
 		return nil, err
 	}
@@ -125,7 +126,7 @@ func (j *journal) cancel(ctx context.Context, in *rail.Request) (any, error) {
 		return nil, err
 	case answer.Result == nil:
 		return ep.GoalStatus{State: ep.GoalCancelling}, nil
-	case answer.Claim != nil && answer.Result.State == ep.GoalCancelled:
+	case answer.Claim != nil && answer.Claim.CancelID == in.ID && answer.Result.State == ep.GoalCancelled:
 		return ep.GoalStatus{State: ep.GoalCancelled}, nil
 	default:
 		return nil, withOutcome(ep.Refuse(ep.FailedPrecondition, "goal %s is %s", step.Cancel.GoalID, answer.Result.State), answer.Result)

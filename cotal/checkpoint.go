@@ -128,21 +128,21 @@ func (j *journal) consumeFires() {
 	name := ep.Token(j.Endpoint)
 	fires := &store.Durable{Conn: j.authority, Stream: j.conn.space.Stream("EPT"), Name: "fire_" + j.Self.Instance + "-" + name,
 		Filter: j.conn.space.Subject("ept", name, j.Self.Instance, "*.*.fire")}
-	err := fires.Consume(j.intake, store.MaxBatch, func(ctx context.Context, batch []*store.Delivery) error {
-		for _, m := range batch {
-			// A fire that is dropped, or that comes early by the services' clock, is asked for again by the goal that waits.
-			if timer, ok := j.genuine(m); ok {
-				_, _ = j.settle(ctx, ep.Settle{Step: ep.StepFire, Timer: timer})
-			}
-			if err := m.Answer(ctx, store.Ack); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if j.intake.Err() == nil {
-		j.fail(err)
+	for j.outlast(fires.Consume(j.intake, store.MaxBatch, j.handleFires)) {
 	}
+}
+
+// handleFires drops a fire that it cannot use: a goal that waits beyond its deadline asks for another.
+func (j *journal) handleFires(ctx context.Context, batch []*store.Delivery) error {
+	for _, m := range batch {
+		if timer, ok := j.genuine(m); ok {
+			_, _ = j.settle(ctx, ep.Settle{Step: ep.StepFire, Timer: timer})
+		}
+		if err := m.Answer(ctx, store.Ack); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // genuine reads a fire of this epoch that the broker's scheduler has made from its own sibling (§13.12). The commit service

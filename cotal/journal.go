@@ -107,13 +107,23 @@ func (j *journal) pull(d *store.Durable, take func(*store.Delivery)) {
 			take(m)
 		}
 		if now := d.Conn.Stats().Reconnects; err == nil && now != reconnects { // deliveries may have been lost on the way
-			reconnects, err = now, d.GiveBack(j.intake)
+			if err = d.GiveBack(j.intake); err == nil {
+				reconnects = now
+			}
 		}
-		if err != nil && j.intake.Err() == nil {
-			j.fail(err)
+		if err != nil && !j.outlast(err) {
 			return
 		}
 	}
+}
+
+// outlast waits after a failure of a durable, and reports whether to go on. One that is gone or edited ends the service.
+func (j *journal) outlast(err error) bool {
+	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
+		j.fail(err)
+		return false
+	}
+	return store.Sleep(j.intake, bounce) == nil
 }
 
 func (j *journal) acquire(ctx context.Context) error {

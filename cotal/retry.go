@@ -19,7 +19,7 @@ func passing(err error) bool {
 // insist repeats a request that is safe to repeat, until it is answered or ctx or the connection ends. A request that a dying
 // service has taken is never answered, so each attempt has its own time: wait, and more after each silence.
 func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(context.Context) error) error {
-	const firstMargin, lastMargin = 2 * time.Second, 16 * time.Second
+	const firstMargin, lastMargin = time.Second, 16 * time.Second
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.life, cancel)()
@@ -29,13 +29,13 @@ func (c *Conn) insist(ctx context.Context, wait time.Duration, attempt func(cont
 		err := attempt(bounded)
 		done()
 		failure, ok := errors.AsType[*Error](err)
-		if !ok {
+		if !ok || !passing(err) {
 			return err
 		} else if failure.Code == ep.DeadlineExceeded {
 			margin = min(2*margin, lastMargin)
 		}
 		doubt = doubt || failure.Outcome != ep.NotExecuted
-		if !passing(err) || store.Sleep(ctx, rail.Backoff(failures)) != nil {
+		if store.Sleep(ctx, rail.Backoff(failures)) != nil {
 			if doubt && failure.Outcome == ep.NotExecuted {
 				failure.Outcome = ep.Unknown
 			}

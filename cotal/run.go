@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
+	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,7 +17,7 @@ import (
 
 // Causes of the end of a journal handler's context, by [context.Cause]. A service that stops ends it with [context.Canceled].
 var (
-	ErrCancelled = errors.New("the caller has cancelled the goal") // the handler may compensate, or still succeed
+	ErrCancelled = fmt.Errorf("the caller has cancelled the goal: %w", context.Canceled)
 	ErrEnded     = errors.New("the work has ended, or is another run's")
 )
 
@@ -33,7 +34,7 @@ type run struct {
 	template ep.Settle // names the acceptance, and the claim or the lease
 	due      time.Time // of an action's readiness, or of an item's expiry
 
-	cancelled bool        // the caller has asked for it
+	cancelled atomic.Bool // the caller has asked for it
 	dropped   bool        // the handler was stopped for a reason that is not its failure
 	uncertain atomic.Bool // an earlier run had launched the effect
 	parked    atomic.Bool // the handler has been told to leave the work to another run
@@ -177,7 +178,7 @@ func (r *run) supervise(granted ep.Settled) (ep.Settled, error) {
 		}
 		if answer, err := r.keep(ctx, interrupt); passing(err) {
 			pause = firstKeep
-		} else if ep.CodeOf(err) != ep.Cancelled && !answer.Retiring && !r.has(answer) || answer.Done() {
+		} else if r.work.Err() == nil && !answer.Retiring && !r.has(answer) || answer.Done() {
 			return answer, err
 		}
 	}
@@ -192,7 +193,7 @@ func (r *run) keep(handler context.Context, interrupt context.CancelCauseFunc) (
 		r.dropped = true
 		interrupt(ErrEnded)
 	} else if r.has(answer) && answer.Claim != nil && answer.Claim.Cancel != "" && handler.Err() == nil {
-		r.cancelled = true
+		r.cancelled.Store(true)
 		r.report(ctx, ep.GoalStatus{State: ep.GoalCancelling})
 		interrupt(ErrCancelled)
 	}
@@ -246,7 +247,7 @@ func (r *run) yield(why error) (ep.Settled, error) {
 func (r *run) finish(step ep.Settle) (ep.Settled, error) {
 	failure, plain := step.Error, r.request.GoalID == "" && !r.pooled()
 	switch {
-	case failure == nil || r.cancelled || r.uncertain.Load():
+	case failure == nil || r.cancelled.Load() || r.uncertain.Load():
 	case r.dropped || r.work.Err() != nil || r.parked.Load():
 		return r.yield(failure)
 	case failure.Outcome == ep.NotExecuted && (passing(failure) || plain && failure.Code == ep.Unimplemented):
@@ -275,7 +276,7 @@ func (r *run) state(failure *Error) ep.State {
 		return ep.GoalSucceeded
 	case r.uncertain.Load():
 		return ep.GoalUncertain
-	case r.cancelled || failure.Code == ep.Cancelled:
+	case r.cancelled.Load():
 		return ep.GoalCancelled
 	case failure.Code == ep.Expired:
 		return ep.GoalExpired

@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -161,7 +162,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case <-s.failed.Done():
 			err = context.Cause(s.failed)
 		}
-	} else if ctx.Err() != nil {
+	} else if errors.Is(ctx.Err(), context.Canceled) {
 		err = nil
 	}
 	patience, stop := context.WithTimeout(s.conn.life, drainWait)

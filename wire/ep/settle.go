@@ -9,7 +9,7 @@ const (
 	StepLaunch     = "launch"     // caller, id, run: start the effect that must not start twice
 	StepYield      = "yield"      // caller, id, run: leave the acceptance to another run
 	StepFinish     = "finish"     // caller, id; of an action also state, and data or error
-	StepCancel     = "cancel"     // caller, cancel
+	StepCancel     = "cancel"     // caller and id of the call, cancel
 	StepCheckpoint = "checkpoint" // caller, id, name, forMs, holder: make a checkpoint, or read it again
 	StepExtend     = "extend"     // timer
 	StepFire       = "fire"       // timer
@@ -85,6 +85,7 @@ type Claim struct {
 	Attempt  uint64 `json:"attempt,omitzero"`  // how many runs have had it
 	Launched string `json:"launched,omitzero"` // the one run that has started the effect
 	Cancel   string `json:"cancel,omitzero"`   // the mode of a cancel
+	CancelID string `json:"cancelId,omitzero"` // of the last call that has asked for it
 
 	Ended ReceiptOutcome `json:"ended,omitzero"` // of an effect that gets a receipt; written before its fact
 }

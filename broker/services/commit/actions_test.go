@@ -82,7 +82,7 @@ func testOutcomes(t *testing.T, w *world) {
 	if err := w.submit("build", 2).Result(w.ctx, nil); !refused(t, err, ep.NotFound).Has(ep.CachedOutcome) {
 		t.Error("a goal's failure lacks its fact")
 	}
-	w.ends(w.submit("coach", nil, cotal.Target(ep.Owner, w.alice.Self().Target())), "failed unimplemented")
+	w.ends(w.submit("coach", nil, targetOf(w)), "failed unimplemented")
 }
 
 func testEvents(t *testing.T, w *world) {

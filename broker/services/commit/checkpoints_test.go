@@ -61,7 +61,7 @@ func testResume(t *testing.T, w *world) {
 	refused(t, second(goals[0].Waiting(w.ctx)), ep.FailedPrecondition)
 
 	cotaltest.OK(t, goals[1].Cancel(w.ctx, ep.Graceful))
-	w.ends(goals[1], "cancelled internal")
+	w.ends(goals[1], "cancelled cancelled")
 	refused(t, w.e.Resume(w.ctx, tokens[1], ""), ep.FailedPrecondition)
 	cotaltest.OK(t, w.e.Resume(w.ctx, tokens[2], ""))
 	w.ends(goals[2], `succeeded ""`)

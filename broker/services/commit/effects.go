@@ -138,27 +138,29 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 // cancel notes the cancel in the claim, where the run finds it on whichever instance it is. A goal that no run has ends here.
 func (e *endpoint) cancel(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	mode := cmp.Or(r.Cancel.Mode, ep.Graceful)
-	if mode != ep.Graceful && mode != ep.Terminate {
-		return answer, ep.Refuse(ep.BadRequest, "mode, got %.32q, want graceful or terminate", mode)
+	if mode != ep.Graceful && mode != ep.Terminate || !ep.ValidID(r.ID) {
+		return answer, ep.Refuse(ep.BadRequest, "want the mode graceful or terminate, and the id of the call")
 	}
 	d, err := e.goal(ctx, r.Caller, r.Cancel.GoalID)
 	if err != nil {
 		return answer, err
 	}
 	defer e.changes.add(d.Fingerprint)
-	if answer, err = e.ended(ctx, d); err != nil || answer.Done() {
+	if answer, err = e.ended(ctx, d); err != nil {
 		return answer, err
 	}
 	c, err := edit(ctx, e.records, e.claimKey(d), func(c *ep.Claim) error {
-		if c.V = 1; c.Cancel != ep.Terminate {
+		if answer.Done() {
+			return nil
+		} else if c.V, c.CancelID = 1, r.ID; c.Cancel != ep.Terminate {
 			c.Cancel = mode
 		}
 		return nil
 	})
-	if err == nil && (c.Cancel == ep.Terminate || c.Until <= e.now()) {
+	if err == nil && !answer.Done() && (c.Cancel == ep.Terminate || c.Until <= e.now()) {
 		answer, err = e.concludeCancelled(ctx, d, c)
 	}
-	answer.Claim = c // says that the goal had not ended before
+	answer.Claim = c
 	return answer, err
 }
 

@@ -239,3 +239,5 @@ func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
 	}
 	all.Wait()
 }
+
+func targetOf(w *world) cotal.CallOption { return cotal.Target(ep.Owner, w.alice.Self().Target()) }

@@ -1,0 +1,152 @@
+package commit_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func TestRestarts(t *testing.T) {
+	skipShort(t)
+	shared(t, map[string]func(*testing.T, *world){"own work": testOwnWork, "once": testOnce, "takeover": testTakeover,
+		"retired target": testRetiredTarget})
+}
+
+func skipShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for servers, restarts or timeouts")
+	}
+}
+
+// A restarted instance gets what its predecessor held, and takes nothing from a live one.
+func testOwnWork(t *testing.T, w *world) {
+	live, dying, next := newGate(), newGate(), newGate()
+	other := w.open(w.instance("second"), handlers{"build": live.handle, "job": live.handle})
+	other.Concurrency = 2
+	w.run(other)
+	work := []*cotal.Submission{w.submit("build", 1), w.submit("job", 1)}
+	receive(w, live.started)
+	receive(w, live.started)
+	time.Sleep(2200 * time.Millisecond) // its last pulls run out
+
+	first := w.serve(w.creds, handlers{"build": dying.handle, "job": dying.handle})
+	own := []*cotal.Submission{w.submit("build", 2), w.submit("job", 2)}
+	receive(w, dying.started)
+	receive(w, dying.started)
+	first.conn.Close()
+	close(next.open)
+	w.serve(w.creds, handlers{"build": next.handle, "job": next.handle})
+	for _, s := range own {
+		w.ends(s, "succeeded 1")
+		r := receive(w, next.started)
+		equal(t, "2", string(r.Args))
+		equal(t, 2, r.Attempt)
+	}
+	close(live.open)
+	for _, s := range work {
+		w.ends(s, "succeeded 1")
+	}
+	w.drained()
+	equal(t, 0, len(next.started)+len(live.started)+len(live.causes))
+}
+
+func testOnce(t *testing.T, w *world) {
+	g := newGate()
+	all := handlers{"build": func(ctx context.Context, r *cotal.Request) (any, error) {
+		if err := r.Once(ctx); err != nil {
+			return nil, err
+		}
+		return g.handle(ctx, r)
+	}}
+	first := w.serve(w.creds, all)
+	goal := w.submit("build", 1)
+	receive(w, g.started)
+	first.conn.Close()
+	close(g.open)
+	w.serve(w.creds, all)
+	w.ends(goal, "uncertain internal")
+	equal(t, 0, len(g.started))
+	w.ends(w.submit("build", 2), "succeeded 1")
+}
+
+// The timer of the old epoch fires in vain. The successor arms its own, for the same deadline.
+func testTakeover(t *testing.T, w *world) {
+	old := w.serve(w.creds, handlers{"build": pause})
+	goal, resumed := w.submit("build", 4000), w.submit("build", long)
+	token := cotaltest.Must(resumed.Waiting(w.ctx))(t)
+	creds := w.TakeoverInstance(w.def.Endpoint, "first")
+	if receive(w, old.ended) == nil {
+		t.Error("a superseded instance has ended without an error")
+	}
+	w.serve(creds, handlers{"build": pause})
+	w.ends(goal, "expired expired")
+	cotaltest.OK(t, resumed.Resume(w.ctx, token, "yes"))
+	w.ends(resumed, `succeeded "yes"`)
+}
+
+func testRetiredTarget(t *testing.T, w *world) {
+	w = newWorld(t, w.Space, func(d *ep.Definition) {
+		d.Commands[3].Modes, d.Commands[4].Modes = []ep.Mode{ep.Owner}, []ep.Mode{ep.Owner} // note and job
+	})
+	g := newGate()
+	w.serve(w.creds, handlers{"coach": g.handle, "note": g.handle})
+	bob, _ := w.caller("bob")
+	target := cotal.Target(ep.Owner, bob.Self().Target())
+	work := []*cotal.Submission{w.submit("coach", nil, target), w.submit("note", nil, target), w.submit("job", nil, target)}
+	l := cotaltest.Must(w.e.Lease(w.ctx, "jobs", time.Minute))(t)
+	for range 2 {
+		equal(t, bob.Self(), receive(w, g.started).Target.Caller())
+	}
+	cotaltest.OK(t, w.Retire(w.name("bob")))
+	for range 2 {
+		if cause := receive(w, g.causes); cause != cotal.ErrEnded {
+			t.Errorf("the cause is %v", cause)
+		}
+	}
+	refused(t, l.Commit(w.ctx, 1, nil), ep.Expired) // the settled lease dominates
+	for _, s := range work {
+		equal(t, ep.GoalCancelled, cotaltest.Must(s.Wait(w.ctx))(t).State)
+	}
+	w.drained()
+}
+
+func TestServicesAway(t *testing.T) {
+	skipShort(t)
+	t.Parallel()
+	s := cotaltest.New(t, cotaltest.Options{})
+	stop := s.Services()
+	w, g := newWorld(t, s), newGate()
+	var returned atomic.Int32
+	handle := func(ctx context.Context, r *cotal.Request) (any, error) {
+		defer returned.Add(1)
+		return g.handle(ctx, r)
+	}
+	w.serve(w.creds, handlers{"build": handle, "note": handle, "job": handle})
+	work := []*cotal.Submission{w.submit("build", 1), w.submit("job", 1), w.submit("note", 1)}
+	for range work {
+		receive(w, g.started)
+	}
+	stop()
+	close(g.open)
+	cotaltest.Await(t, "the handlers", func() bool { return returned.Load() == 3 })
+	equal(t, 3, w.pending()())
+
+	// A submission that is stored and not decided has an unknown outcome, and the same one joins it later.
+	brief, cancel := context.WithTimeout(w.ctx, 300*time.Millisecond)
+	defer cancel()
+	_, err := w.e.Submit(brief, "note", 2, cotal.ID("late"))
+	equal(t, ep.Unknown, err.(*cotal.Error).Outcome)
+
+	s.Services()
+	w.ends(work[0], "succeeded 1")
+	w.ends(work[1], "succeeded 1")
+	w.ends(work[2], "succeeded")
+	w.ends(w.submit("note", 2, cotal.ID("late")), "succeeded")
+	w.drained()
+	equal(t, 4, returned.Load())
+}

@@ -1,0 +1,122 @@
+package commit_test
+
+import (
+	"testing"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+func TestSettle(t *testing.T) {
+	shared(t, map[string]func(*testing.T, *world){"foreign": testForeign, "fires": testFires, "damage": testDamage})
+}
+
+// settler returns settle as a program in another language would call it.
+func (w *world) settler(file []byte) func(any) (ep.Settled, error) {
+	u := cotaltest.Must(creds.Parse(file))(w.t).Users[0]
+	nc := cotaltest.Must(nats.Connect(w.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())))(w.t)
+	w.t.Cleanup(nc.Close)
+	caller := cotaltest.Must(rail.NewCaller(nc, cotaltest.Name, ep.Caller{ID: u.Tag("principal"), UID: u.Tag("uid")}))(w.t)
+	return func(step any) (settled ep.Settled, err error) {
+		for { // the commit service may not know the endpoint yet
+			answer, err := caller.Call(w.ctx, rail.Call{Op: ep.DeliveryContract().Commands[ep.SettleCommand].Op(ep.Delivery), Mode: ep.Self, Args: step})
+			if err == nil {
+				return settled, ep.UnmarshalClosed(answer.Data, &settled)
+			} else if ep.CodeOf(err) != ep.Unavailable {
+				return settled, err
+			}
+		}
+	}
+}
+
+// step is one by the first instance, about one of alice's submissions.
+func (w *world) step(name, id string) ep.Settle {
+	return ep.Settle{Step: name, Endpoint: w.def.Endpoint, Incarnation: w.open(w.creds, nil).Self, Caller: w.alice.Self(), ID: id}
+}
+
+func with(step ep.Settle, change func(*ep.Settle)) ep.Settle { change(&step); return step }
+
+func testForeign(t *testing.T, w *world) {
+	other, settle := newWorld(t, w.Space), w.settler(w.creds)
+	goal, job, note := w.submit("coach", nil, targetOf(w)), w.submit("job", 1), w.submit("note", 1)
+	good := with(w.step(ep.StepFinish, goal.ID), func(s *ep.Settle) { s.State, s.Data = ep.GoalSucceeded, []byte("1") })
+	theirs := other.step(ep.StepFinish, other.submit("note", 1).ID)
+
+	refused(t, second(settle(theirs)), ep.PermissionDenied)
+	refused(t, second(w.settler(other.creds)(good)), ep.PermissionDenied)
+	refused(t, second(settle(map[string]any{"step": ep.StepFinish, "fingerprint": ep.Digest(nil)})), ep.BadRequest)
+	for name, c := range map[string]struct {
+		change func(*ep.Settle)
+		want   ep.Code
+	}{
+		"endpoint":      {func(s *ep.Settle) { s.Endpoint = theirs.Endpoint }, ep.PermissionDenied},
+		"epoch":         {func(s *ep.Settle) { s.Epoch++ }, ep.Expired},
+		"caller":        {func(s *ep.Settle) { s.Caller = theirs.Caller }, ep.NotFound},
+		"wildcard":      {func(s *ep.Settle) { s.ID = "*" }, ep.BadRequest},
+		"step":          {func(s *ep.Settle) { s.Step = "accept" }, ep.BadRequest},
+		"route":         {func(s *ep.Settle) { s.ID = job.ID }, ep.FailedPrecondition},
+		"open state":    {func(s *ep.Settle) { s.State = ep.GoalRunning }, ep.BadRequest},
+		"no error":      {func(s *ep.Settle) { s.State = ep.GoalCancelled }, ep.BadRequest},
+		"output schema": {func(s *ep.Settle) { s.Data = []byte(`"one"`) }, ep.BadRequest},
+	} {
+		t.Run(name, func(t *testing.T) { refused(t, second(settle(with(good, c.change))), c.want) })
+	}
+	equal(t, ep.GoalAccepted, cotaltest.Must(goal.Status(w.ctx))(t).State)
+	equal(t, ep.GoalAccepted, cotaltest.Must(job.Status(w.ctx))(t).State)
+
+	first := cotaltest.Must(settle(good))(t)
+	equal(t, &ep.Result{V: 1, GoalID: goal.GoalID, Fingerprint: goal.Decision.Fingerprint, State: ep.GoalSucceeded,
+		OutcomeDigest: ep.Digest([]byte("1")), Data: []byte("1"), TS: first.Result.TS}, first.Result)
+	equal(t, first, cotaltest.Must(settle(with(good, func(s *ep.Settle) { s.Data = []byte("2") })))(t))
+	effect := cotaltest.Must(settle(w.step(ep.StepFinish, note.ID)))(t).Effect
+	equal(t, &ep.Effect{V: 1, ID: note.ID, Fingerprint: note.Decision.Fingerprint, Caller: w.alice.Self(), SourceSeq: note.Decision.SourceSeq,
+		TS: effect.TS, Outcome: "ran"}, effect)
+}
+
+func testFires(t *testing.T, w *world) {
+	settle := w.settler(w.creds)
+	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.Name, s.ForMs = "a", long })
+	refused(t, second(settle(with(step, func(s *ep.Settle) { s.ForMs = 0 }))), ep.BadRequest)
+	first := cotaltest.Must(settle(step))(t).Checkpoint.Timer
+	take := func(name string, timer ep.Timer) (ep.Settled, error) {
+		return settle(with(step, func(s *ep.Settle) { s.Step, s.Timer = name, timer }))
+	}
+	state := func(timer ep.Timer) string { return cotaltest.Must(take(ep.StepFire, timer))(t).Checkpoint.State }
+	equal(t, ep.CheckpointWaiting, state(first)) // early
+	due := ep.Timer{ID: first.ID, Generation: 2, Deadline: 1}
+	refused(t, second(take(ep.StepExtend, ep.Timer{ID: first.ID, Generation: 3, Deadline: 1})), ep.Conflict)
+	cotaltest.Must(take(ep.StepExtend, due))(t)
+	equal(t, ep.CheckpointWaiting, state(ep.Timer{ID: first.ID, Generation: 1, Deadline: 1})) // stale
+	equal(t, ep.CheckpointExpired, state(due))
+	refused(t, second(take(ep.StepExtend, ep.Timer{ID: first.ID, Generation: 3, Deadline: first.Deadline})), ep.Expired)
+}
+
+// What stands on a terminal subject counts only if it matches its acceptance, for the service and for the caller.
+func testDamage(t *testing.T, w *world) {
+	settle := w.settler(w.creds)
+	facts, records := w.stores()
+	for name, damage := range map[string]func(*ep.Effect){
+		"no outcome":        func(f *ep.Effect) { f.Outcome = "" },
+		"both members":      func(f *ep.Effect) { f.Cancelled = &ep.Retirement{} },
+		"other fingerprint": func(f *ep.Effect) { f.Fingerprint = ep.Digest(nil) },
+	} {
+		note := w.submit("note", 1)
+		d := note.Decision
+		fact := ep.Effect{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, Outcome: "ran"}
+		damage(&fact)
+		cotaltest.Must(facts.Create(w.ctx, d.Work(cotaltest.Name, w.def.Endpoint).Fact("eff"), cotaltest.Must(ep.Marshal(fact))(t)))(t)
+		if ep.CodeOf(second(settle(w.step(ep.StepFinish, d.ID)))) != ep.Internal || ep.CodeOf(second(note.Wait(w.ctx))) != ep.Internal {
+			t.Errorf("an effect with %s is believed", name)
+		}
+	}
+	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.Name, s.ForMs = "a", long })
+	status := cotaltest.Must(settle(step))(t).Checkpoint
+	status.State, status.SettledAnswerID = ep.CheckpointExpired, "yes"
+	key := ep.CheckpointKey(w.def.Endpoint, status.Timer.ID, "status")
+	cotaltest.Must(records.Append(w.ctx, key, cotaltest.Must(ep.Marshal(status))(t), nil))(t)
+	equal(t, ep.Internal, ep.CodeOf(second(settle(step))))
+}
