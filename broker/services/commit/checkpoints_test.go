@@ -5,13 +5,17 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 func TestCheckpoints(t *testing.T) {
-	shared(t, map[string]func(*testing.T, *world){"resume": testResume, "expiry": testExpiry, "restart": testCheckpointRestart})
+	shared(t, map[string]func(*testing.T, *world){"resume": testResume, "expiry": testExpiry, "restart": testCheckpointRestart,
+		"origin": testFireOrigin})
 }
 
 // pause is a handler that waits at a checkpoint for as many milliseconds as its argument says, and returns the answer.
@@ -95,4 +99,25 @@ func testCheckpointRestart(t *testing.T, w *world) {
 	w.serve(w.instance("second"), handlers{"build": pause})
 	cotaltest.OK(t, goal.Resume(w.ctx, token, "yes"))
 	w.ends(goal, `succeeded "yes"`)
+}
+
+// A fire counts only if the scheduler has made it from its own sibling, in the instance's epoch.
+func testFireOrigin(t *testing.T, w *world) {
+	settle, i := w.settler(w.creds), w.serve(w.creds, handlers{"build": newGate().handle})
+	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.Name, s.ForMs = "a", 1 })
+	timer := cotaltest.Must(settle(step))(t).Checkpoint.Timer
+	name, stream := ep.Token(w.def.Endpoint), cotaltest.Name.Stream("EPT")
+	schedules := store.Stream(w.Dial("timer-writer", "authority", nil), stream)
+	fires := &store.Durable{Conn: w.DialInstance("authority", w.def.Endpoint, i.Self), Stream: stream, Name: "fire_" + i.Self.Instance + "-" + name}
+	subject := func(rest string) string { return cotaltest.Name.Subject("ept", name, i.Self.Instance, rest) }
+	for n, c := range []struct{ armed, fire, want string }{
+		{"1.other", "1." + timer.ID, ep.CheckpointWaiting},
+		{"2." + timer.ID, "2." + timer.ID, ep.CheckpointWaiting},
+		{"1." + timer.ID, "1." + timer.ID, ep.CheckpointExpired},
+	} {
+		cotaltest.Must(schedules.Append(w.ctx, subject(c.armed+".armed"), cotaltest.Must(ep.Marshal(timer))(t),
+			nats.Header{"Nats-Schedule": {"@at 2000-01-01T00:00:00Z"}, "Nats-Schedule-Target": {subject(c.fire + ".fire")}}))(t)
+		cotaltest.Await(t, "the fire", func() bool { return cotaltest.Must(fires.Info(w.ctx))(t).AckFloor.Consumer > uint64(n) })
+		equal(t, c.want, cotaltest.Must(settle(step))(t).Checkpoint.State)
+	}
 }

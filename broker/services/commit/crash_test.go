@@ -33,6 +33,7 @@ var writers = []services.Service{commit.Start, records.Start, timers.Start}
 var scenarios = map[string]func(w *world) (*cotal.Submission, error){
 	"effect": func(w *world) (*cotal.Submission, error) { return w.e.Submit(w.ctx, "note", 1) },
 	"pool":   func(w *world) (*cotal.Submission, error) { return w.e.Submit(w.ctx, "job", 1) },
+	"goal":   func(w *world) (*cotal.Submission, error) { return w.e.Submit(w.ctx, "coach", 1, targetOf(w)) },
 	"expiry": func(w *world) (*cotal.Submission, error) { return w.e.Submit(w.ctx, "build", 100) },
 	"resume": func(w *world) (*cotal.Submission, error) {
 		return atCheckpoint(w, func(_ *cotal.Submission, token string) (string, any) {
@@ -101,7 +102,7 @@ func (tr *trial) handlers() handlers {
 	count := func(h cotal.Handler) cotal.Handler {
 		return func(ctx context.Context, r *cotal.Request) (any, error) { tr.effects.Add(1); return h(ctx, r) }
 	}
-	return handlers{"build": count(pause), "note": count(double), "job": count(double)}
+	return handlers{"build": count(pause), "coach": count(double), "note": count(double), "job": count(double)}
 }
 
 // play runs the scenario, and calls replace if the breaker trips meanwhile. It reports whether it has.
@@ -241,7 +242,7 @@ func together(t *testing.T, test func(*testing.T, int, string, bool), servers in
 func TestServicesKilled(t *testing.T) {
 	skipShort(t)
 	t.Parallel()
-	together(t, breakServices, 1, false, "effect", "pool", "expiry")
+	together(t, breakServices, 1, false, "effect", "pool", "goal")
 }
 
 func TestInstanceKilled(t *testing.T) {

@@ -91,12 +91,12 @@ func testTakeover(t *testing.T, w *world) {
 
 func testRetiredTarget(t *testing.T, w *world) {
 	w = newWorld(t, w.Space, func(d *ep.Definition) {
-		d.Commands[3].Modes, d.Commands[4].Modes = []ep.Mode{ep.Owner}, []ep.Mode{ep.Owner} // note and job
+		d.Commands[3].Modes, d.Commands[4].Modes = []ep.Mode{ep.Any}, []ep.Mode{ep.Any} // note and job
 	})
 	g := newGate()
 	w.serve(w.creds, handlers{"coach": g.handle, "note": g.handle})
 	bob, _ := w.caller("bob")
-	target := cotal.Target(ep.Owner, bob.Self().Target())
+	target := cotal.Target(ep.Any, bob.Self().Target())
 	work := []*cotal.Submission{w.submit("coach", nil, target), w.submit("note", nil, target), w.submit("job", nil, target)}
 	l := cotaltest.Must(w.e.Lease(w.ctx, "jobs", time.Minute))(t)
 	for range 2 {

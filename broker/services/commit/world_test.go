@@ -39,11 +39,11 @@ type world struct {
 }
 
 func definition(name string) ep.Definition {
-	number, owner := json.RawMessage(`{"type":["number","null"]}`), []ep.Mode{ep.Owner}
+	number, targeted := json.RawMessage(`{"type":["number","null"]}`), []ep.Mode{ep.Any}
 	return ep.Definition{Endpoint: name, Events: []ep.EventDefinition{{Name: "built", Payload: number}}, Commands: []ep.CommandDefinition{
 		{Declaration: ep.Declaration{Name: "build", Action: true}, Input: number},
 		{Declaration: ep.Declaration{Name: "spawn", Action: true, ReadinessDeadlineMs: 500}},
-		{Declaration: ep.Declaration{Name: "coach", Action: true, Modes: owner}, Output: number},
+		{Declaration: ep.Declaration{Name: "coach", Action: true, Modes: targeted}, Output: number},
 		{Declaration: ep.Declaration{Name: "note", Class: wire.ClassJournal}},
 		{Declaration: ep.Declaration{Name: "job", Pool: "jobs"}, Output: number},
 		{Declaration: ep.Declaration{Name: "ping"}},
@@ -240,4 +240,4 @@ func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
 	all.Wait()
 }
 
-func targetOf(w *world) cotal.CallOption { return cotal.Target(ep.Owner, w.alice.Self().Target()) }
+func targetOf(w *world) cotal.CallOption { return cotal.Target(ep.Any, w.alice.Self().Target()) }
