@@ -487,7 +487,7 @@ var table = map[string]rule{
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
-			"broker/services/duty", "broker/services/registration", "cotal/creds", "cotal/exchange", "wire/ep",
+			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "cotal/exchange", "wire/ep",
 			"broker/services/drain", jwt,
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},

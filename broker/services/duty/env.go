@@ -41,6 +41,7 @@ type Env struct {
 	Self     ep.Caller // the lifecycle of the services; its UID is also the instance id of delivery and manager
 	Epoch    uint64
 	Connect  Connect
+	Plane    Plane
 	Log      *slog.Logger
 	Now      func() time.Time
 	Count    func(service, result string) // counts a piece of work; no client chooses either word

@@ -65,12 +65,8 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 	if err != nil {
 		return out, err
 	}
-	epoch, err := s.registrar.Takeover(ctx, h, []cotal.Instance{{Endpoint: endpoint, ID: result.ID}}, status.Epoch) // finishes one that has begun
-	if err != nil {
-		return out, err
-	}
 	out.Name, out.Others = result.Name, slices.DeleteFunc(slices.Clone(result.Registered), func(name string) bool { return name == result.Name })
-	out.Outcome, err = s.issue(ctx, api.Operation{Creds: in.Creds, TTL: in.TTL}, h, epoch, slices.Contains(result.Registered, result.Name))
+	out.Outcome, err = s.issueInstance(ctx, api.Operation{Creds: in.Creds, TTL: in.TTL}, h, status, slices.Contains(result.Registered, result.Name))
 	return out, err
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -46,7 +47,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	}
 	s.warnUnledgered(before)
 	if before.Plane {
-		return nil
+		return s.extendCallout(ctx)
 	}
 	if err := s.provisionCallout(ctx); err != nil {
 		return err
@@ -71,7 +72,7 @@ func (s *Server) writeFiles() (err error) {
 	if err := trust.ReplaceFile(s.path(keySetName), s.keySet); err != nil {
 		return err
 	}
-	return trust.ReplaceFile(s.path(loginsName), loginsFile(s.space.Contract.Name, s.space.Name, s.url))
+	return trust.ReplaceFile(s.path(loginsName), loginsFile(s.space.Contract, s.space.Topology, s.space.Name, s.url))
 }
 
 func (s *Server) provisionCallout(ctx context.Context) error {
@@ -85,6 +86,15 @@ func (s *Server) provisionCallout(ctx context.Context) error {
 	}
 	defer rollout.Close()
 	return target.InTurn(rollout.Apply, rollout.Conclude)
+}
+
+// extendCallout lets a callout from before the services place logins in the account of the authority too.
+func (s *Server) extendCallout(ctx context.Context) error {
+	record, err := s.space.Dir.Callout(s.space.Name)
+	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {
+		return err
+	}
+	return s.provisionCallout(ctx)
 }
 
 // provisionCommand writes the callout's files again.

@@ -102,6 +102,18 @@ func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Hold
 	return s.issue(ctx, in, h, epoch, epoch > lowest || unfinished)
 }
 
+// issueInstance is [Server.issue] after it has finished a takeover that moved only the instance or only its principal.
+func (s *Server) issueInstance(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status, changed bool) (api.Outcome, error) {
+	instances, err := s.instancesOf(ctx, h, status)
+	if err == nil && len(instances) > 0 {
+		status.Epoch, err = s.registrar.Takeover(ctx, h, instances, status.Epoch)
+	}
+	if err != nil {
+		return api.Outcome{}, err
+	}
+	return s.issue(ctx, in, h, status.Epoch, changed)
+}
+
 // mintServe mints the serve users of an instance, one for each account in which it has rows.
 func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, ttl time.Duration) (users []*space.Minted, err error) {
 	gate, err := s.plane.ShowInstance(ctx, i)

@@ -93,7 +93,15 @@ type incarnation struct {
 
 // secret is what a managed agent presents at the exchange. It names its incarnation, so nothing has to be stored.
 func (k exchangeKeys) secret(i incarnation) string {
-	text := fmt.Sprintf("%s%s:%s:%s:%d:", api.SecretPrefix, i.Owner, i.Actor, i.uid, i.epoch)
+	return k.seal(fmt.Sprintf("%s%s:%s:%s:%d:", api.SecretPrefix, i.Owner, i.Actor, i.uid, i.epoch))
+}
+
+// servicesSecret names no epoch, because every copy of the services must outlive the takeovers of the others.
+func (k exchangeKeys) servicesSecret(uid string) string {
+	return k.seal(api.ServicesSecretPrefix + uid + ":")
+}
+
+func (k exchangeKeys) seal(text string) string {
 	mac := hmac.New(sha256.New, k.Secrets)
 	mac.Write([]byte(text))
 	return fmt.Sprintf("%s%x", text, mac.Sum(nil))

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
 const (
@@ -51,16 +54,17 @@ type loginRule struct {
 	id, profile, when string
 	texts, lists      []string // parameters that the claim "params" fills; lists may have wildcards
 	must              string
+	account           string // of a duty of the services
 }
 
 func loginRules() []loginRule {
 	lists, session := []string{"allowSubscribe", "allowPublish", "capabilities"}, []string{"endpoint", "sessionId", "epoch"}
 	rules := []loginRule{
-		{"AGENT-ROLE", agentProfile, ", params.role: {is: present}", []string{"reads", "role"}, lists, credentialRow + headRow},
-		{"AGENT", agentProfile, "", []string{"reads"}, lists, credentialRow + headRow},
-		{"REDEEMED", "redeemed", "", nil, []string{"capabilities", "reads"}, credentialRow},
-		{"SESSION-CALLER", "session-caller", "", session, nil, credentialRow + sessionRow},
-		{"SESSION-SERVE", "session-serve", "", session, nil, endpointRow + sessionRow},
+		{"AGENT-ROLE", agentProfile, ", params.role: {is: present}", []string{"reads", "role"}, lists, credentialRow + headRow, ""},
+		{"AGENT", agentProfile, "", []string{"reads"}, lists, credentialRow + headRow, ""},
+		{"REDEEMED", "redeemed", "", nil, []string{"capabilities", "reads"}, credentialRow, ""},
+		{"SESSION-CALLER", "session-caller", "", session, nil, credentialRow + sessionRow, ""},
+		{"SESSION-SERVE", "session-serve", "", session, nil, endpointRow + sessionRow, ""},
 	}
 	for _, view := range views {
 		rules = append(rules, loginRule{id: "VIEW-" + strings.ToUpper(view), profile: view, must: credentialRow + headRow})
@@ -68,13 +72,50 @@ func loginRules() []loginRule {
 	return rules
 }
 
+// dutyProfiles are those that the services may log in with.
+func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
+	for _, name := range []string{"activator", "admission-mediator", "canonicalizer", "commit", "delivery", "goal-writer", "inspector",
+		"mapping-reader", "membership-rw", "read-mediator", "record-writer", "supervisor", "timer-writer"} {
+		if c.Profiles[name] != nil {
+			profiles = append(profiles, c.Profiles[name])
+		}
+	}
+	return profiles
+}
+
+// dutyName is the claim "profile" of a service's bearer.
+func dutyName(profile, account string) string { return profile + "-in-" + account }
+
+// dutyRules admit the services in each account in which a profile has rows, while their incarnation is the current one.
+func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
+	for _, p := range dutyProfiles(c) {
+		rule := loginRule{profile: p.Name, when: ", act.owner: local, act.actor: manager", must: credentialRow + headRow}
+		for _, param := range p.Params {
+			if param.Type.Kind == contract.TypeList {
+				rule.lists = append(rule.lists, param.Name)
+			} else if !slices.Contains([]string{compile.SpaceParam, "connId", "owner", "actor", "uid", "credential"}, param.Name) {
+				rule.texts = append(rule.texts, param.Name)
+			}
+		}
+		for _, account := range compile.Accounts(c, t, p) {
+			rule.id, rule.account = strings.ToUpper(dutyName(p.Name, account)), account
+			rules = append(rules, rule)
+		}
+	}
+	return rules
+}
+
 func audience(space string) string { return "cotal-" + space }
 
 // loginsFile is the logins file that admits the plane's bearers and nothing else.
-func loginsFile(contract, space, url string) []byte {
-	text := fmt.Appendf(nil, loginsHead, contract, space, url, audience(space))
-	for _, r := range loginRules() {
-		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %[2]s\n", r.id, r.profile, r.when)
+func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) []byte {
+	text := fmt.Appendf(nil, loginsHead, c.Name, space, url, audience(space))
+	for _, r := range append(loginRules(), dutyRules(c, t)...) {
+		claim, account, items := r.profile, "", 64
+		if r.account != "" {
+			claim, account, items = dutyName(r.profile, r.account), "  account: "+r.account+"\n", 256
+		}
+		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %s\n%s", r.id, claim, r.when, r.profile, account)
 		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n    credential: \"{act.credentialId}\"\n"...)
 		if strings.HasPrefix(r.must, credentialRow) {
 			text = append(text, "    uid: \"{act.lifecycleUid}\"\n"...)
@@ -82,8 +123,9 @@ func loginsFile(contract, space, url string) []byte {
 		for _, name := range slices.Concat(r.texts, r.lists) {
 			text = fmt.Appendf(text, "    %s: \"{params.%[1]s}\"\n", name)
 		}
+		wild := slices.DeleteFunc(slices.Clone(r.lists), func(name string) bool { return name == "pools" })
 		if r.lists != nil {
-			text = fmt.Appendf(text, "  wildcards: [%s]\n  max_items: 64\n  max_bytes: 256\n", strings.Join(r.lists, ", "))
+			text = fmt.Appendf(text, "  wildcards: [%s]\n  max_items: %d\n  max_bytes: 256\n", strings.Join(wild, ", "), items)
 		}
 		text = append(text, "  must:\n"+r.must...)
 	}

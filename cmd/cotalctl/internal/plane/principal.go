@@ -60,7 +60,7 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 		return none, err
 	}
 	if stands {
-		return s.issue(ctx, in.Operation, h, status.Epoch, false)
+		return s.issueInstance(ctx, in.Operation, h, status, false)
 	}
 	if err := s.checkNoEarlierCredential(who); err != nil {
 		return none, err

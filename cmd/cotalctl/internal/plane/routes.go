@@ -23,6 +23,10 @@ func (s *Server) routes() {
 	api.RemoveEndpoint.Handle(s.operator, s.removeEndpoint)
 	api.TransferDomain.Handle(s.operator, s.transferDomain)
 
+	api.ServicesSecret.Handle(s.operator, s.servicesSecret)
+	s.serveServices(s.operator, anybody)
+	s.serveServices(s.holders, s.hasServicesSecret)
+
 	api.AddSigner.Handle(s.operator, s.addSigner)
 	api.RevokeSigner.Handle(s.operator, s.revokeSigner)
 	api.RegisterHandle.Handle(s.operator, s.registerHandle(anyKey))

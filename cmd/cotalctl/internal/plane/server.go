@@ -55,6 +55,7 @@ type Server struct {
 	drainer *drain.Drainer
 
 	registrar *registration.Registrar
+	services  servicesState
 
 	url             string
 	keys            exchangeKeys

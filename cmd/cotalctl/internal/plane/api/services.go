@@ -1,0 +1,102 @@
+package api
+
+import (
+	"context"
+	"errors"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Routes of the services: on the operator's socket, and on the exchange with the services' secret.
+const (
+	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if need be
+	TakeoverServices Route[ep.Incarnation, Done] = "/v1/services/takeover"
+	LoginService     Route[ServiceLogin, Bearer] = "/v1/services/login"
+	Manage           Route[Management, Outcome]  = "/v1/services/manage"
+)
+
+// ServicesSecret is the operator's route that gives the secret of the services. It lasts as long as their lifecycle.
+const ServicesSecret Route[Done, string] = "/v1/services/secret"
+
+// ServicesSecretPrefix begins that secret.
+const ServicesSecretPrefix = SecretPrefix + "services:"
+
+// Services is the state of the services' lifecycle, and what a copy must know of its space.
+type Services struct {
+	ep.Incarnation        // its instance is the lifecycle's UID
+	New            bool   `json:"new,omitempty"`     // this call has activated it
+	Pending        bool   `json:"pending,omitempty"` // a takeover is unfinished
+	Space          string `json:"space"`
+	Server         string `json:"server"`
+	Contract       string `json:"contract"`
+	Topology       string `json:"topology"`
+}
+
+// ServiceLogin asks for the bearer of a duty.
+type ServiceLogin struct {
+	By    ep.Incarnation `json:"by"` // refused unless it is the current one
+	Login duty.Login     `json:"login"`
+}
+
+// Management is a call of [duty.Plane]. It names a principal or an instance.
+type Management struct {
+	By       ep.Incarnation `json:"by"`
+	Do       string         `json:"do"`
+	Name     string         `json:"name,omitempty"`
+	UID      string         `json:"lifecycleUid,omitempty"`
+	Params   map[string]any `json:"params,omitempty"`
+	Epoch    uint64         `json:"epoch,omitempty"`
+	Instance InstanceName   `json:"instance,omitzero"`
+}
+
+// What a [Management] does.
+const DoIssue, DoTakeover, DoRetire = "issue", "takeover", "retire"
+
+// Manager is the [duty.Plane] of one incarnation of the services.
+type Manager struct {
+	Client *Client
+	By     ep.Incarnation
+}
+
+func (m Manager) call(ctx context.Context, in Management) (duty.Issued, error) {
+	in.By = m.By
+	out, err := Manage.Call(ctx, m.Client, in)
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Status() < 500 {
+		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)
+	}
+	p := out.Principal
+	return duty.Issued{Self: ep.Caller{ID: p.Principal, UID: p.UID}, Epoch: p.Epoch, Creds: []byte(out.Creds), Expires: out.Expires}, err
+}
+
+// Activate implements [duty.Plane].
+func (m Manager) Activate(ctx context.Context, name string, params duty.Params) (duty.Issued, error) {
+	return m.call(ctx, Management{Do: DoIssue, Name: name, Params: params})
+}
+
+// Takeover implements [duty.Plane].
+func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (duty.Issued, error) {
+	return m.call(ctx, Management{Do: DoTakeover, Name: who.ID, UID: who.UID, Epoch: epoch})
+}
+
+// Retire implements [duty.Plane].
+func (m Manager) Retire(ctx context.Context, who ep.Caller) error {
+	_, err := m.call(ctx, Management{Do: DoRetire, Name: who.ID, UID: who.UID})
+	return err
+}
+
+// Instance implements [duty.Plane].
+func (m Manager) Instance(ctx context.Context, endpoint, instance string) (duty.Issued, error) {
+	return m.call(ctx, Management{Do: DoIssue, Instance: InstanceName{endpoint, instance}})
+}
+
+// TakeoverInstance implements [duty.Plane].
+func (m Manager) TakeoverInstance(ctx context.Context, endpoint, instance string, epoch uint64) (duty.Issued, error) {
+	return m.call(ctx, Management{Do: DoTakeover, Instance: InstanceName{endpoint, instance}, Epoch: epoch})
+}
+
+// RetireInstance implements [duty.Plane].
+func (m Manager) RetireInstance(ctx context.Context, endpoint, instance string) error {
+	_, err := m.call(ctx, Management{Do: DoRetire, Instance: InstanceName{endpoint, instance}})
+	return err
+}

@@ -1,0 +1,201 @@
+package plane
+
+import (
+	"context"
+	"crypto/hmac"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// dutyLifetime is that of a service's bearer. The ledger's row lasts an hour longer, so that few logins have to write it.
+const dutyLifetime, dutyRowLifetime = 24 * time.Hour, 25 * time.Hour
+
+// servicesState is what the plane remembers of the services' lifecycle.
+type servicesState struct {
+	mu         sync.Mutex
+	registered string // the lifecycle whose endpoints this plane has registered
+	of         ep.Incarnation
+	root       cotal.Credential
+}
+
+func servicesHolder(uid string) wire.Holder {
+	return wire.Holder{Principal: registration.Services, LifecycleUID: uid}
+}
+
+// serveServices serves the routes of the services behind a check of the caller.
+func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) {
+	api.JoinServices.Handle(mux, behind(admit, s.joinServices))
+	api.TakeoverServices.Handle(mux, behind(admit, s.takeoverServices))
+	api.LoginService.Handle(mux, behind(admit, s.loginService))
+	api.Manage.Handle(mux, behind(admit, s.manage))
+}
+
+func behind[In, Out any](admit func(context.Context) error, handle func(context.Context, In) (Out, error)) func(context.Context, In) (Out, error) {
+	return func(ctx context.Context, in In) (none Out, err error) {
+		if err := admit(ctx); err != nil {
+			return none, err
+		}
+		return handle(ctx, in)
+	}
+}
+
+func anybody(context.Context) error { return nil }
+
+func (s *Server) servicesSecret(ctx context.Context, _ api.Done) (string, error) {
+	joined, err := s.joinServices(ctx, api.Done{})
+	return s.keys.servicesSecret(joined.Instance), err
+}
+
+// hasServicesSecret admits the secret of the services' current lifecycle.
+func (s *Server) hasServicesSecret(ctx context.Context) error {
+	token := callOf(ctx).token
+	uid, _, _ := strings.Cut(strings.TrimPrefix(token, api.ServicesSecretPrefix), ":")
+	if !hmac.Equal([]byte(token), []byte(s.keys.servicesSecret(uid))) {
+		return api.Errorf(api.Unauthenticated, "write one with cotalctl services secret", "the secret is not that of this plane's services")
+	}
+	current, err := s.plane.Resolve(ctx, registration.Services)
+	if err == nil && current.LifecycleUID != uid || err != nil && cotal.CodeOf(err) != cotal.Unavailable {
+		return api.Errorf(api.Unauthenticated, "write a new one with cotalctl services secret", "the secret has ended with its lifecycle")
+	}
+	return err
+}
+
+func (s *Server) joinServices(ctx context.Context, _ api.Done) (out api.Services, err error) {
+	s.services.mu.Lock()
+	defer s.services.mu.Unlock()
+	status, err := s.plane.Show(ctx, registration.Services)
+	if cotal.CodeOf(err) == cotal.NotFound || err == nil && (status.State == retired || pending(status) == activation) {
+		var activated api.Outcome
+		if activated, err = s.activate(ctx, api.Activation{Operation: api.Operation{Who: api.Who{Name: registration.Services.Dot()}}}); err == nil {
+			status, err = s.plane.Show(ctx, registration.Services)
+		}
+		out.New = activated.Changed && status.Epoch == 1
+	}
+	if err != nil {
+		return out, err
+	} else if status.State != active {
+		return out, api.Errorf(api.Conflict, "", "%s is being retired", status.Principal)
+	}
+	if err := s.registerServices(ctx, status); err != nil {
+		return out, err
+	}
+	out.Incarnation, out.Pending = ep.Incarnation{Instance: status.LifecycleUID, Epoch: status.Epoch}, pending(status) != ""
+	out.Space, out.Server, out.Contract, out.Topology = s.space.Name, withoutLogins(s.config.Space.Server), s.space.Contract.Name, s.space.Topology.Name
+	return out, nil
+}
+
+// registerServices registers their endpoints once for each run of the plane, which may have a newer contract for them.
+func (s *Server) registerServices(ctx context.Context, status cotal.Status) error {
+	if s.services.registered == status.LifecycleUID {
+		return nil
+	}
+	for _, def := range servicesEndpoints() {
+		if _, err := s.registrar.Register(ctx, registration.Request{Definition: def, Owner: registration.Services.Owner, ID: status.LifecycleUID}); err != nil {
+			return err
+		}
+	}
+	h := servicesHolder(status.LifecycleUID)
+	instances, err := s.instancesOf(ctx, h, status)
+	if err == nil && pending(status) == "" {
+		_, err = s.registrar.Takeover(ctx, h, instances, status.Epoch) // a new instance begins at epoch 1
+	}
+	if err == nil {
+		s.services.registered = status.LifecycleUID
+	}
+	return err
+}
+
+func (s *Server) takeoverServices(ctx context.Context, seen ep.Incarnation) (done api.Done, err error) {
+	if seen.Instance == "" || seen.Epoch == 0 {
+		return done, api.Errorf(api.BadRequest, "", "a takeover of the services names the lifecycle and the epoch that it ends")
+	}
+	_, err = s.takeover(ctx, api.Operation{Who: api.Who{Name: registration.Services.Dot()}, UID: seen.Instance, Epoch: seen.Epoch})
+	return done, err
+}
+
+// servicesRoot returns the row that the logins of an incarnation rest on, if that is in force.
+func (s *Server) servicesRoot(ctx context.Context, by ep.Incarnation) (root cotal.Credential, err error) {
+	now, kept := s.config.Env.Now(), &s.services
+	kept.mu.Lock()
+	root, known := kept.root, kept.of == by && kept.root.Expires.After(now.Add(dutyLifetime))
+	kept.mu.Unlock()
+	if known {
+		if _, err := s.plane.Verify(ctx, root); err == nil {
+			return root, nil
+		}
+	}
+	if root, err = s.plane.MintRoot(ctx, servicesHolder(by.Instance), by.Epoch, now.Add(dutyRowLifetime)); err == nil {
+		kept.mu.Lock()
+		defer kept.mu.Unlock()
+		kept.of, kept.root = by, root
+	}
+	return root, err
+}
+
+func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none api.Bearer, err error) {
+	note(ctx, "profile", ep.Cut(in.Login.Profile, 64))
+	profile := s.space.Contract.Profiles[in.Login.Profile]
+	if profile == nil || !slices.Contains(dutyProfiles(s.space.Contract), profile) {
+		return none, api.Errorf(api.PermissionDenied, "", "%.64q is no profile of the services", in.Login.Profile)
+	}
+	root, err := s.servicesRoot(ctx, in.By)
+	if err != nil {
+		return none, err
+	}
+	params := cotal.Params{}
+	maps.Copy(params, in.Login.Params)
+	for _, p := range profile.Params {
+		if own, ok := map[string]string{"instance": in.By.Instance, "epoch": strconv.FormatUint(in.By.Epoch, 10)}[p.Name]; ok {
+			params[p.Name] = own
+		} else if _, given := params[p.Name]; !given && p.Type.Kind == contract.TypeList {
+			params[p.Name] = []any{}
+		}
+	}
+	account := in.Login.Account
+	if len(s.space.Topology.Accounts) == 1 {
+		account = s.space.Topology.Accounts[0]
+	}
+	return s.bearer(dutyName(profile.Name, account), actOf(root), params, s.config.Env.Now().Add(dutyLifetime))
+}
+
+// manage runs a call of the manager as the operator's own, if the copy that asks is the current one.
+func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcome, err error) {
+	note(ctx, "by", registration.Services.Dot(), "do", ep.Cut(in.Do, 16))
+	if _, err := s.servicesRoot(ctx, in.By); err != nil {
+		return none, err
+	}
+	o := api.Operation{Who: api.Who{Name: in.Name}, UID: in.UID, Epoch: in.Epoch, Creds: true}
+	if in.Instance.Endpoint != "" {
+		h, status, err := s.findInstance(ctx, in.Instance)
+		if in.Do == api.DoRetire && err != nil && failureOf(err).Code == api.NotFound {
+			return none, nil
+		} else if err != nil {
+			return none, err
+		} else if in.Do == api.DoIssue {
+			return s.issueInstance(ctx, o, h, status, false)
+		}
+		o.Name, o.UID = h.Dot(), h.LifecycleUID
+	}
+	switch {
+	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
+		return none, api.Errorf(api.PermissionDenied, "", "the services do not manage themselves")
+	case in.Do == api.DoIssue:
+		return s.activate(ctx, api.Activation{Operation: o, Grants: api.Grants{Params: in.Params}})
+	case in.Do == api.DoTakeover && in.Epoch != 0:
+		return s.takeover(ctx, o)
+	case in.Do == api.DoRetire:
+		return s.retire(ctx, o)
+	}
+	return none, api.Errorf(api.BadRequest, "", "want issue, retire, or takeover with an epoch")
+}
