@@ -104,6 +104,9 @@ type cli struct {
 	Agent       agentCmd       `cmd:"" help:"Take part in a space: print the messages that arrive, and send the lines that are typed."`
 	Say         sayCmd         `cmd:"" help:"Send one message to a channel, a peer or a role."`
 	History     historyCmd     `cmd:"" help:"Print what a space has kept of a channel."`
+	Endpoint    endpointCmd    `cmd:"" help:"Register, show, take over or remove the endpoints of a space that has a plane."`
+	Services    servicesCmd    `cmd:"" help:"Run the trusted services of a Cotal space."`
+	Up          upCmd          `cmd:"" help:"Run a whole Cotal space in one process, to try things."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`

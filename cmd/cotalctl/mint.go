@@ -134,7 +134,7 @@ func checkTarget(path string) error {
 	if err != nil {
 		return err
 	}
-	if text, _ := source.Text(path, head); len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) {
+	if text, _ := source.Text(path, head); len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) && !bytes.HasPrefix(text, []byte(serverHead)) {
 		return exit.Refused(fmt.Errorf("%s holds something else than a credential", show.Path(path)), "name another file, or remove it first")
 	}
 	return nil
@@ -158,3 +158,6 @@ func (c *mintCmd) checkServer(a *app) error {
 	}
 	return nil
 }
+
+// serverHead begins a credential file that the plane has written.
+const serverHead = "# server: "

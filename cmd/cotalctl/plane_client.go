@@ -1,6 +1,10 @@
 package main
 
 import (
+	"os"
+	"sync"
+	"time"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -21,9 +25,48 @@ func (f planeFlags) client(a *app) (*api.Client, error) {
 
 // askPlane calls a route on the operator's socket.
 func askPlane[In, Out any](a *app, f planeFlags, route api.Route[In, Out], in In) (out Out, err error) {
+	f.await(a)
 	client, err := f.client(a)
 	if err != nil {
 		return out, err
 	}
 	return route.Call(a.ctx, client, in)
+}
+
+// cotalctl up keeps a file fresh while it starts. It stands beside the directory, which must be empty to become a space's.
+const (
+	startSuffix = ".starting"
+	startFresh  = 5 * time.Second
+	startGrace  = time.Second // for a process that was launched together with this one
+	startPoll   = 25 * time.Millisecond
+)
+
+// announceStart makes the operator's commands wait until started is called. Where it cannot write, they wait only briefly.
+func announceStart(dir string) (started func()) {
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		defer os.Remove(dir + startSuffix)
+		for {
+			_ = os.WriteFile(dir+startSuffix, []byte("cotalctl up is starting\n"), 0o600)
+			select {
+			case <-stop:
+				return
+			case <-time.After(startFresh / 10):
+			}
+		}
+	}()
+	return sync.OnceFunc(func() { close(stop); <-stopped })
+}
+
+// await waits for a plane that is starting. If none comes, the call that follows says so.
+func (f planeFlags) await(a *app) {
+	for began := time.Now(); a.ctx.Err() == nil && time.Since(began) < api.CallTime; time.Sleep(startPoll) {
+		if info, err := os.Stat(f.Dir + startSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
+			continue
+		}
+		if client, err := f.client(a); time.Since(began) > startGrace || err == nil && client.Listening(a.ctx) {
+			return
+		}
+	}
 }

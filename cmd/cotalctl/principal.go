@@ -2,14 +2,12 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -32,10 +30,9 @@ func (f principalFlags) who() api.Who { return api.Who{Name: f.Name, Subject: f.
 
 type principalActivateCmd struct {
 	principalFlags
-	Channel []string `help:"Channel that it may read and post to; repeatable." placeholder:"NAME"`
-	Read    []string `help:"Channel that it may only read; repeatable." placeholder:"NAME"`
-	Role    string   `help:"Role whose tasks it takes." placeholder:"NAME"`
-	View    []string `help:"With --subject: a further profile that the person may log in with, such as observer or admin." placeholder:"NAME"`
+	grantFlags
+	Reads string   `help:"mediated: it reads only through the services, and holds no JetStream right. Default: direct." placeholder:"direct|mediated"`
+	View  []string `help:"With --subject: a further profile that the person may log in with, such as observer or admin." placeholder:"NAME"`
 	issueFlags
 	paramFlags
 }
@@ -51,12 +48,17 @@ func (c *principalActivateCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	c.await(a)
 	params, err := c.agentParams(a)
 	if err != nil {
 		return err
 	}
+	calls, err := c.grant(params)
+	if err != nil {
+		return err
+	}
 	out, err := askPlane(a, c.planeFlags, api.Activate,
-		api.Activation{Operation: operation, Grants: api.Grants{Params: params, Views: c.View}})
+		api.Activation{Operation: operation, Grants: api.Grants{Params: params, Views: c.View}, Calls: calls})
 	if err != nil {
 		return err
 	}
@@ -82,15 +84,8 @@ func (c *principalActivateCmd) agentParams(a *app) (map[string]any, error) {
 		return nil, err
 	}
 	delete(in.Values, compile.SpaceParam)
-	for name, channels := range map[string][]string{"allowPublish": c.Channel, "allowSubscribe": append(c.Read, c.Channel...)} {
-		if len(channels) > 0 && in.Values[name] != nil {
-			return nil, exit.Usage(errors.New("channels are given both as flags and as parameters"), "use only one of the two")
-		} else if len(channels) > 0 {
-			in.Values[name] = channels
-		}
-	}
-	if c.Role != "" {
-		in.Values["role"] = c.Role
+	if c.Reads != "" {
+		in.Values["reads"] = c.Reads
 	}
 	return in.Values, nil
 }
@@ -110,6 +105,7 @@ type uidFlag struct {
 type principalTakeoverCmd struct {
 	principalFlags
 	uidFlag
+	epochFlag
 	Op string `help:"Name of this takeover, for scripts that retry: the same name is the same takeover." placeholder:"NAME"`
 	issueFlags
 }
@@ -125,7 +121,7 @@ func (c *principalTakeoverCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	operation.ID, operation.UID = c.Op, c.UID
+	operation.ID, operation.UID, operation.Epoch = c.Op, c.UID, c.Epoch
 	out, err := askPlane(a, c.planeFlags, api.Takeover, operation)
 	if err != nil {
 		return err

@@ -441,6 +441,7 @@ var table = map[string]rule{
 	"broker/services/drain":         {may: []string{"broker/ledger", "broker/services/admission", "cotal/store", "wire/ep", natsGo, "golang.org/x/sync/errgroup"}},
 	"broker/services/canonicalizer": {may: []string{"broker/services/admission", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
+	"broker/services/lease": {may: []string{"cotal/store", "wire/ep", natsGo}},
 	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo, nkeys,
 		"golang.org/x/sync/errgroup", "golang.org/x/sync/semaphore"}},
 	"broker/services/duty": {may: []string{"cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
@@ -483,11 +484,17 @@ var table = map[string]rule{
 		may:   []string{"internal/conformance", "internal/contract", "matrix"},
 		never: map[string]string{natsServer: whyNoServer, natsGo: whyNoServer, opa: whyNoOPA, "os/exec": "it reads the tree and writes one page"},
 	},
+	"cmd/cotalctl/internal/servicesd": {
+		may: []string{"broker/services", "broker/services/duty", "broker/services/lease", "broker/services/registration",
+			"cmd/cotalctl/internal/plane/api", "cotal/store", "internal/connect", "internal/exit", "internal/login/service", "internal/shape",
+			"wire/ep", natsGo, "github.com/prometheus/client_golang"},
+		never: map[string]string{opa: whyAuthPath, natsServer: whyNoServer},
+	},
 	"cmd/cotalctl/internal/plane": {
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
-			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "cotal/exchange", "wire/ep",
+			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/exchange", "wire/ep",
 			"broker/services/drain", jwt,
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},

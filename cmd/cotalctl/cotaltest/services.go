@@ -10,6 +10,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -45,4 +47,15 @@ func (s *Space) ServicesIn(env duty.Env, only ...services.Service) (stop func())
 	stop = sync.OnceFunc(Must(services.Start(s.env.Context, env, only...))(s.t).Stop)
 	s.t.Cleanup(stop)
 	return stop
+}
+
+// PlaneEnv is [Space.Env] with the plane's own logins and calls, in the current epoch of the services.
+func (s *Space) PlaneEnv(options ...nats.Option) duty.Env {
+	s.t.Helper()
+	return servicesd.Env(s.Copy(options...), Must(api.JoinServices.Call(s.env.Context, s.operator, api.Done{}))(s.t), func(error) {})
+}
+
+// Copy configures a process of all services.
+func (s *Space) Copy(options ...nats.Option) servicesd.Config {
+	return servicesd.Config{Plane: s.operator, Options: options, Services: services.All(), Log: Log(s.t)}
 }

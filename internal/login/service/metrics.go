@@ -82,10 +82,15 @@ func (s *Service) Metrics() prometheus.Registerer { return s.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz.
 func (s *Service) Endpoints() http.Handler {
+	return Probes(s.metrics.registry, s.healthy, s.Ready)
+}
+
+// Probes serves /metrics, /healthz and /readyz of any process.
+func Probes(metrics prometheus.Gatherer, healthy, ready func() bool) http.Handler {
 	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(s.metrics.registry, promhttp.HandlerOpts{}))
-	mux.Handle("GET /healthz", probe(s.healthy))
-	mux.Handle("GET /readyz", probe(s.Ready))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(metrics, promhttp.HandlerOpts{}))
+	mux.Handle("GET /healthz", probe(healthy))
+	mux.Handle("GET /readyz", probe(ready))
 	return mux
 }
 

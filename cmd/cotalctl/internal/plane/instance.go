@@ -60,7 +60,9 @@ func (s *Server) instancesOf(ctx context.Context, h wire.Holder, status cotal.St
 }
 
 // servicesEndpoints are those that the services serve.
-func servicesEndpoints() []ep.Definition { return []ep.Definition{ep.DeliveryDefinition()} }
+func servicesEndpoints() []ep.Definition {
+	return []ep.Definition{ep.DeliveryDefinition(), ep.ManagerDefinition()}
+}
 
 func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation) (api.Outcome, error) {
 	h, _, err := s.findInstance(ctx, in.InstanceName)

@@ -90,6 +90,9 @@ func dutyName(profile, account string) string { return profile + "-in-" + accoun
 func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 	for _, p := range dutyProfiles(c) {
 		rule := loginRule{profile: p.Name, when: ", act.owner: local, act.actor: manager", must: credentialRow + headRow}
+		if p.Family != nil {
+			rule.texts = []string{p.Family.Param}
+		}
 		for _, param := range p.Params {
 			if param.Type.Kind == contract.TypeList {
 				rule.lists = append(rule.lists, param.Name)
@@ -124,8 +127,11 @@ func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) [
 			text = fmt.Appendf(text, "    %s: \"{params.%[1]s}\"\n", name)
 		}
 		wild := slices.DeleteFunc(slices.Clone(r.lists), func(name string) bool { return name == "pools" })
+		if len(wild) > 0 {
+			text = fmt.Appendf(text, "  wildcards: [%s]\n", strings.Join(wild, ", "))
+		}
 		if r.lists != nil {
-			text = fmt.Appendf(text, "  wildcards: [%s]\n  max_items: %d\n  max_bytes: 256\n", strings.Join(wild, ", "), items)
+			text = fmt.Appendf(text, "  max_items: %d\n  max_bytes: 256\n", items)
 		}
 		text = append(text, "  must:\n"+r.must...)
 	}

@@ -38,6 +38,7 @@ func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) 
 	api.JoinServices.Handle(mux, behind(admit, s.joinServices))
 	api.TakeoverServices.Handle(mux, behind(admit, s.takeoverServices))
 	api.LoginService.Handle(mux, behind(admit, s.loginService))
+	api.StoreFloors.Handle(mux, behind(admit, s.storeFloors))
 	api.Manage.Handle(mux, behind(admit, s.manage))
 }
 
@@ -91,7 +92,7 @@ func (s *Server) joinServices(ctx context.Context, _ api.Done) (out api.Services
 		return out, err
 	}
 	out.Incarnation, out.Pending = ep.Incarnation{Instance: status.LifecycleUID, Epoch: status.Epoch}, pending(status) != ""
-	out.Space, out.Server, out.Contract, out.Topology = s.space.Name, withoutLogins(s.config.Space.Server), s.space.Contract.Name, s.space.Topology.Name
+	out.Space, out.Server = s.space.Name, withoutLogins(s.config.Space.Server)
 	return out, nil
 }
 

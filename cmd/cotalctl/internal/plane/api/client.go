@@ -71,6 +71,12 @@ func Operator(dir, space string) *Client {
 		base: "http://plane", where: "for space " + space + " in " + show.Path(dir)}
 }
 
+// Listening reports whether the operator's socket takes connections.
+func (c *Client) Listening(ctx context.Context) bool {
+	conn, err := c.transport.DialContext(ctx, "", "")
+	return err == nil && conn.Close() == nil
+}
+
 // Holder returns a client that proves who it is with a token. config may be nil.
 func Holder(address, token string, config *tls.Config) (*Client, error) {
 	if err := CheckURL(address); err != nil {

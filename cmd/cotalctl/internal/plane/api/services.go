@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 
 	"github.com/cotalctl/cotalctl/broker/services/duty"
@@ -13,6 +14,7 @@ const (
 	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if need be
 	TakeoverServices Route[ep.Incarnation, Done] = "/v1/services/takeover"
 	LoginService     Route[ServiceLogin, Bearer] = "/v1/services/login"
+	StoreFloors      Route[Done, Floors]         = "/v1/services/floors"
 	Manage           Route[Management, Outcome]  = "/v1/services/manage"
 )
 
@@ -29,8 +31,21 @@ type Services struct {
 	Pending        bool   `json:"pending,omitempty"` // a takeover is unfinished
 	Space          string `json:"space"`
 	Server         string `json:"server"`
-	Contract       string `json:"contract"`
-	Topology       string `json:"topology"`
+}
+
+// Floors are what the contract says of the stores.
+type Floors struct {
+	Streams      []Floor  `json:"streams"`
+	NeverDeleted []string `json:"neverDeleted"` // patterns of keys of the records
+}
+
+// Floor is the declared configuration of a stream or bucket.
+type Floor struct {
+	Name            string          `json:"name"`
+	Account         string          `json:"account"`
+	Config          json.RawMessage `json:"config"`
+	Protect         []string        `json:"protect"` // the settings that must be as declared
+	FormerRetention string          `json:"formerRetention,omitempty"`
 }
 
 // ServiceLogin asks for the bearer of a duty.

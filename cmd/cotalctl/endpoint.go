@@ -1,0 +1,234 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+type endpointCmd struct {
+	Add      endpointAddCmd      `cmd:"" help:"Register an endpoint, or a further instance of it, and write its credential file."`
+	Show     endpointShowCmd     `cmd:"" help:"Show one endpoint, or all, with commands and instances."`
+	Takeover endpointTakeoverCmd `cmd:"" help:"End all credentials and connections of an instance, and begin its next epoch."`
+	Remove   endpointRemoveCmd   `cmd:"" help:"End one instance for good, or all of an endpoint."`
+	Transfer endpointTransferCmd `cmd:"" help:"Give a domain, such as com.acme, to another owner."`
+}
+
+// instanceFileFlags say whether an instance gets a credential file.
+type instanceFileFlags struct {
+	Out string       `short:"o" help:"Write the instance's credential file." placeholder:"FILE"`
+	TTL lifetimeFlag `help:"Lifetime of that file, such as 12h. Default: the profile's, 24h." placeholder:"DURATION"`
+}
+
+func (f instanceFileFlags) issue() issueFlags { return issueFlags{Out: f.Out, TTL: f.TTL} }
+
+type endpointAddCmd struct {
+	Endpoint string   `arg:"" optional:"" help:"Name below a domain, such as com.acme.dice."`
+	Commands []string `arg:"" optional:"" help:"Commands that answer at once. Default: as the endpoint is registered."`
+	Action   []string `help:"Command that runs long, with progress and a result; repeatable." placeholder:"NAME"`
+	Pool     []string `help:"Command whose work waits in a pool of its name for a worker; repeatable." placeholder:"NAME"`
+	File     string   `short:"f" help:"Endpoint file, in place of the name and the commands; - is standard input." placeholder:"FILE"`
+	Instance string   `help:"Name or id of the instance; a new name adds one. Default: main." placeholder:"NAME"`
+	Owner    string   `help:"Owner token, or the name of an agent. Default: the domain's owner." placeholder:"NAME"`
+	grantFlags
+	instanceFileFlags
+	planeFlags
+}
+
+func (endpointAddCmd) Help() string {
+	return examples("cotalctl endpoint add com.acme.dice roll -o dice.creds") + "\n\n" +
+		"Run it again for a new file. A changed contract ends the files of all instances. " +
+		"--call, --channel and --read are for the instance's own agent. See cotalctl explain endpoints."
+}
+
+func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {
+	switch {
+	case c.File != "" && len(c.Commands)+len(c.Action)+len(c.Pool) > 0:
+		return def, exit.Usage(errors.New("commands are given both by -f and on the command line"), "use only one of the two")
+	case c.File != "":
+		if def, err = a.readEndpointFile(c.File); err == nil && c.Endpoint != "" && c.Endpoint != def.Endpoint {
+			err = exit.Usage(fmt.Errorf("the file defines %s, not %.80q", def.Endpoint, c.Endpoint), "leave the name out")
+		}
+		return def, err
+	case c.Endpoint == "":
+		return def, exit.Usage(errors.New("the endpoint is missing"), "give its name and its commands, or -f FILE")
+	}
+	def.Endpoint = c.Endpoint
+	add := func(d ep.Declaration) { def.Commands = append(def.Commands, ep.CommandDefinition{Declaration: d}) }
+	for _, name := range c.Commands {
+		add(ep.Declaration{Name: name})
+	}
+	for _, name := range c.Action {
+		add(ep.Declaration{Name: name, Action: true})
+	}
+	for _, name := range c.Pool {
+		add(ep.Declaration{Name: name, Pool: name})
+	}
+	if len(def.Commands) > 0 {
+		if _, _, err := def.Build(); err != nil {
+			return def, exit.Usage(errors.New(strings.TrimPrefix(err.Error(), string(ep.ContractInvalid)+": ")), "")
+		}
+	}
+	return def, nil
+}
+
+func (c *endpointAddCmd) Run(a *app) (err error) {
+	in := api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
+	if in.Definition, err = c.definition(a); err != nil {
+		return err
+	}
+	if in.Calls, err = c.grant(in.Params); err != nil {
+		return err
+	}
+	if _, err := c.issue().operation(api.Who{}); err != nil {
+		return err
+	}
+	out, err := askPlane(a, c.planeFlags, api.AddEndpoint, in)
+	if err != nil {
+		return err
+	}
+	printInstance(a, out.Outcome, "registered")
+	for _, other := range out.Others {
+		fmt.Fprintf(a.stderr, "cotalctl: note: instance %s needs a new file: cotalctl endpoint add %s --instance %[1]s -o FILE\n",
+			other, in.Definition.Endpoint)
+	}
+	return c.store(a, out.Outcome)
+}
+
+func printInstance(a *app, out api.Outcome, state string) {
+	if !out.Changed {
+		state = "already " + state
+	}
+	_, id, _ := strings.Cut(out.Principal.Principal, ".")
+	fmt.Fprintf(a.stdout, "%s is %s: instance %s, epoch %d\n", out.Principal.Endpoint, state, id, out.Principal.Epoch)
+}
+
+func (f instanceFileFlags) store(a *app, out api.Outcome) error {
+	if _, id, _ := strings.Cut(out.Principal.Principal, "."); f.Out == "" && out.Changed {
+		fmt.Fprintf(a.stderr, "cotalctl: note: unless the manager starts it, it needs a file: cotalctl endpoint add %s --instance %s -o FILE\n",
+			out.Principal.Endpoint, id)
+	}
+	return f.issue().store(a, out)
+}
+
+type endpointTakeoverCmd struct {
+	Endpoint string `arg:"" help:"Name of the endpoint."`
+	Instance string `help:"Name or id of the instance. Default: the only one." placeholder:"NAME"`
+	epochFlag
+	instanceFileFlags
+	planeFlags
+}
+
+func (endpointTakeoverCmd) Help() string {
+	return examples("cotalctl endpoint takeover com.acme.dice -o dice.creds") + "\n\n" +
+		"Use it after a leak, or when an instance hangs or moves. It ends once no server has a connection of the instance. " +
+		"If a takeover is unfinished, this finishes it."
+}
+
+func (c *endpointTakeoverCmd) Run(a *app) error {
+	o, err := c.issue().operation(api.Who{})
+	if err != nil {
+		return err
+	}
+	out, err := askPlane(a, c.planeFlags, api.TakeoverInstance,
+		api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: c.Endpoint, Instance: c.Instance}, Epoch: c.Epoch, Creds: o.Creds, TTL: o.TTL})
+	if err != nil {
+		return err
+	}
+	printInstance(a, out, "taken over")
+	return c.store(a, out)
+}
+
+type endpointRemoveCmd struct {
+	Endpoint string `arg:"" help:"Name of the endpoint."`
+	Instance string `help:"Name or id of the instance. Default: all." placeholder:"NAME"`
+	planeFlags
+}
+
+func (endpointRemoveCmd) Help() string {
+	return examples("cotalctl endpoint remove com.acme.dice") + "\n\n" +
+		"It ends once no server has a connection of the instances. The contract and accepted work stay, for a later instance."
+}
+
+func (c *endpointRemoveCmd) Run(a *app) error {
+	names, err := askPlane(a, c.planeFlags, api.RemoveEndpoint, api.InstanceName{Endpoint: c.Endpoint, Instance: c.Instance})
+	if err != nil {
+		return err
+	} else if len(names) == 0 {
+		fmt.Fprintf(a.stdout, "%s has no instance\n", c.Endpoint)
+	}
+	for _, name := range names {
+		fmt.Fprintf(a.stdout, "instance %s of %s is removed\n", name, c.Endpoint)
+	}
+	return nil
+}
+
+type endpointTransferCmd struct {
+	Domain string `arg:"" help:"The first two labels of the names."`
+	Owner  string `arg:"" help:"Owner token, or the name of an agent."`
+	planeFlags
+}
+
+func (endpointTransferCmd) Help() string {
+	return examples("cotalctl endpoint transfer org.example bob") + "\n\nRemove the instances of the former owner first."
+}
+
+func (c *endpointTransferCmd) Run(a *app) error {
+	out, err := askPlane(a, c.planeFlags, api.TransferDomain, api.Transfer{Domain: c.Domain, Owner: c.Owner})
+	if err == nil {
+		fmt.Fprintf(a.stdout, "%s %s to %s\n", c.Domain, map[bool]string{true: "belongs", false: "already belongs"}[out.Changed], out.Owner)
+	}
+	return err
+}
+
+type endpointShowCmd struct {
+	Endpoint string `arg:"" optional:"" help:"Name of the endpoint. Default: all."`
+	planeFlags
+	outputFlag
+}
+
+func (endpointShowCmd) Help() string { return examples("cotalctl endpoint show") }
+
+func (c *endpointShowCmd) Run(a *app) error {
+	list, err := askPlane(a, c.planeFlags, api.ShowEndpoints, api.InstanceName{Endpoint: c.Endpoint})
+	if err != nil {
+		return err
+	}
+	if c.json() {
+		return writeJSON(a.stdout, struct {
+			Schema    string         `json:"schema"`
+			Endpoints []api.Endpoint `json:"endpoints"`
+		}{"cotalctl/endpoints/v1", list})
+	}
+	table := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ENDPOINT\tINSTANCE\tID\tEPOCH\tSTATE\tCOMMANDS")
+	for _, e := range list {
+		var commands []string
+		for _, command := range e.Commands {
+			commands = append(commands, command.Name)
+		}
+		if len(e.Instances) == 0 {
+			fmt.Fprintf(table, "%s\t-\t-\t-\t%s\t%s\n", e.Endpoint, instanceState(e, api.Instance{State: "no instance"}), strings.Join(commands, ","))
+		}
+		for _, i := range e.Instances {
+			fmt.Fprintf(table, "%s\t%s\t%s\t%d\t%s\t%s\n", e.Endpoint, i.Name, i.ID, i.Epoch, instanceState(e, i), strings.Join(commands, ","))
+		}
+	}
+	return table.Flush()
+}
+
+func instanceState(e api.Endpoint, i api.Instance) string {
+	if e.Pending {
+		return "registration unfinished"
+	} else if i.Pending != "" {
+		return i.Pending + " unfinished"
+	}
+	return cmp.Or(strings.Trim(fmt.Sprintf("%.32q", i.State), `"`), "registered") // the instance has written it
+}

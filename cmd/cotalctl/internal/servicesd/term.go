@@ -1,0 +1,114 @@
+package servicesd
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	loginWait    = 5 * time.Second // for a bearer at a reconnect, and for a server
+	redialWait   = 100 * time.Millisecond
+	pingInterval = 2 * time.Second // a server that misses two is left, well before the lease lapses
+)
+
+// term is a copy's time in one incarnation of the services. All its logins are pinned to that.
+type term struct {
+	ep.Incarnation
+	env        duty.Env
+	supervisor *nats.Conn // for the lease; it outlasts ctx, for the release
+
+	config Config
+	ctx    context.Context // ends when the incarnation is superseded or the lease is lost
+	end    context.CancelCauseFunc
+}
+
+// Env is the surroundings of the services in one incarnation, without a lease. superseded hears when a login is refused for good.
+func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
+	c.Server = cmp.Or(c.Server, joined.Server)
+	return duty.Env{Space: ep.Space(joined.Space), Self: ep.Caller{ID: registration.Services.Dot(), UID: joined.Instance}, Epoch: joined.Epoch,
+		Connect: logins{c, joined.Incarnation, superseded}.connect, Plane: api.Manager{Client: c.Plane, By: joined.Incarnation},
+		Log: c.Log, Now: time.Now, Count: func(string, string) {}}
+}
+
+func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, err error) {
+	t := &term{Incarnation: joined.Incarnation, config: p.config}
+	t.ctx, t.end = context.WithCancelCause(ctx)
+	t.env = Env(p.config, joined, t.end)
+	t.env.Count = func(service, result string) { p.metrics.work.WithLabelValues(service, result).Inc() }
+	if t.supervisor, err = t.env.Connect(t.ctx, duty.Login{Profile: "supervisor", Account: duty.InSpace}); err != nil {
+		t.end(err)
+		return nil, err
+	}
+	return t, nil
+}
+
+func (t *term) close() {
+	t.end(nil)
+	t.supervisor.Close()
+}
+
+// cause prefers the reason why the term has ended to an error that follows from that.
+func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err) }
+
+// logins opens connections with the plane's bearers.
+type logins struct {
+	Config
+	by         ep.Incarnation
+	superseded func(error)
+}
+
+func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error) {
+	bearer, err := api.LoginService.Call(ctx, l.Plane, api.ServiceLogin{By: l.by, Login: login})
+	// A conflict is a frozen gate: the takeover may yet take long, and it always ends this epoch.
+	if failure, ok := errors.AsType[*api.Error](err); ok && slices.Contains([]string{api.Expired, api.Conflict, api.Unauthenticated}, failure.Code) {
+		l.superseded(fmt.Errorf("epoch %d is superseded: %w", l.by.Epoch, err))
+	}
+	return bearer, err
+}
+
+// connect asks for a new bearer at each reconnect. Nothing is buffered meanwhile: a write must not arrive after its caller has
+// given up.
+func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, error) {
+	bearer, err := l.bearer(ctx, login)
+	if err != nil {
+		return nil, err
+	}
+	id, fetched, log := rand.Text(), time.Now(), l.Log.With("connection", login.Profile)
+	user := func() (string, string) { // nats.go calls it for one attempt at a time
+		if time.Since(fetched) > redialWait {
+			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
+			defer cancel()
+			if fresh, err := l.bearer(ctx, login); err == nil { // else a further callout may still admit the old one
+				bearer.Token, fetched = fresh.Token, time.Now()
+			}
+		}
+		return id, bearer.Token
+	}
+	options := slices.Concat([]nats.Option{nats.UserCredentialBytes([]byte(bearer.Sentinel)), nats.UserInfoHandler(user),
+		nats.CustomInboxPrefix("_INBOX_" + id), nats.Name("cotalctl services " + login.Profile), nats.Timeout(loginWait), connect.Reach(loginWait),
+		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
+		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
+		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next bearer, or its refusal, says more
+				log.Error("connection error", "error", err)
+			}
+		})}, l.Options)
+	nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(l.Server, options...) })
+	if err != nil {
+		return nil, connect.Explained("server "+connect.Redacted(l.Server), err)
+	}
+	return nc, nil
+}

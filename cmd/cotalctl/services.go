@@ -1,0 +1,104 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+type servicesCmd struct {
+	Serve  servicesServeCmd  `cmd:"" help:"Run a copy of the trusted services: one works, the others wait."`
+	Secret servicesSecretCmd `cmd:"" help:"Write the secret with which a copy on another machine reaches the plane."`
+}
+
+// dutyFlags say what the services do, for services serve and for up.
+type dutyFlags struct{}
+
+func (f dutyFlags) services(*app) ([]services.Service, error) { return services.All(), nil }
+
+type servicesServeCmd struct {
+	planeFlags
+	Plane   string `help:"URL of the plane's exchange. Default: the socket in the space directory." placeholder:"URL"`
+	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
+	Secret  string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
+	Server  string `help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
+	Listen  string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	tlsFlags
+	dutyFlags
+}
+
+func (c *servicesServeCmd) Help() string {
+	return "It holds no key: the plane logs each of its duties in. It waits for the plane and for the working copy, " +
+		"and logs as JSON on standard error. SIGTERM hands the work to the next copy and ends. See cotalctl explain services.\n\n" +
+		examples("cotalctl plane evictor &", "cotalctl plane serve &", "cotalctl services serve")
+}
+
+func (c *servicesServeCmd) Validate() error {
+	if (c.Plane == "") != (c.Secret == "") {
+		return errors.New("--plane and --secret, got one, want both")
+	}
+	return nil
+}
+
+func (c *servicesServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
+
+func (c *servicesServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+	config := servicesd.Config{Server: c.Server, Log: slog.New(slog.NewJSONHandler(buffer, nil)), LogDropped: buffer.Dropped}
+	if c.Plane == "" {
+		config.Plane, err = c.client(a)
+	} else {
+		config.Plane, err = exchangeFlags{c.Plane, c.PlaneCA}.holder(a, c.Secret)
+	}
+	if err != nil {
+		return err
+	}
+	config.Plane.Noting(nil) // standard error is the log
+	if config.Options, err = c.tlsFlags.options(); err != nil {
+		return err
+	}
+	if config.Services, err = c.services(a); err != nil {
+		return err
+	}
+	process := servicesd.New(config)
+	attrs, stop, err := listenForProbes(c.Listen, process.Endpoints(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	config.Log.Info("started", attrs...)
+	return process.Run(a.ctx)
+}
+
+type servicesSecretCmd struct {
+	Out string `short:"o" required:"" help:"File to write the secret to." placeholder:"FILE"`
+	planeFlags
+}
+
+func (servicesSecretCmd) Help() string {
+	return examples("cotalctl services secret -o services.secret") + "\n\n" +
+		"Guard it as the space directory: its holder can read all messages and activate agents. " +
+		"cotalctl principal retire local.manager ends it."
+}
+
+func (c *servicesSecretCmd) Run(a *app) error {
+	if err := errors.Join(checkSecretTarget(c.Out), checkFolderOf(c.Out)); err != nil {
+		return err
+	}
+	secret, err := askPlane(a, c.planeFlags, api.ServicesSecret, api.Done{})
+	if err != nil {
+		return err
+	}
+	if err := trust.ReplaceFile(c.Out, []byte(secret+"\n")); err != nil {
+		return exit.Failed(err, "")
+	}
+	fmt.Fprintf(a.stdout, "%s: use it with cotalctl services serve --plane URL --secret FILE\n", show.Path(c.Out))
+	return nil
+}

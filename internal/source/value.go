@@ -1,0 +1,31 @@
+package source
+
+import "encoding/json"
+
+// Value returns any value as JSON has it: nil, bool, string, json.Number, []any or map[string]any.
+func (n Node) Value() any {
+	switch {
+	case n.y == nil || n.IsNull():
+		return nil
+	case n.IsBool():
+		return n.Bool()
+	case n.IsText():
+		return n.y.Value
+	case n.IsList():
+		items := []any{}
+		for _, item := range n.Elements() {
+			items = append(items, item.Value())
+		}
+		return items
+	case n.IsMap():
+		members := map[string]any{}
+		for _, f := range n.Entries() {
+			members[f.Name] = f.Value.Value()
+		}
+		return members
+	case (n.scalarOf("!!int") || n.scalarOf("!!float")) && json.Valid([]byte(n.y.Value)):
+		return json.Number(n.y.Value)
+	}
+	n.Wrong("a value of JSON: quote a text")
+	return nil
+}
