@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -137,8 +138,10 @@ func (s *stack) run(part func(context.Context) error, ready func() bool) error {
 		}
 	}()
 	s.stops = append(s.stops, func() error { stop(); <-ended; return nil })
-	for !ready() && s.life.Err() == nil {
-		time.Sleep(10 * time.Millisecond)
+	for began := time.Now(); !ready() && s.life.Err() == nil; time.Sleep(10 * time.Millisecond) {
+		if time.Since(began) > 2*upWait {
+			return exit.Failed(errors.New("the space does not get ready"), "the log above has the cause")
+		}
 	}
 	return context.Cause(s.life)
 }

@@ -153,9 +153,11 @@ func (a attempt) writeSpec(ctx context.Context, op cotal.Op, i cotal.Instance) e
 	if err != nil || status.Gate.OpID != op.ID {
 		return err
 	}
-	err = a.OfEndpoint.Provision(ctx, ServeParams(i.Endpoint, a.contract, a.principal(i.ID), ep.Incarnation{Instance: i.ID, Epoch: status.Epoch}))
-	if err != nil {
-		return err
+	if a.contract.Journaled() {
+		params := ServeParams(i.Endpoint, a.contract, a.principal(i.ID), ep.Incarnation{Instance: i.ID, Epoch: status.Epoch})
+		if err := a.OfEndpoint.Provision(ctx, params); err != nil {
+			return err
+		}
 	}
 	value, err := ep.Marshal(a.specOf(i.ID))
 	if err != nil {

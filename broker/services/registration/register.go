@@ -186,12 +186,12 @@ func lookup(head ep.Govern, instance string) (name, id string) {
 
 // check refuses all that can be foreseen: once it has the slot, a registration only goes forward.
 func (r *Registrar) check(ctx context.Context, p *proposal) error {
+	if Reserved(p.Spec.Endpoint) { // the services have profiles of their own, and their contracts come with the program
+		return nil
+	}
 	who := p.principal(p.ID)
 	if err := r.OfEndpoint.Check(ServeParams(p.Spec.Endpoint, p.contract, who, ep.Incarnation{Instance: p.ID, Epoch: 1})); err != nil {
 		return refuse(ep.ContractInvalid, "split it into several endpoints", "no credential can serve %s: %v", p.Spec.Endpoint, err)
-	}
-	if Reserved(p.Spec.Endpoint) {
-		return nil
 	}
 	if len(p.head.Instances) > 0 && !slices.Equal(p.head.ClusterDigests, p.Spec.ClusterDigests) {
 		if err := r.checkCompatible(ctx, p); err != nil {
