@@ -30,13 +30,14 @@ type instanceFileFlags struct {
 func (f instanceFileFlags) issue() issueFlags { return issueFlags{Out: f.Out, TTL: f.TTL} }
 
 type endpointAddCmd struct {
-	Endpoint string   `arg:"" optional:"" help:"Name below a domain, such as com.acme.dice."`
-	Commands []string `arg:"" optional:"" help:"Commands that answer at once. Default: as the endpoint is registered."`
-	Action   []string `help:"Command that runs long, with progress and a result; repeatable." placeholder:"NAME"`
-	Pool     []string `help:"Command whose work waits in a pool of its name for a worker; repeatable." placeholder:"NAME"`
-	File     string   `short:"f" help:"Endpoint file, in place of the name and the commands; - is standard input." placeholder:"FILE"`
-	Instance string   `help:"Name or id of the instance; a new name adds one. Default: main." placeholder:"NAME"`
-	Owner    string   `help:"Owner token, or the name of an agent. Default: the domain's owner." placeholder:"NAME"`
+	Endpoint     string   `arg:"" optional:"" help:"Name below a domain, such as com.acme.dice."`
+	Commands     []string `arg:"" optional:"" help:"Commands that answer at once. Default: as the endpoint is registered."`
+	Action       []string `help:"Command that runs long, with progress and a result; repeatable." placeholder:"NAME"`
+	Pool         []string `help:"Command whose work waits in a pool of its name for a worker; repeatable." placeholder:"NAME"`
+	File         string   `short:"f" help:"Endpoint file, in place of the name and the commands; - is standard input." placeholder:"FILE"`
+	Instance     string   `help:"Name or id of the instance; a new name adds one. Default: main." placeholder:"NAME"`
+	Owner        string   `help:"Owner token, or the name of an agent. Default: the domain's owner." placeholder:"NAME"`
+	ReviseTraits []string `help:"Command whose guard or price this contract may strip or change; repeatable." placeholder:"COMMAND"`
 	grantFlags
 	instanceFileFlags
 	planeFlags
@@ -81,6 +82,7 @@ func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {
 
 func (c *endpointAddCmd) Run(a *app) (err error) {
 	in := api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
+	in.Revise = c.ReviseTraits
 	if in.Definition, err = c.definition(a); err != nil {
 		return err
 	}

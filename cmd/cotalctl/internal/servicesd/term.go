@@ -48,7 +48,7 @@ func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, 
 	t.ctx, t.end = context.WithCancelCause(ctx)
 	t.env = Env(p.config, joined, t.end)
 	t.env.Count = func(service, result string) { p.metrics.work.WithLabelValues(service, result).Inc() }
-	if t.supervisor, err = t.env.Connect(t.ctx, duty.Login{Profile: "supervisor", Account: duty.InSpace}); err != nil {
+	if t.supervisor, err = t.env.Connect(t.ctx, duty.Login{Profile: "supervisor", Account: duty.InAuthority}); err != nil {
 		t.end(err)
 		return nil, err
 	}
