@@ -38,8 +38,10 @@ type Server struct {
 
 	// A call beyond these gets resource-exhausted. If 0: 1,024, and no lower limit for one caller.
 	MaxInFlight, MaxPerCaller int
-	// Observe, if set, is told of each request that has a sender. failure is nil for a success.
+	// Observe, if set, is told of each request that has a sender, before its reply. failure is nil for a success.
 	Observe func(a ep.Address, failure *ep.Error, took time.Duration)
+	// Ignored, if set, is told of each message that has no sender.
+	Ignored func(command string)
 
 	mu       sync.Mutex
 	subs     []*nats.Subscription
@@ -110,6 +112,9 @@ func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg
 	a, err := ep.ParseAddress(msg.Subject)
 	// A push consumer can deliver another stored subject to this subscription.
 	if err != nil || replayed(msg) || a.Space != s.Space || a.Endpoint != s.Endpoint || a.Command != c.Name || a.Rail == ep.Journal {
+		if s.Ignored != nil {
+			s.Ignored(c.Name)
+		}
 		return
 	}
 	began, r := time.Now(), &Request{Address: a, Command: c}
@@ -233,16 +238,20 @@ func failureOf(err error) *ep.Error {
 
 // answer replies on the subject that follows from the request's, never on one that the transport or the body names (§13.2).
 func (s *Server) answer(r *Request, began time.Time, data []byte, failure *ep.Error) {
+	var body []byte
 	if r.ReplyExpected == nil || *r.ReplyExpected {
-		reply := ep.Reply{V: 1, ID: ep.Cut(r.ID, 64), OK: failure == nil, Data: data, Error: failure}
-		body, err := ep.Marshal(reply)
+		var err error
+		id := ep.Cut(r.ID, 64)
+		body, err = ep.Marshal(ep.Reply{V: 1, ID: id, OK: failure == nil, Data: data, Error: failure})
 		if limit := s.Conn.MaxPayload(); err != nil || int64(len(body)) > limit {
 			failure = ep.Errorf(ep.ResourceExhausted, ep.Executed, "the answer is no JSON within the broker's %d bytes", limit)
-			body, _ = ep.Marshal(ep.Reply{V: 1, ID: reply.ID, Error: failure})
+			body, _ = ep.Marshal(ep.Reply{V: 1, ID: id, Error: failure})
 		}
-		_ = s.Conn.Publish(r.Address.Reply(s.Self), body) // if it fails, the caller's outcome is unknown
 	}
 	if s.Observe != nil {
 		s.Observe(r.Address, failure, time.Since(began))
+	}
+	if body != nil {
+		_ = s.Conn.Publish(r.Address.Reply(s.Self), body) // if it fails, the caller's outcome is unknown
 	}
 }

@@ -372,9 +372,8 @@ var table = map[string]rule{
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
-	"broker/cotal/internal/endpoint": {may: []string{"wire", natsGo}},
 	"broker/cotal/evictor": {
-		may:   []string{"broker/cotal/internal/endpoint", "broker/evict", "wire", natsGo, nkeys, "golang.org/x/sync/semaphore"},
+		may:   []string{"broker/evict", "cotal/rail", "wire", "wire/ep", natsGo, nkeys},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/ledger": {
@@ -384,7 +383,7 @@ var table = map[string]rule{
 	"internal/login/keys":     {may: []string{"internal/exit", "internal/source", nkeys, natsGo}},
 	"internal/login/loopback": {may: []string{"broker/callout", "internal/login", "internal/login/keys", jwt, nkeys, natsGo, natsServer}},
 	"broker/cotal/claim": {
-		may: []string{"broker/cotal/evictor", "broker/cotal/internal/endpoint", "broker/cotal/internal/rows",
+		may: []string{"broker/cotal/evictor", "wire/ep", "broker/cotal/internal/rows",
 			"broker/evict", "broker/ledger", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},

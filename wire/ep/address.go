@@ -103,7 +103,7 @@ func (a Address) Subject() string {
 // Valid reports whether every token fits its grammar. That also keeps the subject below 1,024 bytes.
 func (a Address) Valid() bool {
 	n, isMode := a.Mode.pinned()
-	return fits(string(a.Space), idChars, 1, 32) && wire.ValidEndpoint(a.Endpoint) && wire.ValidCommand(a.Command) && a.Caller.Valid() &&
+	return a.Space.Valid() && wire.ValidEndpoint(a.Endpoint) && wire.ValidCommand(a.Command) && a.Caller.Valid() &&
 		(a.Rail == One || a.Rail == All || a.Rail == Journal || a.Rail == Inst && ValidUID(a.Instance)) &&
 		(a.Rail == Journal || fits(a.Nonce, idChars, 22, 64)) &&
 		(isMode || a.Mode == Untargeted) && (n == 0 || wire.ValidOpenOwner(a.Target.Owner)) && (n < 3 || a.Target.Caller().Valid())

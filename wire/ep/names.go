@@ -50,6 +50,9 @@ func Join(tokens ...string) string { return strings.Join(tokens, ".") }
 // Space is the name of a space.
 type Space string
 
+// Valid reports whether the name fits its grammar.
+func (s Space) Valid() bool { return fits(string(s), idChars, 1, 32) }
+
 // Subject is cotal.<space> and the tokens.
 func (s Space) Subject(tokens ...string) string { return "cotal." + string(s) + "." + Join(tokens...) }
 

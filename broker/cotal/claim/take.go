@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // maxAttempts bounds how often Take reads the row again because another plane wrote first.
@@ -37,7 +37,7 @@ type Config struct {
 // Take claims the space, or refuses with [ErrHeld], [ErrUnknown] or [ErrDamaged]. After any error its connections are closed.
 // ctx bounds only the call.
 func Take(ctx context.Context, config Config) (*Claim, error) {
-	if !endpoint.ValidSpace(config.Space) || config.Dial == nil || config.Oracle == nil {
+	if !ep.Space(config.Space).Valid() || config.Dial == nil || config.Oracle == nil {
 		return nil, errors.New("claim: a valid space, a dial function and an oracle are required")
 	}
 	c := &Claim{space: config.Space,

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // LiveChannels is the command that the membership feed asks every few seconds.
@@ -22,8 +22,6 @@ const (
 
 	maxChannelBytes = 16 << 10 // of one principal: it chooses its subscriptions
 )
-
-func channelsOp() endpoint.Op { return op(LiveChannels, channelsQuerySchema, channelsSchema) }
 
 type channelsQuery struct {
 	After string `json:"after"` // the last principal of the page before
@@ -46,7 +44,7 @@ func (c *Client) LiveChannels(ctx context.Context) (map[string][]string, error) 
 	all := map[string][]string{}
 	for query := (channelsQuery{}); ; {
 		var page channelsPage
-		if err := c.call(ctx, channelsOp(), livenessBudget, query, &page); err != nil {
+		if err := c.call(ctx, LiveChannels, livenessBudget, query, &page); err != nil {
 			return nil, err
 		}
 		for _, l := range page.Listeners {
@@ -62,10 +60,10 @@ func (c *Client) LiveChannels(ctx context.Context) (map[string][]string, error) 
 }
 
 // liveChannels tells only the subscriptions to chat: others hold inboxes and the nonces of calls.
-func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome) (any, *endpoint.Error) {
+func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome) (any, *ep.Error) {
 	conns, err := s.config.Evictor.Subscribers(ctx)
 	if err != nil {
-		return nil, endpoint.Refuse("unavailable", "%.300v", err)
+		return nil, ep.Refuse(ep.Unavailable, "%.300v", err)
 	}
 	live := map[string][]string{}
 	for _, conn := range conns {

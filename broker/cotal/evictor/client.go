@@ -5,13 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // ErrUnavailable means that no evictor runs, or that none answered in time.
@@ -26,17 +28,22 @@ const (
 )
 
 // Client asks the evictors of a space. It is safe for concurrent use.
-type Client struct{ caller endpoint.Caller }
+type Client struct {
+	conn   *nats.Conn
+	caller func() (*rail.Caller, error)
+}
 
 // NewClient calls over a connection in the space's account. The caller and its lifecycle UID are those of the credential.
 func NewClient(nc *nats.Conn, space string, caller wire.Principal, uid string) *Client {
-	return &Client{endpoint.Caller{Conn: nc, Space: space, Principal: caller, UID: uid}}
+	return &Client{nc, sync.OnceValues(func() (*rail.Caller, error) {
+		return rail.NewCaller(nc, ep.Space(space), ep.Caller{ID: caller.Dot(), UID: uid})
+	})}
 }
 
 // Evict is [evict.Evictor.Evict], with its errors. Only a nil error means that the connections are gone. It is safe to repeat.
 func (c *Client) Evict(ctx context.Context, principal string, only ...string) (int, error) {
 	query, result := holder{principal, only}, evicted{}
-	if err := c.call(ctx, evictOp(), evictBudget, query, &result); err != nil {
+	if err := c.call(ctx, evictCommand, evictBudget, query, &result); err != nil {
 		return 0, err
 	}
 	if !query.equal(result.Query) {
@@ -48,7 +55,7 @@ func (c *Client) Evict(ctx context.Context, principal string, only ...string) (i
 // PrincipalLiveness says whether Evict would find a connection now. The verdict is Unknown exactly if there is an error.
 func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only ...string) (Verdict, error) {
 	query, state := holder{principal, only}, holderState{}
-	if err := c.call(ctx, holderOp(), livenessBudget, query, &state); err != nil {
+	if err := c.call(ctx, holderCommand, livenessBudget, query, &state); err != nil {
 		return Unknown, err
 	}
 	if !query.equal(state.Query) {
@@ -63,7 +70,7 @@ func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only .
 // PlaneLiveness judges the two connections of a plane claim, in this order. Both verdicts are Unknown exactly if there is an error.
 func (c *Client) PlaneLiveness(ctx context.Context, ledger, records Connection) (Verdict, Verdict, error) {
 	query, state := claim{ledger, records}, claimState{}
-	if err := c.call(ctx, claimOp(), livenessBudget, query, &state); err != nil {
+	if err := c.call(ctx, claimCommand, livenessBudget, query, &state); err != nil {
 		return Unknown, Unknown, err
 	}
 	if query != state.Query {
@@ -86,18 +93,37 @@ func (s scan) supports(verdicts ...Verdict) error {
 	return nil
 }
 
-func (c *Client) call(ctx context.Context, op endpoint.Op, budget time.Duration, args, result any) error {
-	err := c.caller.Call(ctx, op, budget, args, result)
-	if err == nil {
-		return nil
+func (c *Client) call(ctx context.Context, name string, budget time.Duration, args, result any) error {
+	ctx, cancel := context.WithTimeout(ctx, budget)
+	defer cancel()
+	caller, err := c.caller()
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	if errors.Is(err, nats.ErrNoResponders) || errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %w", ErrUnavailable, err)
+	for c.conn.IsReconnecting() && ctx.Err() == nil { // a barrier outlasts the loss of one server
+		time.Sleep(20 * time.Millisecond)
 	}
-	if refusal, ok := errors.AsType[*endpoint.Error](err); ok && len(refusal.Details) > 0 {
+	command := commands()[name]
+	answer, err := caller.Call(ctx, rail.Call{Op: command.Op(ep.Delivery), Args: args})
+	switch refusal := answer.Error; {
+	case err == nil:
+		if err = command.Output.Validate(answer.Data); err == nil {
+			return ep.Unmarshal(answer.Data, result)
+		}
+		err = fmt.Errorf("malformed reply: %w", err)
+	case refusal != nil && len(refusal.Details) > 0:
 		err = remoteError{refusal.Error(), causes[refusal.Details[0].Kind]}
+	case refusal != nil:
+	case ep.CodeOf(err) == ep.Cancelled:
+		err = ctx.Err()
+	case ep.CodeOf(err) == ep.DeadlineExceeded:
+		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
+	case c.conn.IsClosed():
+		err = nats.ErrConnectionClosed
+	case ep.CodeOf(err) == ep.Unavailable:
+		return fmt.Errorf("%w: %w", ErrUnavailable, nats.ErrNoResponders)
 	}
-	return fmt.Errorf("%s: %w", op.Command, err)
+	return fmt.Errorf("%s: %w", name, err)
 }
 
 // remoteError is the evictor's text for an error of package evict.

@@ -12,17 +12,17 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-var instance = endpoint.Instance{Space: "main", ID: uid, Epoch: 3}
+func classRail(command string) string { return "cotal.main.ep.one.delivery." + command + ".>" }
 
 func TestSilenceIsUnknown(t *testing.T) {
 	r := newRig(t, "split")
 	if v, err := r.client.PrincipalLiveness(t.Context(), alice); v != Unknown || !errors.Is(err, nats.ErrNoResponders) {
 		t.Errorf("without an evictor: got %s, %v", v, err)
 	}
-	silent := must(r.serving.QueueSubscribeSync(instance.Subject(holderOp()), "delivery"))
+	silent := must(r.serving.QueueSubscribeSync(classRail(holderCommand), "delivery"))
 	must(0, r.serving.Flush())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -37,9 +37,12 @@ func TestSilenceIsUnknown(t *testing.T) {
 func TestClientRefusesAnswers(t *testing.T) {
 	r := newRig(t, "split")
 	answers := make(chan string, 1)
-	for _, op := range []endpoint.Op{evictOp(), holderOp(), claimOp()} {
-		must(r.serving.QueueSubscribe(instance.Subject(op), "delivery", func(msg *nats.Msg) {
-			must(0, must(instance.Read(op, msg)).Reply(r.serving, json.RawMessage(<-answers), nil))
+	for _, command := range []string{evictCommand, holderCommand, claimCommand} {
+		must(r.serving.QueueSubscribe(classRail(command), "delivery", func(msg *nats.Msg) {
+			var request ep.Request
+			must(0, ep.Unmarshal(msg.Data, &request))
+			reply := `{"v":1,"id":"` + request.ID + `","ok":true,"data":` + <-answers + `}`
+			must(0, r.serving.Publish(must(ep.ParseAddress(msg.Subject)).Reply(ep.Incarnation{Instance: uid, Epoch: 3}), []byte(reply)))
 		}))
 	}
 	must(0, r.serving.Flush())
@@ -78,7 +81,7 @@ func TestSchemas(t *testing.T) {
 		if err := must(compiler.Compile("schema.json")).Validate(sample); err != nil {
 			t.Errorf("%T: %v", value, err)
 		}
-		if digest := endpoint.Digest(schema); !strings.Contains(page, digest) {
+		if digest := must(ep.Artifacts{}.Close([]byte(schema))); !strings.Contains(page, digest) {
 			t.Errorf("%T: the page lacks %s", value, digest)
 		}
 	}

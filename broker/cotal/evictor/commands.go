@@ -6,55 +6,55 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/broker/evict"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // handler runs a command, and notes in the outcome what it did.
-type handler func(ctx context.Context, args []byte, o *Outcome) (any, *endpoint.Error)
+type handler func(ctx context.Context, args []byte, o *Outcome) (any, *ep.Error)
 
 // withArgs validates the arguments before any effect.
-func withArgs[A interface{ validate() error }](run func(context.Context, A, *Outcome) (any, *endpoint.Error)) handler {
-	return func(ctx context.Context, data []byte, o *Outcome) (any, *endpoint.Error) {
+func withArgs[A interface{ validate() error }](run func(context.Context, A, *Outcome) (any, *ep.Error)) handler {
+	return func(ctx context.Context, data []byte, o *Outcome) (any, *ep.Error) {
 		var args A
-		err := endpoint.Decode(data, &args)
+		err := ep.UnmarshalClosed(data, &args)
 		if err == nil {
 			err = args.validate()
 		}
 		if err != nil {
-			return nil, endpoint.Refuse("bad-request", "args: %.300v", err)
+			return nil, ep.Refuse(ep.BadRequest, "args: %.300v", err)
 		}
 		return run(ctx, args, o)
 	}
 }
 
-func (s *Service) evictPrincipal(ctx context.Context, h holder, o *Outcome) (any, *endpoint.Error) {
+func (s *Service) evictPrincipal(ctx context.Context, h holder, o *Outcome) (any, *ep.Error) {
 	n, err := s.config.Evictor.Evict(ctx, h.Principal, h.Only...)
 	o.Principal, o.Evicted = h.Principal, n
 	if err == nil {
 		o.Result = string(Gone)
 		return evicted{h, uint32(n)}, nil
 	}
-	failure := &endpoint.Error{Code: "failed-precondition", Message: err.Error(), Outcome: endpoint.Executed}
+	failure := &ep.Error{Code: ep.FailedPrecondition, Message: err.Error(), Outcome: ep.Executed}
 	if ctx.Err() != nil {
-		failure.Code = "deadline-exceeded"
+		failure.Code = ep.DeadlineExceeded
 	}
 	for kind, cause := range causes {
 		if errors.Is(err, cause) {
-			failure.Details = []endpoint.Detail{{Kind: kind}}
+			failure.Details = []ep.Detail{{Kind: kind}}
 		}
 	}
 	return nil, failure
 }
 
-func (s *Service) principalLiveness(ctx context.Context, h holder, o *Outcome) (any, *endpoint.Error) {
+func (s *Service) principalLiveness(ctx context.Context, h holder, o *Outcome) (any, *ep.Error) {
 	found, err := s.config.Evictor.Find(ctx, h.Principal, h.Only...)
 	state := holderState{h, verdict(len(found) > 0, err), scanOf(err)}
 	o.Principal, o.Result, o.Err = h.Principal, string(state.Verdict), err
 	return state, nil
 }
 
-func (s *Service) planeLiveness(ctx context.Context, c claim, o *Outcome) (any, *endpoint.Error) {
+func (s *Service) planeLiveness(ctx context.Context, c claim, o *Outcome) (any, *ep.Error) {
 	found, err := s.config.Evictor.Sweep(ctx, func(conn evict.Conn) bool { return c.Ledger.is(conn) || c.Records.is(conn) })
 	for _, claimed := range []Connection{c.Ledger, c.Records} {
 		// A server never reuses a cid, so another user there means that the claim is wrong.

@@ -7,12 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Verdict says whether a connection exists. Only Gone authorizes anything.
@@ -51,13 +52,21 @@ const (
 		`,"records":` + verdictSchema + `},"required":["complete","ledger","query","reason","records"],"type":"object"}`
 )
 
-func evictOp() endpoint.Op  { return op("evict-principal", holderSchema, evictedSchema) }
-func holderOp() endpoint.Op { return op("principal-liveness", holderSchema, holderStateSchema) }
-func claimOp() endpoint.Op  { return op("plane-liveness", claimSchema, claimStateSchema) }
+const evictCommand, holderCommand, claimCommand = "evict-principal", "principal-liveness", "plane-liveness"
 
-func op(command, input, output string) endpoint.Op {
-	return endpoint.Op{Endpoint: "delivery", Command: command, InputDigest: endpoint.Digest(input), OutputDigest: endpoint.Digest(output)}
-}
+// commands are the declarations, by name. They are not registered: both sides know them.
+var commands = sync.OnceValue(func() map[string]*ep.Command {
+	d := ep.Definition{Endpoint: ep.Delivery, URN: "io.github.cotalctl.evictor"}
+	for name, schemas := range map[string][2]string{evictCommand: {holderSchema, evictedSchema}, holderCommand: {holderSchema, holderStateSchema},
+		claimCommand: {claimSchema, claimStateSchema}, LiveChannels: {channelsQuerySchema, channelsSchema}} {
+		d.Commands = append(d.Commands, ep.CommandDefinition{Declaration: ep.Declaration{Name: name}, Input: []byte(schemas[0]), Output: []byte(schemas[1])})
+	}
+	c, _, err := d.Build()
+	if err != nil {
+		panic(err) // the schemas are constants
+	}
+	return c.Commands
+})
 
 type holder struct {
 	Principal string   `json:"principal"`
@@ -65,7 +74,7 @@ type holder struct {
 }
 
 func (h holder) validate() error {
-	if p, err := wire.ParsePrincipal(h.Principal); err != nil || !endpoint.ValidPrincipal(p) {
+	if p, err := wire.ParsePrincipal(h.Principal); err != nil || !wire.ValidOpenOwner(p.Owner) {
 		return fmt.Errorf("principal, got %.140q, want owner.actor with the owner local or u_…", h.Principal)
 	}
 	for _, tag := range h.Only {

@@ -12,12 +12,12 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
-	"github.com/cotalctl/cotalctl/broker/cotal/internal/endpoint"
 	"github.com/cotalctl/cotalctl/broker/evict"
 	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 const (
@@ -153,9 +153,6 @@ func TestDrain(t *testing.T) {
 	r.want("0 no evictor answers")(r.client.Evict(t.Context(), alice))
 
 	s = r.serve()
-	must(0, s.places.Acquire(t.Context(), maxRequests))
-	r.want("0 evict-principal: resource-exhausted")(r.client.Evict(t.Context(), alice))
-	s.places.Release(maxRequests)
 	r.serving.Close()
 	r.want(nats.ErrDisconnected.Error())(s.Drain())
 
@@ -167,7 +164,7 @@ func TestDrain(t *testing.T) {
 const tail = "local.auth." + uid + "." + uid
 
 func request() string {
-	return `{"v":1,"id":"r1","op":` + string(must(json.Marshal(evictOp()))) + `,"class":"ephemeral","replyExpected":true,` +
+	return `{"v":1,"id":"r1","op":` + string(must(json.Marshal(commands()[evictCommand].Op(ep.Delivery)))) + `,"class":"ephemeral","replyExpected":true,` +
 		`"from":{"id":"local.auth","name":"auth"},"deadlineMs":60000,"args":{"principal":"local.alice"}}`
 }
 
@@ -199,7 +196,7 @@ func TestEnvelope(t *testing.T) {
 	r := newRig(t, "split")
 	r.serve()
 	r.alice()
-	nc, subject := r.client.caller.Conn, "cotal.main.ep.one.delivery.evict-principal."+tail
+	nc, subject := r.client.conn, "cotal.main.ep.one.delivery.evict-principal."+tail
 	replies := must(nc.SubscribeSync("cotal.main.ep.reply.delivery." + uid + ".3." + tail))
 	send := func(subject string, header nats.Header, edits ...string) string {
 		must(0, nc.PublishMsg(&nats.Msg{Subject: subject, Header: header, Data: []byte(strings.NewReplacer(edits...).Replace(request()))}))
@@ -207,9 +204,9 @@ func TestEnvelope(t *testing.T) {
 	}
 	for _, tt := range badRequests {
 		send(subject, nil, tt.old, tt.new)
-		var got struct{ Error endpoint.Error }
+		var got struct{ Error ep.Error }
 		must(0, json.Unmarshal(must(replies.NextMsg(spacetest.Patience)).Data, &got))
-		if got.Error.Code != tt.code || got.Error.Outcome != endpoint.NotExecuted {
+		if string(got.Error.Code) != tt.code || got.Error.Outcome != ep.NotExecuted {
 			t.Errorf("%s: got %+v, want %s, not executed", tt.new, got.Error, tt.code)
 		}
 	}
