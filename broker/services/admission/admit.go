@@ -45,6 +45,7 @@ func (m *Mediator) admit(ctx context.Context, c Claim, id string, want ep.Obliga
 	if !r.Work.Valid() || c.Target == nil && c.Under == nil || c.Target != nil && !c.Target.Caller().Valid() {
 		return nil, ep.Refuse(ep.BadRequest, "an obligation needs a caller, an id, and a target or a policy")
 	}
+	m.busy.Store(true)
 	if err := m.pin(ctx, c, &r); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -30,11 +31,13 @@ type Mediator struct {
 	endpoint       string
 	records, facts store.Store
 	now            func() time.Time
+	busy           atomic.Bool // it has admitted since the last round of the sweep
 }
 
 // New returns the mediator that works on a connection of the [Profile].
 func New(nc *nats.Conn, space ep.Space, endpoint string, now func() time.Time) *Mediator {
-	return &Mediator{space, endpoint, store.Bucket(nc, space.Bucket("records")), store.Stream(nc, space.Stream("EPF")), now}
+	return &Mediator{space: space, endpoint: endpoint, now: now,
+		records: store.Bucket(nc, space.Bucket("records")), facts: store.Stream(nc, space.Stream("EPF"))}
 }
 
 // get reads a record that is never deleted.

@@ -13,15 +13,17 @@ import (
 const (
 	sweepPause   = time.Second // between two rounds
 	rowsPerRound = 1024        // that are listed, and as many that are looked at again
+	rowsIfBusy   = 128         // the same while work is admitted, which a caller waits for
 	maxWaiting   = 16_384      // open rows in memory; beyond that the listing waits
 	longestWait  = 32          // rounds until an open row is looked at again
 )
 
-// waiting is an open row. Of a commit only the key is kept, since its value may be large.
+// waiting is an open row. Its value is not kept: that of a commit may be large.
 type waiting struct {
-	key       string
-	revision  uint64
-	due, wait int // in rounds
+	key        string
+	revision   uint64
+	completion string // the subject of the fact that ends it, if that is known
+	due, wait  int    // in rounds
 }
 
 // Sweeper moves the rows of an endpoint on whose work has ended. No safety rests on it: it keeps drains short.
@@ -46,13 +48,16 @@ func (s *Sweeper) Run(ctx context.Context) error {
 
 // Round looks at the rows that are due, and at those that were written since the last round.
 func (s *Sweeper) Round(ctx context.Context) error {
-	s.round++
-	if err := s.revisit(ctx); err != nil {
+	budget := rowsPerRound
+	if s.round++; s.Mediator.busy.Swap(false) {
+		budget = rowsIfBusy
+	}
+	if err := s.revisit(ctx, budget); err != nil {
 		return err
 	}
 	m, listed := s.Mediator, 0
 	for e, err := range m.records.List(ctx, "oblig.*."+ep.Token(m.endpoint)+".>", s.after) {
-		if listed++; e.Seq == 0 || listed > rowsPerRound || len(s.open) >= maxWaiting {
+		if listed++; e.Seq == 0 || listed > budget || len(s.open) >= maxWaiting {
 			return err
 		}
 		if err := s.visit(ctx, e, err, 1); err != nil {
@@ -64,62 +69,85 @@ func (s *Sweeper) Round(ctx context.Context) error {
 }
 
 // revisit takes rows from the front of the queue, and puts those that stay open at its end.
-func (s *Sweeper) revisit(ctx context.Context) error {
-	for left, budget := len(s.open), rowsPerRound; left > 0 && budget > 0; left-- {
+func (s *Sweeper) revisit(ctx context.Context, budget int) error {
+	for left := len(s.open); left > 0 && budget > 0; left-- {
 		if w := s.open[0]; w.due > s.round {
 			s.open = append(s.open, w)
-		} else if e, err := s.Mediator.records.Get(ctx, w.key); e.Seq == 0 && err != nil {
+		} else if err := s.look(ctx, w); err != nil {
 			return err
-		} else if budget--; e.Seq == w.revision { // a newer revision comes with the listing
-			if err := s.visit(ctx, e, err, min(2*w.wait, longestWait)); err != nil {
-				return err
-			}
+		} else {
+			budget--
 		}
 		s.open = s.open[1:]
 	}
 	return nil
 }
 
+func (s *Sweeper) look(ctx context.Context, w waiting) error {
+	if w.wait = min(2*w.wait, longestWait); w.completion != "" { // one read for work that goes on
+		if e, err := s.Mediator.facts.Get(ctx, w.completion); err != nil {
+			return err
+		} else if e.Seq == 0 {
+			s.keep(w)
+			return nil
+		}
+	}
+	e, err := s.Mediator.records.Get(ctx, w.key)
+	if e.Seq == 0 {
+		return err
+	} else if e.Seq != w.revision { // it comes with the listing
+		return nil
+	}
+	return s.visit(ctx, e, err, w.wait)
+}
+
+func (s *Sweeper) keep(w waiting) {
+	w.due = s.round + w.wait
+	s.open = append(s.open, w)
+}
+
 func (s *Sweeper) visit(ctx context.Context, e store.Entry, marker error, wait int) error {
+	w := waiting{key: e.Key, revision: e.Seq, wait: wait}
 	r, err := Parse(s.Mediator.space, e)
 	if marker != nil {
 		err = damaged(e.Key, store.ErrMarker)
 	} else if err == nil {
-		err = s.Mediator.moveOn(ctx, &r)
+		w.completion, err = s.Mediator.moveOn(ctx, &r)
 	}
 	if errors.Is(err, ErrDamaged) {
 		s.Damaged(err)
 		return nil
 	} else if err == nil && r.Open() {
-		s.open = append(s.open, waiting{e.Key, e.Seq, s.round + wait, wait})
+		s.keep(w)
 	}
 	return err
 }
 
-// moveOn draws the consequence of facts and records that exist. It decides nothing: a provisional row is its writer's or a drain's.
-func (m *Mediator) moveOn(ctx context.Context, r *Row) error {
+// moveOn draws the consequence of facts and records that exist. It decides nothing: a provisional row is its writer's or a
+// drain's. If the row waits for a fact, it returns that subject.
+func (m *Mediator) moveOn(ctx context.Context, r *Row) (completion string, err error) {
 	switch {
 	case r.State == ep.Accepted && r.Decision == ep.BySelf:
 		_, err := m.Finish(ctx, r, nil)
-		return err
+		return "", err
 	case r.State == ep.Accepted:
 		d, err := m.Acceptance(ctx, *r)
 		if err != nil {
-			return err
+			return "", err
 		}
 		if end, err := m.End(ctx, d); err != nil || end != Ended { // a retirement finds the pools that it cleans by its open rows
-			return err
+			return Completion(m.space, m.endpoint, d), err
 		}
-		return m.Advance(ctx, r, ep.Terminal)
+		return "", m.Advance(ctx, r, ep.Terminal)
 	case r.State == ep.Provisional && r.Decision == ep.ByFact:
 		e, err := m.facts.Get(ctx, r.Work.Fact("dec"))
 		if err != nil || e.Seq == 0 {
-			return err
+			return "", err
 		}
 		if d, err := m.bind(*r, e); err != nil || d != nil {
-			return err
+			return "", err
 		}
-		return m.Advance(ctx, r, ep.Rejected)
+		return "", m.Advance(ctx, r, ep.Rejected)
 	}
-	return nil
+	return "", nil
 }

@@ -100,10 +100,11 @@ func (w world) stopBeforeEachWrite(t *testing.T, command string) {
 // interrupt stops a copy before its nth write and lets a successor finish. A frozen copy is thawed afterwards.
 func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decided *atomic.Int32) uint64 {
 	b, stop := w.start(decided)
-	defer stop()
 	if freeze {
+		defer stop()
 		b.FreezeBefore(n)
 	} else {
+		defer func() { go stop() }() // it waits for its dead connections; the test's cleanup waits for it
 		b.KillBefore(n)
 	}
 	seq := s.Send(t)

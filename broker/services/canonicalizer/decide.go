@@ -96,8 +96,8 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 	if s.command.Pool != "" {
 		d.Route = "pool." + s.command.Pool
 	}
-	if data, err := ep.MarshalCanonical(d); err != nil || int64(len(data)+headroom) > c.facts.Conn.MaxPayload() {
-		return nil, ep.Refuse(ep.ResourceExhausted, "the acceptance would not fit the broker's max_payload of %d bytes", c.facts.Conn.MaxPayload())
+	if limit := c.facts.Conn.MaxPayload(); !fits(d, len(s.msg.Data), limit) {
+		return nil, ep.Refuse(ep.ResourceExhausted, "the acceptance would not fit the broker's max_payload of %d bytes", limit)
 	}
 	if d.Target != nil || d.Pool() != "" {
 		if err := c.admit(ctx, s, d); err != nil {
@@ -108,6 +108,16 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 		err = c.bind(ctx, d)
 	}
 	return d, err
+}
+
+// fits is the preflight of an acceptance. That of a short submission is not written twice: the canonical form makes no text
+// more than six times as long (1e20 has 21 digits), and it cannot nest too deep for the encoder.
+func fits(d *ep.Decision, submitted int, maxPayload int64) bool {
+	if int64(6*submitted+2*headroom) <= min(maxPayload, 64<<10)-headroom {
+		return true
+	}
+	data, err := ep.MarshalCanonical(d)
+	return err == nil && int64(len(data)+headroom) <= maxPayload
 }
 
 // admit obtains the obligation, and fills in what that has pinned.

@@ -19,6 +19,8 @@ const (
 	// maxHeld is how many items of other targets the cleaner steps over. It is half of a pool's max_ack_pending, so the owner
 	// can go on meanwhile.
 	maxHeld = 512
+	// A pull comes back empty while the consumer lags behind its stream, and for good if the owner holds all that it may.
+	maxEmpty, pullWait = 8, 250 * time.Millisecond
 	// giveBackWait bounds the return of those items after a failure.
 	giveBackWait = 2 * time.Second
 )
@@ -110,30 +112,34 @@ func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
 // What lies behind more than maxHeld others stays: it has ended, and the owner drops it when it gets there.
 func takeOut(ctx context.Context, pool *store.Durable, ended []uint64) (err error) {
 	var held []string
+	var pulled uint64 // on a cluster the consumer's info can lag behind its deliveries
 	defer func() {
 		pool.Close()
 		err = errors.Join(err, giveBack(ctx, pool.Conn, held))
 	}()
-	for more := true; ; {
+	for empty := 0; ; {
 		info, err := pool.Info(ctx)
 		if err != nil {
 			return err
 		}
-		delivered, _ := slices.BinarySearch(ended, info.Delivered.Stream+1)
+		delivered, _ := slices.BinarySearch(ended, max(info.Delivered.Stream, pulled)+1)
 		err = together(ctx, ended[:delivered], func(ctx context.Context, seq uint64) error {
 			return store.Reply(ctx, pool.Conn, pool.AckSubject(seq, info.Delivered.Consumer), store.Ack)
 		})
-		if ended = ended[delivered:]; err != nil || len(ended) == 0 || len(held) >= maxHeld || !more && delivered == 0 {
+		if ended = ended[delivered:]; err != nil || len(ended) == 0 || len(held) >= maxHeld || empty == maxEmpty {
 			return err
 		}
-		batch, err := pool.Fetch(ctx, min(len(ended), maxHeld-len(held)), 0) // so few cannot reach past the last
+		batch, err := pool.Fetch(ctx, min(len(ended), maxHeld-len(held)), pullWait) // so few cannot reach past the last
 		for _, m := range batch {
 			if _, ours := slices.BinarySearch(ended, m.Seq); !ours {
 				held = append(held, m.Reply)
 			}
+			pulled = max(pulled, m.Seq)
 		}
-		if more = len(batch) > 0; err != nil {
+		if err != nil {
 			return err
+		} else if len(batch) == 0 {
+			empty++
 		}
 	}
 }
