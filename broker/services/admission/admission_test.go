@@ -103,6 +103,10 @@ func (w world) testCreateFence(t *testing.T) {
 	refused("other-bytes", admission.Claim{Under: anyPolicy}, ep.Internal)
 	undo()
 	refused("enforced", admission.Claim{Under: anyPolicy}, "")
+	other := admission.New(w.Records.Conn, cotaltest.Name, "com.acme.other", time.Now) // the claim cannot name an endpoint
+	if _, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other")); ep.CodeOf(err) != ep.FailedPrecondition {
+		t.Errorf("an endpoint without a policy of its own: got %v", err)
+	}
 }
 
 func (w world) testJoin(t *testing.T) {

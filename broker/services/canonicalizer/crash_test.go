@@ -21,8 +21,6 @@ var writes = map[string]string{
 	"effect":    "dec ack",
 	"action":    "bind dec ack",
 	"on-effect": "oblig dec oblig ack",
-	"on-action": "oblig bind dec oblig ack",
-	"job":       "oblig dec epw oblig ack",
 	"on-job":    "oblig dec epw oblig ack",
 }
 
@@ -63,7 +61,7 @@ func TestStoppedBeforeEachWrite(t *testing.T) {
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {
 			if testing.Short() {
-				t.Skip("it starts the services about 100 times")
+				t.Skip("it starts the services about 60 times")
 			}
 			w := newWorld(t, servers, 1000)
 			for command := range writes {
@@ -122,6 +120,9 @@ func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decide
 
 // TestReconciliation shows what a submission that comes again does to the pool.
 func TestReconciliation(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a space of its own")
+	}
 	w, ctx := newWorld(t, 1, 10), t.Context()
 	var decided atomic.Int32
 

@@ -85,7 +85,11 @@ func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admiss
 		return err
 	}
 	slices.Sort(stored)
-	return takeOut(ctx, admission.PoolDurable(c.cleaner, c.Space, endpoint, pool), stored)
+	err = takeOut(ctx, admission.PoolDurable(c.cleaner, c.Space, endpoint, pool), stored)
+	if store.CodeOf(err) == store.CodeNoConsumer { // the pool has been given up, and its items have ended
+		return nil
+	}
+	return err
 }
 
 // end has the executor settle a row's item and the cleaner read the terminal fact. It returns the item's sequence, or 0 if it

@@ -213,6 +213,8 @@ func TestDrain(t *testing.T) {
 	t.Run("shared pool", w.testSharedPool)
 	t.Run("policy", w.testPolicy)
 	t.Run("damage", w.testDamage)
+	t.Run("far behind", w.testFarBehind)
+	t.Run("pool without a durable", w.testNoDurable)
 }
 
 func (w world) testOrder(t *testing.T) {
@@ -323,9 +325,44 @@ func (w world) testDamage(t *testing.T) {
 	}
 }
 
+// testFarBehind: the drain ends although the cleaner cannot reach the target's item, and the owner gets all that was before it.
+func (w world) testFarBehind(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it fills a pool")
+	}
+	for i := range 600 {
+		cotaltest.Must(w.Items.Create(t.Context(), w.work(ep.Caller{UID: "other"}, fmt.Sprint(i)).Item("main"), nil))(t)
+	}
+	var own []string // many of its own, so that the cleaner pulls many at a time
+	for i := range 40 {
+		own = append(own, fmt.Sprint(i, "-job"))
+	}
+	target, owner := w.target(t, "far", own...), w.Owner()
+	defer owner.Close()
+	ok(t, w.attempt(t).Retire(t.Context(), "op", target.UID))
+	w.awaitEnds(t, target, map[string]string{"0-job": retired["job"] + " in the pool"})
+	for others := 0; others < 600; {
+		batch := cotaltest.Must(owner.Fetch(t.Context(), 256, 20*time.Second))(t)
+		if len(batch) == 0 {
+			t.Fatalf("the owner got %d of 600", others)
+		}
+		for _, m := range batch {
+			others += strings.Count(m.Subject, ".other-")
+		}
+	}
+}
+
+func (w world) testNoDurable(t *testing.T) {
+	target, pool := w.target(t, "nodurable", "job"), w.Owner()
+	provisioner := w.space.Dial("provisioner", "authority", map[string]any{"endpoint": endpoint, "pools": []any{"main"}})
+	ok(t, store.Request(t.Context(), provisioner, &nats.Msg{Subject: ep.Join("$JS.API.CONSUMER.DELETE", pool.Stream, pool.Name)}, nil))
+	ok(t, w.attempt(t).Retire(t.Context(), "op", target.UID))
+	w.awaitEnds(t, target, map[string]string{"job": retired["job"] + " in the pool"})
+}
+
 func TestKilledBeforeEachWrite(t *testing.T) {
 	if testing.Short() {
-		t.Skip("it drains about 150 times")
+		t.Skip("it drains about 100 times")
 	}
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers, " servers"), func(t *testing.T) {

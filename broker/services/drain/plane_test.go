@@ -20,7 +20,12 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-func TestRetirementUnderLoad(t *testing.T) { retireUnderLoad(t, 1, 30) }
+func TestRetirementUnderLoad(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for three rounds of eviction")
+	}
+	retireUnderLoad(t, 1, 60)
+}
 
 func TestLongRetirementUnderLoad(t *testing.T) {
 	if testing.Short() {
@@ -125,6 +130,9 @@ func (w world) checkSuccessor(t *testing.T, old ep.Caller) {
 
 // TestWithThePlane shares one space.
 func TestWithThePlane(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for six rounds of eviction")
+	}
 	w := newWorld(t, 1)
 	t.Run("fence", w.testFence)
 	t.Run("new policy", w.testNewPolicy)

@@ -553,6 +553,7 @@ sentences:
       - {profile: drain-reconciler}
       - {profile: drain-canceller}
       - {client: "barrier: repair connections do not reconnect", of: service}
+      - {test: drain.TestDrain}
   - id: "13.1-074"
     digest: "08eaf7dce52d"
     must: ONLY
@@ -561,6 +562,7 @@ sentences:
       - {row: CLEANER-POOL}
       - {row: EXECUTOR-LEASE}
       - {client: "barrier: inventory from the drained obligations", of: service}
+      - {test: drain.TestDrain}
   - id: "13.1-075"
     digest: "d1d025a4ce1d"
     must: only
@@ -581,12 +583,17 @@ sentences:
       - {row: CLEANER-POOL}
       - {profile: retirement-cleaner}
       - {client: "barrier: evicts the cleaner before frontiers", of: service}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
+      - {decision: "0073"}
   - id: "13.1-077"
     digest: "c71aeb0fe3e1"
     must: never
     words: "acknowledgements proven, not assumed"
     answers:
       - {client: "barrier: confirms ACKs, then evicts the cleaner", of: service}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.1-078"
     digest: "7ac8c1545b3b"
     must: MUST
@@ -595,7 +602,8 @@ sentences:
       - {kind: frontier}
       - {row: FRONTIER-PUT}
       - {invariant: C260}
-      - {plugin: "lifecycle barrier: cleaner evicted before frontiers"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.1-079"
     digest: "bff8c2a396e7"
     must: never

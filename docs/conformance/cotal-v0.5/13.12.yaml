@@ -57,6 +57,7 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: publishes with expected sequence zero", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.12-007"
     digest: "c7bef1477753"
     must: only

@@ -24,6 +24,7 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: keys decisions by the id", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.3-004"
     digest: "4137b01e1395"
     must: MUST
@@ -189,12 +190,14 @@ sentences:
     words: "digest over the auth slot as carried"
     answers:
       - {client: "canonicalizer: digests the carried bytes", of: service}
+      - {test: wire/ep.TestFingerprint}
   - id: "13.3-026"
     digest: "b85bb04bc863"
     must: never
     words: "no second canonical form of the slot"
     answers:
       - {client: "canonicalizer: digests bytes, re-encodes nothing", of: service}
+      - {test: wire/ep.TestFingerprint}
   - id: "13.3-027"
     digest: "4137b01e1395"
     must: MUST

@@ -54,6 +54,7 @@ sentences:
     words: "one canonical form of a fingerprint"
     answers:
       - {client: "canonicalizer: RFC 8785, absent fields omitted", of: service}
+      - {test: wire/ep.TestFingerprint}
   - id: "13.4-008"
     digest: "45b3074bad93"
     must: never
@@ -61,6 +62,7 @@ sentences:
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canonicalizer: compares fingerprints, refuses loudly", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-009"
     digest: "4620ef898b13"
     must: ONLY
@@ -69,6 +71,7 @@ sentences:
       - {consumer: canonD, setting: ack_policy}
       - {row: CANON-CONSUME}
       - {client: "canonicalizer: acknowledges after both exist", of: service}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.4-010"
     digest: "309db4f55316"
     must: never
@@ -83,6 +86,8 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: validates, then decides by CAS", of: service}
+      - {test: canonicalizer.TestDecisions}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.4-012"
     digest: "765c106ae63d"
     must: only
@@ -92,6 +97,8 @@ sentences:
       - {invariant: C242}
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canonicalizer: binds the goal first", of: service}
+      - {test: canonicalizer.TestDecisions}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.4-013"
     digest: "44754b9e7ae3"
     must: never
@@ -100,6 +107,7 @@ sentences:
       - {consumer: canonD, setting: max_ack_pending}
       - {row: CANON-OCCUPANCY}
       - {client: "deployment: one canonicalizer per endpoint", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-014"
     digest: "e5c80dc346d4"
     must: never
@@ -108,6 +116,7 @@ sentences:
       - {row: CANON-DECIDE}
       - {invariant: C241}
       - {client: "canonicalizer: quarantines what has no key", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-015"
     digest: "1c5f39a46ad6"
     must: only
@@ -116,12 +125,14 @@ sentences:
       - {resource: EPF, setting: discard_new_per_subject}
       - {row: CANON-DECIDE}
       - {client: "canonicalizer: fact first, then terminal ack", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-016"
     digest: "1d112b22cc8c"
     must: never
     words: "no poison bytes in the fact"
     answers:
       - {client: "canonicalizer: digest instead of bytes", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-017"
     digest: "4beea5f0c2fd"
     must: never
@@ -130,6 +141,7 @@ sentences:
       - {check: D005}
       - {client: "canonicalizer: refuses oversize, names one route", of: service}
       - {client: "effects consumer: skips pool routes", of: endpoint}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-018"
     digest: "1d5d30f6ae9f"
     must: ONLY
@@ -138,6 +150,8 @@ sentences:
       - {row: OBLIG-PUT}
       - {row: OBLIG-RECORDS-GET}
       - {client: "canonicalizer: publishes under an unexpired proof", of: service}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
+      - {test: admission.TestMediator}
   - id: "13.4-019"
     digest: "ce79fec45893"
     must: ONLY
@@ -152,6 +166,7 @@ sentences:
     words: "a mapping revision fences nothing"
     answers:
       - {client: "canonicalizer: takes it for provenance", of: service}
+      - {test: admission.TestMediator}
   - id: "13.4-021"
     digest: "644fb8b9c706"
     must: never
@@ -159,12 +174,14 @@ sentences:
     answers:
       - {test: wire.TestFactsRefused}
       - {client: "canonicalizer: fingerprint and error alone", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-022"
     digest: "2cb580dff2fa"
     must: only
     words: "references name public artifacts"
     answers:
       - {client: "canonicalizer: references no private content", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.4-023"
     digest: "8de81e60c55a"
     must: never

@@ -59,6 +59,7 @@ sentences:
       - {resource: EPF, setting: max_msgs_per_subject}
       - {row: CANON-POOL-PROBE}
       - {client: "canonicalizer: no terminal, no item, then re-enqueue", of: service}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.5-008"
     digest: "05feb491c1ab"
     must: only
@@ -67,6 +68,7 @@ sentences:
       - {row: CANON-POOL-PROBE}
       - {row: CANON-FACTS-GET}
       - {client: "canonicalizer: compares both before re-enqueue", of: service}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.5-009"
     digest: "12c6bc3bbeba"
     must: only

@@ -291,6 +291,7 @@ sentences:
       - {row: CANON-ENQUEUE}
       - {consumer: canonD, setting: max_ack_pending}
       - {client: "registration and canonicalizer: refuse the rest", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.6-041"
     digest: "2f3d28e85f02"
     must: never
@@ -300,6 +301,7 @@ sentences:
       - {consumer: poolD, setting: filter}
       - {test: shape.TestDiffConsumer}
       - {client: "canonicalizer: re-proves both at every read", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.6-042"
     digest: "1eb1d45e3003"
     must: never
@@ -317,6 +319,8 @@ sentences:
       - {invariant: C281}
       - {row: OBLIG-RECORDS-GET}
       - {client: "mediator: serves its own endpoint's policy", of: service}
+      - {test: admission.TestMediator}
+      - {decision: "0072"}
   - id: "13.6-044"
     digest: "3076bb6043bb"
     must: MUST
@@ -335,6 +339,7 @@ sentences:
       - {row: REG-PUT}
       - {invariant: C261}
       - {client: "readers: digest the value again", of: service}
+      - {test: admission.TestMediator}
   - id: "13.6-046"
     digest: "b6ee3acd887c"
     must: only
@@ -356,12 +361,14 @@ sentences:
       - {kind: govern}
       - {row: REG-PUT}
       - {client: "registration: drains, then promotes", of: service}
+      - {test: drain.TestWithThePlane}
   - id: "13.6-049"
     digest: "dcca667026c8"
     must: only
     words: "target-bound admission goes on"
     answers:
       - {client: "mediator: refuses policy admission while staged", of: service}
+      - {test: admission.TestMediator}
   - id: "13.6-050"
     digest: "e6afcb396308"
     must: never
@@ -384,6 +391,7 @@ sentences:
       - {row: OBLIG-PUT}
       - {variant: commit-key}
       - {client: "supervisor: commits while the obligation is accepted", of: service}
+      - {test: admission.TestMediator}
   - id: "13.6-053"
     digest: "c03b2c44f7c1"
     must: only
@@ -435,12 +443,15 @@ sentences:
     words: "items are canonical bytes"
     answers:
       - {client: "canonicalizer and reconciler: derive the same bytes", of: service}
+      - {test: canonicalizer.TestDecisions}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.6-060"
     digest: "bbbc906d6090"
     must: never
     words: "an item holds no lease"
     answers:
       - {client: "canonicalizer and reconciler: identity and input alone", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.6-061"
     digest: "ace1f9757f4e"
     must: never

@@ -23,6 +23,7 @@ sentences:
     words: "ceilings are not compiled in"
     answers:
       - {client: "canonicalizer: takes the declared ceiling", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.7-004"
     digest: "496160e022c7"
     must: only
@@ -170,6 +171,7 @@ sentences:
       - {row: PROV-RECORDS}
       - {invariant: C269}
       - {client: "goal writer: creates before, deletes at terminal", of: service}
+      - {decision: "0072"}
   - id: "13.7-025"
     digest: "092c8ed89136"
     must: never
@@ -288,6 +290,7 @@ sentences:
       - {residual: GOVERN-REWRITE}
       - {grammar: digest}
       - {client: "readers: refuse a digest mismatch", of: service}
+      - {test: admission.TestMediator}
   - id: "13.7-040"
     digest: "524cd5705dca"
     must: ONLY
@@ -305,6 +308,7 @@ sentences:
       - {invariant: C262}
       - {residual: OBLIG-REWRITE}
       - {client: "mediator: create-only, monotonic states", of: service}
+      - {test: admission.TestMediator}
   - id: "13.7-042"
     digest: "7f46187955f8"
     must: never
@@ -343,6 +347,7 @@ sentences:
       - {kind: govern}
       - {row: REG-PUT}
       - {client: "registration: drains, then promotes", of: service}
+      - {test: drain.TestWithThePlane}
   - id: "13.7-047"
     digest: "524cd5705dca"
     must: ONLY

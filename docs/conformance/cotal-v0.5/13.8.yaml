@@ -14,6 +14,7 @@ sentences:
     answers:
       - {row: CANON-FACTS-GET}
       - {client: "canonicalizer: compares the whole fingerprint", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.8-003"
     digest: "137f61cf9b9f"
     must: only
@@ -37,6 +38,7 @@ sentences:
       - {kind: oblig}
       - {row: OBLIG-PUT}
       - {client: "writers: never fence by a fact's revision", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-006"
     digest: "12dfbd5227b4"
     must: never
@@ -47,6 +49,7 @@ sentences:
       - {invariant: C262}
       - {invariant: C281}
       - {client: "admission mediator: refuses unless the target is active", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-007"
     digest: "abf098471717"
     must: only
@@ -54,12 +57,14 @@ sentences:
     answers:
       - {row: OBLIG-RECORDS-GET}
       - {client: "admission mediator: refuses while a policy is pending", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-008"
     digest: "8d6c9a06ac41"
     must: only
     words: "refusing early leaves no row behind"
     answers:
       - {client: "admission mediator: checks currency before creating a row", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-009"
     digest: "9b88b4c59c89"
     must: only
@@ -69,6 +74,7 @@ sentences:
       - {row: OBLIG-PUT}
       - {residual: KV-BLIND}
       - {client: "admission mediator: creates with an expected revision", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-010"
     digest: "4bbfaaf49f3f"
     must: never
@@ -88,24 +94,28 @@ sentences:
     words: "the committed value is a closed union"
     answers:
       - {client: "admission mediator and drains: parse the value closed", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-013"
     digest: "4c206592b6f5"
     must: Never
     words: "a digest alone could not be replayed"
     answers:
       - {client: "writer: stores the value itself", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-014"
     digest: "eadff38b9d7a"
     must: never
     words: "the digest is of the canonical form"
     answers:
       - {client: "writer and drains: digest the canonical form", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-015"
     digest: "535bd35f83c6"
     must: never
     words: "the operation fixes the decision class"
     answers:
       - {client: "admission mediator: fixes the class by operation", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-016"
     digest: "4e1c468d2c9f"
     must: never
@@ -113,6 +123,7 @@ sentences:
     answers:
       - {row: OBLIG-RECORDS-GET}
       - {client: "admission mediator: compares the whole commit intent", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-017"
     digest: "eaf565093bbb"
     must: never
@@ -120,6 +131,7 @@ sentences:
     answers:
       - {kind: oblig}
       - {client: "admission mediator: reports a conflict", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-018"
     digest: "80b007609d11"
     must: only
@@ -127,18 +139,21 @@ sentences:
     answers:
       - {row: OBLIG-RECORDS-GET}
       - {client: "admission mediator: rereads both heads before the proof", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-019"
     digest: "a148de9da993"
     must: never
     words: "a row of the window exists but cannot admit"
     answers:
       - {client: "admission mediator: gives such a row no proof", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-020"
     digest: "a9d52df65694"
     must: only
     words: "a self-class writer commits under its accepted row"
     answers:
       - {client: "writer: commits while its row is accepted", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-021"
     digest: "4ca1a5d523e8"
     must: only
@@ -147,6 +162,7 @@ sentences:
       - {kind: oblig}
       - {row: SCAN-RECORDS}
       - {client: "admission mediator: keeps the row until cleanup", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-022"
     digest: "1f8b99690c29"
     must: NEVER
@@ -163,6 +179,7 @@ sentences:
     words: "the row decides, not who knows its id"
     answers:
       - {client: "admission mediator: authenticates the resuming writer", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-024"
     digest: "0faff89a89b8"
     must: only
@@ -172,6 +189,8 @@ sentences:
       - {row: OBLIG-REJECT}
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "admission mediator and drains: settle by class", of: service}
+      - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
   - id: "13.8-025"
     digest: "e04b278af09e"
     must: only
@@ -186,31 +205,36 @@ sentences:
     words: "a record that moved on ends the row as superseded"
     answers:
       - {client: "drain: closes a superseded row", of: service}
+      - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
   - id: "13.8-027"
     digest: "3cee0993e2fc"
     must: never
     words: "quiescence leaves nothing provisional or undriven"
     answers:
       - {client: "drain: counts both kinds before it ends", of: service}
+      - {test: drain.TestDrain}
   - id: "13.8-028"
     digest: "2b1147b8879e"
     must: never
     words: "neither a clock nor revoking the target reclaims"
     answers:
-      - {plugin: "lifecycle barrier: reclaims by settlement, not by revocation"}
+      - {test: admission.TestMediator}
+      - {test: drain.TestWithThePlane}
   - id: "13.8-029"
     digest: "280968e1d63a"
     must: only
     words: "three ways to reclaim a provisional row"
     answers:
       - {row: OBLIG-REJECT}
-      - {plugin: "lifecycle barrier: reclaims in these ways alone"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.8-030"
     digest: "3a6e1a2ba141"
     must: never
     words: "a timeout frees nothing while the writer can publish"
     answers:
-      - {plugin: "lifecycle barrier: frees no slot by timeout"}
+      - {test: admission.TestMediator}
   - id: "13.8-031"
     digest: "f1f1ee73726c"
     must: only
@@ -219,6 +243,7 @@ sentences:
       - {row: SCAN-RECORDS}
       - {consumer: recordsScanD, setting: filter}
       - {client: "drain: enumerates again before it records completion", of: service}
+      - {test: drain.TestDrain}
   - id: "13.8-032"
     digest: "125a269e1196"
     must: never
@@ -226,18 +251,22 @@ sentences:
     answers:
       - {row: OBLIG-REJECT}
       - {client: "drain: rejects rows of an outdated revision", of: service}
+      - {test: admission.TestMediator}
+      - {test: drain.TestDrain}
   - id: "13.8-033"
     digest: "993e9cab8708"
     must: never
     words: "a row created late cannot admit"
     answers:
       - {client: "admission mediator: issues no proof after the drain", of: service}
+      - {test: admission.TestMediator}
   - id: "13.8-034"
     digest: "5287ca3b1ec9"
     must: never
     words: "release or debt is the operation's choice, not the caller's"
     answers:
       - {client: "admission mediator: fixes the outcome by operation", of: service}
+      - {test: drain.TestDrain}
   - id: "13.8-035"
     digest: "a36abfe6022c"
     must: never
@@ -247,6 +276,8 @@ sentences:
       - {row: OBLIG-REJECT}
       - {invariant: C616}
       - {client: "admission mediator: requires both endpoints to be equal", of: service}
+      - {test: admission.TestMediator}
+      - {decision: "0072"}
   - id: "13.8-036"
     digest: "f70b7371ebe9"
     must: Only
@@ -285,6 +316,7 @@ sentences:
       - {resource: EPF, setting: max_age}
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canonicalizer: finds the earlier decision", of: service}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.8-041"
     digest: "5ed05c5e9815"
     must: MUST

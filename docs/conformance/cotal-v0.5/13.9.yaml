@@ -524,6 +524,7 @@ sentences:
       - {invariant: C305}
       - {invariant: C335}
       - {client: "canonicalizer: acknowledges after decision and enqueue", of: service}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.9-041"
     digest: "d704ff5f6ba6"
     must: only
@@ -548,6 +549,7 @@ sentences:
       - {invariant: C287}
       - {residual: BODY-READ}
       - {client: "canonicalizer: reads its own families", of: service}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.9-043"
     digest: "c0d87838407e"
     must: only
@@ -968,6 +970,7 @@ sentences:
       - {invariant: C249}
       - {residual: ENQUEUE-ANY}
       - {client: "canonicalizer: enqueues what it accepted", of: service}
+      - {test: canonicalizer.TestStoppedBeforeEachWrite}
   - id: "13.9-084"
     digest: "485f69294bdf"
     must: never
@@ -979,6 +982,7 @@ sentences:
       - {invariant: C287}
       - {resource: EPW, setting: allow_direct}
       - {client: "canonicalizer: settles expired items instead", of: service}
+      - {test: canonicalizer.TestReconciliation}
   - id: "13.9-085"
     digest: "20219ce08aca"
     must: MUST
@@ -1063,6 +1067,7 @@ sentences:
       - {invariant: C262}
       - {residual: KV-BLIND}
       - {client: "admission mediator: writes with expected revisions", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-094"
     digest: "e0d15b3e715c"
     must: never
@@ -1070,6 +1075,7 @@ sentences:
     answers:
       - {kind: oblig}
       - {client: "admission mediator: derives keys from the subject", of: service}
+      - {test: canonicalizer.TestDecisions}
   - id: "13.9-095"
     digest: "bffdf6e14043"
     must: only
@@ -1077,6 +1083,7 @@ sentences:
     answers:
       - {row: OBLIG-RECORDS-GET}
       - {client: "admission mediator: rereads before it proves", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-096"
     digest: "acdc92b5e622"
     must: only
@@ -1086,6 +1093,7 @@ sentences:
       - {row: OBLIG-RECORDS-GET}
       - {residual: BODY-READ}
       - {client: "admission mediator: reads its own endpoint's heads", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-097"
     digest: "5a3deb74698a"
     must: only
@@ -1095,6 +1103,7 @@ sentences:
       - {invariant: C240}
       - {residual: FORGE-ACCEPT}
       - {client: "admission mediator: publishes terminal rejections alone", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-098"
     digest: "cdaa2aede94e"
     must: only
@@ -1147,6 +1156,8 @@ sentences:
       - {invariant: C332}
       - {invariant: C334}
       - {client: "readers: refuse a deletion marker", of: service}
+      - {test: canonicalizer.TestDecisions}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-103"
     digest: "18a3cb995276"
     must: ONLY
@@ -1156,19 +1167,23 @@ sentences:
       - {row: CLEANER-POOL}
       - {invariant: C300}
       - {invariant: C301}
-      - {plugin: "lifecycle barrier: lists the pools and evicts afterwards"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
+      - {decision: "0073"}
   - id: "13.9-104"
     digest: "1e6f10fb2717"
     must: never
     words: "it is evicted before frontiers are recorded"
     answers:
-      - {plugin: "lifecycle barrier: evicts the cleaner before the frontiers"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-105"
     digest: "d0fa90785c45"
     must: only
     words: "it runs between drain and frontiers"
     answers:
-      - {plugin: "lifecycle barrier: orders drain, cleanup, frontiers"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestRetirementUnderLoad}
   - id: "13.9-106"
     digest: "96add837c1cf"
     must: only
@@ -1193,6 +1208,8 @@ sentences:
       - {invariant: C267}
       - {residual: ACK-SUPPRESS}
       - {client: "cleaner: acknowledges durably terminal items alone", of: service}
+      - {test: drain.TestDrain}
+      - {decision: "0073"}
   - id: "13.9-108"
     digest: "3bbfee1d6108"
     must: ONLY
@@ -1201,7 +1218,8 @@ sentences:
       - {profile: retirement-executor}
       - {row: EXECUTOR-LEASE}
       - {row: EXECUTOR-TERMINAL}
-      - {plugin: "lifecycle barrier: evicts the executor at its fence"}
+      - {test: drain.TestDrain}
+      - {test: drain.TestWithThePlane}
   - id: "13.9-109"
     digest: "eb2d6e400953"
     must: never
@@ -1218,6 +1236,7 @@ sentences:
       - {client: "executor: derives coordinates from the acceptance", of: service}
       - {residual: SETTLE-FORGE}
       - {row: EXECUTOR-FACTS-GET}
+      - {test: admission.TestMediator}
   - id: "13.9-111"
     digest: "b3fc8533f3b7"
     must: ONLY
@@ -1227,6 +1246,7 @@ sentences:
       - {row: EXECUTOR-TERMINAL}
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "executor: lets a settled lease dominate", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-112"
     digest: "07a698d9322d"
     must: never
@@ -1248,12 +1268,14 @@ sentences:
       - {invariant: C262}
       - {invariant: C272}
       - {client: "drain: checks the key before minting", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-114"
     digest: "beba840c41b1"
     must: never
     words: "a lost write is reported, not retried"
     answers:
       - {client: "drain: reclassifies after a lost write", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-115"
     digest: "b41dfde4d241"
     must: never
@@ -1271,6 +1293,7 @@ sentences:
       - {residual: KILL-LIVE}
       - {profile: drain-applier}
       - {client: "drain: connects without reconnecting", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-117"
     digest: "5c42724a0286"
     must: only
@@ -1278,6 +1301,7 @@ sentences:
     answers:
       - {row: RECONCILE-ITEM}
       - {client: "admission mediator: derives the item from its acceptance", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-118"
     digest: "784ccab71340"
     must: never
@@ -1285,6 +1309,7 @@ sentences:
     answers:
       - {row: RECONCILE-ITEM}
       - {client: "reconciler: re-validates the item's shape", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-119"
     digest: "c01105211499"
     must: only
@@ -1304,6 +1329,7 @@ sentences:
       - {residual: KILL-LIVE}
       - {profile: drain-reconciler}
       - {client: "drain: connects without reconnecting", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-121"
     digest: "89e0879d91fe"
     must: only
@@ -1313,12 +1339,14 @@ sentences:
       - {record: completion}
       - {variant: completion}
       - {client: "admission mediator: derives the completion from its acceptance", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-122"
     digest: "b15839925793"
     must: only
     words: "validated builders make the cancelled terminal"
     answers:
       - {client: "canceller: builds cancelled terminals of its target", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-123"
     digest: "d75bc4408f2c"
     must: ONLY
@@ -1337,6 +1365,7 @@ sentences:
       - {residual: KILL-LIVE}
       - {profile: drain-canceller}
       - {client: "drain: connects without reconnecting", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-125"
     digest: "e6c0497cb7f4"
     must: never
@@ -1458,6 +1487,7 @@ sentences:
       - {row: REG-PUT}
       - {residual: GOVERN-REWRITE}
       - {client: "readers: compare a policy with its digest", of: service}
+      - {test: admission.TestMediator}
   - id: "13.9-138"
     digest: "f28f0bc79042"
     must: NEVER
@@ -1488,6 +1518,8 @@ sentences:
       - {invariant: C244}
       - {invariant: C267}
       - {client: "executor: settles before the cleaner acknowledges", of: service}
+      - {test: drain.TestDrain}
+      - {test: drain.TestKilledBeforeEachWrite}
   - id: "13.9-141"
     digest: "796221bf0ea6"
     must: REQUIRED
@@ -1500,6 +1532,7 @@ sentences:
     words: "a cancelled effect is not passed off as done"
     answers:
       - {client: "readers: take cancelled as not run", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-143"
     digest: "2f126ebd33e0"
     must: MUST
@@ -1516,12 +1549,15 @@ sentences:
       - {invariant: C243}
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "canceller: refuses another target's acceptance", of: service}
+      - {test: drain.TestDrain}
+      - {test: drain.TestRetirementUnderLoad}
   - id: "13.9-145"
     digest: "f42695835e8d"
     must: never
     words: "the fact is parsed, its presence is not enough"
     answers:
       - {client: "drain: parses the completion fact", of: service}
+      - {test: drain.TestDrain}
   - id: "13.9-146"
     digest: "7bd639cde602"
     must: only
