@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"strconv"
 
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -29,7 +30,23 @@ func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result yet: %v", s.ID, err)
 	}
 	s.Close()
-	return s.parseEnd(page.Items[0].Data)
+	return s.readEnd(ctx, page.Items[0].Data)
+}
+
+// readEnd is parseEnd, and for a plain journal command it reads how the handler has ended: the fact says only that it has.
+func (s *Submission) readEnd(ctx context.Context, data []byte) (ep.Result, error) {
+	end, err := s.parseEnd(data)
+	if err != nil || end.State != ep.GoalSucceeded || s.GoalID != "" || s.Decision.Pool() != "" {
+		return end, err
+	}
+	var claim ep.Claim
+	c, key := s.endpoint.conn, s.endpoint.own(s.ID).Key("goaleff", strconv.FormatUint(s.Decision.SourceSeq, 10))
+	if err := c.insist(ctx, 0, func(ctx context.Context) error { _, err := c.readOne(ctx, ep.OfRecord, key, &claim); return err }); err != nil {
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s has ended, and it cannot be read how: %v", s.ID, err)
+	} else if code := claim.Ended.Code; code != "" {
+		end.State, end.Error = ep.GoalFailed, ep.Errorf(code, ep.Unknown, "%s has failed", s.Decision.Request.Op.Command)
+	}
+	return end, nil
 }
 
 // Result waits for the end of the work, and reads its result into out, which may be nil. If the work has not succeeded, the
@@ -109,7 +126,7 @@ func (s *Submission) Status(ctx context.Context) (ep.GoalStatus, error) {
 	c, status := s.endpoint.conn, ep.GoalStatus{State: ep.GoalAccepted}
 	page, err := c.Read(ctx, s.terminal())
 	if err == nil && len(page.Items) > 0 {
-		end, err := s.parseEnd(page.Items[0].Data)
+		end, err := s.readEnd(ctx, page.Items[0].Data)
 		return ep.GoalStatus{State: end.State}, err
 	} else if err == nil && s.GoalID != "" {
 		_, err = c.readOne(ctx, ep.OfRecord, s.endpoint.own(s.GoalID).Key("goal", "status"), &status)

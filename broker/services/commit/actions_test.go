@@ -71,11 +71,12 @@ func testOutcomes(t *testing.T, w *world) {
 			return r.Attempt, nil
 		}},
 	}
-	w.serve(w.creds, handlers{"build": func(ctx context.Context, r *cotal.Request) (any, error) {
+	handle := func(ctx context.Context, r *cotal.Request) (any, error) {
 		var n int
 		_ = r.Decode(&n)
 		return outcomes[n].handle(ctx, r)
-	}})
+	}
+	w.serve(w.creds, handlers{"build": handle, "note": handle})
 	for n, c := range outcomes {
 		w.ends(w.submit("build", n), c.want)
 	}
@@ -83,6 +84,7 @@ func testOutcomes(t *testing.T, w *world) {
 		t.Error("a goal's failure lacks its fact")
 	}
 	w.ends(w.submit("coach", nil, targetOf(w)), "failed unimplemented")
+	w.ends(w.submit("note", 2), "failed not-found")
 }
 
 func testEvents(t *testing.T, w *world) {
@@ -105,7 +107,8 @@ func testEvents(t *testing.T, w *world) {
 	for event, err := range events {
 		cotaltest.OK(t, err)
 		event.TS = 0
-		equal(t, cotal.Event{Event: ep.Event{V: 1, Topic: "ev." + topic, Data: []byte("7"), Correlation: trace}, By: i.Self}, event)
+		equal(t, cotal.Event{Event: ep.Event{V: 1, Topic: "ev." + topic, Data: []byte("7"), Correlation: trace},
+			Endpoint: w.def.Endpoint, By: i.Self}, event)
 		break
 	}
 	for _, err := range w.e.Events(w.ctx, "other.>") {

@@ -6,12 +6,9 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// noteOutcome keeps how an effect has ended for its receipt, because its fact is closed and says only that it ran (§13.9).
+// noteOutcome keeps how an effect has ended, for its caller and its receipt, because its fact is closed and says only that it ran (§13.9).
 // The first outcome stays.
 func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
-	if !r.d.Receipted(e.contract) {
-		return nil
-	}
 	outcome := ep.ReceiptOutcome{OK: true}
 	if r.Error != nil {
 		if outcome = (ep.ReceiptOutcome{Code: r.Error.Code}); !outcome.Code.Valid() {

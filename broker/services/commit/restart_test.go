@@ -2,6 +2,7 @@ package commit_test
 
 import (
 	"context"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,9 +13,8 @@ import (
 )
 
 func TestRestarts(t *testing.T) {
-	skipShort(t)
 	shared(t, map[string]func(*testing.T, *world){"own work": testOwnWork, "once": testOnce, "takeover": testTakeover,
-		"retired target": testRetiredTarget})
+		"retired target": testRetiredTarget, "stored events": testStoredEvents})
 }
 
 func skipShort(t *testing.T) {
@@ -87,6 +87,25 @@ func testTakeover(t *testing.T, w *world) {
 	w.ends(goal, "expired expired")
 	cotaltest.OK(t, resumed.Resume(w.ctx, token, "yes"))
 	w.ends(resumed, `succeeded "yes"`)
+}
+
+// A reader catches up on what it has missed, and learns which of it a superseded instance has said.
+func testStoredEvents(t *testing.T, w *world) {
+	bob := w.Agent(w.name("bob"), map[string]any{"reads": "mediated", "capabilities": []any{cotaltest.Grant(w.def)}, "readers": []any{
+		map[string]any{"events": map[string]any{"endpoint": w.def.Endpoint, "gid": "g", "n": "0", "topic": ep.Token(w.def.Endpoint) + ".built"}}}})
+	old := w.serve(w.creds, nil)
+	cotaltest.OK(t, old.Emit(w.ctx, "built", 1))
+	next := w.serve(w.TakeoverInstance(w.def.Endpoint, "first"), nil)
+	cotaltest.OK(t, next.Emit(w.ctx, "built", 2))
+	var got []string
+	for range 2 { // each loop takes one, and the second goes on after it
+		for event, err := range bob.StoredEvents(w.ctx) {
+			cotaltest.OK(t, err)
+			got = append(got, fmt.Sprint(string(event.Data), " ", event.Stale))
+			break
+		}
+	}
+	equal(t, []string{"1 true", "2 false"}, got)
 }
 
 func testRetiredTarget(t *testing.T, w *world) {

@@ -1,6 +1,7 @@
 package commit_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/nats-io/nats.go"
@@ -119,4 +120,13 @@ func testDamage(t *testing.T, w *world) {
 	key := ep.CheckpointKey(w.def.Endpoint, status.Timer.ID, "status")
 	cotaltest.Must(records.Append(w.ctx, key, cotaltest.Must(ep.Marshal(status))(t), nil))(t)
 	equal(t, ep.Internal, ep.CodeOf(second(settle(step))))
+
+	step.Name = "b"
+	status = cotaltest.Must(settle(step))(t).Checkpoint
+	fact := []byte(`{"v":1,"token":"` + status.Timer.ID + `","state":"resumed","generation":1,"answer":{},"ts":1}`)
+	cotaltest.Must(facts.Create(w.ctx, cotaltest.Name.Subject("epf", ep.Token(w.def.Endpoint), "cp", status.Timer.ID), fact))(t)
+	step.Step, step.Resume.Token = ep.StepResume, status.Timer.ID
+	if _, err := settle(step); err == nil || !strings.Contains(err.Error(), "unknown") {
+		t.Errorf("a settlement with an unknown key: %v", err)
+	}
 }

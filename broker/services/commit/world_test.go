@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -228,8 +230,17 @@ func (g *gate) handle(ctx context.Context, r *cotal.Request) (any, error) {
 	}
 }
 
-// shared is the space of the tests that only need an endpoint of their own.
+// quick are the cases that also run with -short.
+var quick = []string{"ids", "outcomes", "commit", "resume", "expiry"}
+
+// shared runs cases in one space, each with an endpoint of its own.
 func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
+	if testing.Short() {
+		maps.DeleteFunc(tests, func(name string, _ func(*testing.T, *world)) bool { return !slices.Contains(quick, name) })
+	}
+	if len(tests) == 0 {
+		t.Skip("registers an endpoint for each case")
+	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.Services()

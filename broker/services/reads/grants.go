@@ -23,7 +23,8 @@ func coveredBy(name string, patterns ...string) bool {
 
 func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
 	// Anchors are public keys, and whoever verifies a handle needs its status.
-	if coveredBy(c.Name, "signer.>", "handle.*.*.status", "goal.*."+c.who.Tokens()+".>") || coveredBy(c.Name, subtrees(c.acl)...) {
+	if coveredBy(c.Name, "signer.>", "handle.*.*.status", "goal.*."+c.who.Tokens()+".>", "goaleff.*."+c.who.Tokens()+".>") ||
+		coveredBy(c.Name, subtrees(c.acl)...) {
 		return true, nil
 	}
 	tokens := strings.Split(c.Name, ".")

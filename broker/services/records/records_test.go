@@ -128,6 +128,9 @@ func TestWriters(t *testing.T) {
 var tomorrow = time.Now().Add(24 * time.Hour).UnixMilli()
 
 func TestRunRegistersFirst(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a space")
+	}
 	s := newSpace(t)
 	s.Services(reads.Start)
 	c := s.Connect(s.creds)
@@ -167,6 +170,9 @@ func TestRunRegistersFirst(t *testing.T) {
 
 // A watcher that has fallen behind gets both halves as they stand, and never a status that is ahead of its spec.
 func TestWatchRecord(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a space")
+	}
 	s := newSpace(t)
 	s.Services(reads.Start)
 	bucket, key := s.bucket("cp"), ep.Join("cp", token, "t")

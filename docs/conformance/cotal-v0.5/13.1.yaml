@@ -151,6 +151,7 @@ sentences:
       - {row: COMMIT-RECORDS-GET}
       - {client: "superseded process: stops serving", of: endpoint}
       - {test: cotal.TestEndOfCredentials}
+      - {test: broker/services/commit.TestRestarts}
   - id: "13.1-020"
     digest: "011366949033"
     must: only

@@ -39,6 +39,7 @@ sentences:
       - {resource: EPJ, setting: duplicate_window}
       - {residual: DEDUP-SQUAT}
       - {client: "submitter: sets no message id header", of: caller}
+      - {test: broker/services/commit.TestSubmit}
   - id: "13.12-005"
     digest: "5d53deb2b773"
     must: only
@@ -324,6 +325,7 @@ sentences:
       - {row: COMMIT-RECORDS}
       - {invariant: C267}
       - {client: "owner: acknowledges after the committed terminal", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.12-031"
     digest: "8051bfdaca99"
     must: only
@@ -336,6 +338,7 @@ sentences:
       - {invariant: C253}
       - {invariant: C254}
       - {client: "timer writer: rejects requests with scheduling headers", of: service}
+      - {test: broker/services/timers.TestWriter}
   - id: "13.12-032"
     digest: "b65ca88a6f11"
     must: only

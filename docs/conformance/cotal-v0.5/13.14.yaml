@@ -72,6 +72,8 @@ sentences:
       - {invariant: C298}
       - {invariant: C304}
       - {client: "endpoint: commits through its mediated writer", of: endpoint}
+      - {test: broker/services/commit.TestSubmit}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.14-008"
     digest: "8e503d51c2ed"
     must: only
@@ -82,6 +84,8 @@ sentences:
       - {invariant: C245}
       - {invariant: C254}
       - {client: "endpoint: implements what it advertises", of: endpoint}
+      - {test: broker/services/commit.TestActions}
+      - {test: broker/services/commit.TestCheckpoints}
   - id: "13.14-009"
     digest: "0ee4c776d3ac"
     must: never

@@ -328,6 +328,7 @@ sentences:
       - {invariant: C307}
       - {row: RECW-CONSUME}
       - {client: "record writer: takes the epoch from the subject", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.2-039"
     digest: "2e6c62949ea0"
     must: only
@@ -337,6 +338,7 @@ sentences:
       - {row: TIMERW-ARM}
       - {residual: TIMER-FORGE}
       - {client: "timer writer: target from the request's subject", of: service}
+      - {test: broker/services/timers.TestWriter}
   - id: "13.2-040"
     digest: "4b29e03d4161"
     must: only

@@ -107,6 +107,7 @@ sentences:
     answers:
       - {grammar: goalId}
       - {client: "caller: generates the goal id", of: caller}
+      - {test: broker/services/commit.TestSubmit}
   - id: "13.3-015"
     digest: "a4b7c14c5970"
     must: never
@@ -307,6 +308,7 @@ sentences:
     words: "outcome reports no goal"
     answers:
       - {client: "responder: goals report by facts", of: endpoint}
+      - {test: broker/services/commit.TestSubmit}
   - id: "13.3-043"
     digest: "a546a077ccc2"
     must: only

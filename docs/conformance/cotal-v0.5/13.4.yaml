@@ -17,12 +17,14 @@ sentences:
     words: "revision skew between the halves"
     answers:
       - {client: "reader: re-reads a lagging spec, bounded", of: caller}
+      - {test: broker/services/records.TestWatchRecord}
   - id: "13.4-003"
     digest: "f8e8d509f36b"
     must: MUST
     words: "a late watcher re-reads"
     answers:
       - {client: "watcher: re-reads both keys after a gap", of: caller}
+      - {test: broker/services/records.TestWatchRecord}
   - id: "13.4-004"
     digest: "5b704c8a0977"
     must: only
@@ -142,6 +144,7 @@ sentences:
       - {client: "canonicalizer: refuses oversize, names one route", of: service}
       - {client: "effects consumer: skips pool routes", of: endpoint}
       - {test: canonicalizer.TestDecisions}
+      - {test: broker/services/commit.TestPools}
   - id: "13.4-018"
     digest: "1d5d30f6ae9f"
     must: ONLY
@@ -191,6 +194,7 @@ sentences:
       - {invariant: C285}
       - {invariant: C304}
       - {client: "effecting instance: reads no submission", of: endpoint}
+      - {test: broker/services/commit.TestSubmit}
   - id: "13.4-024"
     digest: "fa9de6ed09f6"
     must: only

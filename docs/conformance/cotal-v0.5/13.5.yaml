@@ -26,6 +26,7 @@ sentences:
       - {kind: lease}
       - {consumer: poolD, setting: ack_wait}
       - {client: "owner: leases from its own records", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.5-004"
     digest: "7523608c3849"
     must: only
@@ -35,6 +36,7 @@ sentences:
       - {row: COMMIT-FACTS}
       - {invariant: C244}
       - {client: "owning endpoint: validates the lease, then commits", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.5-005"
     digest: "ccf323a2fc7e"
     must: Only
@@ -43,6 +45,7 @@ sentences:
       - {row: POOL-BIND}
       - {residual: POOL-DRAIN}
       - {client: "owner: acknowledges after the committed terminal", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.5-006"
     digest: "6c457145af0d"
     must: never

@@ -17,6 +17,7 @@ sentences:
       - {kind: goal}
       - {row: RECW-PUT}
       - {client: "readers: the journal owns the facts", of: caller}
+      - {test: broker/services/commit.TestActions}
   - id: "13.6-003"
     digest: "3aac6540b3a4"
     must: only
@@ -25,6 +26,7 @@ sentences:
       - {row: MANAGER-TIMER-REQUEST}
       - {row: TIMER-REQUEST}
       - {client: "owner: persists the readiness bound at acceptance", of: endpoint}
+      - {test: broker/services/commit.TestActions}
   - id: "13.6-004"
     digest: "ee4c765ea7bd"
     must: never
@@ -37,6 +39,7 @@ sentences:
     words: "cancelling a timer is cleanup"
     answers:
       - {client: "handler: the generation decides, not cancellation", of: endpoint}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.6-006"
     digest: "24d90fec3174"
     must: MUST
@@ -58,18 +61,21 @@ sentences:
     words: "answer ids on a resumed settlement alone"
     answers:
       - {client: "endpoint: rejects them on an expiry", of: endpoint}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.6-009"
     digest: "a24dacfbefd7"
     must: MUST
     words: "unknown settlement keys fail hard"
     answers:
       - {client: "endpoint: parses settlements closed", of: endpoint}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.6-010"
     digest: "4a0f0246c204"
     must: MUST NOT
     words: "no payload in an answer id"
     answers:
       - {client: "endpoint: the payload is a record", of: endpoint}
+      - {test: broker/services/commit.TestCheckpoints}
   - id: "13.6-011"
     digest: "8d34c6f256f4"
     must: MUST NOT
@@ -399,6 +405,7 @@ sentences:
     answers:
       - {residual: RECORD-FORGE}
       - {client: "record writer: strips them from instance writes", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.6-054"
     digest: "a46586a88c84"
     must: only
@@ -430,6 +437,7 @@ sentences:
       - {resource: EPW, setting: allow_direct}
       - {invariant: C287}
       - {client: "owner: acknowledges after the terminal", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.6-058"
     digest: "f1a8a3f6cb55"
     must: only
@@ -472,6 +480,7 @@ sentences:
     answers:
       - {residual: RECORD-FORGE}
       - {client: "record writer: replaces no escalated status", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.6-064"
     digest: "0314a3d4fe30"
     must: MUST

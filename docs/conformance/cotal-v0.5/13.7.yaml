@@ -188,6 +188,7 @@ sentences:
       - {row: COMMIT-RECORDS}
       - {invariant: C268}
       - {client: "effects executor: create, then revision CAS", of: endpoint}
+      - {test: broker/services/commit.TestRestarts}
   - id: "13.7-027"
     digest: "aaa9018d834c"
     must: only
@@ -223,6 +224,7 @@ sentences:
     answers:
       - {kind: epname}
       - {client: "commit path: create, then revision CAS", of: service}
+      - {test: broker/services/commit.TestActions}
   - id: "13.7-032"
     digest: "207146639715"
     must: never

@@ -426,6 +426,8 @@ sentences:
       - {row: TIMERW-RECORDS-GET}
       - {row: TIMERW-ARMED-GET}
       - {client: "record writer: refuses unless the mapping is active", of: service}
+      - {test: broker/services/records.TestWriters}
+      - {test: broker/services/timers.TestWriter}
   - id: "13.9-031"
     digest: "6070e8a72bff"
     must: never
@@ -435,6 +437,7 @@ sentences:
       - {row: TIMER-FIRE-BIND}
       - {row: MANAGER-TIMER-FIRE-BIND}
       - {client: "fire handler: settles by a revision-pinned write", of: service}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.9-032"
     digest: "4717059d2187"
     must: never
@@ -613,6 +616,7 @@ sentences:
     words: "pool-routed work is not an effect"
     answers:
       - {client: "effect handler: skips pool-routed acceptances", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.9-049"
     digest: "aa9a93ac7bca"
     must: MUST
@@ -620,6 +624,8 @@ sentences:
     answers:
       - {client: "effecting instance: acknowledges after recording its effect", of: endpoint}
       - {residual: EFFECT-ONCE}
+      - {test: broker/services/commit.TestActions}
+      - {test: broker/services/commit.TestInstanceKilled}
   - id: "13.9-050"
     digest: "3a0e5cf40c2b"
     must: only
@@ -635,6 +641,8 @@ sentences:
     answers:
       - {client: "effecting instance: acknowledges after recording its effect", of: endpoint}
       - {residual: EFFECT-ONCE}
+      - {test: broker/services/commit.TestActions}
+      - {test: broker/services/commit.TestInstanceKilled}
   - id: "13.9-052"
     digest: "4d1947c7c3ed"
     must: never
@@ -728,6 +736,7 @@ sentences:
       - {invariant: C223}
       - {row: RECORD-INGRESS}
       - {client: "record writer: takes no epoch from payloads", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.9-062"
     digest: "91115ad28ea4"
     must: never
@@ -750,6 +759,7 @@ sentences:
       - {invariant: C281}
       - {invariant: C287}
       - {client: "record writer: refuses unless the mapping is active", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.9-064"
     digest: "ffb641aac158"
     must: MUST
@@ -806,6 +816,7 @@ sentences:
       - {residual: TIMER-FORGE}
       - {client: "timer writer: refuses requests with scheduling headers", of: service}
       - {row: TIMERW-CONSUME}
+      - {test: broker/services/timers.TestWriter}
   - id: "13.9-068"
     digest: "9023f8f19fae"
     must: never
@@ -814,6 +825,7 @@ sentences:
       - {row: TIMERW-RECORDS-GET}
       - {row: TIMERW-ARMED-GET}
       - {client: "timer writer: discards outdated generations", of: service}
+      - {test: broker/services/timers.TestWriter}
   - id: "13.9-069"
     digest: "2efed299ec68"
     must: only
@@ -989,6 +1001,7 @@ sentences:
     words: "a worker refuses expired work"
     answers:
       - {client: "worker: checks the expiry before effect", of: endpoint}
+      - {test: broker/services/commit.TestPools}
   - id: "13.9-086"
     digest: "c40a3a05cd32"
     must: never
@@ -1526,6 +1539,7 @@ sentences:
     words: "effect facts always carry an outcome"
     answers:
       - {client: "commit path and readers: close-parse effect facts", of: service}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.9-142"
     digest: "d967863876e5"
     must: never
@@ -1533,6 +1547,7 @@ sentences:
     answers:
       - {client: "readers: take cancelled as not run", of: service}
       - {test: drain.TestDrain}
+      - {test: broker/services/commit.TestRestarts}
   - id: "13.9-143"
     digest: "2f126ebd33e0"
     must: MUST
@@ -1540,6 +1555,7 @@ sentences:
     answers:
       - {row: COMMIT-FACTS}
       - {client: "commit path: copies identity from the decision", of: service}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.9-144"
     digest: "d843f8c95c06"
     must: ONLY
@@ -1591,6 +1607,7 @@ sentences:
       - {invariant: C249}
       - {invariant: C272}
       - {client: "mediated writers: enforce schema, fences and digests", of: service}
+      - {test: broker/services/commit.TestSettle}
   - id: "13.9-148"
     digest: "5e7c08a24d8b"
     must: only
@@ -1644,6 +1661,7 @@ sentences:
       - {invariant: C221}
       - {invariant: C265}
       - {client: "record writer: requires the mapping's current epoch", of: service}
+      - {test: broker/services/records.TestWriters}
   - id: "13.9-153"
     digest: "8ea4046bcbb3"
     must: only

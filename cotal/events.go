@@ -2,7 +2,6 @@ package cotal
 
 import (
 	"context"
-	"encoding/json"
 	"iter"
 	"strings"
 	"sync"
@@ -19,10 +18,11 @@ const eventBacklog = 256
 // Event is an event of an endpoint, or the progress of a goal. It is a notice, and no proof that anything was accepted.
 type Event struct {
 	ep.Event
-	By     ep.Incarnation // authenticated by the broker
-	Stale  bool           // that incarnation has been superseded
-	Missed bool           // events before this one may be lost: the reader was too slow, or the connection was broken
-	Seq    uint64         // in the stream, of a stored event
+	Endpoint string
+	By       ep.Incarnation // authenticated by the broker
+	Stale    bool           // that incarnation has been superseded
+	Missed   bool           // events before this one may be lost: the reader was too slow, or the connection was broken
+	Seq      uint64         // in the stream, of a stored event
 }
 
 // eventReader checks an endpoint's events against their subjects, the contract and the registry.
@@ -47,7 +47,7 @@ func (r *eventReader) parse(ctx context.Context, subject string, data []byte) (e
 			return event, false
 		}
 	}
-	event.By, event.Stale = o.Incarnation, o.Epoch < r.current(ctx, o.Incarnation)
+	event.Endpoint, event.By, event.Stale = r.Name, o.Incarnation, o.Epoch < r.current(ctx, o.Incarnation)
 	return event, true
 }
 
@@ -148,53 +148,55 @@ func (e *Endpoint) Events(ctx context.Context, topic string) iter.Seq2[Event, er
 	}
 }
 
-// Record is both halves of a record. A half that does not exist is nil, with the revision 0.
-type Record struct {
-	Spec, Status                 json.RawMessage
-	SpecRevision, StatusRevision uint64
-}
-
-// Record reads the record of a key such as svc.<endpoint>.<instance>. Its status may lag behind its spec, but is never ahead.
-func (c *Conn) Record(ctx context.Context, key string) (Record, error) {
-	const rereads = 4
-	for range rereads {
-		page, err := c.Read(ctx, ep.Query{Of: ep.OfRecord, Name: key + ".spec"})
-		var r Record
-		if err == nil && len(page.Items) > 0 {
-			r.Spec, r.SpecRevision = page.Items[0].Data, page.Items[0].Seq
-		}
-		if err == nil {
-			r.StatusRevision, err = c.readOne(ctx, ep.OfRecord, key+".status", &r.Status)
-		}
-		var status struct {
-			Observed uint64 `json:"observedSpecRevision"`
-		}
-		if _ = ep.Unmarshal(r.Status, &status); err != nil || status.Observed <= r.SpecRevision {
-			return r, err
-		}
-	}
-	return Record{}, ep.Refuse(ep.Conflict, "the status of %s is ahead of its spec", key)
-}
-
-// WatchRecord yields a record as soon as it exists, and again after each change. Both halves are read anew each time, so a slow
-// loop skips values and is never wrong. It waits for services that are away. The loop ends with an error.
-func (c *Conn) WatchRecord(ctx context.Context, key string) iter.Seq2[Record, error] {
-	return func(yield func(Record, error) bool) {
-		for after := uint64(0); ; {
-			var r Record
-			page, err := c.awaitPage(ctx, ep.Query{Of: ep.OfRecord, Name: key + ".*", After: after, Max: 1})
-			if err == nil {
-				err = c.insist(ctx, 0, func(ctx context.Context) (err error) { r, err = c.Record(ctx, key); return err })
+// StoredEvents yields the events and the progress that wait in the principal's reader durables, and then those that follow.
+// An event is confirmed when the loop's body has ended, so the next loop goes on after it. One loop may run at a time, and it
+// ends with an error.
+func (c *Conn) StoredEvents(ctx context.Context) iter.Seq2[Event, error] {
+	return func(yield func(Event, error) bool) {
+		const wait = 3 * time.Second
+		q, readers := ep.Query{Of: ep.OfEvents, Release: true, Max: eventBacklog, WaitMs: milliseconds(wait)}, map[string]*eventReader{}
+		defer func() {
+			ctx, cancel := context.WithTimeout(c.life, time.Second)
+			defer cancel()
+			_, _ = c.Read(ctx, ep.Query{Of: ep.OfEvents, Ack: q.Ack, Release: true}) // if that fails, these come again
+		}()
+		for {
+			var page ep.Page
+			err := c.insist(ctx, wait, func(ctx context.Context) (err error) {
+				page, err = c.Read(ctx, q)
+				if q.Release = err != nil; err == nil { // what a lost answer has held must come before later events
+					q.Ack = nil
+				}
+				return err
+			})
+			for _, item := range page.Items {
+				event, ok, failure := c.storedEvent(ctx, readers, item)
+				if err = failure; err != nil {
+					break
+				} else if q.Ack = append(q.Ack, item.Receipt); ok && !yield(event, nil) {
+					return
+				}
 			}
 			if err != nil {
-				yield(Record{}, err)
+				yield(Event{}, err)
 				return
 			}
-			latest := max(r.SpecRevision, r.StatusRevision)
-			if latest > after && !yield(r, nil) {
-				return
-			}
-			after = max(latest, page.Items[0].Seq)
 		}
 	}
+}
+
+func (c *Conn) storedEvent(ctx context.Context, readers map[string]*eventReader, item ep.Stored) (event Event, ok bool, err error) {
+	o, ok := ep.ParseOrigin(c.space, "epe", item.Subject)
+	if !ok {
+		return event, false, nil
+	} else if readers[o.Endpoint] == nil {
+		e, err := c.Endpoint(ctx, o.Endpoint)
+		if err != nil {
+			return event, false, err
+		}
+		readers[o.Endpoint] = &eventReader{e, map[string]knownEpoch{}}
+	}
+	event, ok = readers[o.Endpoint].parse(ctx, item.Subject, item.Data)
+	event.Seq = item.Seq
+	return event, ok, nil
 }
