@@ -231,7 +231,7 @@ func (g *gate) handle(ctx context.Context, r *cotal.Request) (any, error) {
 }
 
 // quick are the cases that also run with -short.
-var quick = []string{"ids", "outcomes", "commit", "resume", "expiry"}
+var quick = []string{"ids", "outcomes", "commit"}
 
 // shared runs cases in one space, each with an endpoint of its own.
 func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
