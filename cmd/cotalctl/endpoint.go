@@ -46,7 +46,7 @@ type endpointAddCmd struct {
 func (endpointAddCmd) Help() string {
 	return examples("cotalctl endpoint add com.acme.dice roll -o dice.creds") + "\n\n" +
 		"Run it again for a new file. A changed contract ends the files of all instances. " +
-		"--call, --channel and --read are for the instance's own agent. See cotalctl explain endpoints."
+		"--call, --channel and --read are for the instance's own agent. See cotalctl explain cotal/endpoints."
 }
 
 func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -134,7 +135,8 @@ func checkTarget(path string) error {
 	if err != nil {
 		return err
 	}
-	if text, _ := source.Text(path, head); len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) && !bytes.HasPrefix(text, []byte(serverHead)) {
+	text, _ := source.Text(path, head)
+	if len(head) > 0 && !bytes.HasPrefix(text, []byte(credsHead)) && !bytes.HasPrefix(text, []byte(mint.PlaneHead)) {
 		return exit.Refused(fmt.Errorf("%s holds something else than a credential", show.Path(path)), "name another file, or remove it first")
 	}
 	return nil
@@ -158,6 +160,3 @@ func (c *mintCmd) checkServer(a *app) error {
 	}
 	return nil
 }
-
-// serverHead begins a credential file that the plane has written.
-const serverHead = "# server: "

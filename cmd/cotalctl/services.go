@@ -37,7 +37,7 @@ type servicesServeCmd struct {
 
 func (c *servicesServeCmd) Help() string {
 	return "It holds no key: the plane logs each of its duties in. It waits for the plane and for the working copy, " +
-		"and logs as JSON on standard error. SIGTERM hands the work to the next copy and ends. See cotalctl explain services.\n\n" +
+		"and logs as JSON on standard error. SIGTERM hands the work to the next copy and ends. See cotalctl explain cotal/services.\n\n" +
 		examples("cotalctl plane evictor &", "cotalctl plane serve &", "cotalctl services serve")
 }
 

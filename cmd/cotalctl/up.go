@@ -30,7 +30,7 @@ type upCmd struct {
 
 func (c *upCmd) Help() string {
 	return "It makes the space if there is none, and runs broker, evictor, plane and services in one process until SIGTERM. " +
-		"It is for trying things: for several machines, see cotalctl explain services.\n\n" +
+		"It is for trying things: for several machines, see cotalctl explain cotal/services.\n\n" +
 		examples("cotalctl up &", "cotalctl endpoint add com.acme.dice roll -o dice.creds")
 }
 

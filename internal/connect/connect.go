@@ -66,6 +66,7 @@ func File(path string) ([]nats.Option, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	data = mint.SplitUsers(data)[0] // as every client does
 	parsed, err := mint.ReadCreds(data)
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", show.Path(path), err)

@@ -18,8 +18,17 @@ func readCreds(r *reader, f *file) error {
 	if len(f.raw) > MaxCredential {
 		return errTooLarge
 	}
-	creds, err := mint.ReadCreds(f.text)
-	if parts := bytes.SplitN(f.text, userArmour, 3); err != nil && len(parts) == 3 {
+	for _, text := range mint.SplitUsers(f.text) {
+		if err := r.readUser(f, text); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *reader) readUser(f *file, text []byte) error {
+	creds, err := mint.ReadCreds(text)
+	if parts := bytes.SplitN(text, userArmour, 3); err != nil && len(parts) == 3 {
 		return second(f.text, len(f.text)-len(parts[2])-len(userArmour), "user")
 	} else if err != nil {
 		return err

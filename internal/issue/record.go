@@ -15,12 +15,32 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Credential reads the record of a .creds or .jwt file from its own JWT.
+// Credential reads the record of a .creds or .jwt file from its own JWT. Of several users it takes the first, as clients do.
 func Credential(path string) (trust.Issued, error) {
-	data, err := source.ReadFile(path)
+	all, err := Credentials(path)
 	if err != nil {
 		return trust.Issued{}, err
 	}
+	return all[0], nil
+}
+
+// Credentials is [Credential] for every user of the file.
+func Credentials(path string) (all []trust.Issued, err error) {
+	data, err := source.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	for _, text := range mint.SplitUsers(data) {
+		one, err := recordIn(path, text)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one)
+	}
+	return all, nil
+}
+
+func recordIn(path string, data []byte) (_ trust.Issued, err error) {
 	var c *jwt.UserClaims
 	if parsed, perr := mint.ReadCreds(data); perr == nil {
 		c = parsed.Claims

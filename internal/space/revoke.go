@@ -58,9 +58,13 @@ func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) 
 	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
 		"or the name of a policy's user", arg), hint)
 	if strings.ContainsAny(arg, "./") {
-		cred, err := issue.Credential(arg)
+		creds, err := issue.Credentials(arg)
 		if err == nil {
-			return revokeTarget{[]string{cred.User}, arg, []trust.Issued{cred}}, s.ownsCredential(cred, accounts)
+			t := revokeTarget{nil, arg, creds}
+			for _, cred := range creds {
+				t.users, err = append(t.users, cred.User), cmp.Or(err, s.ownsCredential(cred, accounts))
+			}
+			return t, err
 		} else if !errors.Is(err, fs.ErrNotExist) {
 			return revokeTarget{}, err
 		}

@@ -90,11 +90,27 @@ func New(t testing.TB, o Options) *Space {
 		Choice: space.Choice{Contract: "cotal-v0.5", Topology: cmp.Or(o.Topology, "split")}}
 	s.startServers(o)
 	s.startEvictor()
-	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: s.request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: Log(t)}))(t)
+	s.startPlane()
 	t.Cleanup(func() { _ = s.plane.Close() }) // its claim goes with the servers
 	s.resident, s.operator = Must(space.Reside(s.env, s.request))(t), api.Operator(s.Dir, string(Name))
 	return s
 }
+
+func (s *Space) startPlane(options ...nats.Option) {
+	request := s.request
+	request.Options = options
+	s.plane = Must(plane.Start(plane.Config{Env: s.env, Space: request, Web: plane.Web{Address: "127.0.0.1:0"}, Log: Log(s.t)}))(s.t)
+}
+
+// RestartPlane ends the plane and starts another, whose connections get the options.
+func (s *Space) RestartPlane(options ...nats.Option) {
+	s.t.Helper()
+	_ = s.plane.Close() // one that a breaker has killed cannot release its claim
+	s.startPlane(options...)
+}
+
+// Operator is the client of the plane's socket.
+func (s *Space) Operator() *api.Client { return s.operator }
 
 func (s *Space) startServers(o Options) {
 	t := s.t

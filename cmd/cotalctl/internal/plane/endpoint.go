@@ -93,7 +93,8 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 	if _, err := s.space.Sign(ctx, space.Duty{Profile: serveProfile, Values: serve, TTL: in.TTL, KeyParam: "credential"}); err != nil {
 		return nil, badRequest(err)
 	}
-	if err := (provisioner{s.space.Holders(space.Principal)}).Check(agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0).Values); err != nil {
+	agent := agentDuty(wire.Holder{Principal: who, LifecycleUID: newID()}, grants, 0)
+	if err := s.space.Holders(space.Principal).Check(agent.Values); err != nil {
 		return nil, badRequest(err)
 	}
 	return grants, s.rehearse(ctx, api.Operation{TTL: in.TTL}, who, grants)

@@ -1,11 +1,14 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
 	"strings"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
@@ -102,6 +105,21 @@ func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Hold
 		epoch = target
 	}
 	return s.issue(ctx, in, h, epoch, epoch > lowest || unfinished)
+}
+
+// removeInstances removes what a lifecycle serves. That retires the principal of a third party's instance too.
+func (s *Server) removeInstances(ctx context.Context, h wire.Holder, status cotal.Status) error {
+	instances, err := s.instancesOf(ctx, h, status)
+	var removals errgroup.Group
+	for _, i := range instances {
+		removals.Go(func() error {
+			if _, err := s.registrar.Remove(ctx, i.Endpoint, i.ID); err != nil && failureOf(err).Code != api.NotFound {
+				return err
+			}
+			return nil
+		})
+	}
+	return cmp.Or(err, removals.Wait())
 }
 
 // issueInstance is [Server.issue] after it has finished a takeover that moved only the instance or only its principal.

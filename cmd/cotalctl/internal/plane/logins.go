@@ -51,6 +51,13 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 			return api.Errorf(api.Conflict, "run it again when cotalctl principal show lists nothing pending",
 				"another operation is changing %s", first.Principal)
 		}
+		if endpoint, ok := status.Grants[endpointKey].(string); ok {
+			instance, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: endpoint, ID: h.Actor})
+			if err != nil {
+				return err
+			}
+			status.Credentials = append(status.Credentials, instance.Credentials...)
+		}
 		// A revoked row counts too: its eviction may not have finished.
 		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
 		if len(rest) == 0 {

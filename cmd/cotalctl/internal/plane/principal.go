@@ -104,10 +104,8 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 		return none, err
 	}
 	changed := status.State != retired
-	if endpoint, ok := status.Grants[endpointKey].(string); ok {
-		if _, err := s.registrar.Remove(ctx, endpoint, h.Actor); err != nil && (changed || failureOf(err).Code != api.NotFound) {
-			return none, err
-		}
+	if err := s.removeInstances(ctx, h, status); err != nil {
+		return none, err
 	}
 	status.Gate = cotal.GateStatus{} // a manager's retirement is not the operator's to continue; the plane then names it
 	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {

@@ -118,6 +118,10 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 	case r.Args.OpID == "":
 		return api.Errorf(api.BadRequest, "", "opId is missing")
 	}
+	if status, err := s.plane.Show(ctx, target.Principal); err == nil && status.Grants[endpointKey] != nil {
+		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // with its instance
+		return err
+	}
 	// The digest keeps a manager from occupying an id that the operator's next operation would derive.
 	err = s.plane.Retire(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target)
 	if errors.Is(err, cotal.ErrRetired) {
