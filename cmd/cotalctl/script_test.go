@@ -58,6 +58,7 @@ func TestScripts(t *testing.T) {
 			"certificate": certificate,
 			"identities":  identities,
 			"daemon":      daemon,
+			"job":         job,
 			"visitor":     visitor,
 			"putrow":      putRow,
 			"configured":  configuredServer,
