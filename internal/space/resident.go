@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -180,7 +181,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		}
 		return cred.JWT, nil
 	}
-	options := slices.Concat([]nats.Option{nats.UserJWT(fresh, key.Sign), nats.CustomInboxPrefix(connect.OwnInbox(public)),
+	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(connect.OwnInbox(public)),
 		nats.Name(clientName + " " + d.Profile), nats.Timeout(r.req.Timeout), connect.Reach(r.req.Timeout), connect.Quiet(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 	}, r.req.Options, more)
@@ -189,6 +190,18 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		return nil, connect.Explained("server "+connect.Redacted(r.req.Server), err)
 	}
 	return nc, nil
+}
+
+// firstTwice repeats the first answer of sign. nats.go asks once to try the callback, and then at once again to connect.
+func firstTwice(sign func() (string, error)) func() (string, error) {
+	var calls atomic.Int64
+	first := sync.OnceValues(sign)
+	return func() (string, error) {
+		if calls.Add(1) <= 2 {
+			return first()
+		}
+		return sign()
+	}
 }
 
 // Holders provisions the holders of a lifecycle.
