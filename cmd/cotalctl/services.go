@@ -7,6 +7,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/programs"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -20,9 +21,17 @@ type servicesCmd struct {
 }
 
 // dutyFlags say what the services do, for services serve and for up.
-type dutyFlags struct{}
+type dutyFlags struct {
+	Programs string `help:"File of the programs that the manager may run. Default: none." placeholder:"FILE"`
+}
 
-func (f dutyFlags) services(*app) ([]services.Service, error) { return services.All(), nil }
+func (f dutyFlags) services(a *app) (all []services.Service, err error) {
+	var list []programs.Program
+	if f.Programs != "" {
+		list, err = programs.Load(a.ctx, f.Programs)
+	}
+	return append(services.All(), programs.Manager(list)), err
+}
 
 type servicesServeCmd struct {
 	planeFlags

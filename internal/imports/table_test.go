@@ -443,12 +443,20 @@ var table = map[string]rule{
 	"broker/services/lease": {may: []string{"cotal/store", "wire/ep", natsGo}},
 	"broker/services/registration": {may: []string{"broker/cotal", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo, nkeys,
 		"golang.org/x/sync/errgroup", "golang.org/x/sync/semaphore"}},
-	"broker/services/duty": {may: []string{"cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
+	"broker/services/duty": {may: []string{"cotal/exchange", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/services/reads": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo,
 		"github.com/go-json-experiment/json"}},
 	"broker/services/delivery": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
+
+	"broker/services/manager": {
+		may:        []string{"broker/services/admission", "broker/services/duty", "cotal/rail", "cotal/session", "cotal/store", "wire", "wire/ep", natsGo},
+		mayNotName: map[string]string{"os/exec": "the command starts the processes"},
+	},
+	"cmd/cotalctl/internal/programs": {may: []string{"broker/services", "broker/services/duty", "broker/services/manager",
+		"broker/services/registration", "cmd/cotalctl/internal/plane/api", "cotal/exchange", "cotal/program", "cotal/session",
+		"internal/contract", "internal/source", "wire", "wire/ep", natsGo}},
 
 	"cmd/cotalctl/cotaltest": {may: []string{all}, test: true},
 
@@ -493,13 +501,13 @@ var table = map[string]rule{
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
-			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/exchange", "wire/ep",
+			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/session", "cotal/exchange", "wire/ep",
 			"broker/services/drain", jwt,
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},
 	},
-	"cmd/cotalctl/internal/plane/api": {may: []string{"broker/cotal", "broker/services/duty", "broker/services/registration", "cotal/exchange", "wire/ep",
+	"cmd/cotalctl/internal/plane/api": {may: []string{"broker/cotal", "broker/services/duty", "broker/services/registration", "cotal/session", "cotal/exchange", "wire/ep",
 		"internal/exit", "internal/show", "wire", natsGo}},
 	"internal/cutover": {may: []string{"compile", "internal/connect", "internal/contract", "internal/deputy", "internal/describe",
 		"internal/exit", "internal/holder", "internal/inventory", "internal/probe", "internal/probe/live", "internal/probe/raw",

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -41,6 +42,7 @@ type Env struct {
 	Self     ep.Caller // the lifecycle of the services; its UID is also the instance id of delivery and manager
 	Epoch    uint64
 	Connect  Connect
+	Redeemed func(exchange.Bearer) (*nats.Conn, error) // connects with a bearer that is not renewed, such as a session's
 	Plane    Plane
 	Log      *slog.Logger
 	Now      func() time.Time

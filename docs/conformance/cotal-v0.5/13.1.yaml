@@ -533,6 +533,7 @@ sentences:
     words: "local files: handler deletes if current"
     answers:
       - {client: "manager: checks UID and revision first", of: service}
+      - {test: programs.TestAgentFromSpawnToDespawn}
   - id: "13.1-072"
     digest: "dddc73934720"
     must: never

@@ -288,6 +288,7 @@ sentences:
       - {test: broker/cotal.TestSessionHalves}
       - {client: "serving side: a close frame revokes nothing", of: endpoint}
       - {client: "holder: a close frame revokes nothing", of: caller}
+      - {test: cotal/session.TestEndFrameIsAdvice}
   - id: "13.6-040"
     digest: "3c53fbd1c3c1"
     must: MUST
@@ -398,6 +399,7 @@ sentences:
       - {variant: commit-key}
       - {client: "supervisor: commits while the obligation is accepted", of: service}
       - {test: admission.TestMediator}
+      - {test: programs.TestKilledWhileNoting}
   - id: "13.6-053"
     digest: "c03b2c44f7c1"
     must: only
@@ -421,12 +423,15 @@ sentences:
       - {row: ACTIVATION-WATCH}
       - {hygiene: A002}
       - {client: "activator: re-proves the durable at every read", of: service}
+      - {test: programs.TestVirtualEndpoint}
   - id: "13.6-056"
     digest: "6c5211fb9693"
     must: never
     words: "a rolled-back clock is refused"
     answers:
       - {client: "supervisor: refuses an older clock", of: service}
+      - {test: services/manager.TestRestartNotes}
+      - {test: programs.TestInstanceIsRestartedAndEscalates}
   - id: "13.6-057"
     digest: "fd6d469ee24d"
     must: only
@@ -467,12 +472,15 @@ sentences:
     answers:
       - {row: ACTIVATION-WATCH}
       - {client: "activator: bounded polling, loud failure", of: service}
+      - {test: programs.TestVirtualEndpoint}
   - id: "13.6-062"
     digest: "27ac8c2c7c3d"
     must: never
     words: "a restart note is bound to its epoch"
     answers:
       - {client: "supervisor: duplicates count once", of: service}
+      - {test: services/manager.TestRestartNotes}
+      - {test: programs.TestKilledWhileNoting}
   - id: "13.6-063"
     digest: "7c2aad20def7"
     must: never
@@ -487,6 +495,8 @@ sentences:
     words: "retirement is retried until complete"
     answers:
       - {client: "supervisor: idempotent, reconciled retirement", of: service}
+      - {test: programs.TestInstanceIsRestartedAndEscalates}
+      - {test: programs.TestKilledWhileNoting}
   - id: "13.6-065"
     digest: "487e02b9b184"
     must: never
@@ -523,9 +533,12 @@ sentences:
     words: "dropped output is surfaced"
     answers:
       - {client: "serving side: a drop frame first", of: endpoint}
+      - {test: cotal/session.TestSession}
+      - {test: programs.TestAgents}
   - id: "13.6-070"
     digest: "dad9bf256781"
     must: never
     words: "bad frames are dropped"
     answers:
       - {client: "serving side: drops the frame alone", of: endpoint}
+      - {test: cotal/session.TestSession}

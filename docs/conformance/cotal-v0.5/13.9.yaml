@@ -1018,6 +1018,7 @@ sentences:
       - {profile: activator}
       - {row: ACTIVATION-WATCH}
       - {client: "supervisor: starts on its own authority", of: service}
+      - {test: programs.TestVirtualEndpoint}
   - id: "13.9-088"
     digest: "0e97eeb09218"
     must: never

@@ -16,6 +16,7 @@ import (
 const (
 	viewsKey    = "cotalctl.views"
 	endpointKey = "cotalctl.endpoint" // that it is an instance of
+	programKey  = "cotalctl.program"
 )
 
 func encodeGrants(g api.Grants) cotal.Params {
@@ -23,11 +24,15 @@ func encodeGrants(g api.Grants) cotal.Params {
 	if len(g.Views) > 0 {
 		stored[viewsKey] = slices.Compact(slices.Sorted(slices.Values(g.Views)))
 	}
+	if g.Program != "" {
+		stored[programKey] = g.Program
+	}
 	return stored
 }
 
 func decodeGrants(stored cotal.Params) api.Grants {
 	g := api.Grants{Params: withoutViews(stored)}
+	g.Program, _ = stored[programKey].(string)
 	if recode(stored[viewsKey], &g.Views) != nil {
 		g.Views = nil
 	}
@@ -39,6 +44,7 @@ func withoutViews(stored cotal.Params) cotal.Params {
 	maps.Copy(params, stored)
 	delete(params, viewsKey)
 	delete(params, endpointKey)
+	delete(params, programKey)
 	return params
 }
 

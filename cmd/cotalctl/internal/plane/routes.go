@@ -26,6 +26,8 @@ func (s *Server) routes() {
 	api.ServicesSecret.Handle(s.operator, s.servicesSecret)
 	s.serveServices(s.operator, anybody)
 	s.serveServices(s.holders, s.hasServicesSecret)
+	s.serveManager(s.operator, anybody)
+	s.serveManager(s.holders, s.hasServicesSecret)
 
 	api.AddSigner.Handle(s.operator, s.addSigner)
 	api.RevokeSigner.Handle(s.operator, s.revokeSigner)

@@ -40,7 +40,7 @@ func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
 	c.Server = cmp.Or(c.Server, joined.Server)
 	return duty.Env{Space: ep.Space(joined.Space), Self: ep.Caller{ID: registration.Services.Dot(), UID: joined.Instance}, Epoch: joined.Epoch,
 		Connect: logins{c, joined.Incarnation, superseded}.connect, Plane: api.Manager{Client: c.Plane, By: joined.Incarnation},
-		Log: c.Log, Now: time.Now, Count: func(string, string) {}}
+		Redeemed: c.dialOnce, Log: c.Log, Now: time.Now, Count: func(string, string) {}}
 }
 
 func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, err error) {
@@ -62,6 +62,13 @@ func (t *term) close() {
 
 // cause prefers the reason why the term has ended to an error that follows from that.
 func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err) }
+
+// dialOnce connects with a bearer that the plane gives once. The connection ends when that is refused.
+func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
+	_, login := b.Login()
+	return nats.Connect(c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
+		nats.ReconnectBufSize(-1), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}, c.Options)...)
+}
 
 // logins opens connections with the plane's bearers.
 type logins struct {

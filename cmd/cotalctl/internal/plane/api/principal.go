@@ -42,6 +42,8 @@ type Operation struct {
 type Grants struct {
 	Params map[string]any `json:"params,omitempty"` // of the profile agent, without owner, actor and uid
 	Views  []string       `json:"views,omitempty"`  // further profiles that its person may log in with
+
+	Program string `json:"program,omitempty"` // that the manager runs as it
 }
 
 // Activation asks for a lifecycle.

@@ -1,0 +1,232 @@
+package manager
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/cotal/rail"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	maxCallsOfOne = 32
+	answerMargin  = 500 * time.Millisecond // before the caller's deadline, at which spawn stops waiting
+)
+
+func (m *manager) server(nc *nats.Conn) *rail.Server {
+	return &rail.Server{Conn: nc, Space: m.Space, Endpoint: ep.Manager, Self: ep.Incarnation{Instance: m.Self.UID, Epoch: m.Epoch},
+		MaxPerCaller: maxCallsOfOne, Observe: func(a ep.Address, failure *ep.Error, _ time.Duration) {
+			result := "ok"
+			if failure != nil {
+				result = string(failure.Code)
+			}
+			m.Count(service+"-"+a.Command, result)
+			if a.Command != ep.Describe && a.Command != ep.ListCommand {
+				m.Log.Info("called", "service", service, "command", a.Command, "caller", a.Caller.ID, "result", result)
+			}
+		}}
+}
+
+func (m *manager) listen(server *rail.Server) error {
+	for name, handle := range map[string]rail.Handler{ep.Describe: m.describe, ep.SpawnCommand: m.spawn, ep.ListCommand: m.list,
+		ep.StopCommand: m.onAgent(m.stopAgent), ep.DespawnCommand: m.onAgent(m.despawn), ep.AttachCommand: m.onAgent(m.attach)} {
+		if err := server.Listen(m.work.Context(), ep.ManagerContract().Commands[name], handle, ep.All, ep.Inst); err != nil {
+			return err
+		}
+	}
+	return server.Conn.Flush()
+}
+
+func (m *manager) describe(context.Context, *rail.Request) (any, error) {
+	c := ep.ManagerContract()
+	return ep.Descriptor{Endpoint: ep.Manager, Owner: m.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
+		Public: true, Commands: c.Names()}, nil
+}
+
+// all returns the units, sorted by principal.
+func (m *manager) all(ctx context.Context) ([]*unit, error) {
+	select {
+	case <-m.loaded:
+	case <-ctx.Done():
+		return nil, ep.Refuse(ep.Unavailable, "the manager waits for the authority plane")
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.SortedFunc(maps.Values(m.units), func(a, b *unit) int { return cmp.Compare(a.ID, b.ID) }), nil
+}
+
+func (u *unit) process(o observed) ep.Process {
+	p := ep.Process{Program: u.Program, Target: u.Target(), Endpoint: u.Endpoint, Epoch: o.Epoch, State: o.State, Restarts: len(o.Restarts)}
+	if !o.current && o.State != ep.Escalated {
+		p.State = ep.Retired
+	} else if o.State == "" && u.Endpoint == "" {
+		p.State = ep.Starting
+	} else if o.State == "" {
+		p.State = ep.Stopped
+	}
+	return p
+}
+
+func (m *manager) list(ctx context.Context, _ *rail.Request) (any, error) {
+	units, err := m.all(ctx)
+	answer := ep.Processes{Programs: m.agentPrograms()}
+	for _, u := range units {
+		o, err := u.observe(ctx)
+		if err != nil {
+			return nil, ep.Refuse(ep.Unavailable, "%v", err)
+		}
+		answer.Processes = append(answer.Processes, u.process(o))
+	}
+	return answer, err
+}
+
+func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
+	var args ep.Spawn
+	if err := ep.Unmarshal(r.Args, &args); err != nil {
+		return nil, ep.Refuse(ep.BadRequest, "args: %v", err)
+	}
+	p, listed := m.agentProgram(args.Program)
+	who := wire.Principal{Owner: r.Address.Caller.Principal().Owner, Actor: cmp.Or(args.Actor, args.Program)}
+	if !listed {
+		return nil, ep.Refuse(ep.NotFound, "the manager has no agent's program %q; it has %v", args.Program, m.agentPrograms())
+	} else if err := who.Validate(); err != nil {
+		return nil, ep.Refuse(ep.BadRequest, "%v", err)
+	}
+	u, before, err := m.admit(ctx, who.Dot(), p)
+	if err != nil {
+		return nil, err
+	}
+	return m.awaitReady(ctx, u, before)
+}
+
+// admit makes a new agent, or wakes a stopped one. It returns the epoch that was last used.
+func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit, uint64, error) {
+	m.spawning.Lock()
+	defer m.spawning.Unlock()
+	units, err := m.all(ctx)
+	if err != nil {
+		return nil, 0, err
+	}
+	if others := slices.DeleteFunc(units, func(u *unit) bool { return u.Program != p.Name || u.ID == principal }); len(others) >= p.Max {
+		return nil, 0, ep.Refuse(ep.ResourceExhausted, "%s has %d agents, which is its max: despawn one", p.Name, len(others))
+	}
+	first, err := m.Own.Spawn(m.work.Context(), principal, p.Name) // an agent that is made gets its unit, also if the caller has left
+	if err != nil {
+		return nil, 0, err
+	}
+	h, woken := Holder{Caller: first.Self, Program: p.Name}, false
+	status, err := m.edit(m.work.Context(), h, func(s *ep.ServiceStatus) bool {
+		stopped := s.State == ep.Stopped
+		s.State, woken = ep.Restarting, woken || stopped
+		return stopped
+	})
+	u := m.adopt(h, p, first)
+	if u.poke(); err == nil && !woken && status.State != "" {
+		err = ep.Refuse(ep.AlreadyExists, "%s is %s as lifecycle %s", principal, status.State, h.UID)
+	}
+	return u, status.Epoch, err
+}
+
+// awaitReady waits for presence or exit. A new agent that exits first is retired, and an older one is stopped again.
+func (m *manager) awaitReady(ctx context.Context, u *unit, before uint64) (any, error) {
+	deadline, _ := ctx.Deadline()
+	limit := time.Now().Add(min(readiness, time.Until(deadline)-answerMargin))
+	for {
+		o, err := u.observe(ctx)
+		answer := u.process(o)
+		switch {
+		case err != nil:
+			return nil, err
+		case o.current && o.Epoch > before && o.State == ep.Ready:
+			return answer, nil
+		case !o.current || o.State == ep.Stopped || slices.ContainsFunc(o.Restarts, func(r ep.Restart) bool { return r.Epoch > before }):
+			return nil, m.abandon(ctx, u, before == 0)
+		case time.Now().After(limit):
+			answer.State = ep.Uncertain
+			return answer, nil
+		}
+		if err := store.Sleep(ctx, firstPoll); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (m *manager) abandon(ctx context.Context, u *unit, retire bool) error {
+	how, undo := cmp.Or(u.exit.Load(), new("it was stopped")), m.stopAgent
+	if retire {
+		undo = m.despawn
+	}
+	if _, err := undo(ctx, u, nil); err != nil {
+		return ep.Errorf(ep.Unavailable, ep.Executed, "%s has ended before it was ready, and may be restarted: %v", u.Program, err)
+	}
+	return ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s has ended before it was ready: %s", u.Program, *how)
+}
+
+// onAgent finds the current target among the spawned agents. The broker has checked the mode and its owner.
+func (m *manager) onAgent(handle func(context.Context, *unit, *rail.Request) (any, error)) rail.Handler {
+	return func(ctx context.Context, r *rail.Request) (any, error) {
+		target := r.TargetOf(r.Address)
+		units, err := m.all(ctx)
+		if err != nil {
+			return nil, err
+		}
+		head, err := m.mapping(ctx, *target)
+		if err != nil {
+			return nil, err
+		}
+		for _, u := range units {
+			if u.Endpoint == "" && u.UID == head.UID {
+				return handle(ctx, u, r)
+			}
+		}
+		return nil, ep.Refuse(ep.NotFound, "the manager has not spawned %s", target.Caller().ID)
+	}
+}
+
+// stopAgent ends the process, and keeps the lifecycle for a later spawn. An agent that stops itself hears the answer first.
+func (m *manager) stopAgent(ctx context.Context, u *unit, r *rail.Request) (any, error) {
+	status, err := m.edit(ctx, u.Holder, func(s *ep.ServiceStatus) bool {
+		may := s.State != ep.Escalated && s.State != ep.Stopped
+		s.State = ep.Stopped
+		return may
+	})
+	if err != nil {
+		return nil, err
+	}
+	answer := u.process(observed{ServiceStatus: status, current: true})
+	if r != nil && r.Address.Caller == u.Caller {
+		time.AfterFunc(answerMargin, u.poke)
+		return answer, nil
+	}
+	if s := u.screen.Load(); s != nil {
+		u.poke()
+		return answer, await(ctx, s.ended)
+	}
+	u.poke()
+	return answer, nil
+}
+
+func (m *manager) despawn(ctx context.Context, u *unit, _ *rail.Request) (any, error) {
+	if err := u.retire(ctx); err != nil {
+		return nil, err
+	}
+	o, err := u.observe(ctx)
+	return u.process(o), errors.Join(err, await(ctx, u.gone))
+}
+
+func await(ctx context.Context, event <-chan struct{}) error {
+	select {
+	case <-event:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,195 @@
+package manager
+
+import (
+	"context"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services/admission"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// recheck is how often a unit looks for what others have done to its lifecycle.
+const recheck = 2 * time.Second
+
+// unit keeps one lifecycle's program running, one process at a time.
+type unit struct {
+	Holder
+	m       *manager
+	program Program
+	poked   chan struct{} // a command has changed its status or its lifecycle
+	gone    chan struct{} // closed when the lifecycle has ended, and its process
+
+	retiring atomic.Int32           // calls that are retiring it
+	screen   atomic.Pointer[screen] // of the process that runs, or nil
+	exit     atomic.Pointer[string] // how the last process has ended
+	next     duty.Issued            // the file for the next process
+	issued   time.Time
+	died     uint64 // the epoch of a process that has ended unasked
+}
+
+func (u *unit) poke() {
+	select {
+	case u.poked <- struct{}{}:
+	default:
+	}
+}
+
+// run returns nil when the lifecycle has ended. After an error it can be called again.
+func (u *unit) run(ctx context.Context) error {
+	for done := false; !done; {
+		var err error
+		if done, err = u.step(ctx); err != nil && ep.CodeOf(err) != ep.Conflict {
+			return fmt.Errorf("program %s as %s: %w", u.Program, u.ID, err)
+		} else if err != nil { // another write came first, or an operation of the plane is under way
+			u.pause(ctx, lastPoll/4)
+		}
+	}
+	u.m.mu.Lock()
+	defer u.m.mu.Unlock()
+	if u.m.units[u.ID] == u {
+		delete(u.m.units, u.ID)
+	}
+	close(u.gone)
+	return nil
+}
+
+// retire waits for a takeover that is under way, and lets the unit begin no other.
+func (u *unit) retire(ctx context.Context) error {
+	u.retiring.Add(1)
+	defer u.poke()
+	defer u.retiring.Add(-1)
+	for {
+		if err := u.m.Plane.Retire(ctx, u.Caller); ep.CodeOf(err) != ep.Conflict || store.Sleep(ctx, lastPoll/4) != nil {
+			return err
+		}
+	}
+}
+
+// observed is what the stores say of a unit.
+type observed struct {
+	ep.ServiceStatus
+	current bool   // the lifecycle is active
+	epoch   uint64 // of the lifecycle
+}
+
+func (u *unit) observe(ctx context.Context) (o observed, err error) {
+	if o.ServiceStatus, _, err = u.m.status(ctx, u.Holder); err != nil {
+		return o, err
+	}
+	head, err := duty.Mapping(ctx, u.m.records, u.ID)
+	o.current, o.epoch = head.Current(u.Target()) == nil, head.Epoch
+	return o, err
+}
+
+// step goes from what the stores say to the end of the next process. It runs while there is none.
+func (u *unit) step(ctx context.Context) (done bool, err error) {
+	o, policy, err := u.account(ctx)
+	switch {
+	case err != nil:
+		return false, err
+	case o.State == ep.Escalated:
+		err := u.m.retireEscalated(ctx, u.Holder, o.ServiceStatus)
+		return err == nil, err
+	case !o.current:
+		return true, nil
+	case u.retiring.Load() > 0:
+		u.pause(ctx, lastPoll)
+		return false, nil
+	}
+	if err := u.prepare(ctx, o); err != nil { // at once, also if no process is wanted: the last one's file must end
+		return false, err
+	}
+	var work *activator
+	if policy.Mode == ep.OnDemand {
+		if work, err = u.m.openActivator(ctx, u.Endpoint); err != nil {
+			return false, err
+		}
+		defer work.close()
+	}
+	if wanted, err := u.awaitDemand(ctx, work); !wanted {
+		return false, err
+	}
+	if err := u.prepare(ctx, o); err != nil {
+		return false, err
+	}
+	return false, u.launch(ctx, work)
+}
+
+// prepare gets a fresh file of an epoch that no process has had. The first one of an instance is the operator's.
+func (u *unit) prepare(ctx context.Context, o observed) (err error) {
+	if len(u.next.Creds) == 0 || u.next.Epoch <= o.Epoch || u.next.Epoch < o.epoch || time.Since(u.issued) > time.Minute {
+		u.issued = time.Now()
+		u.next, err = u.m.Plane.Takeover(ctx, u.Caller, max(o.Epoch, o.epoch-1, 1))
+	}
+	return err
+}
+
+// account notes a restart that is due. A status that says "running" is that of a process that has died, perhaps with an
+// earlier manager. If the epoch has moved without a note, the operator has ended the process, and that is not counted.
+func (u *unit) account(ctx context.Context) (o observed, policy ep.Policy, err error) {
+	err = u.m.mediate(ctx, u.Holder, func(med *admission.Mediator) (err error) {
+		if o, err = u.observe(ctx); err != nil || !o.current || o.State == ep.Escalated {
+			return err
+		}
+		if o.Epoch == o.epoch && (running(o.ServiceStatus) || u.died == o.Epoch) {
+			if err := u.m.noteRestart(ctx, med, u.Holder, o.Epoch); err != nil {
+				return err
+			} else if o, err = u.observe(ctx); err != nil {
+				return err
+			}
+		}
+		policy, _, err = u.m.policy(ctx, med, u.Holder)
+		return err
+	})
+	return o, policy, err
+}
+
+// stopped reports whether a caller, or the agent's own exit, wants no process. An instance says "stopped" at every exit.
+func (u *unit) stopped(s ep.ServiceStatus) bool { return u.Endpoint == "" && s.State == ep.Stopped }
+
+// awaitDemand reports true when a process is wanted, and false if the lifecycle has moved first.
+func (u *unit) awaitDemand(ctx context.Context, work *activator) (bool, error) {
+	o, err := u.observe(ctx)
+	for wait := firstPoll; err == nil && o.current && o.epoch == u.next.Epoch; o, err = u.observe(ctx) {
+		wanted := !u.stopped(o.ServiceStatus)
+		if work != nil {
+			wanted, err = work.waiting(ctx)
+		}
+		if wanted || err != nil {
+			return err == nil, err
+		}
+		u.pause(ctx, wait)
+		wait = min(2*wait, lastPoll)
+	}
+	return false, err
+}
+
+func (u *unit) pause(ctx context.Context, wait time.Duration) {
+	select {
+	case <-time.After(wait):
+	case <-u.poked:
+	case <-ctx.Done():
+	}
+}
+
+// launch says in the status that the epoch is used, and only then starts a process with it.
+func (u *unit) launch(ctx context.Context, work *activator) (err error) {
+	file, epoch := u.next.Creds, u.next.Epoch
+	w := &watch{unit: u, epoch: epoch, work: work, busy: time.Now()}
+	if w.presence, _, err = u.readPresence(ctx); err != nil {
+		return err
+	}
+	status, err := u.m.edit(ctx, u.Holder, func(s *ep.ServiceStatus) bool {
+		may := s.Epoch < epoch && s.State != ep.Escalated && !u.stopped(*s)
+		s.Epoch, s.State = epoch, ep.Starting
+		return may
+	})
+	if err != nil || status.Epoch != epoch || status.State != ep.Starting {
+		return err
+	}
+	return w.run(ctx, file)
+}

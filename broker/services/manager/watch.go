@@ -1,0 +1,170 @@
+package manager
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+const (
+	readiness = 30 * time.Second // of an agent: presence or exit (§13.6)
+	grace     = 10 * time.Second // from the request to end to the kill
+	leaveWait = time.Second      // the same when the manager stops, whose successor waits
+	readWait  = 5 * time.Second
+)
+
+// watch is a unit while it has a process.
+type watch struct {
+	*unit
+	epoch    uint64
+	work     *activator // nil unless the endpoint is virtual
+	busy     time.Time  // when there last was work
+	presence uint64     // the sequence of the agent's entry before the start
+	ready    bool
+	logged   string
+}
+
+// run returns when the process has ended.
+func (w *watch) run(ctx context.Context, file []byte) error {
+	screen := newScreen()
+	p, err := w.m.Launch(w.Program, file, screen)
+	if err != nil {
+		return w.ended(ctx, err)
+	}
+	w.m.Count(service, "started")
+	w.m.Log.Info("started", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch)
+	screen.feed(p)
+	w.screen.Store(screen)
+	defer func() { w.screen.Store(nil); screen.end(w.reason(ctx)) }()
+	for began := time.Now(); ; {
+		wait := recheck
+		if w.work != nil {
+			wait = min(lastPoll, max(w.program.Idle/4, firstPoll))
+		} else if w.Endpoint == "" && !w.ready && time.Since(began) < readiness {
+			wait = firstPoll
+		}
+		select {
+		case <-p.Done():
+			return w.ended(ctx, p.Err())
+		case <-ctx.Done():
+			return w.leave(ctx, p)
+		case <-w.poked:
+		case <-time.After(wait):
+		}
+		if !w.wanted(ctx) {
+			defer context.AfterFunc(ctx, func() { p.Stop(leaveWait) })()
+			p.Stop(grace)
+			w.m.Log.Info("stopped", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch)
+			return nil
+		}
+	}
+}
+
+// ended takes an exit that nobody has asked for. An agent that exits with the code 0 has finished its work.
+func (w *watch) ended(ctx context.Context, cause error) error {
+	if cause == nil && w.Endpoint == "" {
+		w.exit.Store(new("exit code 0"))
+		for ctx.Err() == nil && w.loud(ctx, w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)) != nil {
+			w.pause(ctx, recheck) // the next step would take it for a death
+		}
+		return nil
+	} else if cause == nil {
+		cause = errors.New("exit code 0")
+	}
+	w.died = w.epoch
+	w.exit.Store(new(cause.Error()))
+	w.m.Log.Warn("exited", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch, "error", cause)
+	return nil
+}
+
+// leave ends the process of a manager that stops. The status tells the successor that this was no death.
+func (w *watch) leave(ctx context.Context, p Process) error {
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWait)
+	defer cancel()
+	_ = w.m.move(last, w.Holder, w.epoch, ep.Restarting) // else it counts as one restart
+	p.Stop(leaveWait)
+	return ctx.Err()
+}
+
+// reason is what the sessions of a process that has ended are told.
+func (w *watch) reason(ctx context.Context) string {
+	bounded, cancel := context.WithTimeout(ctx, readWait)
+	defer cancel()
+	if o, err := w.observe(bounded); ctx.Err() != nil {
+		return wire.EndManagerRestart
+	} else if err == nil && !o.current {
+		return wire.EndTargetDespawn
+	}
+	return wire.EndProcessExit
+}
+
+// wanted reports whether the process should go on. What cannot be read ends none.
+func (w *watch) wanted(life context.Context) bool {
+	ctx, cancel := context.WithTimeout(life, readWait)
+	defer cancel()
+	o, err := w.observe(ctx)
+	switch {
+	case err != nil:
+	case !o.current || o.epoch != w.epoch || w.Endpoint == "" && !running(o.ServiceStatus):
+		return false
+	case w.work != nil:
+		var idle bool
+		if idle, err = w.passivate(ctx); idle {
+			return false
+		}
+	case w.Endpoint == "" && !w.ready:
+		err = w.noteReady(ctx)
+	}
+	_ = w.loud(life, err)
+	return true
+}
+
+// loud counts every failure, and logs it unless it is the last one again.
+func (w *watch) loud(ctx context.Context, err error) error {
+	if err == nil || ctx.Err() != nil {
+		w.logged = ""
+	} else if w.m.Count(service, "failed"); err.Error() != w.logged {
+		w.logged = err.Error()
+		w.m.Log.Error("failed", "service", service, "program", w.Program, "error", w.logged)
+	}
+	return err
+}
+
+// passivate writes the status first, so that a successor takes the exit for no death.
+func (w *watch) passivate(ctx context.Context) (bool, error) {
+	if waiting, err := w.work.waiting(ctx); waiting || err != nil {
+		w.busy = time.Now()
+		return false, err
+	} else if time.Since(w.busy) < w.program.Idle {
+		return false, nil
+	}
+	err := w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)
+	return err == nil, err
+}
+
+func (w *watch) noteReady(ctx context.Context) error {
+	seq, present, err := w.readPresence(ctx)
+	if err != nil || !present || seq <= w.presence {
+		return err
+	}
+	err = w.m.move(ctx, w.Holder, w.epoch, ep.Ready)
+	w.ready = err == nil
+	return err
+}
+
+// readPresence reads the entry of an agent. Any agent can damage it, which only leaves a spawn uncertain.
+func (u *unit) readPresence(ctx context.Context) (seq uint64, present bool, err error) {
+	if u.Endpoint != "" {
+		return 0, false, nil
+	}
+	e, err := u.m.presence.Get(ctx, u.ID)
+	if errors.Is(err, store.ErrMarker) {
+		return e.Seq, false, nil
+	}
+	var p wire.Presence
+	return e.Seq, ep.Unmarshal(e.Data, &p) == nil && p.LifecycleUID == u.UID && p.Status != wire.StatusOffline, err
+}

@@ -1,0 +1,36 @@
+package api
+
+import (
+	"github.com/cotalctl/cotalctl/cotal/session"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// Routes of the manager, which are served as those of the services are.
+const (
+	SpawnAgent    Route[Spawning, Outcome]         = "/v1/manager/spawn" // only a new agent gets a file
+	SpawnedAgents Route[Done, []Principal]         = "/v1/manager/agents"
+	OfferAttach   Route[Attachment, session.Grant] = "/v1/manager/session/offer"
+	AcceptAttach  Route[ManagerSession, Bearer]    = "/v1/manager/session/accept"
+	CloseAttach   Route[ManagerSession, Done]      = "/v1/manager/session/close"
+	AttachEnd     Route[ManagerSession, Ending]    = "/v1/manager/session/reason"
+)
+
+// Spawning asks for an agent that runs a program.
+type Spawning struct {
+	By ep.Incarnation `json:"by"` // refused unless it is the current one
+	Activation
+}
+
+// Attachment asks for the grant of a session with the manager.
+type Attachment struct {
+	By     ep.Incarnation `json:"by"`
+	Holder ep.Mapping     `json:"holder"`
+	Target ep.Target      `json:"target"`
+}
+
+// ManagerSession names a session that the manager serves.
+type ManagerSession struct {
+	By           ep.Incarnation `json:"by"`
+	ID           string         `json:"sessionId"`
+	CredentialID string         `json:"credentialId,omitempty"` // of the serving half, once it is accepted
+}

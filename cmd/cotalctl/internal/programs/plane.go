@@ -1,0 +1,92 @@
+package programs
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
+	"github.com/cotalctl/cotalctl/broker/services/manager"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+	"github.com/cotalctl/cotalctl/cotal/session"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// host is the [manager.Plane] of one working copy.
+type host struct {
+	programs []Program
+	plane    api.Manager
+	dial     func(exchange.Bearer) (*nats.Conn, error)
+}
+
+// Manager returns the service that runs those programs.
+func Manager(list []Program) services.Service {
+	return func(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
+		plane, ok := g.Plane.(api.Manager)
+		if !ok {
+			return errors.New("the manager needs the authority plane")
+		}
+		h := host{list, plane, g.Redeemed}
+		c := manager.Config{Own: h, Launch: func(name string, file []byte, output io.Writer) (manager.Process, error) {
+			return h.program(name).launch(file, output)
+		}}
+		for _, p := range list {
+			c.Programs = append(c.Programs, p.Program)
+		}
+		return c.Start(ctx, g, d)
+	}
+}
+
+// program takes the name of a listed one.
+func (h host) program(name string) Program {
+	return h.programs[slices.IndexFunc(h.programs, func(p Program) bool { return p.Name == name })]
+}
+
+// ask turns the plane's refusals into those of the catalog.
+func ask[In, Out any](ctx context.Context, h host, route api.Route[In, Out], in In) (Out, error) {
+	out, err := route.Call(ctx, h.plane.Client, in)
+	if failure, ok := errors.AsType[*api.Error](err); ok && failure.Status() < 500 {
+		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)
+	}
+	return out, err
+}
+
+func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
+	all, err := ask(ctx, h, api.SpawnedAgents, api.Done{})
+	for _, p := range all {
+		agents = append(agents, manager.Holder{Caller: ep.Caller{ID: p.Principal, UID: p.UID}, Program: p.Program})
+	}
+	return agents, err
+}
+
+func (h host) Spawn(ctx context.Context, principal, program string) (duty.Issued, error) {
+	p := h.program(program)
+	out, err := ask(ctx, h, api.SpawnAgent, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
+		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program}}})
+	return duty.Issued{Self: ep.Caller{ID: principal, UID: out.Principal.UID}, Epoch: out.Principal.Epoch, Creds: []byte(out.Creds)}, err
+}
+
+func (h host) Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error) {
+	return ask(ctx, h, api.OfferAttach, api.Attachment{By: h.plane.By, Holder: holder, Target: target})
+}
+
+func (h host) Redeem(ctx context.Context, id string) (exchange.Bearer, error) {
+	return ask(ctx, h, api.AcceptAttach, api.ManagerSession{By: h.plane.By, ID: id})
+}
+
+func (h host) Dial(b exchange.Bearer) (*nats.Conn, error) { return h.dial(b) }
+
+func (h host) Close(ctx context.Context, b exchange.Bearer, id string) error {
+	_, err := ask(ctx, h, api.CloseAttach, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	return err
+}
+
+func (h host) Reason(ctx context.Context, b exchange.Bearer, id string) (string, error) {
+	ending, err := ask(ctx, h, api.AttachEnd, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	return ending.Reason, err
+}

@@ -1,0 +1,132 @@
+package programs
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services/manager"
+	"github.com/cotalctl/cotalctl/cotal/program"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// CredsVariable names the credential file in a program's environment.
+const CredsVariable = "COTAL_CREDS"
+
+// lastWords is how much of its output is searched for the last line of a process that has failed.
+const lastWords = 4 << 10
+
+// process is a program that runs, in a process group of its own.
+type process struct {
+	io.Writer
+	cmd  *exec.Cmd
+	done chan struct{}
+	err  error
+}
+
+// launch starts the program. Its credential file is in a private directory, which is removed when it ends.
+func (p Program) launch(file []byte, output io.Writer) (manager.Process, error) {
+	dir, err := os.MkdirTemp("", "cotal-")
+	if err != nil {
+		return nil, err
+	}
+	creds, screen := filepath.Join(dir, p.Name+".creds"), &recorder{to: output}
+	child := &process{done: make(chan struct{})}
+	if child.cmd, err = p.command(creds, screen); err == nil {
+		child.Writer, err = child.cmd.StdinPipe()
+	}
+	if err == nil {
+		err = os.WriteFile(creds, file, 0o600)
+	}
+	started := make(chan error)
+	go func(err error) {
+		runtime.LockOSThread() // on Linux the child dies with the thread that has started it
+		defer runtime.UnlockOSThread()
+		defer close(child.done)
+		defer os.RemoveAll(dir)
+		if err == nil {
+			err = child.cmd.Start()
+		}
+		if started <- err; err == nil {
+			child.wait(screen)
+		}
+	}(err)
+	if err := <-started; err != nil {
+		<-child.done
+		return nil, err
+	}
+	return child, nil
+}
+
+func (p Program) command(creds string, output io.Writer) (*exec.Cmd, error) {
+	args := p.Command
+	if p.Run != runSelf {
+		self, err := os.Executable()
+		if err != nil {
+			return nil, err
+		}
+		args = slices.Concat([]string{self, "serve", "--creds", creds, fmt.Sprint("--lines=", p.Run == runLines), "--"}, args)
+	}
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.Dir, output, output, time.Second // for a child of its own that keeps the pipe
+	cmd.Env = slices.Concat(cmd.Environ(), p.Env, []string{CredsVariable + "=" + creds})
+	bind(cmd)
+	return cmd, nil
+}
+
+func (p *process) wait(screen *recorder) {
+	err := p.cmd.Wait()
+	_ = program.Kill(p.cmd) // what it has left behind
+	if state := p.cmd.ProcessState; state == nil || !state.Success() {
+		p.err = fmt.Errorf("%w%s", err, screen.lastLine())
+	}
+}
+
+func (p *process) Done() <-chan struct{} { return p.done }
+
+func (p *process) Err() error { return p.err }
+
+// Stop asks the process to end, kills it after the grace, and returns when it has ended.
+func (p *process) Stop(grace time.Duration) {
+	if p.cmd.Process.Signal(syscall.SIGTERM) != nil { // Windows has no such request
+		grace = 0
+	}
+	select {
+	case <-p.done:
+	case <-time.After(grace):
+		_ = p.cmd.Process.Kill() // it may have ended just now
+		<-p.done
+	}
+}
+
+// recorder keeps the end of an output.
+type recorder struct {
+	to   io.Writer
+	last []byte
+	cut  bool
+}
+
+func (r *recorder) Write(output []byte) (int, error) {
+	if r.last = append(r.last, output...); len(r.last) > lastWords {
+		r.last, r.cut = r.last[:copy(r.last, r.last[len(r.last)-lastWords:])], true
+	}
+	return r.to.Write(output)
+}
+
+// lastLine is "" for a line that has lost its start, in which no secret could be recognized.
+func (r *recorder) lastLine() string {
+	text := strings.TrimSpace(string(r.last))
+	start := strings.LastIndexByte(text, '\n') + 1
+	if text == "" || start == 0 && r.cut {
+		return ""
+	}
+	return fmt.Sprintf(", after %q", ep.Cut(contract.Redact(text[start:]), 200))
+}
