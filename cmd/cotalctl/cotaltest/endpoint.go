@@ -2,6 +2,7 @@ package cotaltest
 
 import (
 	"crypto/rand"
+	"errors"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/broker/services/registration"
@@ -31,7 +32,13 @@ func (s *Space) Register(def ep.Definition, instance string, params map[string]a
 func (s *Space) TakeoverInstance(endpoint, instance string) []byte {
 	s.t.Helper()
 	in := api.InstanceOperation{InstanceName: api.InstanceName{Endpoint: endpoint, Instance: instance}, Creds: true}
-	return []byte(Must(api.TakeoverInstance.Call(s.env.Context, s.operator, in))(s.t).Creds)
+	out, err := api.TakeoverInstance.Call(s.env.Context, s.operator, in)
+	for range 3 { // a scan can meet the revoked client while it tries to connect again, which leaves the operation unfinished
+		if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == string(ep.Unavailable) {
+			out, err = api.TakeoverInstance.Call(s.env.Context, s.operator, in)
+		}
+	}
+	return []byte(Must(out, err)(s.t).Creds)
 }
 
 // RemoveInstance retires the instance with that name or id, or all if it is "".
