@@ -193,6 +193,10 @@ func (m *manager) onAgent(handle func(context.Context, *unit, *rail.Request) (an
 
 // stopAgent ends the process, and keeps the lifecycle for a later spawn. An agent that stops itself hears the answer first.
 func (m *manager) stopAgent(ctx context.Context, u *unit, r *rail.Request) (any, error) {
+	itself := r != nil && r.Address.Caller == u.Caller
+	if itself {
+		u.spared.Store(new(time.Now().Add(recheck)))
+	}
 	status, err := m.edit(ctx, u.Holder, func(s *ep.ServiceStatus) bool {
 		may := s.State != ep.Escalated && s.State != ep.Stopped
 		s.State = ep.Stopped
@@ -202,16 +206,11 @@ func (m *manager) stopAgent(ctx context.Context, u *unit, r *rail.Request) (any,
 		return nil, err
 	}
 	answer := u.process(observed{ServiceStatus: status, current: true})
-	if r != nil && r.Address.Caller == u.Caller {
-		time.AfterFunc(answerMargin, u.poke)
+	s := u.screen.Load()
+	if u.poke(); s == nil || itself {
 		return answer, nil
 	}
-	if s := u.screen.Load(); s != nil {
-		u.poke()
-		return answer, await(ctx, s.ended)
-	}
-	u.poke()
-	return answer, nil
+	return answer, await(ctx, s.ended)
 }
 
 func (m *manager) despawn(ctx context.Context, u *unit, _ *rail.Request) (any, error) {

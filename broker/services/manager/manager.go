@@ -93,11 +93,16 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 		units: map[string]*unit{}, notes: map[string]*noteTaker{}}
 	server := m.server(calls)
 	if len(c.Programs) > 0 {
-		if err := m.openRecords(ctx, g); err != nil {
+		if err := m.openRecords(ctx); err != nil {
 			return err
 		}
 	}
-	g.Go(service, func(ctx context.Context) error { <-ctx.Done(); m.stop(server); return nil })
+	g.Go(service, func(context.Context) error {
+		<-m.work.Context().Done()
+		g.Fail(context.Cause(m.work.Context())) // unless g has ended first
+		m.stop(server)
+		return nil
+	})
 	m.work.Go(service, m.adoptAgents)
 	for _, p := range c.Programs {
 		if p.Endpoint != "" {
@@ -108,7 +113,7 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 }
 
 // openRecords logs in as the writer of svc records. The connection outlives the group: a copy that stops notes that first.
-func (m *manager) openRecords(ctx context.Context, g *duty.Group) error {
+func (m *manager) openRecords(ctx context.Context) error {
 	nc, err := m.Connect(ctx, duty.Login{Profile: "record-writer", Account: duty.InAuthority, Params: duty.Params{"kind": "svc"}})
 	if err != nil {
 		return err
@@ -118,7 +123,7 @@ func (m *manager) openRecords(ctx context.Context, g *duty.Group) error {
 	m.work.Go(service, func(ctx context.Context) error {
 		select {
 		case <-closed:
-			g.Fail(ep.Refuse(ep.Unavailable, "the manager's connection to the records has ended: %v", nc.LastError()))
+			m.work.Fail(ep.Refuse(ep.Unavailable, "the manager's connection to the records has ended: %v", nc.LastError()))
 		case <-ctx.Done():
 		}
 		return nil

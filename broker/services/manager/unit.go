@@ -23,10 +23,11 @@ type unit struct {
 	poked   chan struct{} // a command has changed its status or its lifecycle
 	gone    chan struct{} // closed when the lifecycle has ended, and its process
 
-	retiring atomic.Int32           // calls that are retiring it
-	screen   atomic.Pointer[screen] // of the process that runs, or nil
-	exit     atomic.Pointer[string] // how the last process has ended
-	next     duty.Issued            // the file for the next process
+	retiring atomic.Int32              // calls that are retiring it
+	screen   atomic.Pointer[screen]    // of the process that runs, or nil
+	exit     atomic.Pointer[string]    // how the last process has ended
+	spared   atomic.Pointer[time.Time] // until when an agent that has stopped itself may hear the answer
+	next     duty.Issued               // the file for the next process
 	issued   time.Time
 	died     uint64 // the epoch of a process that has ended unasked
 }

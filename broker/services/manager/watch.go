@@ -14,6 +14,7 @@ const (
 	readiness = 30 * time.Second // of an agent: presence or exit (§13.6)
 	grace     = 10 * time.Second // from the request to end to the kill
 	leaveWait = time.Second      // the same when the manager stops, whose successor waits
+	renewal   = time.Minute      // before its file expires, a process is restarted
 	readWait  = 5 * time.Second
 )
 
@@ -56,12 +57,23 @@ func (w *watch) run(ctx context.Context, file []byte) error {
 		case <-time.After(wait):
 		}
 		if !w.wanted(ctx) {
-			defer context.AfterFunc(ctx, func() { p.Stop(leaveWait) })()
-			p.Stop(grace)
-			w.m.Log.Info("stopped", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch)
+			w.stop(ctx, p)
 			return nil
 		}
 	}
+}
+
+// stop ends a process that is no longer wanted.
+func (w *watch) stop(ctx context.Context, p Process) {
+	defer context.AfterFunc(ctx, func() { p.Stop(leaveWait) })()
+	if until := w.spared.Load(); until != nil {
+		select {
+		case <-p.Done():
+		case <-time.After(time.Until(*until)):
+		}
+	}
+	p.Stop(grace)
+	w.m.Log.Info("stopped", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch)
 }
 
 // ended takes an exit that nobody has asked for. An agent that exits with the code 0 has finished its work.
@@ -111,6 +123,10 @@ func (w *watch) wanted(life context.Context) bool {
 	case err != nil:
 	case !o.current || o.epoch != w.epoch || w.Endpoint == "" && !running(o.ServiceStatus):
 		return false
+	case w.next.Expires.Sub(w.m.Now()) < renewal:
+		if err = w.m.move(ctx, w.Holder, w.epoch, ep.Restarting); err == nil {
+			return false
+		}
 	case w.work != nil:
 		var idle bool
 		if idle, err = w.passivate(ctx); idle {

@@ -83,7 +83,11 @@ func TestInstanceIsRestartedAndEscalates(t *testing.T) {
 	equal(t, "retirements, and starts", []int{int(retirements.Load()), r.starts("dice")}, []int{2, 2})
 
 	cotaltest.Must(r.Register(def, "main", nil))(t)
-	r.awaitStatus(t, r.statusKey(def.Endpoint), "a new instance of that name", at(ep.Ready, 2))
+	key = r.statusKey(def.Endpoint)
+	r.awaitStatus(t, key, "a new instance of that name", at(ep.Ready, 2))
+	behind.Store(int64(-24 * time.Hour))
+	renewed := r.awaitStatus(t, key, "a new file before the old one expires", func(s ep.ServiceStatus) bool { return s.Epoch > 2 })
+	equal(t, "restarts for that", len(renewed.Restarts), 0)
 }
 
 func TestVirtualEndpoint(t *testing.T) {

@@ -68,7 +68,8 @@ func (h host) Spawn(ctx context.Context, principal, program string) (duty.Issued
 	p := h.program(program)
 	out, err := ask(ctx, h, api.SpawnAgent, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
 		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program}}})
-	return duty.Issued{Self: ep.Caller{ID: principal, UID: out.Principal.UID}, Epoch: out.Principal.Epoch, Creds: []byte(out.Creds)}, err
+	return duty.Issued{Self: ep.Caller{ID: principal, UID: out.Principal.UID}, Epoch: out.Principal.Epoch, Creds: []byte(out.Creds),
+		Expires: out.Expires}, err
 }
 
 func (h host) Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error) {
