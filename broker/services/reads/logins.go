@@ -2,7 +2,6 @@ package reads
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
@@ -167,14 +166,9 @@ func callerParams(who ep.Caller, acl *ep.ACL) (duty.Params, error) {
 	if acl.Role != "" {
 		params["role"] = acl.Role
 	}
-	channels, readers, named := []any{}, make([]any, len(acl.Readers)), map[string]bool{}
-	for _, channel := range acl.AllowSubscribe {
-		if strings.HasSuffix(channel, "*") { // the broker cannot grant a filter that ends so; the service checks the ACL itself
-			channel = strings.TrimSuffix(channel, "*") + ">"
-		}
-		if !named[channel] {
-			channels, named[channel] = append(channels, channel), true
-		}
+	channels, readers := make([]any, len(acl.AllowSubscribe)), make([]any, len(acl.Readers))
+	for i, channel := range acl.AllowSubscribe {
+		channels[i] = channel
 	}
 	for i, reader := range acl.Readers {
 		if err := ep.Unmarshal(reader, &readers[i]); err != nil {

@@ -42,6 +42,10 @@ type call struct {
 
 // Start adds the command read.
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
+	return start(ctx, g, d, maxLogins)
+}
+
+func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int) error {
 	own := duty.Params{"endpoint": ep.Delivery}
 	acls, err := g.Dial(ctx, "read-mediator", duty.InAuthority, own)
 	if err != nil {
@@ -60,7 +64,7 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 		facts:   &source{Store: store.Stream(commit, g.Space.Stream("EPF")), prefix: g.Space.Subject("epf", "")},
 		records: &source{Store: g.Registry.Records}, roster: duty.Roster(mediator, g.Space),
 		instances: instances{records: g.Registry.Records, keys: map[string][]string{}},
-		logins:    logins{group: g, limit: maxLogins, open: map[loginKey]*login{}}}
+		logins:    logins{group: g, limit: loginLimit, open: map[loginKey]*login{}}}
 	g.Go("read", s.logins.closeIdle)
 	d.Handle(ep.ReadCommand, s.read)
 	return nil

@@ -45,6 +45,13 @@ func (b *Breaker) set(n int, freeze bool) {
 	b.left, b.freeze, b.writes = n, freeze, nil
 }
 
+// Disarm keeps a breaker that has not tripped from doing so.
+func (b *Breaker) Disarm() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.left = 0
+}
+
 // Thaw sends what was held.
 func (b *Breaker) Thaw() { close(b.thawed) }
 
