@@ -10,11 +10,13 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/services/delivery"
 	"github.com/cotalctl/cotalctl/broker/services/reads"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -147,6 +149,11 @@ func chatOnce(r *room) {
 func chatKinds(r *room) {
 	bob := r.space.Connect(r.bob)
 	r.member(r.bob, r.name)
+	admin, tap := r.space.Dial("admin", "space", nil), make(chan *nats.Msg, 8)
+	for _, subject := range []string{"chat." + r.alice.Self().ID + ".>", "inst.*.*." + r.alice.Self().ID, "svc.*." + r.alice.Self().ID} {
+		cotaltest.Must(admin.ChanSubscribe("cotal.main."+subject, tap))(r)
+	}
+	cotaltest.OK(r, errors.Join(admin.Flush(), admin.LastError()))
 	for _, c := range []struct {
 		to   cotal.Destination
 		want string
@@ -154,6 +161,9 @@ func chatKinds(r *room) {
 		id := cotaltest.Must(r.alice.Post(r.Context(), c.to, "hi", cotal.ReplyTo("q"), cotal.InContext("c"), cotal.Mention("Bob"),
 			cotal.Parts(wire.Part{Kind: wire.PartData, Data: []byte(`{"a":1}`)})))(r)
 		m := cotaltest.Must(r.next(bob))(r)
+		if header := (<-tap).Header.Get(nats.MsgIdHdr); header != id {
+			r.Errorf("the message id of JetStream, got %q, want %q", header, id)
+		}
 		got := fmt.Sprintf("%s %s %s %s %s %s %v %s", m.Kind, m.Channel+m.To+m.ToService, m.From.ID, m.ID, m.ReplyTo, m.ContextID, m.Mentions, m.Parts[1].Data)
 		if diff := cmp.Diff(c.want+" "+r.alice.Self().ID+" "+id+` q c [bob] {"a":1}`, got); diff != "" {
 			r.Error(diff)
@@ -327,7 +337,7 @@ func chatJunk(r *room) {
 	bob, owner := r.space.Connect(r.bob), r.alice.Self().Principal().Owner
 	r.join(bob, r.name)
 	nc := r.space.Dial("operator", "space", map[string]any{"owner": owner, "actor": "mallory", "allowPublish": []any{r.name}})
-	chat, from := "cotal.main.chat."+owner+".mallory."+r.name, `"from":{"id":"`+owner+`.mallory"}`
+	chat, from := "cotal.main.chat."+owner+".mallory."+r.name, `"from":{"id":"`+owner+`.mallory","name":"Mal Lory"}`
 	for _, subject := range []string{chat, "cotal.main.inst." + bob.Self().ID + "." + owner + ".mallory", "cotal.main.svc." + r.name + "." + owner + ".mallory"} {
 		for _, body := range []string{"", "\xff", "[1]", strings.Repeat("[", 10_000) + strings.Repeat("]", 10_000), "{" + from + "}",
 			`{"id":"1","from":{"id":"` + r.alice.Self().ID + `"},"parts":[{"kind":"text","text":"forged"}]}`} {
@@ -346,8 +356,14 @@ func chatJunk(r *room) {
 	r.send(cotal.Peer(r.name+"b"), "direct")
 	r.send(cotal.Role(r.name), "task")
 	r.hear(bob, "odd \ufffd", "copy", "direct", "task")
+	own := r.space.Caller(bob.Self()).Conn
+	for stream, name := range map[string]string{"DM_main": "dm_", "DLV_main": "dlv_"} {
+		cotaltest.Await(r, "the junk to be terminated", func() bool {
+			return cotaltest.Must((&store.Durable{Conn: own, Stream: stream, Name: name + bob.Self().Dash()}).Info(r.Context()))(r).NumAckPending == 0
+		})
+	}
 	for m, err := range bob.History(r.Context(), r.name, time.Time{}) {
-		if cotaltest.OK(r, err); m.Channel != r.name || m.To != "" || m.Text() != "odd \ufffd" {
+		if cotaltest.OK(r, err); m.Channel != r.name || m.To != "" || m.From.Name != "Mal Lory" || m.Text() != "odd \ufffd" {
 			r.Errorf("in the history: %+v", m)
 		}
 	}
@@ -385,6 +401,9 @@ func chatSlow(r *room) {
 }
 
 func chatSuccessor(r *room) {
+	if testing.Short() {
+		r.Skip("it waits for a retirement")
+	}
 	r.member(r.bob, r.name)
 	r.send(cotal.Channel(r.name), "for the predecessor")
 	r.send(cotal.Peer(r.name+"b"), "to the predecessor")

@@ -71,7 +71,8 @@ func TestSchemas(t *testing.T) {
 	page := string(must(os.ReadFile("../../../docs/plane/eviction.md")))
 	h, c := holder{alice, []string{"uid:x"}}, claim{absent(), absent()}
 	for schema, value := range map[string]any{holderSchema: h, claimSchema: c, evictedSchema: evicted{h, 1},
-		holderStateSchema: holderState{h, Live, scan{}}, claimStateSchema: claimState{c, Gone, Unknown, scan{}}} {
+		holderStateSchema: holderState{h, Live, scan{}}, claimStateSchema: claimState{c, Gone, Unknown, scan{}},
+		channelsQuerySchema: channelsQuery{}, channelsSchema: pageOf(map[string][]string{alice: {"team.>"}}, 1)} {
 		doc, compiler := must(jsonschema.UnmarshalJSON(strings.NewReader(schema))), jsonschema.NewCompiler()
 		if string(must(json.Marshal(doc))) != schema {
 			t.Errorf("%T: the schema is not canonical", value)

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/creds"
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -103,6 +104,7 @@ func TestReads(t *testing.T) {
 	t.Run("who may read what", func(t *testing.T) { testAccess(t, w) })
 	t.Run("durables", func(t *testing.T) { testDurables(t, w) })
 	t.Run("pages and waits", func(t *testing.T) { testPages(t, w) })
+	t.Run("the answer goes to the caller", func(t *testing.T) { testReply(t, w) })
 	t.Run("the row decides", func(t *testing.T) { testRow(t, w) })
 }
 
@@ -200,6 +202,23 @@ func testPages(t *testing.T, w *world) {
 	}
 	if w.put(t, "com_a.eff.{bob}.late", "5"); <-waited != "5" {
 		t.Error("the wait has missed the fact")
+	}
+}
+
+func testReply(t *testing.T, w *world) {
+	bob, heard := w.Caller(w.conns["bob"].Self()), make(chan *nats.Msg, 2)
+	a, _, body, err := bob.Prepare(rail.Call{Op: ep.DeliveryContract().Commands[ep.ReadCommand].Op(ep.Delivery), Mode: ep.Self,
+		Args: ep.Query{Of: ep.OfGrants}}, time.Minute)
+	ok(t, err)
+	elsewhere := bob.Conn.NewInbox()
+	for _, subject := range []string{a.Replies(), elsewhere} {
+		cotaltest.Must(bob.Conn.ChanSubscribe(subject, heard))(t)
+	}
+	ok(t, bob.Conn.PublishRequest(a.Subject(), elsewhere, body))
+	first := <-heard
+	ok(t, bob.Ask(t.Context(), ep.ReadCommand, ep.Query{Of: ep.OfGrants}, nil)) // its answer follows any other
+	if _, own := a.Responder(first.Subject); !own || len(heard) > 0 {
+		t.Errorf("got an answer on %s, and %d more", first.Subject, len(heard))
 	}
 }
 

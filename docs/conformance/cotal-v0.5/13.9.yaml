@@ -320,6 +320,7 @@ sentences:
       - {invariant: C298}
       - {invariant: C302}
       - {client: "read mediator: re-authorizes each read", of: service}
+      - {test: reads.TestReads}
   - id: "13.9-025"
     digest: "3cf322eb8ac1"
     must: only
@@ -329,6 +330,7 @@ sentences:
       - {row: READER-REPLY}
       - {residual: READER-ALL}
       - {client: "read mediator: answers the authorized caller alone", of: service}
+      - {test: reads.TestReads}
   - id: "13.9-026"
     digest: "af730634b1a8"
     must: never

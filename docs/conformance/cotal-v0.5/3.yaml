@@ -8,6 +8,7 @@ sentences:
     answers:
       - {decision: "0009"}
       - {client: "reader: never turns a token into a name", of: caller}
+      - {test: cotal.TestChat}
   - id: "3-002"
     digest: "7a7fccf58770"
     must: MUST
@@ -65,6 +66,7 @@ sentences:
       - {test: wire.TestChannels}
       - {residual: JUNK-TOKEN}
       - {client: "publisher: sends to concrete subjects", of: caller}
+      - {test: cotal.TestChat}
   - id: "3-009"
     digest: "05c35ae6ad40"
     must: MUST NOT
@@ -72,3 +74,4 @@ sentences:
     answers:
       - {test: wire.TestReserved}
       - {client: "application: publishes below the prefix of its space", of: caller}
+      - {test: cotal.TestChat}

@@ -54,6 +54,7 @@ sentences:
       - {test: matrix.TestConsumerNamesAreInjective}
       - {script: principal}
       - {client: "delivery: keys membership rows by lifecycle", of: service}
+      - {test: cotal.TestChat}
   - id: "8-006"
     digest: "06594b620a29"
     must: MUST NOT
@@ -63,6 +64,7 @@ sentences:
       - {consumer: dlvD, setting: ack}
       - {resource: DLV, setting: retention}
       - {client: "delivery: acknowledges once the copy is stored", of: service}
+      - {test: delivery.TestKilled}
   - id: "8-007"
     digest: "c7af941330c0"
     must: never
@@ -72,6 +74,8 @@ sentences:
       - {row: MEMBERS-GET}
       - {invariant: C157}
       - {client: "delivery: checks ACL and membership per copy", of: service}
+      - {test: delivery.TestDelivery}
+      - {test: cotal.TestChat}
       - {invariant: C120}
       - {invariant: C121}
   - id: "8-008"
@@ -94,6 +98,7 @@ sentences:
       - {resource: DM, setting: subjects}
       - {resource: TASK, setting: subjects}
       - {client: "publisher: sets the header to its id", of: caller}
+      - {test: cotal.TestChat}
       - {script: demo}
   - id: "8-010"
     digest: "211f7855ce2f"
@@ -112,6 +117,7 @@ sentences:
       - {consumer: svcD, setting: ack}
       - {test: wire.TestReceive}
       - {client: "receiver: acknowledges after surfacing, terms invalid messages", of: caller}
+      - {test: cotal.TestChat}
   - id: "8-012"
     digest: "5d3bb823b91c"
     must: MUST NOT

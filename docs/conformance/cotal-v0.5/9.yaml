@@ -78,6 +78,7 @@ sentences:
       - {invariant: C122}
       - {invariant: C157}
       - {client: "delivery: re-authorizes before it hands off", of: service}
+      - {test: delivery.TestDelivery}
       - {row: MEMBERS-PUT}
       - {invariant: C120}
       - {invariant: C121}
@@ -89,6 +90,7 @@ sentences:
       - {row: READER-ACL-GET}
       - {invariant: C122}
       - {client: "fan-out: checks the target's read ACL", of: service}
+      - {test: delivery.TestDelivery}
       - {row: FANOUT-BIND}
       - {row: FANOUT-WRITE}
   - id: "9-010"

@@ -1,0 +1,45 @@
+package delivery_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/services/delivery"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
+
+// TestCrowd has 1,000 members, of which it writes only the rows.
+func TestCrowd(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it makes 5,000 copies")
+	}
+	t.Parallel()
+	const members, messages = 1000, 5
+	w, crowd := newWorld(t, 1), make([]ep.Caller, members)
+	for i := range crowd {
+		crowd[i] = ep.Caller{ID: fmt.Sprint("local.a", i), UID: strings.Repeat("a", 26)}
+	}
+	for rows, row := range map[store.Store]string{store.Bucket(w.Dial("provisioner", "authority", nil), "cotal_acl_main"): `{"allowSubscribe":["team.a"]}`,
+		store.Bucket(w.authority, "cotal_members_main"): `{"memberships":[{"channel":"team.a","joinCursor":0}]}`} {
+		ok(t, store.Each(t.Context(), crowd, func(ctx context.Context, who ep.Caller) error {
+			_, err := rows.Append(ctx, who.Dash(), []byte(row), nil)
+			return err
+		}))
+	}
+	w.Services(delivery.Start)
+	began := time.Now()
+	for range messages {
+		w.send("team.a", "to all")
+	}
+	w.settle()
+	t.Logf("%d copies in %v", members*messages, time.Since(began))
+	// The next sequence of DLV says how many copies it has.
+	if seq := cotaltest.Must(store.Stream(w.space, "DLV_main").Append(t.Context(), "cotal.main.dlv.a.b.c", nil, nil))(t); seq != members*messages+1 {
+		t.Errorf("got %d copies, want %d", seq-1, members*messages)
+	}
+}
