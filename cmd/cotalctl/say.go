@@ -53,7 +53,10 @@ func (c *sayCmd) Run(a *app) error {
 	defer cancel()
 	id, err := conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
 	if err == nil && c.json() {
-		return writeJSON(a.stdout, map[string]string{"schema": "cotalctl/say/v1", "id": id})
+		return writeJSON(a.stdout, struct {
+			Schema string `json:"schema"`
+			ID     string `json:"id"`
+		}{"cotalctl/say/v1", id})
 	}
 	return clientError(err)
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/broker/services/delivery"
+	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/backlog"
@@ -164,6 +165,15 @@ func TestDelivery(t *testing.T) {
 
 	if lease := cotaltest.Must(store.Bucket(bob.Conn, "cotal_delivery_main").Get(ctx, "lease"))(t); !strings.Contains(string(lease.Data), `"epoch":1`) {
 		t.Errorf("the lease that an agent sees: %q", lease.Data)
+	}
+
+	if !testing.Short() { // it waits for the upkeep
+		rows := duty.Members(w.authority, cotaltest.Name)
+		cotaltest.Must(acls.Append(ctx, bob.Self.Dash(), nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
+		cotaltest.Await(t, "only the row of the ended lifecycle to go", func() bool {
+			left := cotaltest.Must(rows.Rows(ctx))(t)
+			return len(left) == 2 && left[bob.Self.Dash()].Revision == 0
+		})
 	}
 }
 
