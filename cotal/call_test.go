@@ -107,7 +107,7 @@ func TestCalls(t *testing.T) {
 	t.Run("targets", r.targets)
 	t.Run("cast", r.cast)
 	t.Run("repeat", r.repeat)
-	t.Run("nested", func(t *testing.T) { r.nested(t, cotaltest.Must(conn.Endpoint(t.Context(), def.Endpoint))(t)) })
+	t.Run("nested", func(t *testing.T) { r.nested(t, conn) })
 	t.Run("stranger", r.stranger)
 	t.Run("scatter", r.scatter)
 	t.Run("private", func(t *testing.T) { r.private(t, stopServices) })
@@ -260,7 +260,12 @@ func (r *callRig) repeat(t *testing.T) {
 	}
 }
 
-func (r *callRig) nested(t *testing.T, own *cotal.Endpoint) {
+func (r *callRig) nested(t *testing.T, conn *cotal.Conn) {
+	r.answer(func(ctx context.Context, _ *cotal.Request) (any, error) {
+		return nil, conn.Send(ctx, cotal.Channel("closed"), "rolled")
+	})
+	ends(t, "a refused message", r.dice.Call(t.Context(), "roll", nil, nil), "permission-denied unknown")
+	own := cotaltest.Must(conn.Endpoint(t.Context(), r.dice.Name))(t)
 	for inner, want := range map[string]string{"peek": "ok", "cheat": "permission-denied unknown", "melt": "permission-denied unknown"} {
 		r.answer(func(ctx context.Context, req *cotal.Request) (any, error) {
 			if req.Command.Name == "peek" {

@@ -119,7 +119,7 @@ func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err 
 			return err
 		})
 	case ch.queues[q.Of] == nil:
-		err = ep.Refuse(ep.PermissionDenied, "%s has no role", c.self.Principal().Actor)
+		err = declined(ep.PermissionDenied, "%s has no role", c.self.Principal().Actor)
 	default:
 		page.Items, err = ch.queues[q.Of].Read(ctx, q, time.Now().Add(wait))
 	}
@@ -129,11 +129,11 @@ func (c *Conn) readMessages(ctx context.Context, q ep.Query) (page ep.Page, err 
 // unlessRefused runs a request that publishes on a subject, and ends it at once if the broker refuses that.
 func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request func(context.Context) error) error {
 	if !c.nc.IsConnected() {
-		return ep.Refuse(ep.Unavailable, "not connected to the broker")
+		return declined(ep.Unavailable, "not connected to the broker")
 	}
 	ctx, refuse := context.WithCancelCause(ctx)
 	defer refuse(nil)
-	denial := ep.Refuse(ep.PermissionDenied, "%s may not %s", c.self.Principal().Actor, what)
+	denial := declined(ep.PermissionDenied, "%s may not %s", c.self.Principal().Actor, what)
 	defer c.caller.Refusals.On(subject, func() { refuse(denial) })()
 	err := request(ctx)
 	if err != nil && context.Cause(ctx) == error(denial) {
@@ -146,17 +146,17 @@ func (c *Conn) unlessRefused(ctx context.Context, subject, what string, request 
 func brokerError(err error, outcome ep.Outcome) error {
 	switch _, coded := errors.AsType[*Error](err); {
 	case err == nil || coded:
-		return err
+		return ep.AsReceived(err)
 	case store.CodeOf(err) == store.CodeNoConsumer:
-		return ep.Refuse(ep.FailedPrecondition, "the lifecycle is not provisioned, or has ended: %v", err)
+		return declined(ep.FailedPrecondition, "the lifecycle is not provisioned, or has ended: %v", err)
 	case store.CodeOf(err) != 0:
-		return ep.Refuse(ep.Unavailable, "%v", err)
+		return declined(ep.Unavailable, "%v", err)
 	case errors.Is(err, context.Canceled):
-		return ep.Errorf(ep.Cancelled, outcome, "%v", err)
+		return ep.AsReceived(ep.Errorf(ep.Cancelled, outcome, "%v", err))
 	case errors.Is(err, context.DeadlineExceeded):
-		return ep.Errorf(ep.DeadlineExceeded, outcome, "%v", err)
+		return ep.AsReceived(ep.Errorf(ep.DeadlineExceeded, outcome, "%v", err))
 	}
-	return ep.Errorf(ep.Unavailable, outcome, "%v", err)
+	return ep.AsReceived(ep.Errorf(ep.Unavailable, outcome, "%v", err))
 }
 
 // curable reports whether the same request can succeed later.

@@ -21,6 +21,13 @@ import (
 // Error is a refusal or a failure, with a code of the catalog and an outcome.
 type Error = ep.Error
 
+// declined is [ep.Refuse] for what this process has asked for. A handler that returns it has run all the same.
+func declined(code ep.Code, format string, args ...any) *Error {
+	failure := ep.Refuse(code, format, args...)
+	failure.Received = true
+	return failure
+}
+
 // Option configures [Connect].
 type Option func(*options) error
 

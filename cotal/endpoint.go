@@ -94,9 +94,9 @@ func (e *Endpoint) Granted(command string) bool {
 func (e *Endpoint) prepare(command string, args any, opts []CallOption) (rail.Call, *ep.Command, error) {
 	c := e.Contract.Commands[command]
 	if c == nil && wire.ValidCommand(command) && !e.Granted(command) {
-		return rail.Call{}, nil, ep.AsReceived(ep.Refuse(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command))
+		return rail.Call{}, nil, declined(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command)
 	} else if c == nil {
-		return rail.Call{}, nil, ep.AsReceived(ep.Refuse(ep.Unimplemented, "%s has no command %.40q", e.Name, command))
+		return rail.Call{}, nil, declined(ep.Unimplemented, "%s has no command %.40q", e.Name, command)
 	}
 	call := rail.Call{Op: c.Op(e.Name), Args: args, Read: e.Effect(command) == ep.Read}
 	e.conn.redeemed.present(c, &call)
@@ -110,7 +110,7 @@ func (e *Endpoint) prepare(command string, args any, opts []CallOption) (rail.Ca
 func (e *Endpoint) prepareCall(command string, args any, opts []CallOption) (rail.Call, *ep.Command, error) {
 	call, c, err := e.prepare(command, args, opts)
 	if err == nil && c.Class != wire.ClassEphemeral {
-		err = ep.AsReceived(ep.Refuse(ep.ClassMismatch, "%s is a journal command: submit it", command))
+		err = declined(ep.ClassMismatch, "%s is a journal command: submit it", command)
 	}
 	return call, c, err
 }
@@ -147,7 +147,7 @@ func (e *Endpoint) Cast(ctx context.Context, command string, args any, opts ...C
 	if err != nil {
 		return err
 	} else if !e.Granted(command) {
-		return ep.AsReceived(ep.Refuse(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command))
+		return declined(ep.PermissionDenied, "%s may not call %s", e.conn.self.Principal().Actor, command)
 	}
 	call.Correlation = rail.CorrelationOf(ctx)
 	return e.conn.caller.Cast(call)

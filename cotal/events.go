@@ -85,7 +85,7 @@ func (e *Endpoint) subscribe(topic string) *feed {
 	life, end := context.WithCancelCause(c.life)
 	f := &feed{eventReader: eventReader{e, map[string]knownEpoch{}}, msgs: make(chan arrival, eventBacklog), life: life}
 	unwatch := c.caller.Refusals.On(subject, func() {
-		end(ep.Refuse(ep.PermissionDenied, "%s may not watch %s of %s", c.self.Principal().Actor, topic, e.Name))
+		end(declined(ep.PermissionDenied, "%s may not watch %s of %s", c.self.Principal().Actor, topic, e.Name))
 	})
 	full, reconnects := false, c.nc.Stats().Reconnects
 	sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
@@ -102,7 +102,7 @@ func (e *Endpoint) subscribe(topic string) *feed {
 		}
 	})
 	if err != nil {
-		end(ep.Refuse(ep.Unavailable, "%v", err))
+		end(declined(ep.Unavailable, "%v", err))
 		f.close = unwatch
 		return f
 	}

@@ -138,7 +138,7 @@ func (s *Submission) Status(ctx context.Context) (ep.GoalStatus, error) {
 func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		if s.progress == nil {
-			yield(Event{}, ep.Refuse(ep.FailedPrecondition, "only an action reports progress"))
+			yield(Event{}, declined(ep.FailedPrecondition, "only an action reports progress"))
 			return
 		}
 		waiting, stop := context.WithCancelCause(ctx)
@@ -156,7 +156,7 @@ func (s *Submission) Progress(ctx context.Context) iter.Seq2[Event, error] {
 // A goal that has ended is failed-precondition, with the detail [ep.CachedOutcome].
 func (s *Submission) Cancel(ctx context.Context, mode string) error {
 	if s.GoalID == "" {
-		return ep.Refuse(ep.FailedPrecondition, "only an action can be cancelled")
+		return declined(ep.FailedPrecondition, "only an action can be cancelled")
 	}
 	return s.endpoint.Call(ctx, ep.CancelGoal, ep.CancelArgs{GoalID: s.GoalID, Mode: mode}, nil)
 }
@@ -164,7 +164,7 @@ func (s *Submission) Cancel(ctx context.Context, mode string) error {
 // Waiting returns the token of the checkpoint that the goal waits at, as soon as there is one.
 func (s *Submission) Waiting(ctx context.Context) (token string, err error) {
 	if s.GoalID == "" {
-		return "", ep.Refuse(ep.FailedPrecondition, "only an action waits at a checkpoint")
+		return "", declined(ep.FailedPrecondition, "only an action waits at a checkpoint")
 	}
 	e := s.endpoint
 	for record, err := range e.conn.WatchRecord(ctx, e.own(s.GoalID).Key("goal")) {
@@ -182,7 +182,7 @@ func (s *Submission) Waiting(ctx context.Context) (token string, err error) {
 			break
 		}
 	}
-	return "", ep.Refuse(ep.FailedPrecondition, "goal %s has ended", s.GoalID)
+	return "", declined(ep.FailedPrecondition, "goal %s has ended", s.GoalID)
 }
 
 // Resume is [Endpoint.Resume].

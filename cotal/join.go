@@ -125,7 +125,7 @@ func (c *Conn) channelState(ctx context.Context, channel string) (state ep.Chann
 func (m *Membership) subscribe(ctx context.Context) error {
 	c := m.conn
 	subject, r := c.space.Subject("chat.*.*", m.Channel), c.messaging().receiver
-	denial := ep.Refuse(ep.PermissionDenied, "%s may not read %s", c.self.Principal().Actor, m.Channel)
+	denial := declined(ep.PermissionDenied, "%s may not read %s", c.self.Principal().Actor, m.Channel)
 	for c.nc.IsConnected() {
 		before := c.nc.LastError()
 		sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
@@ -150,7 +150,7 @@ func (m *Membership) subscribe(ctx context.Context) error {
 			return denial
 		}
 	}
-	return ep.Refuse(ep.Unavailable, "not connected to the broker")
+	return declined(ep.Unavailable, "not connected to the broker")
 }
 
 // refusedLate removes the durable membership too (§7). If that fails, the trusted reader still hands on nothing outside the ACL.

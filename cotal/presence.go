@@ -35,7 +35,7 @@ func (c *Conn) SetStatus(ctx context.Context, status wire.PresenceStatus, activi
 	}
 	body, _ := ep.Marshal(p) // without a body the next check fails
 	if _, ok := backlog.ParsePresence(c.self.ID, body); !ok || status == wire.StatusOffline {
-		return ep.Refuse(ep.BadRequest, "want the status idle, waiting or working, and an activity of at most 15,000 bytes of UTF-8")
+		return declined(ep.BadRequest, "want the status idle, waiting or working, and an activity of at most 15,000 bytes of UTF-8")
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()

@@ -33,7 +33,7 @@ func (c *Conn) Record(ctx context.Context, key string) (Record, error) {
 			return r, err
 		}
 	}
-	return Record{}, ep.Refuse(ep.Conflict, "the status of %s is ahead of its spec", key)
+	return Record{}, declined(ep.Conflict, "the status of %s is ahead of its spec", key)
 }
 
 // WatchRecord yields a record as soon as it exists, and again after each change. Both halves are read anew each time, so a slow

@@ -44,16 +44,16 @@ func (e *Endpoint) Scatter(ctx context.Context, command string, args any, opts .
 	if err != nil {
 		return nil, err
 	} else if call.Instance != "" || call.Bind != nil {
-		return nil, ep.AsReceived(ep.Refuse(ep.BadRequest, "a scatter takes no instance and no bind"))
+		return nil, declined(ep.BadRequest, "a scatter takes no instance and no bind")
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
 	s := &scatter{command: c, answers: map[string]Answer{}, churned: map[string]bool{}, heard: map[ep.Incarnation]bool{}}
 	if s.frozen, err = e.instances(ctx); err != nil {
-		return nil, ep.AsReceived(ep.Refuse(ep.FailedPrecondition, "the registry of %s cannot be read: %v", e.Name, err))
+		return nil, declined(ep.FailedPrecondition, "the registry of %s cannot be read: %v", e.Name, err)
 	}
 	if maps.DeleteFunc(s.frozen, func(_ string, i instance) bool { return !i.live }); len(s.frozen) == 0 {
-		return nil, ep.AsReceived(ep.Refuse(ep.FailedPrecondition, "the registry has no instance of %s that is ready", e.Name))
+		return nil, declined(ep.FailedPrecondition, "the registry has no instance of %s that is ready", e.Name)
 	}
 	call.Rail = ep.All
 	g, err := s.run(ctx, e, call)

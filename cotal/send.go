@@ -63,14 +63,14 @@ func (c *Conn) Send(ctx context.Context, to Destination, text string, opts ...Se
 func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...SendOption) (string, error) {
 	m, stream, what := c.compose(to, text, opts)
 	if to.name == "" {
-		return "", ep.Refuse(ep.BadRequest, "a message needs a channel, a peer or a role")
+		return "", declined(ep.BadRequest, "a message needs a channel, a peer or a role")
 	} else if err := m.Validate(); err != nil {
-		return "", ep.Refuse(ep.BadRequest, "%v", err)
+		return "", declined(ep.BadRequest, "%v", err)
 	}
 	subject, _ := m.Subject() // Validate has checked it
 	body, err := ep.Marshal(m)
 	if err != nil {
-		return "", ep.Refuse(ep.BadRequest, "the message is no I-JSON: %v", err)
+		return "", declined(ep.BadRequest, "the message is no I-JSON: %v", err)
 	}
 	ctx, cancel := rail.Bounded(ctx)
 	defer cancel()
@@ -79,7 +79,7 @@ func (c *Conn) Post(ctx context.Context, to Destination, text string, opts ...Se
 		return err
 	})
 	if errors.Is(err, nats.ErrMaxPayload) {
-		err = ep.Refuse(ep.ResourceExhausted, "the message has %d bytes and a header, and the broker takes %d", len(body), c.nc.MaxPayload())
+		err = declined(ep.ResourceExhausted, "the message has %d bytes and a header, and the broker takes %d", len(body), c.nc.MaxPayload())
 	}
 	return m.ID, brokerError(err, ep.Unknown)
 }

@@ -153,9 +153,9 @@ func (e *Endpoint) accepted(id string, data []byte, fingerprint string) (*ep.Dec
 	case err != nil:
 		return nil, ep.Errorf(ep.Internal, ep.Unknown, "%v", err)
 	case fingerprint != "" && d.Fingerprint != fingerprint:
-		return nil, ep.Refuse(ep.Conflict, "the id %s has been used for another request", id)
+		return nil, declined(ep.Conflict, "the id %s has been used for another request", id)
 	case d.Decision == ep.Rejected:
-		return nil, ep.Refuse(d.Error.Code, "%s", d.Error.Detail)
+		return nil, declined(d.Error.Code, "%s", d.Error.Detail)
 	}
 	return d, nil
 }
@@ -193,7 +193,7 @@ func (e *Endpoint) pickUp(ctx context.Context, id, fingerprint string) (*Submiss
 // ownFact reads a fact about the caller's work. Its errors say nothing about whether that work has run.
 func (e *Endpoint) ownFact(ctx context.Context, id, family string, more ...string) ([]byte, error) {
 	if !ep.ValidID(id) {
-		return nil, ep.Refuse(ep.BadRequest, "want an id of 1 to 64 of A-Z a-z 0-9 _ -")
+		return nil, declined(ep.BadRequest, "want an id of 1 to 64 of A-Z a-z 0-9 _ -")
 	}
 	page, err := e.conn.Read(ctx, ep.Query{Of: ep.OfResults, Name: e.conn.factName(e.own(id).Fact(family, more...))})
 	if err != nil {

@@ -64,11 +64,11 @@ func (l *Lease) Renew(ctx context.Context) error {
 func (l *Lease) Commit(ctx context.Context, result any, failure error) error {
 	c := l.endpoint.Contract.Commands[l.Item.Request.Op.Command]
 	if c == nil {
-		return ep.Refuse(ep.ContractMismatch, "%s has no command %.40q", l.endpoint.Name, l.Item.Request.Op.Command)
+		return declined(ep.ContractMismatch, "%s has no command %.40q", l.endpoint.Name, l.Item.Request.Op.Command)
 	}
 	args := ep.CommitArgs{Lease: l.LeaseTuple}
 	if args.Data, args.Error = rail.Run(c, func() (any, error) { return result, failure }); failure == nil && args.Error != nil {
-		return ep.Refuse(ep.BadRequest, "%s", args.Error.Message)
+		return declined(ep.BadRequest, "%s", args.Error.Message)
 	}
 	return l.endpoint.Call(ctx, ep.CommitWork, args, nil)
 }

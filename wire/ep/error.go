@@ -103,7 +103,7 @@ func Refuse(code Code, format string, args ...any) *Error {
 
 // AsReceived sets [Error.Received] if err is an [*Error], and returns err.
 func AsReceived(err error) error {
-	if e, ok := err.(*Error); ok {
+	if e, ok := err.(*Error); ok && !e.Received { // one that is marked may be shared
 		e.Received = true
 	}
 	return err
