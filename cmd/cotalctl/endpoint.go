@@ -72,7 +72,7 @@ func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {
 	for _, name := range c.Pool {
 		add(ep.Declaration{Name: name, Pool: name})
 	}
-	if len(def.Commands) > 0 {
+	if len(def.Commands) > 0 && strings.Contains(def.Endpoint, ".") { // the plane says why it refuses a name of one label
 		if _, _, err := def.Build(); err != nil {
 			return def, exit.Usage(errors.New(strings.TrimPrefix(err.Error(), string(ep.ContractInvalid)+": ")), "")
 		}

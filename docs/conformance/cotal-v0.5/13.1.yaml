@@ -500,6 +500,7 @@ sentences:
       - {grammar: instance}
       - {row: REG-PUT}
       - {client: "provisioner: fresh id, create-only service record", of: service}
+      - {test: cmd/cotalctl/internal/plane.TestInstanceLife}
   - id: "13.1-068"
     digest: "e51458553ddc"
     must: MUST NOT

@@ -24,6 +24,7 @@ sentences:
     words: "minted under the owner of the domain"
     answers:
       - {client: "whoever mints: compares the domain claim", of: service}
+      - {test: cmd/cotalctl/internal/plane.TestRegister}
       - {open: "no claim of a domain is recorded, so that `mint` compares none"}
   - id: "13.2-004"
     digest: "da245c1e729c"

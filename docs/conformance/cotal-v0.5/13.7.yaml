@@ -284,6 +284,7 @@ sentences:
       - {kind: policy}
       - {row: REG-PUT}
       - {client: "registration: creates, never updates", of: service}
+      - {test: cmd/cotalctl/internal/plane.TestRegister}
   - id: "13.7-039"
     digest: "3fd65dba3569"
     must: only

@@ -1721,3 +1721,4 @@ sentences:
       - {invariant: C261}
       - {residual: GOVERN-REWRITE}
       - {client: "registration: writes with expected revisions", of: service}
+      - {test: cmd/cotalctl/internal/plane.TestStaleRegistrationLoses}

@@ -90,6 +90,7 @@ func TestRegister(t *testing.T) {
 		[]any{false, first.Principal.Principal, revision, []bool{true, true, true}})
 	Must(s.add("com.acme.ci", `"commands":[]`, api.Registration{Instance: "second"}))(t)
 	head, _ = s.head("com.acme.ci")
+	expect(t, "the policy's revision", Must(s.records.Get(t.Context(), head.EnforcedPolicyKey))(t).Seq, policy.Seq)
 	expect(t, "ids", len(slices.Compact(slices.Sorted(maps.Values(head.Instances)))), 2)
 
 	for _, c := range []struct {
@@ -155,6 +156,28 @@ func TestInstanceLife(t *testing.T) {
 	if _, id, _ := strings.Cut(one.Principal.Principal, "."); strings.HasSuffix(next.Principal.Principal, id) {
 		t.Errorf("the id %s is used again", id)
 	}
+}
+
+// TestStaleRegistrationLoses holds the write that takes the slot, until another registration has taken it.
+func TestStaleRegistrationLoses(t *testing.T) {
+	slow(t)
+	s, b := newSite(t, 1), NewBreaker()
+	s.RestartPlane(b.Option())
+	Must(s.add("com.acme.first", roll, api.Registration{}))(t)
+	b.KillBefore(0) // only to count anew
+	Must(s.add("com.acme.first", roll, api.Registration{Instance: "two"}))(t)
+	b.FreezeBefore(1 + slices.IndexFunc(b.Writes(), func(subject string) bool { return strings.HasSuffix(subject, "govern.com_acme_first") }))
+	answer := make(chan error, 1)
+	go func() { _, err := s.add("com.acme.first", roll, api.Registration{Instance: "three"}); answer <- err }()
+	<-b.Tripped()
+	head, revision := s.head("com.acme.first")
+	head.Slot = json.RawMessage(`{"opId":"other"}`)
+	other := s.Dial("registration", "authority", map[string]any{"endpoint": head.Endpoint, "instance": strings.Repeat("a", 26)})
+	won := Must(store.Bucket(other, Name.Bucket("records")).Update(t.Context(), ep.GovernKey(head.Endpoint), Must(ep.Marshal(head))(t), revision))(t)
+	b.Thaw()
+	code := codeOf(<-answer)
+	_, revision = s.head(head.Endpoint)
+	expect(t, "the answer and the head's revision", []any{code, revision}, []any{api.Conflict, won})
 }
 
 // state is all that a registration leaves, without what is drawn at random.
