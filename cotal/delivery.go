@@ -10,9 +10,7 @@ import (
 
 // askServices calls a command of the endpoint delivery. result may be nil.
 func (c *Conn) askServices(ctx context.Context, command string, args, result any) error {
-	if c.redeemed != nil { // a handle grants nothing of the services
-		c = c.redeemed.holder
-	}
+	c = c.root()
 	answer, err := c.caller.Call(ctx, rail.Call{Op: ep.DeliveryContract().Commands[command].Op(ep.Delivery), Mode: ep.Self, Args: args})
 	if failure, ok := errors.AsType[*Error](err); ok && failure.Code == ep.Unavailable && answer.Error == nil && c.nc.IsConnected() {
 		failure.Message = "the services of space " + string(c.space) + " are not running"

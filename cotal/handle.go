@@ -160,6 +160,14 @@ func (r *Redeemed) Done() <-chan struct{} { return r.conn.Done() }
 // Close ends the connection. The holder's own goes on.
 func (r *Redeemed) Close() { r.conn.Close(); r.conn.nc.Close() }
 
+// root is the connection that asks the services and the plane. A handle grants neither.
+func (c *Conn) root() *Conn {
+	if c.redeemed != nil {
+		return c.redeemed.holder
+	}
+	return c
+}
+
 // present adds the handle to a goal that is reauthorized: the endpoint knows of no other grant. r may be nil.
 func (r *Redeemed) present(c *ep.Command, call *rail.Call) {
 	if r != nil && c.Reauthorize {

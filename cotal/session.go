@@ -57,7 +57,7 @@ func (e *Endpoint) Session(ctx context.Context, command string, args any, opts .
 	if err := e.Call(ctx, command, args, &grant, opts...); err != nil {
 		return nil, err
 	}
-	return e.conn.OpenSession(ctx, grant)
+	return e.conn.root().OpenSession(ctx, grant)
 }
 
 // party is the [session.Authority] of one side.
