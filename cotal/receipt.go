@@ -99,10 +99,15 @@ func (s *Submission) receipt(ctx context.Context) (*Receipt, error) {
 	terminal, err := c.readData(ctx, ep.OfResults, s.terminal().Name)
 	if err != nil {
 		return nil, err
-	} else if _, err := s.parseEnd(terminal); err != nil {
+	}
+	result, err := s.readEnd(ctx, terminal)
+	if err != nil {
 		return nil, err
 	}
-	end := ep.Settled{Lease: new(ep.Lease), Claim: &ep.Claim{Ended: r.Outcome}} // the fact of an effect has no outcome to compare
+	end := ep.Settled{Lease: new(ep.Lease), Claim: &ep.Claim{Ended: ep.ReceiptOutcome{OK: true}}}
+	if result.Error != nil {
+		end.Claim.Ended = ep.ReceiptOutcome{Code: result.Error.Code}
+	}
 	into := any(&end.Effect)
 	if d.Pool() != "" {
 		into = &end.Lease.Settled

@@ -80,13 +80,15 @@ func endpointCommand(n source.Node) ep.CommandDefinition {
 	if !n.IsMap() {
 		return ep.CommandDefinition{Declaration: ep.Declaration{Name: n.Text()}}
 	}
-	m := n.Map("name", "input", "output", "effect", "authz", "class", "action", "pool", "guard", "priced", "admissionCeiling", "readinessDeadlineMs")
+	m := n.Map("name", "input", "output", "effect", "authz", "class", "action", "pool", "guard", "priced", "reauthorize",
+		"admissionCeiling", "readinessDeadlineMs")
 	ceiling := m.Get("admissionCeiling").Map("maxBytes", "maxDepth", "maxItems")
 	bound := func(key string) int { return int(ceiling.Get(key).Int(1, math.MaxInt32)) }
 	d := ep.Declaration{Name: m.Need("name").Text(), Class: m.Get("class").OneOf(wire.ClassEphemeral, wire.ClassJournal),
 		Effect: m.Get("effect").OneOf(ep.Read, ep.Write), Action: m.Get("action").Bool(), Pool: m.Get("pool").Text(),
-		Guard: m.Get("guard").Text(), Priced: m.Get("priced").Bool(), ReadinessDeadlineMs: positive(m.Get("readinessDeadlineMs")),
-		Ceiling: ep.Size{Bytes: bound("maxBytes"), Depth: bound("maxDepth"), Items: bound("maxItems")}}
+		Guard: m.Get("guard").Text(), Priced: m.Get("priced").Bool(), Reauthorize: m.Get("reauthorize").Bool(),
+		ReadinessDeadlineMs: positive(m.Get("readinessDeadlineMs")),
+		Ceiling:             ep.Size{Bytes: bound("maxBytes"), Depth: bound("maxDepth"), Items: bound("maxItems")}}
 	for _, mode := range m.Get("authz").Items() {
 		d.Modes = append(d.Modes, ep.Mode(mode.OneOf("self", "owner", "any", "child", "ledger", "handle")))
 	}

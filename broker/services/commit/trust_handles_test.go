@@ -13,7 +13,8 @@ import (
 )
 
 func TestHandlesInTheClient(t *testing.T) {
-	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"a handle narrows a call": testAttenuation,
+	notShort(t)
+	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"a signed target must be the request's": testHandleTargets, "redemption confers": testConferral,
 		"revocation": testRevokedHandle, "an accepted goal goes on unless it is reauthorized": testReauthorization})
 }
@@ -144,7 +145,6 @@ func testConferral(t *testing.T, s *cotaltest.Space) {
 }
 
 func testRevokedHandle(t *testing.T, s *cotaltest.Space) {
-	waitsForEvictions(t)
 	w, effects := newWorld(t, s), new(counter)
 	w.serve(w.creds, effects.all())
 	issuer, own := w.issuer(w.alice), w.e

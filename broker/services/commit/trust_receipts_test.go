@@ -22,7 +22,8 @@ import (
 )
 
 func TestReceipts(t *testing.T) {
-	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"a payment is verified and used once": testPayments,
+	notShort(t)
+	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"each route has them": testReceiptRoutes, "a forged one fails": testForgedReceipts,
 		"the commit service stores only what it derives": testReceiptHandIn, "they outlast the key": testOldReceipts})
 }
@@ -184,7 +185,6 @@ func testReceiptHandIn(t *testing.T, s *cotaltest.Space) {
 }
 
 func testOldReceipts(t *testing.T, s *cotaltest.Space) {
-	waitsForEvictions(t)
 	w := newWorld(t, s)
 	w.serve(w.creds, new(counter).all())
 	goal := w.submit("build", 2, cotal.WithReceipt())
@@ -203,9 +203,7 @@ func testOldReceipts(t *testing.T, s *cotaltest.Space) {
 // After a handler has returned, the instance hands in the result and the receipt, and acknowledges. The commit service writes
 // a record, the terminal fact and the receipt. Each is killed between these.
 func TestReceiptsSurviveKills(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for lost answers")
-	}
+	notShort(t)
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	stop := s.Services()

@@ -28,10 +28,15 @@ func inOneSpace(t *testing.T, tests map[string]func(*testing.T, *cotaltest.Space
 	all.Wait()
 }
 
-func waitsForEvictions(t *testing.T) {
+func notShort(t *testing.T) {
 	if testing.Short() {
-		t.Skip("waits for evictions")
+		t.Skip("registers many endpoints, or waits for evictions")
 	}
+}
+
+func TestBeforeTheEffect(t *testing.T) {
+	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"a handle narrows": testAttenuation,
+		"a guard must allow": testGuardAnswers, "a payment is verified and used once": testPayments})
 }
 
 // declare changes the declarations of some commands.

@@ -14,6 +14,7 @@ import (
 )
 
 func TestAttachments(t *testing.T) {
+	notShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"an instance verifies them": testAttachmentsAreVerified,
 		"a registration strips none": testNoStrip})
 }
@@ -75,7 +76,6 @@ func testAttachmentsAreVerified(t *testing.T, s *cotaltest.Space) {
 }
 
 func testNoStrip(t *testing.T, s *cotaltest.Space) {
-	waitsForEvictions(t)
 	guardedBy := func(name string) func(*ep.Definition) {
 		return declare(func(d *ep.Declaration) { d.Guard = name }, "ping")
 	}
@@ -118,7 +118,7 @@ func testNoStrip(t *testing.T, s *cotaltest.Space) {
 }
 
 func TestRevokedTraitAuthority(t *testing.T) {
-	waitsForEvictions(t)
+	notShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"refuses until the next registration": func(t *testing.T, s *cotaltest.Space) {
 		w, effects := newWorld(t, s, priced("build")), new(counter)
 		w.sell(w.creds, effects.all())

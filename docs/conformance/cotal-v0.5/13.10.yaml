@@ -7,6 +7,7 @@ sentences:
     words: "a receipt's lifecycle and epoch are evidence"
     answers:
       - {client: "verifier: takes them as evidence alone", of: caller}
+      - {test: broker/services/commit.TestReceipts}
   - id: "13.10-002"
     digest: "d9f8b812e8e9"
     must: MUST
@@ -15,6 +16,9 @@ sentences:
       - {row: COMMIT-FACTS}
       - {invariant: C245}
       - {client: "endpoint: verifies the payment proof before effect", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestReceipts}
+      - {test: broker/services/commit.TestReceiptsSurviveKills}
   - id: "13.10-003"
     digest: "430b53c15415"
     must: only
@@ -23,18 +27,21 @@ sentences:
       - {resource: EPF, setting: max_msgs_per_subject}
       - {resource: EPF, setting: discard_new_per_subject}
       - {invariant: C245}
+      - {test: broker/services/commit.TestReceipts}
   - id: "13.10-004"
     digest: "43b13f9b77b1"
     must: never
     words: "a receipt derives from decision and terminal"
     answers:
       - {client: "emitter: derives receipts from decision and terminal", of: endpoint}
+      - {test: broker/services/commit.TestReceipts}
   - id: "13.10-005"
     digest: "2fc5bca50762"
     must: never
     words: "priced and ephemeral do not go together"
     answers:
       - {client: "endpoint: refuses at serve construction", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
   - id: "13.10-006"
     digest: "38af82c31411"
     must: never
@@ -44,6 +51,8 @@ sentences:
       - {row: SIGNER-PUT}
       - {invariant: C263}
       - {client: "verifier: resolves keys in its own space", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestReceipts}
   - id: "13.10-007"
     digest: "cdd6accf4b85"
     must: never
@@ -51,6 +60,8 @@ sentences:
     answers:
       - {test: wire.TestParseHandleRefuses}
       - {client: "verifier: checks type, space, key, signature", of: endpoint}
+      - {test: broker/services/commit.TestReceipts}
+      - {test: broker/services/commit.TestGuards}
   - id: "13.10-008"
     digest: "24dbaec0d8ce"
     must: only
@@ -60,15 +71,19 @@ sentences:
       - {invariant: C245}
       - {resource: EPF, setting: max_msgs_per_subject}
       - {resource: EPF, setting: discard_new_per_subject}
+      - {test: broker/services/commit.TestCheckpoints}
+      - {decision: "0080"}
   - id: "13.10-009"
     digest: "09f93a133511"
     must: only
     words: "an attachment gives way to a contract revision"
     answers:
       - {client: "verifier: binds attachments to their revision", of: endpoint}
+      - {test: broker/services/commit.TestAttachments}
   - id: "13.10-010"
     digest: "215c54bf48ee"
     must: never
     words: "a receipt gives no authority"
     answers:
       - {client: "verifier: takes receipts as evidence alone", of: caller}
+      - {test: broker/services/commit.TestReceipts}

@@ -86,6 +86,8 @@ sentences:
       - {client: "endpoint: implements what it advertises", of: endpoint}
       - {test: broker/services/commit.TestActions}
       - {test: broker/services/commit.TestCheckpoints}
+      - {test: broker/services/commit.TestAttachments}
+      - {test: broker/services/commit.TestGuards}
   - id: "13.14-009"
     digest: "0ee4c776d3ac"
     must: never

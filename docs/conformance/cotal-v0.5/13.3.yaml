@@ -325,6 +325,7 @@ sentences:
     answers:
       - {client: "handlers: honor nothing beyond the grant", of: endpoint}
       - {test: rail.TestRail}
+      - {test: broker/services/commit.TestBeforeTheEffect}
   - id: "13.3-045"
     digest: "3db54c6ab914"
     must: only

@@ -82,12 +82,15 @@ sentences:
     words: "guarded commands wait for allow"
     answers:
       - {client: "endpoint: no effect before allow", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestGuards}
   - id: "13.6-012"
     digest: "a1d976e225de"
     must: MUST
     words: "obligations of a guard are applied"
     answers:
       - {client: "endpoint: applies every obligation", of: endpoint}
+      - {test: broker/services/commit.TestGuards}
   - id: "13.6-013"
     digest: "5f16ae0d39c8"
     must: MUST
@@ -135,6 +138,8 @@ sentences:
     words: "a presented handle narrows"
     answers:
       - {client: "handler: intersects handle, presenter and issuer", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
+      - {test: broker/services/commit.TestHandlesInTheClient}
   - id: "13.6-019"
     digest: "dac6ec18e0fe"
     must: never
@@ -164,6 +169,7 @@ sentences:
     words: "transfer by re-issue"
     answers:
       - {client: "issuer: signs a new handle", of: endpoint}
+      - {test: broker/services/commit.TestBeforeTheEffect}
   - id: "13.6-023"
     digest: "285c40b3a430"
     must: MUST
