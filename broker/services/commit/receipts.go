@@ -36,7 +36,7 @@ func (e *endpoint) owed(ctx context.Context, d *ep.Decision, end ep.Settled) (*e
 		if end.Claim, err = get[ep.Claim](ctx, e.records, e.claimKey(d)); err != nil {
 			return nil, err
 		} else if end.Claim == nil || end.Claim.Ended == (ep.ReceiptOutcome{}) {
-			return nil, nil // it ran before its command was priced
+			return nil, nil // no outcome was noted, so there is none to attest
 		}
 	}
 	return new(d.Receipt(e.Space, e.name, end)), nil

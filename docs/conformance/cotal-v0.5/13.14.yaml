@@ -113,7 +113,8 @@ sentences:
       - {invariant: C202}
       - {invariant: C209}
       - {invariant: C210}
-      - {client: "caller: presents its own lifecycle's artifacts", of: caller}
+      - {client: "caller: presents its own lifecycle's artifacts", of: caller, stranger: "the author chooses which handle to present"}
+      - {test: broker/services/commit.TestHandlesInTheClient}
   - id: "13.14-012"
     digest: "65ed1ecab7ab"
     must: only

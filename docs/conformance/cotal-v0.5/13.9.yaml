@@ -1691,6 +1691,7 @@ sentences:
       - {invariant: C264}
       - {residual: HANDLE-FORGE}
       - {client: "handle writer: creates with an expected revision", of: service}
+      - {test: broker/cotal.TestSignerAndHandleRecords}
   - id: "13.9-156"
     digest: "ece663ff2be6"
     must: never
@@ -1700,6 +1701,7 @@ sentences:
       - {invariant: C264}
       - {residual: HANDLE-FORGE}
       - {client: "handle writer: never un-revokes", of: service}
+      - {test: broker/cotal.TestRevokedHandleReachesDescendants}
   - id: "13.9-157"
     digest: "b99dab6ea48d"
     must: only
