@@ -135,5 +135,6 @@ func TestTimingDecisions(t *testing.T) {
 		})
 	}
 	report(t, "Decisions", fmt.Sprintf("One endpoint decides %d submissions that wait. Beside it, in a second space, a loop makes the same broker calls\n"+
-		"and checks nothing. R3 is a cluster of three servers.\n", decisionsPerRound), "bare calls", figures...)
+		"one after the other, and checks nothing. The canonicalizer overlaps a few of them.\n"+
+		"R3 is a cluster of three servers.\n", decisionsPerRound), "bare calls", figures...)
 }

@@ -104,7 +104,8 @@ func (w world) testCreateFence(t *testing.T) {
 	undo()
 	refused("enforced", admission.Claim{Under: anyPolicy}, "")
 	other := admission.New(w.Records.Conn, cotaltest.Name, "com.acme.other", time.Now) // the claim cannot name an endpoint
-	if _, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other")); ep.CodeOf(err) != ep.FailedPrecondition {
+	_, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other"))
+	if ep.CodeOf(err) != ep.FailedPrecondition {
 		t.Errorf("an endpoint without a policy of its own: got %v", err)
 	}
 }
@@ -121,7 +122,8 @@ func (w world) testJoin(t *testing.T) {
 	if end, bounded := within.Deadline(); !bounded || time.Until(end) > time.Minute {
 		t.Errorf("the proof lasts until %v", end)
 	}
-	for _, other := range []ep.Decision{{ID: d.ID, Fingerprint: ep.Digest(nil), Route: d.Route}, {ID: d.ID, Fingerprint: d.Fingerprint, Route: "pool.main"}} {
+	for _, other := range []ep.Decision{{ID: d.ID, Fingerprint: ep.Digest(nil), Route: d.Route},
+		{ID: d.ID, Fingerprint: d.Fingerprint, Route: "pool.main"}} {
 		other.SourceSeq = 9
 		if _, err := w.Mediator.Admit(ctx, claim, &other); ep.CodeOf(err) != ep.Conflict {
 			t.Errorf("got %v, want a conflict", err)

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/services/admission"
@@ -28,7 +29,7 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 		if err != nil {
 			return err
 		}
-		g.Go(service, func(ctx context.Context) error { return c.submissions.Consume(ctx, 1, c.handle) })
+		g.Go(service, c.run)
 		g.Go("admission", (&admission.Sweeper{Mediator: c.mediator, Damaged: c.report}).Run)
 		return nil
 	})
@@ -77,23 +78,44 @@ func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer,
 	return c, c.submissions.Ensure(ctx)
 }
 
-func (c *canonicalizer) handle(ctx context.Context, batch []*store.Delivery) error {
-	for _, m := range batch {
-		answer, err := c.process(ctx, m)
-		if err == nil {
-			err = m.Answer(ctx, answer)
-		}
-		if err != nil {
+// run decides one submission after the other. It pulls the next while the answer to the last is on its way, and waits for that
+// answer before it goes on.
+func (c *canonicalizer) run(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	answered := func() error { return nil }
+	return c.submissions.Consume(ctx, 1, func(ctx context.Context, batch []*store.Delivery) error {
+		if err := answered(); err != nil {
 			return err
 		}
-	}
-	return nil
+		answer, err := c.process(ctx, batch[0])
+		if err == nil {
+			answered = ahead(func() error { return batch[0].Answer(ctx, answer) })
+		}
+		return err
+	})
+}
+
+// ahead starts a request, and returns what waits for it.
+func ahead(request func() error) (wait func() error) {
+	wait = sync.OnceValue(request)
+	go func() { _ = wait() }() // whoever waits gets the error
+	return wait
 }
 
 // process stores all that follows from a submission, and returns the answer to its delivery.
 func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string, error) {
-	s, fault := parse(m.Msg, c.contract)
-	if s.seq = m.Seq; fault != nil {
+	ctx, cancel := context.WithCancel(ctx) // ends a read that nobody has waited for
+	defer cancel()
+	s, fault := newSubmission(m.Msg, c.contract)
+	if s.seq = m.Seq; fault == nil {
+		s.readCaller = ahead(func() (err error) {
+			s.caller, err = c.mediator.Current(ctx, s.address.Caller.Target())
+			return err
+		})
+		fault = s.parse()
+	}
+	if fault != nil {
 		if err := c.unchanged(ctx); err != nil {
 			return "", err
 		}

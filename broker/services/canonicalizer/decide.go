@@ -82,14 +82,14 @@ func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
 
 // accept returns the acceptance of a valid request, with its obligation and its bind stored, or a refusal.
 func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request) (*ep.Decision, error) {
-	caller, err := c.mediator.Current(ctx, s.address.Caller.Target())
+	err := s.readCaller()
 	if err != nil {
 		return nil, err
 	}
 	d := s.fact(ep.Accepted, c.Now())
 	d.Request, d.Route, d.ReadinessDeadlineMs = r, ep.Effects, s.command.ReadinessDeadlineMs
 	d.ContractDigests = ep.Digests{Input: s.command.InputDigest, Output: s.command.OutputDigest}
-	d.Authz = &ep.Authz{Revision: caller.Revision, Epoch: caller.Epoch}
+	d.Authz = &ep.Authz{Revision: s.caller.Revision, Epoch: s.caller.Epoch}
 	if t := r.TargetOf(s.address); t != nil {
 		d.Target = new(*t)
 	}

@@ -107,7 +107,8 @@ func (w world) testAccepted(t *testing.T) {
 		case "on-job":
 			want.Route, want.WorkExpiry = "pool.main", got.TS+3_600_000
 			item := cotaltest.Must(w.Items.Get(t.Context(), s.Work().Item("main")))(t)
-			wantItem := fmt.Sprintf(`{"caller":{"id":%q,"lifecycleUid":%q},"fingerprint":%q,"id":"a-on-job","request":%s,"sourceSeq":%d,"v":1,"workExpiry":%d}`,
+			wantItem := fmt.Sprintf(`{"caller":{"id":%q,"lifecycleUid":%q},"fingerprint":%q,"id":"a-on-job","request":%s,`+
+				`"sourceSeq":%d,"v":1,"workExpiry":%d}`,
 				w.alice.ID, w.alice.UID, want.Fingerprint, cotaltest.Must(ep.Canonical(s.Bytes()))(t), seq, want.WorkExpiry)
 			if diff := cmp.Diff(wantItem, string(item.Data)); diff != "" {
 				t.Error(diff)
@@ -317,7 +318,8 @@ func (w world) testNewContract(t *testing.T) {
 		t.Skip("it waits for evictions")
 	}
 	next := *w.Journal
-	next.Definition.Commands = append(slices.Clone(w.Definition.Commands), ep.CommandDefinition{Declaration: declaration{Name: "gone", Class: "journal"}})
+	next.Definition.Commands = append(slices.Clone(w.Definition.Commands),
+		ep.CommandDefinition{Declaration: declaration{Name: "gone", Class: "journal"}})
 	next.Definition.Revision = 2
 	cotaltest.Must(w.space.Register(next.Definition, cotaltest.JournalInstance, nil))(t)
 	next.Contract, _, _ = next.Definition.Build()
@@ -361,7 +363,8 @@ func (w world) testEditedDurable(t *testing.T) {
 	}
 	refusesToStart := func(name string) {
 		t.Helper()
-		if _, err := services.Start(context.Background(), env, canonicalizer.Start); !errors.Is(err, store.ErrEdited) || !strings.Contains(err.Error(), name) {
+		_, err := services.Start(context.Background(), env, canonicalizer.Start)
+		if !errors.Is(err, store.ErrEdited) || !strings.Contains(err.Error(), name) {
 			t.Fatalf("got %v, want the name %s", err, name)
 		}
 	}

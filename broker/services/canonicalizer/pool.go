@@ -20,11 +20,12 @@ type pool struct {
 
 // checkRoom refuses if the pool is full, or if its count cannot be believed.
 func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uint64) error {
-	if _, err := c.submissions.Info(ctx); err != nil { // with more than one submission out, two could see the same free place
-		return err
-	}
+	serialized := ahead(func() error { _, err := c.submissions.Info(ctx); return err })
 	p := c.pools[name]
 	info, err := p.durable.Info(ctx)
+	if err := serialized(); err != nil { // with more than one submission out, two could see the same free place
+		return err
+	}
 	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
 		c.report(err)
 		return ep.Refuse(ep.Unavailable, "%v", err)

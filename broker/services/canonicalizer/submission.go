@@ -24,13 +24,16 @@ type submission struct {
 	id          string
 	fingerprint string
 
+	caller     ep.Mapping // once readCaller has returned nil
+	readCaller func() error
+
 	proof    *admission.Proof // if this attempt has obtained one
 	decision *ep.Decision     // that stands
 	fresh    bool             // this attempt has stored it
 }
 
-// parse finds the key of the decision and the fingerprint. If there is none, it says why the message is quarantined.
-func parse(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error) {
+// newSubmission finds the sender. If there is none, it says why the message is quarantined.
+func newSubmission(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error) {
 	s = &submission{msg: msg}
 	a, err := ep.ParseAddress(msg.Subject)
 	if err != nil || a.Rail != ep.Journal {
@@ -41,20 +44,26 @@ func parse(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error
 		return s, ep.Refuse(ep.Unauthenticated, "it is the broker's answer to a read, not a submission")
 	}
 	s.address, s.command = a, contract.Commands[a.Command]
+	return s, nil
+}
+
+// parse finds the id and the fingerprint, or says why the message is quarantined.
+func (s *submission) parse() *ep.Error {
 	if fault := s.measure(); fault != nil {
-		return s, fault
+		return fault
 	}
 	var head struct {
 		ID string `json:"id"`
 	}
-	if ep.Unmarshal(msg.Data, &head) != nil || !ep.ValidID(head.ID) {
-		return s, ep.Refuse(ep.BadRequest, "id, want 1 to 64 of A-Z a-z 0-9 _ -")
+	if ep.Unmarshal(s.msg.Data, &head) != nil || !ep.ValidID(head.ID) {
+		return ep.Refuse(ep.BadRequest, "id, want 1 to 64 of A-Z a-z 0-9 _ -")
 	}
-	s.id = head.ID
-	if s.fingerprint, err = ep.Fingerprint(a, msg.Data); err != nil {
-		return s, ep.Refuse(ep.BadRequest, "it has no canonical form")
+	fingerprint, err := ep.Fingerprint(s.address, s.msg.Data)
+	if err != nil {
+		return ep.Refuse(ep.BadRequest, "it has no canonical form")
 	}
-	return s, nil
+	s.id, s.fingerprint = head.ID, fingerprint
+	return nil
 }
 
 // measure refuses what is no I-JSON or beyond the command's ceiling. It quotes nothing: a quarantine fact carries no poison.

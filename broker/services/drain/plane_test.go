@@ -159,7 +159,8 @@ func (w world) testFence(t *testing.T) {
 	var stale []*nats.Conn
 	for _, role := range []string{"epcan", "eprec", "epcln", "epexe"} {
 		params := duty.Params{"actor": role + "_" + ep.Digest([]byte(head.Op.ID))[7:39], "endpoint": endpoint, "pools": []any{"main"}}
-		nc := cotaltest.Must(w.space.Env(nats.NoReconnect()).Connect(ctx, duty.Login{Profile: "retirement-cleaner", Account: duty.InAuthority, Params: params}))(t)
+		login := duty.Login{Profile: "retirement-cleaner", Account: duty.InAuthority, Params: params}
+		nc := cotaltest.Must(w.space.Env(nats.NoReconnect()).Connect(ctx, login))(t)
 		stale = append(stale, nc)
 		defer nc.Close()
 	}
