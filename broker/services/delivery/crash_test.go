@@ -3,6 +3,7 @@ package delivery_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -30,7 +31,7 @@ func testBroken(t *testing.T, servers int, freeze bool, step int) {
 	t.Parallel()
 	w := newWorld(t, servers)
 	bob, carol := w.member("bob", "team.>"), w.member("carol", "team.>")
-	want := []string{"bob has [one two]", "bob is in from 0", "carol has [one mention]", "carol is in from 0 to 1"}
+	want := []string{"bob has [one two]", "bob is in from 0", "carol has [mention one]", "carol is in from 0 to 1"}
 	for n := 1; ; n += step {
 		r := &run{world: w, breaker: cotaltest.NewBreaker(), channel: fmt.Sprint("team.n", n), freeze: freeze}
 		got := r.story(n, bob, carol)
@@ -87,7 +88,8 @@ func (r *run) story(n int, bob, carol member) (state []string) {
 	rows := cotaltest.Must(duty.Members(r.authority, cotaltest.Name).Rows(t.Context()))(t)
 	for _, m := range []member{bob, carol} {
 		name := m.Self.Principal().Actor
-		state = append(state, fmt.Sprint(name, " has ", r.copies(m)))
+		// A later message can overtake one that the stopped copy still holds: §4 allows that of a redelivery.
+		state = append(state, fmt.Sprint(name, " has ", slices.Sorted(slices.Values(r.copies(m)))))
 		for _, interval := range rows[m.Self.Dash()].Memberships.Memberships {
 			if interval.Channel == r.channel && interval.LeaveCursor == nil {
 				state = append(state, fmt.Sprint(name, " is in from ", interval.JoinCursor-base))
