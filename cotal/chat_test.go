@@ -128,6 +128,9 @@ func TestChat(t *testing.T) {
 			{"leave", chatLeave}, {"refusals", chatRefusals}, {"history", chatHistory}, {"replay", chatReplay}, {"mentions", chatMentions},
 			{"roster", chatRoster}, {"largest", chatLargest}, {"junk", chatJunk}, {"slow reader", chatSlow}, {"successor", chatSuccessor},
 		} {
+			if c.name == "history" && testing.Short() { // from here on they send much, or wait
+				break
+			}
 			t.Run(reads+"/"+c.name, func(t *testing.T) { c.run(newRoom(t, s, fmt.Sprint(reads, i), reads)) })
 		}
 	}
@@ -306,9 +309,7 @@ func chatRoster(r *room) {
 		fmt.Sprint(wire.PresenceStatus(""), cotal.Working, "reviewing", r.name, carol.Self().UID); got != want {
 		r.Errorf("got %s, want %s", got, want)
 	}
-	if !testing.Short() {
-		cotaltest.Await(r, "a heartbeat", func() bool { return entry().TS > first.TS })
-	}
+	cotaltest.Await(r, "a heartbeat", func() bool { return entry().TS > first.TS })
 	carol.Close()
 	cotaltest.Await(r, "the goodbye", func() bool { return entry().Status == wire.StatusOffline })
 }
@@ -373,9 +374,6 @@ func chatJunk(r *room) {
 }
 
 func chatSlow(r *room) {
-	if testing.Short() {
-		r.Skip("it sends 10 MB")
-	}
 	bob, texts := r.space.Connect(r.bob), numbered(100)
 	r.join(bob, r.name)
 	for i := range texts {
@@ -401,9 +399,6 @@ func chatSlow(r *room) {
 }
 
 func chatSuccessor(r *room) {
-	if testing.Short() {
-		r.Skip("it waits for a retirement")
-	}
 	r.member(r.bob, r.name)
 	r.send(cotal.Channel(r.name), "for the predecessor")
 	r.send(cotal.Peer(r.name+"b"), "to the predecessor")
@@ -422,6 +417,9 @@ func chatSuccessor(r *room) {
 }
 
 func TestChatWithoutServices(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a space of its own")
+	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	direct, mediated := newRoom(t, s, "direct", "direct"), newRoom(t, s, "mediated", "mediated")

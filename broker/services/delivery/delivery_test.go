@@ -178,6 +178,9 @@ func TestDelivery(t *testing.T) {
 }
 
 func TestEditedDurable(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a space of its own")
+	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	edit := &nats.Msg{Subject: "$JS.API.CONSUMER.CREATE.CHAT_main.fanout.cotal.main.chat.>", Data: []byte(`{"stream_name":"CHAT_main","config":` +

@@ -242,11 +242,11 @@ func testRow(t *testing.T, w *world) {
 
 // TestNoRawReads sends each JetStream read of facts and records with each user of an endpoint's file.
 func TestNoRawReads(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a space of its own")
+	}
 	t.Parallel()
 	for _, topology := range []string{"split", "single"} {
-		if testing.Short() && topology == "split" { // in single, only the grants stand in the way
-			continue
-		}
 		s, answered := cotaltest.New(t, cotaltest.Options{Topology: topology}), 0
 		s.Endpoint(definition("com.a"))
 		requests := []string{"CONSUMER.MSG.NEXT.EPF_main.eff_com_a", "CONSUMER.INFO.EPF_main.eff_com_a"}
@@ -275,6 +275,9 @@ func TestNoRawReads(t *testing.T) {
 }
 
 func TestLogins(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a space of its own")
+	}
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	env, opened := s.Env(), atomic.Int64{}
