@@ -107,9 +107,7 @@ func (tr *trial) handlers() handlers {
 
 // play runs the scenario, and calls replace if the breaker trips meanwhile. It reports whether it has.
 func (tr *trial) play(b *cotaltest.Breaker, replace func()) (tripped bool) {
-	ctx, cancel := context.WithTimeout(tr.t.Context(), patience)
-	tr.t.Cleanup(cancel)
-	tr.ctx = ctx
+	ctx := tr.renew()
 	tr.effects.Store(0)
 	tr.marks = [2]uint64{cotaltest.Must(tr.facts.Get(ctx, ">"))(tr.t).Seq, cotaltest.Must(tr.records.Get(ctx, ">"))(tr.t).Seq}
 	done := make(chan error, 1)
@@ -185,6 +183,7 @@ func (tr *trial) each(freeze bool, start func(*cotaltest.Breaker) (replace, stop
 func breakServices(t *testing.T, servers int, scenario string, freeze bool) {
 	tr := newTrial(t, servers, scenario)
 	stop := tr.Services(writers...)
+	tr.renew()
 	tr.serve(tr.creds, tr.handlers())
 	stop()
 	tr.each(freeze, func(b *cotaltest.Breaker) (replace, stopOld, stopNew func()) {
@@ -210,6 +209,7 @@ func breakInstance(t *testing.T, servers int, scenario string, freeze bool) {
 	tr := newTrial(t, servers, scenario)
 	tr.Services(writers...)
 	tr.each(freeze, func(b *cotaltest.Breaker) (replace, stopOld, stopNew func()) {
+		tr.renew()
 		old := tr.serve(tr.creds, tr.handlers(), cotal.NATS(b.Option()))
 		next := old
 		return func() {

@@ -54,15 +54,21 @@ func definition(name string) ep.Definition {
 
 func newWorld(t *testing.T, s *cotaltest.Space, changes ...func(*ep.Definition)) *world {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	w := &world{Space: s, t: t, ctx: ctx, def: definition(fmt.Sprintf("com.acme.w%d", worlds.Add(1)))}
+	w := &world{Space: s, t: t, def: definition(fmt.Sprintf("com.acme.w%d", worlds.Add(1)))}
 	for _, change := range changes {
 		change(&w.def)
 	}
 	w.creds = w.instance("first")
 	w.alice, w.e = w.caller("alice")
 	return w
+}
+
+// renew starts the test's patience anew, so that a slow setup does not use it up.
+func (w *world) renew() context.Context {
+	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
+	w.t.Cleanup(cancel)
+	w.ctx = ctx
+	return ctx
 }
 
 func (w *world) instance(name string) []byte {
@@ -76,7 +82,7 @@ func (w *world) name(agent string) string {
 func (w *world) caller(name string, commands ...string) (*cotal.Conn, *cotal.Endpoint) {
 	w.t.Helper()
 	c := w.Agent(w.name(name), map[string]any{"reads": "mediated", "capabilities": []any{cotaltest.Grant(w.def, commands...)}})
-	return c, cotaltest.Must(c.Endpoint(w.ctx, w.def.Endpoint))(w.t)
+	return c, cotaltest.Must(c.Endpoint(w.renew(), w.def.Endpoint))(w.t)
 }
 
 type handlers = map[string]cotal.Handler
