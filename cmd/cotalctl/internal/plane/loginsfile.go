@@ -114,9 +114,9 @@ func audience(space string) string { return "cotal-" + space }
 func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, c.Name, space, url, audience(space))
 	for _, r := range append(loginRules(), dutyRules(c, t)...) {
-		claim, account, items := r.profile, "", 64
+		claim, account := r.profile, ""
 		if r.account != "" {
-			claim, account, items = dutyName(r.profile, r.account), "  account: "+r.account+"\n", 256
+			claim, account = dutyName(r.profile, r.account), "  account: "+r.account+"\n"
 		}
 		text = fmt.Appendf(text, "- id: %s\n  issuer: plane\n  when: {profile: %s%s}\n  profile: %s\n%s", r.id, claim, r.when, r.profile, account)
 		text = append(text, "  params:\n    owner: \"{act.owner}\"\n    actor: \"{act.actor}\"\n    credential: \"{act.credentialId}\"\n"...)
@@ -131,7 +131,7 @@ func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) [
 			text = fmt.Appendf(text, "  wildcards: [%s]\n", strings.Join(wild, ", "))
 		}
 		if r.lists != nil {
-			text = fmt.Appendf(text, "  max_items: %d\n  max_bytes: 256\n", items)
+			text = append(text, "  max_items: 64\n  max_bytes: 256\n"...)
 		}
 		text = append(text, "  must:\n"+r.must...)
 	}
