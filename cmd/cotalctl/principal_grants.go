@@ -16,7 +16,7 @@ type grantFlags struct {
 	Channel   []string `help:"Channel that it may read and post to; repeatable." placeholder:"NAME"`
 	Read      []string `help:"Channel that it may only read; repeatable." placeholder:"NAME"`
 	Role      string   `help:"Role whose tasks it takes." placeholder:"NAME"`
-	Call      []string `help:"Endpoint that it may call: all commands, or those named; @INSTANCE adds that instance's rail. Repeatable." placeholder:"ENDPOINT[@INSTANCE][:COMMAND,…]" sep:"none"`
+	Call      []string `help:"Endpoint that it may call; repeatable." placeholder:"ENDPOINT[@INSTANCE][:COMMAND,…]" sep:"none"`
 	AnyTarget bool     `help:"With --call: also the mode any, which reaches the agents of every owner."`
 }
 

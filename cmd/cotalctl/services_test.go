@@ -61,7 +61,7 @@ func (s *planeShell) stockCluster() (servers []*natstest.Process) {
 		routes = append(routes, l.Addr().String())
 		s.ok(l.Close())
 	}
-	s.run("cotalctl provision space first") // makes the directory that the servers trust
+	s.run("cotalctl provision space main") // makes the directory that the servers trust
 	for i, route := range routes {
 		path := filepath.Join(s.work, fmt.Sprintf("n%d.conf", i))
 		config := s.run(fmt.Sprintf("cotalctl broker config --listen 127.0.0.1:-1 --name n%d --store store%[1]d 2>/dev/null", i))
@@ -71,10 +71,13 @@ func (s *planeShell) stockCluster() (servers []*natstest.Process) {
 		urls = append(urls, servers[i].URL())
 	}
 	s.broker = strings.Join(urls, ",")
-	cotaltest.Await(s.T, "the cluster", func() bool {
-		return s.start("cotalctl provision space main --replicas 3 --skip-doctor --server "+s.broker).Wait() == nil
-	})
-	return servers
+	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) { // until the servers have a leader
+		if job := s.start("cotalctl provision space main --replicas 3 --servers 3 --server " + s.broker); job.Wait() == nil {
+			return servers
+		} else if s.Log(job.output()); time.Now().After(deadline) {
+			s.Fatal("the cluster does not form")
+		}
+	}
 }
 
 // load submits actions one after another, and counts how often each has run.
@@ -85,8 +88,8 @@ type load struct {
 }
 
 func (s *planeShell) startLoad() *load {
-	s.run("cotalctl endpoint add com.acme.ci --action build --space main -o ci.creds")
-	s.run("cotalctl principal activate alice --call com.acme.ci --space main -o alice.creds")
+	s.run("cotalctl endpoint add com.acme.ci --action build -o ci.creds")
+	s.run("cotalctl principal activate alice --call com.acme.ci -o alice.creds")
 	l, ctx := new(load), s.Context()
 	service := cotaltest.Must(s.agent("ci.creds").Serve(ctx, nil))(s.T)
 	service.Handle("build", func(_ context.Context, r *cotal.Request) (any, error) {
@@ -161,9 +164,9 @@ func TestLongServicesHandOver(t *testing.T) {
 }
 
 func (s *planeShell) handOver(servers []*natstest.Process) {
-	s.service("cotalctl plane evictor --space main --server " + s.broker)
-	s.service("cotalctl plane serve --space main --server " + s.broker)
-	const serve = "cotalctl services serve --space main"
+	s.service("cotalctl plane evictor --server " + s.broker)
+	s.service("cotalctl plane serve --server " + s.broker)
+	const serve = "cotalctl services serve"
 	working := s.start(serve)
 	s.await(`"msg":"working"`, working.output)
 	l := s.startLoad()
@@ -203,7 +206,7 @@ func (s *planeShell) handOver(servers []*natstest.Process) {
 func (s *planeShell) thaw(frozen shellJob, l *load) {
 	l.stop()
 	s.ranOnce(l)
-	s.run("cotalctl mint inspector --account authority --space main -o inspector.creds")
+	s.run("cotalctl mint inspector --account authority -o inspector.creds")
 	options, _, err := connect.File(filepath.Join(s.work, "inspector.creds"))
 	s.ok(err)
 	inspector := cotaltest.Must(nats.Connect(s.broker, options...))(s.T)

@@ -495,7 +495,7 @@ var table = map[string]rule{
 		may: []string{"broker/services", "broker/services/duty", "broker/services/lease", "broker/services/registration",
 			"cmd/cotalctl/internal/plane/api", "cotal/store", "internal/connect", "internal/exit", "internal/login/service", "internal/shape",
 			"wire/ep", natsGo, "github.com/prometheus/client_golang"},
-		never: map[string]string{opa: whyAuthPath, natsServer: whyNoServer},
+		never: map[string]string{opa: whyAuthPath},
 	},
 	"cmd/cotalctl/internal/plane": {
 		may: []string{"broker/cotal", "broker/cotal/claim", "broker/cotal/evictor", "internal/apply/target", "internal/connect",

@@ -102,7 +102,8 @@ func (s *Server) registerServices(ctx context.Context, status cotal.Status) erro
 		return nil
 	}
 	for _, def := range servicesEndpoints() {
-		if _, err := s.registrar.Register(ctx, registration.Request{Definition: def, Owner: registration.Services.Owner, ID: status.LifecycleUID}); err != nil {
+		request := registration.Request{Definition: def, Owner: registration.Services.Owner, ID: status.LifecycleUID}
+		if _, err := s.registrar.Register(ctx, request); err != nil {
 			return err
 		}
 	}
