@@ -10,7 +10,8 @@ import (
 )
 
 // mayNameProtocol are the trees that may know which protocol a contract describes. Everywhere else contracts are data.
-var mayNameProtocol = []string{"cmd", "broker", "wire", "cotal"}
+// docs only embeds pages, by the names of their folders.
+var mayNameProtocol = []string{"cmd", "broker", "wire", "cotal", "docs"}
 
 // protocolWords are names of one protocol. The module path and the command's name are the project's, not the protocol's.
 var protocolWords = []*regexp.Regexp{
