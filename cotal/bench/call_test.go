@@ -25,13 +25,13 @@ type thrown struct {
 	Rolled int `json:"rolled"`
 }
 
-// callWays returns a plain request, a call on the class rail, and one on the instance rail.
-func callWays(t testing.TB, o cotaltest.Options) (plain, class, instance func() error) {
+// callWays returns a plain request, a call on the class rail, one on the instance rail, and one that needs a new subscription.
+func callWays(t testing.TB) (plain, class, instance, fresh func() error) {
 	def := ep.Definition{Endpoint: "com.acme.dice", Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "roll"},
 		Input: json.RawMessage(`{"type":"object","required":["sides"],"additionalProperties":false,
 			"properties":{"sides":{"type":"integer","minimum":2},"label":{"type":"string","maxLength":64}}}`),
 		Output: json.RawMessage(`{"type":"object","required":["rolled"],"properties":{"rolled":{"type":"integer","minimum":1}}}`)}}}
-	s := cotaltest.New(t, o)
+	s := cotaltest.New(t, cotaltest.Options{})
 	s.Services()
 	service := cotaltest.Must(s.Connect(s.Endpoint(def)).Serve(t.Context(), &def))(t)
 	service.Handle("roll", func(_ context.Context, r *cotal.Request) (any, error) {
@@ -48,7 +48,7 @@ func callWays(t testing.TB, o cotaltest.Options) (plain, class, instance func() 
 	call := func(opts ...cotal.CallOption) func() error {
 		return func() error { return dice.Call(context.Background(), "roll", throw{6, "first"}, new(thrown), opts...) }
 	}
-	return plainRequest(t), call(), call(cotal.OnInstance(service.Self.Instance))
+	return plainRequest(t), call(), call(cotal.OnInstance(service.Self.Instance)), call(cotal.ID("own"))
 }
 
 // plainRequest sends the same arguments and result as JSON, with no envelope and no schema. No profile of a space may do that, so
@@ -77,23 +77,22 @@ func plainRequest(t testing.TB) func() error {
 
 func TestTimingCalls(t *testing.T) {
 	measuring(t)
-	plain, class, instance := callWays(t, cotaltest.Options{})
-	_, uncached, _ := callWays(t, cotaltest.Options{NoMatchCache: true})
-	took := medians(p50(t, 2000, plain), p50(t, 2000, class), p50(t, 2000, instance), p50(t, 2000, uncached))
-	rates := medians(rate(t, 16, 1000, plain), rate(t, 16, 300, class), rate(t, 16, 500, instance), rate(t, 16, 300, uncached))
+	plain, class, instance, fresh := callWays(t)
+	took := medians(p50(t, 2000, plain), p50(t, 2000, class), p50(t, 2000, instance), p50(t, 2000, fresh))
+	rates := medians(rate(t, 16, 1000, plain), rate(t, 16, 500, class), rate(t, 16, 500, instance), rate(t, 16, 300, fresh))
 	report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
 		"instance run in one process. The plain request carries the same arguments and result as JSON, between users with permissions.", "plain NATS request",
 		figure{what: "class rail, p50, µs", got: took[1], beside: took[0], atMost: 3.5},
 		figure{what: "class rail, 16 callers, calls/s", got: rates[1], beside: rates[0], atLeast: 0.15},
 		figure{what: "instance rail, p50, µs", got: took[2], beside: took[0], atMost: 2.2},
 		figure{what: "instance rail, 16 callers, calls/s", got: rates[2], beside: rates[0], atLeast: 0.35},
-		figure{what: "class rail with `no_sublist_cache`, p50, µs", got: took[3], beside: took[0], atMost: 3.5},
-		figure{what: "class rail with `no_sublist_cache`, 16 callers, calls/s", got: rates[3], beside: rates[0], atLeast: 0.15})
+		figure{what: "class rail with a new nonce for each call, p50, µs", got: took[3], beside: took[0]},
+		figure{what: "class rail with a new nonce for each call, 16 callers, calls/s", got: rates[3], beside: rates[0]})
 }
 
 // BenchmarkCalls is for profiles.
 func BenchmarkCalls(b *testing.B) {
-	plain, class, instance := callWays(b, cotaltest.Options{})
+	plain, class, instance, _ := callWays(b)
 	for name, op := range map[string]func() error{"plain": plain, "class": class, "instance": instance} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

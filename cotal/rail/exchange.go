@@ -69,8 +69,8 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 			if !ok || replayed(msg) {
 				continue
 			}
-			if answer, err := read(msg.Data, x.id, by, x.bind); !x.reused || answer.ID == x.id || answer.ID == "" {
-				return answer, err // else it is a second answer to an earlier call
+			if answer, err := read(msg.Data, x.id, by, x.bind); !x.reused || answer.ID == x.id {
+				return answer, err // else it comes from the recipient of an earlier call
 			}
 		}
 	}

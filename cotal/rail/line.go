@@ -52,9 +52,9 @@ func (l *line) responder(subject string) (ep.Incarnation, bool) {
 	return l.lastBy, true
 }
 
-// reusable reports whether the call may take the line of an answered one (ADR 76). On the instance rail a nonce is known to
-// the next recipient alone, and a drawn id tells the answers apart. On the class rail another instance would know it.
-func reusable(call Call) bool { return call.Rail == ep.Inst && call.ID == "" }
+// reusable reports whether the call may take the line of an answered one (ADR 76). An earlier recipient knows the nonce, so the
+// call needs a drawn id: only its own recipient learns that, and an answer must repeat it.
+func reusable(call Call) bool { return call.Rail != ep.All && call.ID == "" }
 
 const (
 	lineLife     = time.Second

@@ -59,6 +59,7 @@ func TestRail(t *testing.T) {
 	r := newRig(t)
 	t.Run("bodies", r.bodies)
 	t.Run("nonces", r.nonces)
+	t.Run("earlier recipient", r.earlierRecipient)
 	t.Run("lines", r.lines)
 	t.Run("flood", r.flood)
 	t.Run("end", r.end)
@@ -118,9 +119,10 @@ func (r *rig) nonces(t *testing.T) {
 	if _, second, _, _ := r.caller.Prepare(call, patience); first.ID == second.ID {
 		t.Errorf("two requests have the id %s", first.ID)
 	}
+	call.ID = "same" // an id of the caller's choice cannot tell answers apart
 	for i := range 20 {
-		if i == 10 { // the id of the caller's choice cannot tell answers apart
-			call.Rail, call.Instance, call.ID = ep.Inst, self.Instance, "same"
+		if i == 10 {
+			call.Rail, call.Instance = ep.Inst, self.Instance
 		}
 		answer := cotaltest.Must(r.caller.Call(t.Context(), call))(t)
 		if nonce := string(answer.Data); seen[nonce] || len(nonce) < 3+26 || answer.By != self { // 26 letters of base32 have 130 bits
@@ -131,6 +133,38 @@ func (r *rig) nonces(t *testing.T) {
 	if got := r.caller.Conn.NumSubscriptions(); got != before || r.runs.Load() != 20 { // no result is kept, so a known id runs again
 		t.Errorf("got %d subscriptions and %d runs, want %d and 20", got, r.runs.Load(), before)
 	}
+}
+
+// earlierRecipient answers on a nonce that it knows from an earlier call, before the recipient of the next call does.
+func (r *rig) earlierRecipient(t *testing.T) {
+	nc, nonces := r.server.Conn, map[string]bool{}
+	call := r.call
+	call.Op.Command = ep.Describe
+	var reused atomic.Bool
+	sub := cotaltest.Must(nc.QueueSubscribe(r.server.Space.Subject("ep.one", ep.Token(dice.Endpoint), ep.Describe, ">"), ep.Token(dice.Endpoint),
+		func(msg *nats.Msg) {
+			a, _ := ep.ParseAddress(msg.Subject)
+			var in ep.Request
+			_ = ep.Unmarshal(msg.Data, &in) // without the id the call fails
+			if nonces[a.Nonce] {
+				reused.Store(true)
+				for _, guess := range []string{`{"v":1,"id":"guess","ok":true,"data":0}`, `{"v":1,"id":"","ok":true,"data":0}`, "junk"} {
+					_ = nc.Publish(a.Reply(self), []byte(guess))
+				}
+			}
+			nonces[a.Nonce] = true
+			_ = nc.Publish(a.Reply(self), fmt.Appendf(nil, `{"v":1,"id":%q,"ok":true,"data":1}`, in.ID))
+		}))(t)
+	defer sub.Unsubscribe()
+	cotaltest.OK(t, nc.Flush())
+	before := r.caller.Conn.NumSubscriptions()
+	cotaltest.Await(t, "a call on a known nonce", func() bool {
+		if answer, err := r.caller.Call(t.Context(), call); err != nil || string(answer.Data) != "1" {
+			t.Fatalf("got %s, %v, want the answer that repeats the id", answer.Data, err)
+		}
+		return reused.Load()
+	})
+	cotaltest.Await(t, "the end of the line", func() bool { return r.caller.Conn.NumSubscriptions() <= before })
 }
 
 // lines calls an instance of which two processes run, so that each call gets two answers.

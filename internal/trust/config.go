@@ -31,7 +31,6 @@ type ServerOptions struct {
 	MaxControlLine int  // bytes
 	MaxPayload     int  // bytes
 	SyncAlways     bool // each message is synced to disk before it is acknowledged
-	NoMatchCache   bool // the server keeps no matches of subjects, which it must search at each subscription with wildcards
 	// Store is the directory of what the server itself writes: the stores of JetStream and the resolver, its pid and ports files. "" is
 	// the space directory, where other commands find the server; each server of a cluster needs one of its own.
 	Store string
@@ -89,9 +88,6 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
 	o.writeListeners(&b)
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
-	if o.NoMatchCache {
-		b.WriteString("no_sublist_cache: true\n")
-	}
 	if o.MaxPayload > mostPayload {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
 	}

@@ -36,8 +36,6 @@ const patience = time.Minute
 type Options struct {
 	Servers  int    // 1 if 0; with more, every stream has that many replicas
 	Topology string // "split" if empty
-
-	NoMatchCache bool // on one server: no_sublist_cache
 }
 
 // Space is a provisioned space with its evictor and its plane. All of it ends with the test.
@@ -127,7 +125,7 @@ func (s *Space) startServers(o Options) {
 	}
 	s.provision()
 	server := Must(embedded.Start(s.env.Context,
-		embedded.Options{Dir: Must(trust.Open(s.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1, NoMatchCache: o.NoMatchCache}}))(t)
+		embedded.Options{Dir: Must(trust.Open(s.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1}}))(t)
 	t.Cleanup(func() { OK(t, server.Shutdown()) })
 	s.URL, s.request.Server = server.ClientURL(), server.ClientURL()
 }
