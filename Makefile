@@ -66,6 +66,7 @@ bench: $(PAGE)/node_modules
 	$(GO) run ./internal/bench -o docs/performance.md $(BENCH)
 	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
 	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
@@ -98,6 +99,7 @@ clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 # Checks the types of the report's script, lints it, and tests the page in the chromium of PATH or CHROMIUM.
