@@ -13,6 +13,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/broker/services/reads"
+	"github.com/cotalctl/cotalctl/broker/services/records"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/session"
@@ -52,8 +53,13 @@ func newRig(t *testing.T, s *cotaltest.Space, name string) *rig {
 			return offer.Grant, nil
 		})
 	}
-	go service.Run(t.Context())
-	<-service.Ready()
+	ended := make(chan error, 1)
+	go func() { ended <- service.Run(t.Context()) }()
+	select {
+	case <-service.Ready():
+	case err := <-ended:
+		t.Fatal(err)
+	}
 	r.caller = s.Agent(name, map[string]any{"capabilities": []any{cotaltest.Grant(def)}})
 	r.endpoint = cotaltest.Must(r.caller.Endpoint(t.Context(), def.Endpoint))(t)
 	return r
@@ -98,7 +104,7 @@ func end(reason string) session.Frame { return session.Frame{Kind: session.End, 
 
 func newSpace(t *testing.T) *cotaltest.Space {
 	s := cotaltest.New(t, cotaltest.Options{})
-	s.Services(reads.Start)
+	s.Services(reads.Start, records.Start)
 	return s
 }
 
