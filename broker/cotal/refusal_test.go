@@ -113,6 +113,10 @@ func TestDamagedRowsAreNeverAbsence(t *testing.T) {
 		}
 		w.Put(t, c.resource, c.key, before[c.key])
 	}
+	const head = "lifecycle.local.Ada"
+	w.Put(t, "records", head, strings.Replace(before[head], `"Ada"`, `"Eve"`, 1))
+	wantRefusal(t, errOf(p.Resolve(p.Ctx, ada)), cotal.Internal, head)
+	w.Put(t, "records", head, before[head])
 	w.Put(t, "records", "frontier."+uid, `{"lifecycleUid":"`+uid+`","opId":"foreign","streams":{"DM":1}}`)
 	wantRefusal(t, w.retire(p), cotal.Internal, "names operation foreign")
 	wantSame(t, "retiring", pt.Must(p.Show(p.Ctx, ada))(t).State)

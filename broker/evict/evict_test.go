@@ -173,3 +173,25 @@ func TestWrongSetup(t *testing.T) {
 	}
 	wantEvicted(t, must(New(good)), 1)
 }
+
+// TestFindOnlyObserves also shows that no sweep can take another's answers, even if the inbox prefix is known.
+func TestFindOnlyObserves(t *testing.T) {
+	t.Parallel()
+	s := natstest.Start(t)
+	s.Connect(t, tagged(t, s.Account, aliceTag))
+	e, witness := evictorAt(t, s, s.System, s.Account), s.Connect(t, tagged(t, s.System))
+	requests := must(witness.SubscribeSync("$SYS.REQ.ACCOUNT.*.CONNZ"))
+	must(0, witness.Flush())
+	e.config.Kicker.Close()
+	nonces := map[string]bool{}
+	for range 2 {
+		if found := must(e.Find(t.Context(), alice)); len(found) != 1 {
+			t.Fatalf("got %d connections, want 1", len(found))
+		}
+		inbox := must(requests.NextMsg(patience)).Reply
+		nonces[inbox[len(inbox)-26:][:8]] = true // the library's own inboxes differ only at their ends
+	}
+	if len(nonces) != 2 {
+		t.Errorf("two sweeps have the nonces %v", nonces)
+	}
+}

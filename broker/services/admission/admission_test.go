@@ -71,6 +71,7 @@ func TestMediator(t *testing.T) {
 	registration := s.Dial("registration", "authority", map[string]any{"endpoint": endpoint, "instance": strings.Repeat("i", 26)})
 	w := world{j, s, s.Submitter("alice").Caller, store.Bucket(registration, records), store.Bucket(j.Commit, records)}
 	t.Run("create fence", w.testCreateFence)
+	t.Run("heads", w.testHeads)
 	t.Run("join", w.testJoin)
 	t.Run("recheck", w.testRecheck)
 	t.Run("commit", w.testCommit)
@@ -107,6 +108,35 @@ func (w world) testCreateFence(t *testing.T) {
 	_, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other"))
 	if ep.CodeOf(err) != ep.FailedPrecondition {
 		t.Errorf("an endpoint without a policy of its own: got %v", err)
+	}
+}
+
+// testHeads writes the heads that the services read as no plane would.
+func (w world) testHeads(t *testing.T) {
+	ctx, zed, marker := t.Context(), ep.Caller{ID: "local.zed", UID: w.alice.UID}, nats.Header{"KV-Operation": {"DEL"}}
+	minter := w.space.Dial("lifecycle-minter", "authority", map[string]any{"owner": "local", "actor": "zed", "uid": zed.UID})
+	heads := store.Bucket(minter, cotaltest.Name.Bucket("records"))
+	sound := `{"owner":"local","actor":"zed","lifecycleUid":"` + zed.UID + `","processEpoch":1,"state":"active","mappingRevision":999}`
+	for _, c := range []struct {
+		old, next string
+		header    nats.Header
+		want      ep.Code
+	}{
+		{"", "", nil, ""}, {"active", "retiring", nil, ep.Expired}, {"active", "retired", nil, ep.Expired},
+		{"zed", "eve", nil, ep.Internal}, {sound, "", marker, ep.Internal},
+	} {
+		revision := cotaltest.Must(heads.Append(ctx, ep.MappingKey(zed.ID), []byte(strings.Replace(sound, c.old, c.next, 1)), c.header))(t)
+		if head, err := w.Mediator.Current(ctx, zed.Target()); ep.CodeOf(err) != c.want || err == nil && head.Revision != revision {
+			t.Errorf("%q for %q: the mediator got %v, %v", c.next, c.old, head, err)
+		}
+		if head, err := duty.Mapping(ctx, w.Records, zed.ID); (err != nil) != (c.want == ep.Internal) || err == nil && head.Revision != revision {
+			t.Errorf("%q for %q: the other services got %v, %v", c.next, c.old, head, err)
+		}
+	}
+	defer w.govern(t, func(*ep.Govern) {})()
+	cotaltest.Must(w.registration.Append(ctx, ep.GovernKey(endpoint), nil, marker))(t)
+	if _, _, err := w.Mediator.Policy(ctx); ep.CodeOf(err) != ep.Internal {
+		t.Errorf("a marker on the governance head: got %v", err)
 	}
 }
 

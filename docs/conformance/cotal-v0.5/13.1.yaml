@@ -35,6 +35,9 @@ sentences:
       - {kind: uid}
       - {invariant: C260}
       - {client: "minting authority: create-only write", of: service}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: rows.TestClosedSchemas}
+      - {test: ledger.TestRefusedWrites}
       - {open: "in a space without a plane, `provision principal` begins a lifecycle without a reservation"}
   - id: "13.1-005"
     digest: "d2e12e2cb093"
@@ -44,6 +47,7 @@ sentences:
       - {kind: uid}
       - {residual: HEAD-REWRITE}
       - {client: "readers: refuse it as corruption", of: service}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
   - id: "13.1-006"
     digest: "7fa6d582f1c8"
     must: Only
@@ -52,6 +56,8 @@ sentences:
       - {row: HEAD-PUT}
       - {kind: lifecycle-head}
       - {client: "minting authority: reserve, map, then mint", of: service}
+      - {test: broker/cotal.TestOrderOfWrites}
+      - {test: broker/cotal.TestRefusalsWriteNothing}
       - {open: "in a space without a plane, `provision principal` writes no mapping"}
   - id: "13.1-007"
     digest: "d22cd9c67a29"
@@ -59,6 +65,9 @@ sentences:
     words: "owner and actor equal the key's"
     answers:
       - {client: "readers of a head compare key and value", of: service}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: rows.TestClosedSchemas}
+      - {test: admission.TestMediator}
   - id: "13.1-008"
     digest: "390cec8a20eb"
     must: never
@@ -88,6 +97,8 @@ sentences:
     words: "revision comes from the store"
     answers:
       - {client: "minter and readers: no revision from bodies", of: service}
+      - {test: rows.TestClosedSchemas}
+      - {test: admission.TestMediator}
   - id: "13.1-012"
     digest: "b704852e39d7"
     must: ONLY
@@ -95,6 +106,8 @@ sentences:
     answers:
       - {row: MAPPING-GET}
       - {client: "readers of a head: active alone is current", of: service}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: admission.TestMediator}
   - id: "13.1-013"
     digest: "5eecefcf9500"
     must: only
@@ -105,6 +118,9 @@ sentences:
       - {row: OBLIG-RECORDS-GET}
       - {row: MAPPING-GET}
       - {client: "their holders: no epoch unless active", of: service}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: admission.TestMediator}
+      - {test: services/records.TestWriters}
   - id: "13.1-014"
     digest: "3ed20a0c708b"
     must: only
@@ -113,6 +129,8 @@ sentences:
       - {row: HEAD-PUT}
       - {residual: HEAD-REWRITE}
       - {client: "minter: create, or CAS on a retired head", of: service}
+      - {test: broker/cotal.TestTwoActivationsOfOneAlias}
+      - {test: rows.TestClosedSchemas}
   - id: "13.1-015"
     digest: "e5acda6c302d"
     must: never
@@ -492,6 +510,8 @@ sentences:
       - {invariant: C260}
       - {profile: lifecycle-minter}
       - {client: "lifecycle minter: no other transition", of: service}
+      - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestOrderOfWrites}
   - id: "13.1-067"
     digest: "2c3504a9704e"
     must: never
@@ -628,4 +648,4 @@ sentences:
     answers:
       - {consumer: dmD, setting: start}
       - {consumer: dlvD, setting: filter}
-      - {client: "whoever transfers: a separately authorized operation", of: service}
+      - {client: "whoever transfers: a separately authorized operation", of: service, stranger: "nothing here transfers a mailbox; only a program that does is bound"}

@@ -144,6 +144,10 @@ sentences:
     words: "their deletion marker is corruption"
     answers:
       - {client: "readers: refuse a deletion marker", of: service}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: admission.TestMediator}
+      - {test: broker/cotal.TestRetirementWaitsForObligations}
+      - {test: servicesd.TestDamagedStoreIsNamed}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}
       - {residual: OBLIG-REWRITE}
@@ -292,6 +296,10 @@ sentences:
     words: "no marker for a key that is kept"
     answers:
       - {client: "KV writers: publish no deletion marker there", of: service}
+      - {test: ledger.TestMarkersAndJunk}
+      - {test: ledger.TestRefusedWrites}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: admission.TestMediator}
       - {residual: KV-BLIND}
       - {residual: HEAD-REWRITE}
       - {residual: GOVERN-REWRITE}

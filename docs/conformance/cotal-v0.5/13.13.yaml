@@ -77,6 +77,8 @@ sentences:
     words: "a bad page spoils the whole sweep"
     answers:
       - {client: "delivery: counts well-formed pages", of: service}
+      - {test: evict.TestPages}
+      - {test: evictor.TestIncompleteScanIsUnknown}
   - id: "13.13-010"
     digest: "e834ec7d7220"
     must: never
@@ -84,6 +86,7 @@ sentences:
     answers:
       - {row: OWN-INBOX}
       - {client: "delivery: uses a nonce per sweep", of: service}
+      - {test: evict.TestFindOnlyObserves}
   - id: "13.13-011"
     digest: "3e4cb3a69654"
     must: never
@@ -114,7 +117,7 @@ sentences:
     must: never
     words: "a foreign pidfile is not taken"
     answers:
-      - {client: "launcher: steals no unattributable slot", of: service}
+      - {client: "launcher: steals no unattributable slot", of: service, stranger: "only a launcher that keeps a pidfile has such a slot"}
   - id: "13.13-016"
     digest: "38293582b47b"
     must: only

@@ -8,7 +8,7 @@ sentences:
     answers:
       - {row: READER-REC-BIND}
       - {record: capability}
-      - {client: "endpoint: no attribute in an ephemeral reply", of: endpoint}
+      - {client: "endpoint: no attribute in an ephemeral reply", of: endpoint, stranger: "the endpoints built here declare no attributes"}
   - id: "13.7-002"
     digest: "7f999fc9d661"
     must: MUST
@@ -231,7 +231,7 @@ sentences:
     words: "epmig: generations are not reused"
     answers:
       - {kind: epmig}
-      - {client: "commit path: advances the generation", of: service}
+      - {client: "commit path: advances the generation", of: service, stranger: "only an endpoint that migrates names writes one"}
   - id: "13.7-033"
     digest: "977fafde4417"
     must: ONLY
@@ -267,6 +267,8 @@ sentences:
       - {invariant: C332}
       - {invariant: C334}
       - {client: "readers: a marker is corruption", of: service}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
+      - {test: admission.TestMediator}
   - id: "13.7-037"
     digest: "2ec19c03bc2e"
     must: only
@@ -276,6 +278,8 @@ sentences:
       - {row: UID-PUT}
       - {residual: HEAD-REWRITE}
       - {client: "minting authority: creates, never updates", of: service}
+      - {test: rows.TestClosedSchemas}
+      - {test: ledger.TestRefusedWrites}
   - id: "13.7-038"
     digest: "7af58f04acc2"
     must: only
@@ -328,6 +332,8 @@ sentences:
       - {kind: frontier}
       - {row: FRONTIER-PUT}
       - {client: "lifecycle minter: records once", of: service}
+      - {test: rows.TestClosedSchemas}
+      - {test: broker/cotal.TestDamagedRowsAreNeverAbsence}
   - id: "13.7-044"
     digest: "cab53cdd1204"
     must: never

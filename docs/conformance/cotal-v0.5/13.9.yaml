@@ -497,6 +497,9 @@ sentences:
     answers:
       - {resource: EPF, setting: discard_new_per_subject}
       - {client: "writers: fence by revision or create", of: service}
+      - {test: ledger.TestRefusedWrites}
+      - {test: broker/cotal.TestMintThatLosesTheGate}
+      - {test: store.TestStores}
   - id: "13.9-038"
     digest: "3b4ad59c4ace"
     must: only
@@ -1400,12 +1403,14 @@ sentences:
       - {invariant: C280}
       - {residual: ALIAS-GATE}
       - {client: "listener: compares principal and epoch per request", of: service}
+      - {test: plane.TestRailAuthorizesEveryRequest}
   - id: "13.9-127"
     digest: "38784688316c"
     must: never
     words: "a foreign row is a refusal; a stale epoch too"
     answers:
       - {client: "listener: refuses foreign rows and old epochs", of: service}
+      - {test: plane.TestRailAuthorizesEveryRequest}
       - {residual: ALIAS-GATE}
   - id: "13.9-128"
     digest: "d9b50a5c7918"
@@ -1467,6 +1472,7 @@ sentences:
       - {row: RETIRE-REQUEST}
       - {residual: RETIRE-ASK}
       - {client: "listener: checks each request's gate row", of: service}
+      - {test: plane.TestRailAuthorizesEveryRequest}
   - id: "13.9-134"
     digest: "a7d1efa418f4"
     must: only
@@ -1484,6 +1490,7 @@ sentences:
       - {variant: target}
       - {row: RETIRE-REQUEST}
       - {client: "listener: checks the mapping's currency", of: service}
+      - {test: plane.TestRailAuthorizesEveryRequest}
   - id: "13.9-136"
     digest: "9aefeb4f98c4"
     must: never
@@ -1521,6 +1528,7 @@ sentences:
     words: "a marker is corruption, absence is absence"
     answers:
       - {client: "readers: refuse a deletion marker", of: service}
+      - {test: admission.TestMediator}
       - {residual: GOVERN-REWRITE}
   - id: "13.9-140"
     digest: "60c0e34579df"
@@ -1619,6 +1627,7 @@ sentences:
       - {residual: KV-BLIND}
       - {residual: INGRESS-JUNK}
       - {client: "readers of direct rows: fail loud", of: caller}
+      - {test: journal.TestReplay}
   - id: "13.9-149"
     digest: "d15bd185e4f4"
     must: only
@@ -1713,6 +1722,8 @@ sentences:
       - {invariant: C260}
       - {residual: HEAD-REWRITE}
       - {client: "lifecycle minter: writes with expected revisions", of: service}
+      - {test: broker/cotal.TestTwoActivationsOfOneAlias}
+      - {test: ledger.TestRefusedWrites}
   - id: "13.9-158"
     digest: "7b36db52d7e9"
     must: only

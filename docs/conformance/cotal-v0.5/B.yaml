@@ -259,6 +259,10 @@ sentences:
       - {row: OBSERVER-CONNZ}
       - {invariant: C407}
       - {client: "delivery: sweeps with its observer credential", of: service}
+      - {test: evict.TestFindOnlyObserves}
+      - {test: evictor.TestIncompleteScanIsUnknown}
+      - {test: evictor.TestEvictPrincipal}
+      - {test: evictor.TestClientRefusesAnswers}
   - id: "B-023"
     digest: "118369b4e5c4"
     must: never

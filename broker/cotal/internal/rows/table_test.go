@@ -147,6 +147,19 @@ func TestClosedSchemas(t *testing.T) {
 	if admits(credKey, with(cred, "active", "revoked"), cred) || admits("srcgate.k.h", `{"state":"frozen"}`, `{"state":"open"}`) {
 		t.Error("a revocation can be taken back")
 	}
+	retiring, retired := with(head, `active"`, `retiring","op":{"opId":"p","kind":"retirement"}`), with(head, "active", "retired")
+	for _, move := range [][2]string{{head, retired}, {retiring, head}, {retired, retiring}, {head, with(head, uid, uid+"b")},
+		{retiring, with(head, uid, uid+"b")}, {retiring, with(retiring, ":1", `:2,"lastTakeoverOpId":"p"`)}} {
+		if admits(headKey, move[0], move[1]) {
+			t.Errorf("a head moves from %s to %s", move[0], move[1])
+		}
+	}
+	for key, once := range map[string]string{"uid." + uid: `{"owner":"local","actor":"a","mintedBy":"local.m/p"}`,
+		"frontier." + uid: `{"lifecycleUid":"` + uid + `","opId":"p","streams":{"DM":1}}`} {
+		if !admits(key, "", once) || admits(key, once, once) {
+			t.Errorf("%s is not written exactly once", key)
+		}
+	}
 	if admits(credKey+".staged", "", cred) {
 		t.Error("a key of no family is admitted")
 	}

@@ -61,6 +61,8 @@ func TestRailAuthorizesEveryRequest(t *testing.T) {
 		want(t, c.name, r.askRail(c.actor, ann.Principal, c.uid, c.body), c.want)
 		want(t, c.name, must(r.show(t.Context(), api.Who{Name: "ann"}))(t)[0].State, c.state)
 	}
+	ok(t, r.plane.RetireInstance(t.Context(), cotal.Op{ID: "remove", By: op.By}, cotal.Instance{Endpoint: "manager", ID: instance}))
+	want(t, "a retired registration", r.askRail("manager", ann.Principal, ann.UID, good), api.PermissionDenied)
 	stored := &nats.Msg{Subject: r.rail() + "retire-lifecycle.handle.a.b.c.d.e.f.g", Header: nats.Header{nats.JSStream: {"CHAT_main"}}}
 	want(t, "a stored message", fmt.Sprint(r.answerRail(nil, "", stored)), "a stream sent the message, not the caller")
 }
