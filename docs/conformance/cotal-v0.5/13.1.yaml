@@ -120,7 +120,7 @@ sentences:
       - {client: "their holders: no epoch unless active", of: service}
       - {test: broker/cotal.TestRetirementWaitsForObligations}
       - {test: admission.TestMediator}
-      - {test: services/records.TestWriters}
+      - {test: broker/services/records.TestWriters}
   - id: "13.1-014"
     digest: "3ed20a0c708b"
     must: only

@@ -17,7 +17,8 @@ sentences:
       - {invariant: C143}
       - {invariant: C144}
       - {invariant: C230}
-      - {open: "a single label that is no core name compiles"}
+      - {test: cmd/cotalctl/internal/plane.TestRegister}
+      - {open: "`endpoint add` refuses a name of one label, but `compile` and `mint` take one that is no core name"}
   - id: "13.2-003"
     digest: "787e07a92f6d"
     must: only
@@ -25,7 +26,8 @@ sentences:
     answers:
       - {client: "whoever mints: compares the domain claim", of: service}
       - {test: cmd/cotalctl/internal/plane.TestRegister}
-      - {open: "no claim of a domain is recorded, so that `mint` compares none"}
+      - {decision: "0068"}
+      - {open: "`endpoint add` compares the claim, but `mint` with the account's keys reads none"}
   - id: "13.2-004"
     digest: "da245c1e729c"
     must: never
