@@ -49,6 +49,11 @@ func TestStores(t *testing.T) {
 	t.Run("a marker is no absence", func(t *testing.T) {
 		cotaltest.Must(records.Append(ctx, "goal.com_acme.gone", nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
 		cotaltest.Must(records.Create(ctx, "goal.com_acme.kept", []byte("1")))(t)
+		_, get := records.Get(ctx, "goal.com_acme.gone")
+		_, edit := records.Edit(ctx, "goal.com_acme.gone", func(store.Entry) ([]byte, error) { return []byte("1"), nil })
+		if !errors.Is(get, store.ErrMarker) || !errors.Is(edit, store.ErrMarker) {
+			t.Errorf("got %v from Get and %v from Edit", get, edit)
+		}
 		var got []string
 		for e, err := range records.List(ctx, "goal.>", 0) {
 			got = append(got, fmt.Sprint(e.Key, " ", errors.Is(err, store.ErrMarker)))

@@ -12,7 +12,7 @@ const pageHead = `# Conformance: every normative sentence, and what answers it
 
 A specification binds by its sentences. This page lists those with a key word (MUST, MUST NOT, REQUIRED, SHALL, "only", "never") of
 the sections that concern authority, and says for each what answers it: a row of the contract that the broker then enforces, an
-invariant that the audit checks, a test, or a duty of somebody else. What nothing answers yet is listed as **open**.
+invariant that the audit checks, a test, or a duty at run time. What nothing answers yet is listed as **open**.
 
 The text itself is not repeated. A sentence is named by its section and its ordinal among the section's normative sentences
 ("13.9-017"); a few words help to find it. Keep the specification beside this page.

@@ -247,6 +247,8 @@ sentences:
       - {residual: SESSION-FLOOD}
       - {client: "serving side: a bounded window", of: endpoint}
       - {client: "holder: a bounded window", of: caller}
+      - {test: session.TestSession}
+      - {test: session.TestInboxLosesNothingSilently}
   - id: "13.6-033"
     digest: "13b42164c67c"
     must: only
@@ -423,6 +425,8 @@ sentences:
     words: "restart history validated at every read"
     answers:
       - {client: "readers: closed parse, marker fails", of: service}
+      - {test: manager.TestDamagedStatusIsRefused}
+      - {test: store.TestStores}
   - id: "13.6-055"
     digest: "2b030aed4a58"
     must: never
@@ -439,7 +443,7 @@ sentences:
     words: "a rolled-back clock is refused"
     answers:
       - {client: "supervisor: refuses an older clock", of: service}
-      - {test: services/manager.TestRestartNotes}
+      - {test: broker/services/manager.TestRestartNotes}
       - {test: programs.TestInstanceIsRestartedAndEscalates}
   - id: "13.6-057"
     digest: "fd6d469ee24d"
@@ -488,7 +492,7 @@ sentences:
     words: "a restart note is bound to its epoch"
     answers:
       - {client: "supervisor: duplicates count once", of: service}
-      - {test: services/manager.TestRestartNotes}
+      - {test: broker/services/manager.TestRestartNotes}
       - {test: programs.TestKilledWhileNoting}
   - id: "13.6-063"
     digest: "7c2aad20def7"
@@ -512,6 +516,8 @@ sentences:
     words: "a session grant, no transport URL"
     answers:
       - {client: "serving endpoint: answers with a signed grant", of: endpoint}
+      - {test: session.TestSession}
+      - {test: session.TestEveryEndHasItsReason}
   - id: "13.6-066"
     digest: "44babe0102b2"
     must: only
@@ -525,6 +531,7 @@ sentences:
     words: "a session is no way around authorization"
     answers:
       - {client: "serving endpoint: authorizes the target command", of: endpoint}
+      - {test: programs.TestAgents}
   - id: "13.6-068"
     digest: "97e73bfb7466"
     must: ONLY

@@ -149,6 +149,8 @@ func TestAgents(t *testing.T) {
 		equal(t, "a command line", ep.CodeOf(ann.Call(ctx, ep.SpawnCommand, map[string]string{"program": "worker", "command": "sh"}, nil)), ep.BadRequest)
 		_, err := bob.on(ctx, ep.StopCommand, p)
 		equal(t, "another owner's stop", ep.CodeOf(err), ep.PermissionDenied)
+		_, err = bob.on(ctx, ep.AttachCommand, p)
+		equal(t, "another owner's attach", ep.CodeOf(err), ep.PermissionDenied)
 		equal(t, "stop of an agent that was not spawned", ep.CodeOf(bob.Call(ctx, ep.StopCommand, nil, nil, cotal.OnSelf())), ep.NotFound)
 		cotaltest.OK(t, bob.Call(ctx, ep.StopCommand, nil, nil, cotal.Target(ep.Any, p.Target)))
 		equal(t, "processes", r.alive("one"), 0)
