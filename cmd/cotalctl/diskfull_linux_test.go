@@ -103,3 +103,31 @@ func TestFullDiskCredential(t *testing.T) {
 	}
 	mint(0) // control
 }
+
+// TestFullDiskEndsUp: the broker would answer no write ever again, and say nothing. What it has confirmed is there after a new start.
+func TestFullDiskEndsUp(t *testing.T) {
+	s := newPlaneShell(t)
+	disk := smallDisk(t, 16<<10)
+	dir, fill := " --dir "+filepath.Join(disk, "D"), filepath.Join(disk, "fill")
+	start := func() shellJob {
+		up := s.start("cotalctl up --listen 127.0.0.1:-1" + dir)
+		s.await(`is ready on`, up.output)
+		s.run("cotalctl principal activate alice --channel team -o alice.creds" + dir)
+		return up
+	}
+	up := start()
+	s.run("cotalctl say --creds alice.creds team before")
+	if err := os.WriteFile(fill, make([]byte, 16<<20), 0o600); !errors.Is(err, syscall.ENOSPC) {
+		t.Fatal(err)
+	}
+	_ = s.start("cotalctl say --timeout 2s --creds alice.creds team " + strings.Repeat("x", 70_000)).Wait() // up may have ended already
+	s.await(`^cotalctl: error: the broker can store no more: .*no space left`, up.output)
+	s.ends(up, 1, "free some space")
+
+	s.ok(os.Remove(fill))
+	up = start()
+	s.run("cotalctl say --creds alice.creds team after")
+	s.ends(s.start("cotalctl history --creds alice.creds team"), 0, "#team alice: before\n#team alice: after")
+	s.ok(up.Process.Signal(syscall.SIGTERM))
+	s.ends(up, 0, "")
+}

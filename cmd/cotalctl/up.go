@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/services"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
@@ -40,12 +41,13 @@ const upWait = 30 * time.Second
 // stack is the parts of a space that run in one process.
 type stack struct {
 	*upCmd
-	app   *app
-	log   *slog.Logger
-	url   string
-	life  context.Context // ends with a signal, or with the failure of a part
-	end   context.CancelCauseFunc
-	stops []func() error
+	app    *app
+	log    *slog.Logger
+	url    string
+	duties []services.Service
+	life   context.Context // ends with a signal, or with the failure of a part
+	end    context.CancelCauseFunc
+	stops  []func() error
 }
 
 func (c *upCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
@@ -56,7 +58,11 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	}
 	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
 	s := &stack{upCmd: c, app: a, log: slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level}))}
+	if s.duties, err = c.services(a); err != nil { // before anything is made
+		return err
+	}
 	s.life, s.end = context.WithCancelCause(a.ctx)
+	defer s.end(nil)
 	started := announceStart(c.Dir)
 	defer started()
 	for _, start := range []func() error{s.provision, s.startBroker, s.startEvictor, s.startPlane, s.startServices} {
@@ -123,8 +129,19 @@ func (s *stack) startBroker() error {
 		return err
 	}
 	s.url, s.stops = broker.ClientURL(), append(s.stops, broker.Shutdown)
+	go s.watch(broker)
 	hosted.Restore(s.app.env(), broker)
 	return broker.Announce()
+}
+
+// watch ends the process with a store of the broker. Else it would look well, and every write would time out.
+func (s *stack) watch(broker *embedded.Server) {
+	select {
+	case err := <-broker.Broken():
+		s.end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
+			"free some space or mend the disk, and run it again: it goes on from what is stored"))
+	case <-s.life.Done():
+	}
 }
 
 // run runs a part until its turn to stop has come, and returns when it is ready.
@@ -171,11 +188,8 @@ func (s *stack) startPlane() error {
 
 // startServices has a fixed name in the lease. Only one broker runs on a directory, so a row of that name is a dead process's.
 func (s *stack) startServices() (err error) {
-	config := servicesd.Config{Holder: "up", Log: s.log.With("part", "services")}
+	config := servicesd.Config{Holder: "up", Services: s.duties, Log: s.log.With("part", "services")}
 	if config.Plane, err = (planeFlags{s.Space, s.dirFlag}).client(s.app); err != nil {
-		return err
-	}
-	if config.Services, err = s.services(s.app); err != nil {
 		return err
 	}
 	process := servicesd.New(config)

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"regexp"
 	"sync"
 	"time"
 
@@ -47,10 +48,11 @@ func (e *RunningError) Hint() string {
 
 // Server is a running broker.
 type Server struct {
-	srv  *server.Server
-	lock *trust.BrokerLock
-	once sync.Once
-	err  error
+	srv    *server.Server
+	lock   *trust.BrokerLock
+	broken chan error
+	once   sync.Once
+	err    error
 }
 
 // Start runs the broker of a directory until Shutdown. It returns once clients can connect. ctx bounds the start only. A
@@ -66,7 +68,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if running != nil {
 		return nil, &RunningError{Dir: o.Dir.Path(), Running: *running}
 	}
-	s := &Server{lock: lock}
+	s := &Server{lock: lock, broken: make(chan error, 1)}
 	if err := s.start(ctx, o); err != nil {
 		return nil, errors.Join(err, s.Shutdown())
 	}
@@ -94,7 +96,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		opts.AccountResolver.Close()
 		return fmt.Errorf("server: %w", err)
 	}
-	log := &fatal{Logger: o.Logger, failed: make(chan error, 1)}
+	log := &fatal{Logger: o.Logger, failed: make(chan error, 1), broken: s.broken}
 	s.srv.SetLogger(log, false, false)
 	if err := s.ready(ctx, log.failed); err != nil {
 		return err
@@ -113,6 +115,10 @@ func (s *Server) Announce() error {
 	}
 	return s.lock.Announce(trust.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket})
 }
+
+// Broken yields the first failure after which a store takes no more writes, as on a full disk. The server then answers no write
+// to that store, also when the cause is gone; only a new start mends it.
+func (s *Server) Broken() <-chan error { return s.broken }
 
 // readyPoll is how long one look for readiness takes.
 const readyPoll = 250 * time.Millisecond
@@ -167,7 +173,11 @@ func (s *Server) Shutdown() error {
 type fatal struct {
 	server.Logger
 	failed chan error
+	broken chan error // may be nil
 }
+
+// brokenStore matches the server's log lines about a store that it has given up. It has no other way to tell.
+var brokenStore = regexp.MustCompile(`^(?:Filestore|JetStream) .*?(?:[Cc]ritical write error: |will be DISABLED)`)
 
 func (f *fatal) Fatalf(format string, v ...any) {
 	err := fmt.Errorf("server: "+format, v...)
@@ -191,6 +201,12 @@ func (f *fatal) Warnf(format string, v ...any) {
 }
 
 func (f *fatal) Errorf(format string, v ...any) {
+	if line := fmt.Sprintf(format, v...); brokenStore.MatchString(line) {
+		select {
+		case f.broken <- errors.New(line):
+		default:
+		}
+	}
 	if f.Logger != nil {
 		f.Logger.Errorf(format, v...)
 	}
