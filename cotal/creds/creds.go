@@ -64,6 +64,7 @@ func (u User) Inbox() string {
 
 var (
 	blocks   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)-{3,}\s+([\w.=-]+)\s+-{3,}END`)
+	begins   = regexp.MustCompile(`(?m)^\s*-{3,}BEGIN (NATS USER JWT|USER NKEY SEED)`)
 	comments = regexp.MustCompile(`(?m)^# (server|plane): *(\S+)`)
 )
 
@@ -78,7 +79,9 @@ func Parse(text []byte) (File, error) {
 		*map[string]*string{"server": &f.Server, "plane": &f.Plane}[string(line[1])] = string(line[2])
 	}
 	found := blocks.FindAllSubmatch(text, -1)
-	if len(found) == 0 || len(found)%2 != 0 {
+	if begun := len(begins.FindAllIndex(text, -1)); begun > len(found) || len(found)%2 != 0 { // its first users alone could do only a part
+		return f, errors.New("the file is cut off or damaged, want each user JWT followed by its seed")
+	} else if begun == 0 {
 		return f, errors.New("want a credential file: each user JWT followed by its seed")
 	}
 	for pair := range slices.Chunk(found, 2) {

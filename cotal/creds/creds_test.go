@@ -36,7 +36,7 @@ func TestParse(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 	for _, edit := range [][2]string{{text, ""}, {b.Seed, ""}, {a.Seed, b.Seed}, {a.Seed, a.Seed[1:]}, {a.JWT, "e30"}, {a.JWT, a.Seed},
-		{"# plane", strings.Repeat(" ", MaxBytes)}} {
+		{text, text[:strings.Index(text, b.JWT)+9]}, {"# plane", strings.Repeat(" ", MaxBytes)}} {
 		_, err := Parse([]byte(strings.Replace(text, edit[0], edit[1], 1)))
 		if err == nil || strings.Contains(err.Error(), a.Seed[5:]) || strings.Contains(err.Error(), b.Seed[5:]) {
 			t.Errorf("%.20s for %.20s: got %v", edit[1], edit[0], err)
