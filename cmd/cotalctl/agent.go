@@ -184,7 +184,7 @@ func (r *agentRun) readInput(ctx context.Context, end context.CancelCauseFunc) {
 	lines := bufio.NewScanner(r.app.stdin)
 	lines.Buffer(nil, maxLine)
 	for lines.Scan() && ctx.Err() == nil {
-		if line := strings.TrimSpace(lines.Text()); line != "" && r.Lines {
+		if line := strings.TrimSpace(strings.TrimPrefix(lines.Text(), "\uFEFF")); line != "" && r.Lines {
 			r.obey([]byte(line))
 		} else if line != "" {
 			r.typed(line)
@@ -192,6 +192,8 @@ func (r *agentRun) readInput(ctx context.Context, end context.CancelCauseFunc) {
 	}
 	if errors.Is(lines.Err(), bufio.ErrTooLong) {
 		end(fmt.Errorf("a line of the input has more than %d bytes", maxLine))
+	} else if r.Lines && lines.Err() != nil {
+		end(fmt.Errorf("the input is unreadable: %w", lines.Err()))
 	} else if r.Lines && r.Count == 0 {
 		end(errEnough)
 	}

@@ -49,7 +49,11 @@ func (r *agentRun) obey(line []byte) {
 	var o agentOrder
 	err, done := ep.UnmarshalClosed(line, &o), agentEvent{Schema: agentSchema, Event: "done"}
 	if done.Tag = o.Tag; err != nil {
-		err = ep.Refuse(ep.BadRequest, "the line is unreadable: %v", err)
+		var rest struct { // the tag may stand after the fault
+			Tag string `json:"tag"`
+		}
+		_ = ep.Unmarshal(line, &rest)
+		done.Tag, err = rest.Tag, ep.Refuse(ep.BadRequest, "the line is unreadable: %s", ep.Unreadable(err))
 	} else {
 		err = r.carryOut(o, &done)
 	}
@@ -88,6 +92,8 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	case o.Roster:
 		done.Roster, err = r.conn.Roster(ctx)
 		return err
+	case o.Text == "" && len(o.Parts) == 0:
+		return ep.Refuse(ep.BadRequest, "a message needs text or parts")
 	case o.To != "":
 		to = cotal.Peer(o.To)
 	case o.ToService != "":

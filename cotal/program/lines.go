@@ -2,9 +2,9 @@ package program
 
 import (
 	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"regexp"
@@ -207,7 +207,7 @@ func (p *process) read(stdout io.Reader) {
 			for skipped := 0; err == bufio.ErrBufferFull && skipped < maxOutput; skipped += len(line) {
 				line, err = lines.ReadSlice('\n')
 			}
-		} else if line = bytes.TrimSpace(line); len(line) > 0 {
+		} else if line = trim(line); len(line) > 0 {
 			p.deliver(line)
 		}
 		if err != nil {
@@ -218,8 +218,15 @@ func (p *process) read(stdout io.Reader) {
 
 func (p *process) deliver(line []byte) {
 	var a answer
-	if err := ep.Unmarshal(line, &a); err != nil || a.ID == 0 {
-		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program has written a line that is no JSON object with an id"))
+	err := ep.Unmarshal(line, &a)
+	if err == nil && a.Result == nil && a.Error == nil && a.Progress == nil {
+		err = ep.UnmarshalClosed(line, &a) // a result or an error under a wrong name must not pass for null
+	}
+	if err == nil && a.ID == 0 {
+		err = errors.New("it has no id")
+	}
+	if err != nil {
+		p.fail(line, ep.Errorf(ep.Internal, ep.Executed, "the program has written a line that is no answer: %s", ep.Unreadable(err)))
 		return
 	}
 	if a.Error != nil {
@@ -239,7 +246,9 @@ func (p *process) answer(a answer) {
 		p.hanging.Stop()
 		p.hanging = nil
 	}
-	if answers := p.waiting[a.ID]; answers != nil && (a.Progress == nil || len(answers) < maxProgress) {
+	if a.ID > p.lastID {
+		p.config.Log.Warn("ignored", "error", "the program has answered with an id that no request had", "id", a.ID)
+	} else if answers := p.waiting[a.ID]; answers != nil && (a.Progress == nil || len(answers) < maxProgress) {
 		if answers <- a; a.Progress == nil {
 			delete(p.waiting, a.ID)
 		}

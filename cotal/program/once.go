@@ -69,7 +69,7 @@ func (o *output) Write(p []byte) (int, error) {
 }
 
 func (o *output) result(ctx context.Context, cmd *exec.Cmd) (json.RawMessage, *ep.Error) {
-	state, data := cmd.ProcessState, bytes.TrimSpace(o.data)
+	state, data := cmd.ProcessState, trim(o.data)
 	var failure struct {
 		Error *ep.Error `json:"error"`
 	}

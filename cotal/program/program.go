@@ -4,10 +4,12 @@
 package program
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os/exec"
@@ -172,15 +174,21 @@ type request struct {
 
 // stated completes an error that the program has written. Unless it says otherwise, it has run.
 func stated(e *ep.Error) *ep.Error {
-	code, outcome := e.Code, e.Outcome
+	code, outcome, message := e.Code, e.Outcome, cmp.Or(e.Message, "the program has failed")
 	if !code.Valid() {
+		if code != "" {
+			message = fmt.Sprintf("%s (its code %.64q is neither of the catalog nor a reverse-DNS name)", message, code)
+		}
 		code = ep.Internal
 	}
 	if outcome != ep.NotExecuted && outcome != ep.Unknown {
 		outcome = ep.Executed
 	}
-	return ep.Errorf(code, outcome, "%s", cmp.Or(e.Message, "the program has failed"))
+	return ep.Errorf(code, outcome, "%s", message)
 }
+
+// trim also drops the byte order mark with which PowerShell and .NET begin their output.
+func trim(output []byte) []byte { return bytes.TrimSpace(bytes.TrimPrefix(output, []byte("\uFEFF"))) }
 
 func late(ctx context.Context, outcome ep.Outcome) *ep.Error {
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {

@@ -76,6 +76,7 @@ func hang(ctx context.Context, t *testing.T, r *Runner) (result <-chan string, a
 const onceScript = `case $1 in
 	echo) echo "[$(cat), \"$COTAL_CALLER\", \"$COTAL_KEY\", ${#COTAL_DEADLINE}]" ;;
 	quiet) ;;
+	marked) printf '\357\273\2774\r\n' ;;
 	exit) echo 1; exit 7 ;;
 	refuse) echo '{"error": {"code": "not-found", "message": "no die", "outcome": "not-executed"}}'; exit 1 ;;
 	fail) echo '{"error": {"code": "jammed"}}'; exit 1 ;;
@@ -93,7 +94,7 @@ func TestOneProcessForEachRequest(t *testing.T) {
 	hung, awaitEnd := hang(ctx, t, r)
 	for command, result := range map[string]string{"echo": `[{"a":1}, "local.alice", "k1", 13]`, "quiet": "null", "exit": "internal executed",
 		"refuse": "not-found not-executed", "fail": "internal executed", "crash": "internal unknown", "text": "internal executed",
-		"two": "internal executed", "large": "resource-exhausted executed", "endless": "resource-exhausted unknown"} {
+		"two": "internal executed", "marked": "4", "large": "resource-exhausted executed", "endless": "resource-exhausted unknown"} {
 		want(t, command, call(t.Context(), r, command, `{"a":1}`), result)
 	}
 	want(t, "input that is not read", call(t.Context(), r, "quiet", `"`+strings.Repeat("a", 500_000)+`"`), "null")
@@ -169,6 +170,26 @@ func TestLines(t *testing.T) {
 	want(t, "exit", call(t.Context(), r, "exit", ""), "internal unknown")
 	if next := call(t.Context(), r, "pid", ""); next == pid || strings.Contains(next, " ") {
 		t.Errorf("after the exit of %s: got %s", pid, next)
+	}
+}
+
+func TestLinesNameTheFault(t *testing.T) {
+	for line, text := range map[string]string{
+		`{"id": 1}`:                           "null",
+		"\uFEFF" + `{"id": 1, "result": 4}`:   "4",
+		`{"id": 1, "result": 4, "took": 2}`:   "4",
+		`{"id": 1, "reslt": 4}`:               `no answer: unknown key "reslt"`,
+		`{"id": 1, "error": "jam"}`:           "no answer: error, got a string, want an object",
+		`{"id": 1, "result": NaN}`:            "no answer: invalid character 'N'",
+		`{"id": "1", "result": 4}`:            "no answer: id, got a string, want a number",
+		`{"result": 4}`:                       "no answer: it has no id",
+		`{"id": 1, "error": {"code": "jam"}}`: `its code "jam" is neither`,
+	} {
+		r := start(t, Config{Lines: true, Env: []string{"LINE=" + line}}, `read -r _; echo "$LINE"; read -r _`)
+		result, failure := r.ask(t.Context(), request{Args: json.RawMessage("null")}, nil)
+		if failure == nil && string(result) != text || failure != nil && (len(text) < 5 || !strings.Contains(failure.Message, text)) {
+			t.Errorf("%s: got %s and %v, want %s", line, result, failure, text)
+		}
 	}
 }
 

@@ -2,12 +2,15 @@ package ep
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strconv"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -25,6 +28,25 @@ func Unmarshal(data []byte, v any) error { return json.Unmarshal(data, v) }
 // UnmarshalClosed is [Unmarshal] that also refuses unknown names.
 func UnmarshalClosed(data []byte, v any) error {
 	return json.Unmarshal(data, v, json.RejectUnknownMembers(true))
+}
+
+// Unreadable says why [Unmarshal] or [UnmarshalClosed] has failed, for a reader who does not know the Go types.
+func Unreadable(err error) string {
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	switch {
+	case ok && errors.Is(err, json.ErrUnknownName):
+		return fmt.Sprintf("unknown key %.80q", wrong.JSONPointer.LastToken())
+	case !ok || wrong.Err != nil || wrong.GoType == nil:
+		return Cut(strings.TrimPrefix(err.Error(), "jsontext: "), 300)
+	}
+	got := map[jsontext.Kind]string{'"': "a string", '0': "a number", 't': "true", 'f': "false", '{': "an object", '[': "a list"}
+	want := map[reflect.Kind]string{reflect.String: "a string", reflect.Bool: "true or false", reflect.Struct: "an object",
+		reflect.Map: "an object", reflect.Slice: "a list"}
+	text := fmt.Sprintf("got %s, want %s", got[wrong.JSONKind], cmp.Or(want[wrong.GoType.Kind()], "a number"))
+	if wrong.JSONPointer != "" {
+		text = fmt.Sprintf("%.80s, %s", wrong.JSONPointer[1:], text)
+	}
+	return text
 }
 
 // Size is the extent of a JSON document, or a bound on it.
