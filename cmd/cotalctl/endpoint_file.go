@@ -72,6 +72,7 @@ func schemaOf(n source.Node) json.RawMessage {
 	if !n.Given() {
 		return nil
 	}
+	checkKeywords(n)
 	text, _ := json.Marshal(n.Value()) // it has only what JSON has
 	return text
 }

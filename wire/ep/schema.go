@@ -47,6 +47,8 @@ func compile(b bundle) (*Schema, error) {
 	compiled, err := c.Compile(b.root)
 	if m.exceeded { // the library's error would quote the pattern first
 		return nil, errPatterns
+	} else if invalid, ok := errors.AsType[*jsonschema.SchemaValidationError](err); ok {
+		return nil, fmt.Errorf("it is not valid as a JSON Schema: %w", firstCause(invalid.Err))
 	} else if err != nil {
 		return nil, errors.New(oneLine(err))
 	}
@@ -79,7 +81,11 @@ func (s *Schema) validate(payload []byte) error {
 	if deeper(value, maxPayloadDepth) {
 		return fmt.Errorf("it nests more than %d levels deep", maxPayloadDepth)
 	}
-	err := s.meter.validate(s.compiled, value)
+	return firstCause(s.meter.validate(s.compiled, value))
+}
+
+// firstCause cuts the tree of a failed validation down to its first leaf.
+func firstCause(err error) error {
 	if failure, ok := errors.AsType[*jsonschema.ValidationError](err); ok {
 		for len(failure.Causes) > 0 {
 			failure = failure.Causes[0]

@@ -82,6 +82,7 @@ func readProgram(f source.Field, dir string) Program {
 		m = f.Value.Map("command", "env", "endpoint", "instance", "run", "idle")
 		p.readInstance(m)
 	default:
+		f.Value.Map("command", "env", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // names a misspelt key
 		f.Key.Fail("the program is neither an agent nor an instance", "", "one of the keys agent and endpoint", "an agent without grants has agent: {}")
 		return p
 	}
