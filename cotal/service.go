@@ -72,6 +72,7 @@ type Service struct {
 	authority *nats.Conn // binds decisions, pools and fires; nil if the endpoint has none
 	spec      ep.ServiceSpec
 	revision  uint64 // of spec
+	readySeq  uint64 // of its request to be recorded as ready
 	handlers  map[string]Handler
 	checks    map[ep.Mode]Check
 	gate      gate
@@ -168,7 +169,7 @@ func (s *Service) Run(ctx context.Context) error {
 	patience, stop := context.WithTimeout(s.conn.life, drainWait)
 	defer stop()
 	var stopping sync.WaitGroup
-	stopping.Go(func() { _, _ = s.writeStatus(patience, ep.Stopped) }) // if it fails, a scatter reports the instance as missing
+	stopping.Go(func() { s.deregister(patience) })
 	stopping.Go(func() { j.stop(patience) })
 	server.Drain(patience)
 	stopping.Wait()
@@ -203,6 +204,7 @@ func (s *Service) register(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	s.readySeq = seq
 	for pause := time.Millisecond; ; pause = min(2*pause, time.Second/4) {
 		var status ep.ServiceStatus
 		var own ep.Mapping
@@ -224,6 +226,17 @@ func (s *Service) register(ctx context.Context) error {
 		case store.Sleep(ctx, pause) != nil:
 			return ep.Refuse(ep.Unavailable, "the services have not recorded that instance %s of %s is ready", s.Self.Instance, s.Endpoint)
 		}
+	}
+}
+
+// deregister records that the instance has stopped, unless a later process serves with the same file.
+func (s *Service) deregister(ctx context.Context) {
+	brief, cancel := context.WithTimeout(ctx, drainWait/5)
+	defer cancel()
+	var status ep.ServiceStatus
+	_, err := s.conn.readOne(brief, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "status"), &status)
+	if err != nil || status.State != ep.Ready || status.SourceSeq <= s.readySeq {
+		_, _ = s.writeStatus(ctx, ep.Stopped) // if it fails, a scatter reports the instance as missing
 	}
 }
 

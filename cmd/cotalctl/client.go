@@ -31,6 +31,9 @@ func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
+	if decoded, err := source.Text(f.Creds, text); err == nil { // PowerShell writes UTF-16
+		text = decoded
+	}
 	if _, err := creds.Parse(text); err != nil {
 		return nil, exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Creds), err), "cotalctl principal activate and endpoint add write one")
 	}
@@ -69,6 +72,8 @@ func clientError(err error) error {
 	hint := clientHints[failure.Code]
 	if outcome == "" {
 		outcome, hint = "outcome unknown", "it may have taken effect: find that out before you repeat it"
+	} else if failure.Outcome == ep.Executed {
+		hint = "" // each advises to repeat it
 	}
 	switch failure.Code {
 	case ep.Unavailable, ep.DeadlineExceeded, ep.Cancelled, ep.ResourceExhausted, ep.Internal:

@@ -42,6 +42,12 @@ func TestUp(t *testing.T) {
 			s.ends(s.start("cotalctl up --listen 127.0.0.1:-1"), 1, "cotalctl: error")
 		}
 		cotaltest.Must(s.agent("dice.creds").Serve(t.Context(), nil))(t)
+		wide := []byte{0xFF, 0xFE} // as PowerShell copies a file
+		for _, c := range []byte(s.read("dice.creds")) {
+			wide = append(wide, c, 0)
+		}
+		s.ok(os.WriteFile(filepath.Join(s.work, "wide.creds"), wide, 0o600))
+		s.run("cotalctl say --creds wide.creds @bob hello")
 		s.ok(up.Process.Signal(signal))
 		s.ends(up, map[syscall.Signal]int{syscall.SIGKILL: -1}[signal], "")
 	}

@@ -61,9 +61,12 @@ func Request(ctx context.Context, nc *nats.Conn, msg *nats.Msg, answer any) erro
 		} else if errors.Is(err, context.DeadlineExceeded) {
 			wait = min(2*wait, lastWait)
 		}
-		if Sleep(ctx, pause) != nil {
-			return fmt.Errorf("no answer to %.120s (%v): %w", msg.Subject, err, ctx.Err())
+		if Sleep(ctx, pause) == nil {
+			continue
+		} else if errors.Is(err, ctx.Err()) {
+			return fmt.Errorf("no answer to %.120s: %w", msg.Subject, ctx.Err())
 		}
+		return fmt.Errorf("no answer to %.120s (%v): %w", msg.Subject, err, ctx.Err())
 	}
 }
 
