@@ -114,7 +114,7 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 	if wanted, err := u.awaitDemand(ctx, work); !wanted {
 		return false, err
 	}
-	if err := u.prepare(ctx, o); err != nil {
+	if err := u.prepare(ctx, o); err != nil || u.retiring.Load() > 0 { // the retirement has waited for that takeover
 		return false, err
 	}
 	return false, u.launch(ctx, work)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -185,6 +186,7 @@ func TestAgents(t *testing.T) {
 			_, err := ann.spawn(ctx, program, "")
 			equal(t, program, ep.CodeOf(err), ep.FailedPrecondition)
 			equal(t, "the log has the cause", strings.Contains(strings.ReplaceAll(r.log.String(), `\"`, `"`), want), true)
+			equal(t, "its runs", len(regexp.MustCompile(`exited.*program\W+`+program).FindAllString(r.log.String(), -1)), 1)
 			equal(t, "a seed is shown", strings.Contains(err.Error()+r.log.String(), "use SU"), false)
 			var head ep.Mapping
 			cotaltest.OK(t, ep.Unmarshal(cotaltest.Must(r.records.Get(ctx, ep.MappingKey(ann.self.Principal().Owner+"."+program)))(t).Data, &head))
