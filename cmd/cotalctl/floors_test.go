@@ -28,8 +28,8 @@ func TestFloorsOfEveryAccount(t *testing.T) {
 	if err != nil || setErr != nil || floors.ControlLine != set.RequiredControlLine() || floors.ControlLine <= contract.DefaultMargin {
 		t.Fatalf("floor of the contract, got %d, %v, %v, want what its fixtures ask for", floors.ControlLine, err, setErr)
 	}
-	c.Fixtures = nil                // of a contract without fixtures: samples
-	const profile = "read-mediator" // its durables stand in the other account, its replies at home
+	c.Fixtures = nil               // of a contract without fixtures: samples
+	const profile = "timer-writer" // its durable stands in the other account
 	maps.DeleteFunc(c.Profiles, func(name string, _ *contract.Profile) bool { return name != profile })
 	home := 0
 	err = compile.EachSample(c, split, func(p *contract.Profile, scope *compile.Scope, err error) error {

@@ -73,7 +73,10 @@ func (idle *idleLines) take(a ep.Address) *line {
 	idle.mu.Lock()
 	defer idle.mu.Unlock()
 	for i, l := range slices.Backward(idle.lines) {
-		if a.Nonce = l.address.Nonce; a == l.address && len(l.events) == 0 {
+		if a.Nonce = l.address.Nonce; a == l.address {
+			for len(l.events) > 0 { // further answers to the last call
+				<-l.events
+			}
 			idle.lines, l.reused = slices.Delete(idle.lines, i, i+1), true
 			return l
 		}

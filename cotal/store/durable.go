@@ -155,6 +155,9 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 	d.pulls++
 	limit, reply := min(limit, MaxBatch), d.inbox+strconv.FormatUint(d.pulls, 10)
 	size := max(cmp.Or(d.BatchBytes, maxBatchBytes), 2*d.Conn.MaxPayload())
+	if limit == 1 {
+		size = 0 // no limit: with one, the server sends a status after each full batch
+	}
 	body := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"no_wait":true,"expires":%d}`, limit, size, wait)
 	if err := d.Conn.PublishRequest(d.api("MSG.NEXT"), reply, body); err != nil && !transient(err) {
 		return nil, d.fail(err)
