@@ -178,26 +178,13 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 		return none, err
 	}
 	o := api.Operation{Who: api.Who{Name: in.Name}, UID: in.UID, Epoch: in.Epoch, Creds: true}
-	if in.Instance.Endpoint != "" {
-		h, status, err := s.findInstance(ctx, in.Instance)
-		if in.Do == api.DoRetire && err != nil && failureOf(err).Code == api.NotFound {
-			return none, nil
-		} else if err != nil {
-			return none, err
-		} else if in.Do == api.DoIssue {
-			return s.issueInstance(ctx, o, h, status, false)
-		}
-		o.Name, o.UID = h.Dot(), h.LifecycleUID
-	}
 	switch {
 	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
 		return none, api.Errorf(api.PermissionDenied, "", "the services do not manage themselves")
-	case in.Do == api.DoIssue:
-		return s.activate(ctx, api.Activation{Operation: o, Grants: api.Grants{Params: in.Params}})
 	case in.Do == api.DoTakeover && in.Epoch != 0:
 		return s.takeover(ctx, o)
 	case in.Do == api.DoRetire:
 		return s.retire(ctx, o)
 	}
-	return none, api.Errorf(api.BadRequest, "", "want issue, retire, or takeover with an epoch")
+	return none, api.Errorf(api.BadRequest, "", "want retire, or takeover with an epoch")
 }

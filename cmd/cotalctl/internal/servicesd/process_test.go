@@ -72,13 +72,17 @@ func TestLogins(t *testing.T) {
 	first := joined(t, s)
 	reader := Must(old.Connect(ctx, duty.Login{Profile: "mapping-reader", Account: duty.InAuthority}))(t)
 	defer reader.Close()
-	Must(old.Plane.Activate(ctx, "bob", nil))(t)
+	bob := s.Agent("bob", nil).Self()
+	Must(old.Plane.Takeover(ctx, bob, 1))(t)
+	if _, err := api.Manage.Call(ctx, s.Operator(), api.Management{By: first, Do: "issue", Name: "bob"}); err == nil {
+		t.Error("the services got the file of an agent without a takeover")
+	}
 
 	remote := s.Copy()
 	remote.Plane = Must(api.Holder(url, secret, nil))(t)
 	_, stop := start(t, remote) // it cannot know that nobody has worked before
 	second := joined(t, s)
-	_, stale := old.Plane.Activate(ctx, "carol", nil)
+	_, stale := old.Plane.Takeover(ctx, bob, 2)
 	if second.Epoch != 2 || reader.IsConnected() || ep.CodeOf(stale) != ep.Expired {
 		t.Errorf("got epoch %d, an old connection that is %s, and %v, want the first epoch fenced", second.Epoch, reader.Status(), stale)
 	}

@@ -54,19 +54,17 @@ type ServiceLogin struct {
 	Login duty.Login     `json:"login"`
 }
 
-// Management is a call of [duty.Plane]. It names a principal or an instance.
+// Management is a call of [duty.Plane].
 type Management struct {
-	By       ep.Incarnation `json:"by"`
-	Do       string         `json:"do"`
-	Name     string         `json:"name,omitempty"`
-	UID      string         `json:"lifecycleUid,omitempty"`
-	Params   map[string]any `json:"params,omitempty"`
-	Epoch    uint64         `json:"epoch,omitempty"`
-	Instance InstanceName   `json:"instance,omitzero"`
+	By    ep.Incarnation `json:"by"`
+	Do    string         `json:"do"`
+	Name  string         `json:"name,omitempty"`
+	UID   string         `json:"lifecycleUid,omitempty"`
+	Epoch uint64         `json:"epoch,omitempty"`
 }
 
 // What a [Management] does.
-const DoIssue, DoTakeover, DoRetire = "issue", "takeover", "retire"
+const DoTakeover, DoRetire = "takeover", "retire"
 
 // Manager is the [duty.Plane] of one incarnation of the services.
 type Manager struct {
@@ -84,11 +82,6 @@ func (m Manager) call(ctx context.Context, in Management) (duty.Issued, error) {
 	return duty.Issued{Self: ep.Caller{ID: p.Principal, UID: p.UID}, Epoch: p.Epoch, Creds: []byte(out.Creds), Expires: out.Expires}, err
 }
 
-// Activate implements [duty.Plane].
-func (m Manager) Activate(ctx context.Context, name string, params duty.Params) (duty.Issued, error) {
-	return m.call(ctx, Management{Do: DoIssue, Name: name, Params: params})
-}
-
 // Takeover implements [duty.Plane].
 func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (duty.Issued, error) {
 	return m.call(ctx, Management{Do: DoTakeover, Name: who.ID, UID: who.UID, Epoch: epoch})
@@ -97,21 +90,5 @@ func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (dut
 // Retire implements [duty.Plane].
 func (m Manager) Retire(ctx context.Context, who ep.Caller) error {
 	_, err := m.call(ctx, Management{Do: DoRetire, Name: who.ID, UID: who.UID})
-	return err
-}
-
-// Instance implements [duty.Plane].
-func (m Manager) Instance(ctx context.Context, endpoint, instance string) (duty.Issued, error) {
-	return m.call(ctx, Management{Do: DoIssue, Instance: InstanceName{endpoint, instance}})
-}
-
-// TakeoverInstance implements [duty.Plane].
-func (m Manager) TakeoverInstance(ctx context.Context, endpoint, instance string, epoch uint64) (duty.Issued, error) {
-	return m.call(ctx, Management{Do: DoTakeover, Instance: InstanceName{endpoint, instance}, Epoch: epoch})
-}
-
-// RetireInstance implements [duty.Plane].
-func (m Manager) RetireInstance(ctx context.Context, endpoint, instance string) error {
-	_, err := m.call(ctx, Management{Do: DoRetire, Instance: InstanceName{endpoint, instance}})
 	return err
 }
