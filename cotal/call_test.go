@@ -14,6 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
+	"github.com/cotalctl/cotalctl/cotal/session"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -265,6 +266,17 @@ func (r *callRig) nested(t *testing.T, conn *cotal.Conn) {
 		return nil, conn.Send(ctx, cotal.Channel("closed"), "rolled")
 	})
 	ends(t, "a refused message", r.dice.Call(t.Context(), "roll", nil, nil), "permission-denied unknown")
+	for what, inner := range map[string]func(context.Context) (any, error){
+		"a session": func(ctx context.Context) (any, error) { return conn.OpenSession(ctx, session.Grant{}) },
+		"a receipt": func(ctx context.Context) (any, error) { return conn.VerifyReceipt(ctx, []byte("{}"), nil, nil) },
+		"a handle":  func(ctx context.Context) (any, error) { return nil, conn.RevokeHandle(ctx, nil) },
+		"the plane": func(ctx context.Context) (any, error) { return conn.Redeem(ctx, nil, 0) },
+	} {
+		r.answer(func(ctx context.Context, _ *cotal.Request) (any, error) { return inner(ctx) })
+		if failure, _ := errors.AsType[*cotal.Error](r.dice.Call(t.Context(), "roll", nil, nil)); failure == nil || failure.Outcome != ep.Unknown {
+			t.Errorf("the refusal of %s: got %+v, want an unknown outcome", what, failure)
+		}
+	}
 	own := cotaltest.Must(conn.Endpoint(t.Context(), r.dice.Name))(t)
 	for inner, want := range map[string]string{"peek": "ok", "cheat": "permission-denied unknown", "melt": "permission-denied unknown"} {
 		r.answer(func(ctx context.Context, req *cotal.Request) (any, error) {

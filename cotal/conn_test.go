@@ -1,6 +1,10 @@
 package cotal_test
 
 import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
@@ -15,5 +19,17 @@ func TestConnect(t *testing.T) {
 	}
 	if _, err := alice.Read(t.Context(), ep.Query{Of: ep.OfRoster}); ep.CodeOf(err) != ep.Unavailable {
 		t.Errorf("without services: got %v", err)
+	}
+}
+
+// A handler may return the error of anything that it has asked for, and that must not say that the handler has not run.
+func TestOnlyTheServingSideRefuses(t *testing.T) {
+	asking := regexp.MustCompile(`^\(\w+ \*?(Conn|Endpoint|Submission|Lease|Issuer|Redeemed|Offer|Membership|Message|party|login)\)`)
+	for _, file := range cotaltest.Must(filepath.Glob("*.go"))(t) {
+		for body := range strings.SplitSeq(string(cotaltest.Must(os.ReadFile(file))(t)), "\nfunc ") {
+			if head, _, _ := strings.Cut(body, "\n"); asking.MatchString(head) && strings.Contains(body, "ep.Refuse(") {
+				t.Errorf("%s: func %s uses ep.Refuse, want declined", file, head)
+			}
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (c *Conn) resolve(ctx context.Context, clusterDigests []string) (*ep.Contra
 		if err != nil {
 			return nil, err
 		} else if len(page.Items) == 0 {
-			return nil, ep.Refuse(ep.ContractInvalid, "the space has no artifact %s", digest)
+			return nil, declined(ep.ContractInvalid, "the space has no artifact %s", digest)
 		}
 		return ep.Canonical(page.Items[0].Data)
 	})

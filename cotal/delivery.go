@@ -43,7 +43,7 @@ func (c *Conn) readParts(ctx context.Context, q ep.Query, item *ep.Stored) error
 		if err := c.askServices(ctx, ep.ReadCommand, q, &page); err != nil {
 			return err
 		} else if len(page.Items) != 1 || page.Items[0].Seq != item.Seq || len(page.Items[0].Part) == 0 {
-			return ep.Refuse(ep.Conflict, "%.200s has changed while it was read", item.Subject)
+			return declined(ep.Conflict, "%.200s has changed while it was read", item.Subject)
 		}
 		item.Data = append(item.Data, page.Items[0].Part...)
 	}
@@ -58,7 +58,7 @@ func (c *Conn) readOne(ctx context.Context, of, name string, value any) (uint64,
 		return 0, err
 	}
 	if err := ep.Unmarshal(page.Items[0].Data, value); err != nil {
-		return 0, ep.Errorf(ep.Internal, ep.NotExecuted, "%s %s is unreadable: %v", of, name, err)
+		return 0, declined(ep.Internal, "%s %s is unreadable: %v", of, name, err)
 	}
 	return page.Items[0].Seq, nil
 }

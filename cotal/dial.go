@@ -89,9 +89,9 @@ func explain(u creds.User, err error) error {
 	case !refused:
 		return err
 	case !u.Expires.IsZero() && time.Until(u.Expires) < time.Second:
-		return ep.Refuse(ep.Unauthenticated, "the credential has expired at %s", u.Expires.UTC().Format(time.RFC3339))
+		return declined(ep.Unauthenticated, "the credential has expired at %s", u.Expires.UTC().Format(time.RFC3339))
 	}
-	return ep.Refuse(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")
+	return declined(ep.Unauthenticated, "the broker refuses the credential: it is revoked, superseded, or for another space")
 }
 
 // checkFloor refuses a server without message schedules (§13.12). Both figures are those of its INFO.
@@ -104,9 +104,9 @@ func checkFloor(nc *nats.Conn) error {
 	switch {
 	case !nc.IsConnected(): // the next reconnect is checked
 	case slices.Compare([]int{major, minor}, []int{2, 12}) < 0:
-		return ep.Refuse(ep.FailedPrecondition, "the broker's version, got %.32q, want at least 2.12", version)
+		return declined(ep.FailedPrecondition, "the broker's version, got %.32q, want at least 2.12", version)
 	case jetStream && level < schedulesLevel:
-		return ep.Refuse(ep.FailedPrecondition, "the broker has no message schedules: JetStream API level, got %d, want %d", level, schedulesLevel)
+		return declined(ep.FailedPrecondition, "the broker has no message schedules: JetStream API level, got %d, want %d", level, schedulesLevel)
 	}
 	return nil
 }

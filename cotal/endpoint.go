@@ -39,12 +39,12 @@ func (e *Endpoint) describe(ctx context.Context) error {
 		if e.Descriptor, found = e.registered(ctx); found {
 			return nil
 		}
-		return ep.Refuse(ep.Unavailable, "no instance of %s is running", e.Name)
+		return declined(ep.Unavailable, "no instance of %s is running", e.Name)
 	}
 	if err != nil {
 		return err
 	} else if err := ep.Unmarshal(answer.Data, &e.Descriptor); err != nil || e.Descriptor.Endpoint != e.Name {
-		return ep.Refuse(ep.Internal, "the answer of %s to describe is no descriptor of it", e.Name)
+		return declined(ep.Internal, "the answer of %s to describe is no descriptor of it", e.Name)
 	}
 	e.By = answer.By
 	return nil
@@ -53,14 +53,14 @@ func (e *Endpoint) describe(ctx context.Context) error {
 func (e *Endpoint) resolve(ctx context.Context) (err error) {
 	v := e.Descriptor.Protocol.V
 	if v != 1 && v != 2 {
-		return ep.Refuse(ep.UnsupportedVersion, "%s speaks discovery protocol %d, and this client 1 and 2", e.Name, v)
+		return declined(ep.UnsupportedVersion, "%s speaks discovery protocol %d, and this client 1 and 2", e.Name, v)
 	}
 	if e.Contract, err = e.conn.resolve(ctx, e.Descriptor.ClusterDigests); err != nil {
 		return err
 	}
 	for _, name := range e.Contract.Names() {
 		if v == 2 && e.Contract.Commands[name].Effect == "" {
-			return ep.Refuse(ep.ContractInvalid, "%s speaks discovery protocol 2, and %s declares no effect", e.Name, name)
+			return declined(ep.ContractInvalid, "%s speaks discovery protocol 2, and %s declares no effect", e.Name, name)
 		}
 	}
 	return nil

@@ -46,18 +46,18 @@ func (i Issuer) Attenuate(parent ep.Chain, t Terms) (ep.Chain, error) {
 
 func leaf(chain ep.Chain) (*wire.Handle, error) {
 	if len(chain) == 0 {
-		return nil, ep.Refuse(ep.ContractInvalid, "the chain is empty")
+		return nil, declined(ep.ContractInvalid, "the chain is empty")
 	}
 	h, err := wire.ParseHandle(chain[len(chain)-1])
 	if err != nil {
-		return nil, ep.Refuse(ep.ContractInvalid, "handle: %v", err)
+		return nil, declined(ep.ContractInvalid, "handle: %v", err)
 	}
 	return h, nil
 }
 
 func (i Issuer) sign(chain ep.Chain, parent *wire.Handle, t Terms) (ep.Chain, error) {
 	if i.Key == nil {
-		return nil, ep.Refuse(ep.BadRequest, "the issuer has no key")
+		return nil, declined(ep.BadRequest, "the issuer has no key")
 	}
 	now := time.Now()
 	draft := ep.HandleDraft{ID: cmp.Or(t.ID, rand.Text()), Space: i.Space, KeyID: i.KeyID, Holder: t.Holder, Grants: t.Grants,
@@ -67,7 +67,7 @@ func (i Issuer) sign(chain ep.Chain, parent *wire.Handle, t Terms) (ep.Chain, er
 	}
 	signed, err := ep.Signer{Key: i.Key}.Sign(draft)
 	if err != nil {
-		return nil, ep.Refuse(ep.BadRequest, "handle: %v", err)
+		return nil, declined(ep.BadRequest, "handle: %v", err)
 	}
 	chain = append(slices.Clone(chain), signed)
 	h, err := leaf(chain)
@@ -75,7 +75,7 @@ func (i Issuer) sign(chain ep.Chain, parent *wire.Handle, t Terms) (ep.Chain, er
 		return nil, err
 	} else if parent != nil {
 		if wider := wire.Widenings(parent, h); len(wider) > 0 {
-			return nil, ep.Refuse(ep.PermissionDenied, "the handle exceeds its parent: %s", wider[0].What)
+			return nil, declined(ep.PermissionDenied, "the handle exceeds its parent: %s", wider[0].What)
 		}
 	}
 	return chain, nil
@@ -88,7 +88,7 @@ type chainBody struct {
 
 // RegisterHandle puts the last handle of a chain in force, if that is sturdy. Its key must belong to this principal.
 func (c *Conn) RegisterHandle(ctx context.Context, chain ep.Chain) error {
-	return ep.AsReceived(c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil))
+	return c.askPlane(ctx, "/v1/handle/register", chainBody{Chain: chain}, nil)
 }
 
 // RevokeHandle revokes the last handle of a chain, and returns when all that was redeemed through it is disconnected.
@@ -98,7 +98,7 @@ func (c *Conn) RevokeHandle(ctx context.Context, chain ep.Chain) error {
 	if err != nil {
 		return err
 	}
-	return ep.AsReceived(c.askPlane(ctx, "/v1/handle/revoke", map[string]string{"keyId": h.Issuer, "id": h.ID}, nil))
+	return c.askPlane(ctx, "/v1/handle/revoke", map[string]string{"keyId": h.Issuer, "id": h.ID}, nil)
 }
 
 // Redeemed is a second connection of a handle's holder, with exactly the handle's grants.
@@ -113,11 +113,11 @@ type Redeemed struct {
 // and no longer than the handle or c.
 func (c *Conn) Redeem(ctx context.Context, chain ep.Chain, ttl time.Duration) (*Redeemed, error) {
 	if ttl < 0 || ttl > time.Hour {
-		return nil, ep.Refuse(ep.BadRequest, "ttl, got %s, want at most an hour", ttl)
+		return nil, declined(ep.BadRequest, "ttl, got %s, want at most an hour", ttl)
 	}
 	var b exchange.Bearer
 	if err := c.askPlane(ctx, "/v1/handle/redeem", chainBody{chain, uint32((ttl + time.Second - 1) / time.Second)}, &b); err != nil {
-		return nil, ep.AsReceived(err)
+		return nil, err
 	}
 	nc, err := c.dialBearer(b)
 	if err != nil {
@@ -128,11 +128,11 @@ func (c *Conn) Redeem(ctx context.Context, chain ep.Chain, ttl time.Duration) (*
 	r.conn.life, r.conn.end = context.WithCancelCause(c.life)
 	context.AfterFunc(r.conn.life, nc.Close)
 	nc.SetClosedHandler(func(*nats.Conn) {
-		r.conn.end(ep.Refuse(ep.Expired, "the redeemed credential has expired or is revoked"))
+		r.conn.end(declined(ep.Expired, "the redeemed credential has expired or is revoked"))
 	})
 	if r.conn.caller, err = rail.NewCaller(nc, c.space, c.self); err != nil {
 		r.Close()
-		return nil, err
+		return nil, ep.AsReceived(err)
 	}
 	return r, nil
 }

@@ -67,7 +67,7 @@ func (l *login) fresh() (exchange.Bearer, error) {
 	if err := l.plane.Call(ctx, exchange.Bearer{Token: token}, "/v1/exchange", struct{}{}, &next); err != nil {
 		return l.bearer, err
 	} else if l.bearer.UID != "" && next.UID != l.bearer.UID {
-		return l.bearer, ep.Refuse(ep.Expired, "%s has a new lifecycle: connect again", next.Principal)
+		return l.bearer, declined(ep.Expired, "%s has a new lifecycle: connect again", next.Principal)
 	}
 	l.bearer = next
 	return next, nil

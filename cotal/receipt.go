@@ -86,7 +86,7 @@ func (s *Submission) Receipt(ctx context.Context) (*Receipt, error) {
 func (s *Submission) receipt(ctx context.Context) (*Receipt, error) {
 	c, d, name := s.endpoint.conn, s.Decision, s.endpoint.Name
 	if !d.Receipted(s.endpoint.Contract) {
-		return nil, ep.Refuse(ep.FailedPrecondition, "%s is not priced, and was submitted without WithReceipt", d.Request.Op.Command)
+		return nil, declined(ep.FailedPrecondition, "%s is not priced, and was submitted without WithReceipt", d.Request.Op.Command)
 	}
 	stored, err := c.awaitPage(ctx, ep.Query{Of: ep.OfResults, Name: c.factName(d.ReceiptFact(c.space, name))})
 	if err != nil {
@@ -115,7 +115,7 @@ func (s *Submission) receipt(ctx context.Context) (*Receipt, error) {
 		into = &end.Result
 	}
 	if ep.Unmarshal(terminal, into) != nil || !r.Attests(d.Receipt(c.space, name, end)) {
-		return nil, ep.Refuse(ep.PermissionDenied, "the receipt of %s differs from its acceptance or its result", s.ID)
+		return nil, declined(ep.PermissionDenied, "the receipt of %s differs from its acceptance or its result", s.ID)
 	}
 	return r, nil
 }
@@ -123,7 +123,7 @@ func (s *Submission) receipt(ctx context.Context) (*Receipt, error) {
 func (c *Conn) verifyReceipt(ctx context.Context, signed []byte) (*Receipt, error) {
 	r, err := c.trust(ctx).Receipt(signed)
 	if err != nil {
-		return nil, err
+		return nil, ep.AsReceived(err)
 	}
 	return &Receipt{*r, signed}, nil
 }
@@ -135,7 +135,7 @@ func (c *Conn) VerifyReceipt(ctx context.Context, signed []byte, args, result an
 	if err != nil {
 		return nil, err
 	} else if !hasDigest(args, r.ArgsDigest) || !hasDigest(result, r.ResultDigest) {
-		return nil, ep.Refuse(ep.PermissionDenied, "the receipt is about other arguments, or another result")
+		return nil, declined(ep.PermissionDenied, "the receipt is about other arguments, or another result")
 	}
 	return r, nil
 }

@@ -93,14 +93,14 @@ func (c *Conn) Serve(ctx context.Context, want *ep.Definition) (*Service, error)
 	if s.revision, err = c.readOne(ctx, ep.OfRecord, ep.ServiceKey(s.Endpoint, s.Self.Instance, "spec"), &s.spec); err != nil {
 		return nil, err
 	} else if s.revision == 0 {
-		return nil, ep.Refuse(ep.FailedPrecondition, "instance %s of %s is not registered", s.Self.Instance, s.Endpoint)
+		return nil, declined(ep.FailedPrecondition, "instance %s of %s is not registered", s.Self.Instance, s.Endpoint)
 	}
 	if s.Contract, err = c.resolve(ctx, s.spec.ClusterDigests); err != nil || want == nil {
 		return s, err
 	}
 	own, _, err := want.Build()
 	if err == nil && !slices.Equal(own.Digests, s.Contract.Digests) {
-		err = ep.Refuse(ep.ContractMismatch, "%s is registered with another contract: register this one with cotalctl endpoint add", s.Endpoint)
+		err = declined(ep.ContractMismatch, "%s is registered with another contract: register this one with cotalctl endpoint add", s.Endpoint)
 	}
 	return s, err
 }

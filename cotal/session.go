@@ -27,7 +27,7 @@ func (r *Request) OfferSession(ctx context.Context, limits session.Limits) (*Off
 	if _, err := s.conn.readOne(ctx, ep.OfMapping, r.Caller.ID, &terms.Holder); err != nil {
 		return nil, err
 	} else if refusal := terms.Holder.Current(r.Caller.Target()); refusal != nil {
-		return nil, refusal
+		return nil, ep.AsReceived(refusal)
 	}
 	key, err := nkeys.FromSeed([]byte(s.user.Seed))
 	if err != nil {

@@ -32,7 +32,7 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 	if err != nil {
 		return nil, err
 	} else if c.Class != wire.ClassJournal {
-		return nil, ep.Refuse(ep.ClassMismatch, "%s is ephemeral: call it", command)
+		return nil, declined(ep.ClassMismatch, "%s is ephemeral: call it", command)
 	}
 	if call.Rail, call.ID = ep.Journal, cmp.Or(call.ID, call.GoalID, rand.Text()); c.Action {
 		call.GoalID = cmp.Or(call.GoalID, call.ID)
@@ -62,11 +62,11 @@ func (e *Endpoint) submit(ctx context.Context, command string, args any, opts []
 func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string, error) {
 	switch size, err := ep.Measure(body); {
 	case err != nil:
-		return "", ep.Refuse(ep.BadRequest, "args are no I-JSON: %v", err)
+		return "", declined(ep.BadRequest, "args are no I-JSON: %v", err)
 	case !size.Within(c.Ceiling):
-		return "", ep.Refuse(ep.ResourceExhausted, "the submission has %s, and %s admits %s", size, c.Name, c.Ceiling)
+		return "", declined(ep.ResourceExhausted, "the submission has %s, and %s admits %s", size, c.Name, c.Ceiling)
 	case goalID != "" && !ep.ValidID(goalID):
-		return "", ep.Refuse(ep.BadRequest, "want a goalId of 1 to 64 of A-Z a-z 0-9 _ -")
+		return "", declined(ep.BadRequest, "want a goalId of 1 to 64 of A-Z a-z 0-9 _ -")
 	}
 	return ep.Fingerprint(a, body)
 }
@@ -74,13 +74,13 @@ func admissible(a ep.Address, c *ep.Command, goalID string, body []byte) (string
 // appendSubmission sets no message id (§13.4). If an answer is lost it appends again, and both copies get the one decision.
 func (c *Conn) appendSubmission(ctx context.Context, a ep.Address, body []byte) error {
 	if ctx.Err() != nil {
-		return ep.Refuse(ep.Cancelled, "%v", ctx.Err())
+		return declined(ep.Cancelled, "%v", ctx.Err())
 	} else if !c.nc.IsConnected() {
-		return ep.Refuse(ep.Unavailable, "not connected to the broker")
+		return declined(ep.Unavailable, "not connected to the broker")
 	}
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
-	refusal := ep.Refuse(ep.PermissionDenied, "%s may not submit %s", c.self.Principal().Actor, a.Command)
+	refusal := declined(ep.PermissionDenied, "%s may not submit %s", c.self.Principal().Actor, a.Command)
 	defer c.caller.Refusals.On(a.Subject(), func() { end(refusal) })()
 	_, err := store.Stream(c.nc, c.space.Stream("EPJ")).Append(ctx, a.Subject(), body, nil)
 	switch {

@@ -81,8 +81,12 @@ type Client struct {
 	TLS *tls.Config // may be nil
 }
 
-// Call posts in to a route, and reads the answer into out, which may be nil. Every error is an [*ep.Error].
+// Call posts in to a route, and reads the answer into out, which may be nil. Every error is an [*ep.Error], marked as received.
 func (c Client) Call(ctx context.Context, as Identity, route string, in, out any) error {
+	return ep.AsReceived(c.call(ctx, as, route, in, out))
+}
+
+func (c Client) call(ctx context.Context, as Identity, route string, in, out any) error {
 	ctx, cancel := context.WithTimeout(ctx, maxWait)
 	defer cancel()
 	request, err := c.request(ctx, as, route, in)

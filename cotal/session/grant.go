@@ -39,9 +39,9 @@ func (g Grant) LogValue() slog.Value { return slog.StringValue(g.String()) }
 func (g Grant) Claims() (*wire.SessionGrant, error) {
 	claims, err := wire.ParseSessionGrant(g.signed)
 	if err != nil {
-		return nil, ep.Refuse(ep.ContractInvalid, "session grant: %v", err)
+		return nil, ep.AsReceived(ep.Refuse(ep.ContractInvalid, "session grant: %v", err))
 	} else if claims.Window > maxWindow {
-		return nil, ep.Refuse(ep.ResourceExhausted, "session grant: window, got %d, want at most %d", claims.Window, maxWindow)
+		return nil, ep.AsReceived(ep.Refuse(ep.ResourceExhausted, "session grant: window, got %d, want at most %d", claims.Window, maxWindow))
 	}
 	return claims, nil
 }
@@ -69,7 +69,7 @@ func (t Terms) Sign(key nkeys.KeyPair, now time.Time) (Grant, error) {
 	if err != nil {
 		return Grant{}, err
 	} else if t.Holder.State != "active" {
-		return Grant{}, ep.Refuse(ep.FailedPrecondition, "a session needs a caller that the authority plane has activated")
+		return Grant{}, ep.AsReceived(ep.Refuse(ep.FailedPrecondition, "a session needs a caller that the authority plane has activated"))
 	}
 	id := rand.Text()
 	in, out := (&wire.SessionGrant{Space: string(t.Space), Endpoint: t.Endpoint, ID: id, Epoch: int64(t.Serving.Epoch)}).Subjects()
