@@ -2,6 +2,7 @@ package cotal
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -29,6 +30,24 @@ func (e *Endpoint) instances(ctx context.Context) (map[string]instance, error) {
 			all[id] = instance{i.revision, status.Epoch, status.State == ep.Ready && status.RetiredAt == 0}
 		}
 	})
+}
+
+// InstanceID reads from the registry which instance has that name, such as main. [OnInstance] takes the id.
+func (e *Endpoint) InstanceID(ctx context.Context, name string) (found string, err error) {
+	var names []string
+	err = eachServiceRecord(ctx, e, "spec", func(id string, _ uint64, spec ep.ServiceSpec) {
+		if spec.Removed {
+			return
+		} else if names = append(names, spec.Name); spec.Name == name {
+			found = id
+		}
+	})
+	if err != nil {
+		return "", declined(ep.CodeOf(err), "the instances of %s cannot be read: %v", e.Name, err)
+	} else if slices.Sort(names); found == "" {
+		return "", declined(ep.NotFound, "%s has no instance %.40q; it has %v", e.Name, name, names)
+	}
+	return found, nil
 }
 
 // registered returns what the newest registration of an instance says, and false if none can be read.

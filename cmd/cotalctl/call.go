@@ -25,7 +25,7 @@ type callCmd struct {
 	Args     string `arg:"" optional:"" help:"Arguments as JSON; - reads them from standard input."`
 
 	All      bool   `xor:"route" help:"Call every instance that is ready."`
-	Instance string `xor:"route" help:"Call the instance with this id." placeholder:"ID"`
+	Instance string `xor:"route" help:"Call the instance with this name or id." placeholder:"NAME|ID"`
 	Target   string `help:"Whom the command acts on: self, or a lifecycle. The mode is by default the command's first." placeholder:"self|[MODE:]OWNER.ACTOR.UID"`
 	ID       string `name:"id" help:"Id of the request, its idempotency key. A journal command runs once for one id." placeholder:"ID"`
 }
@@ -59,6 +59,9 @@ func (c *callCmd) Run(a *app) error {
 	ctx, cancel := c.bounded(a)
 	defer cancel()
 	e, err := conn.Endpoint(ctx, c.Endpoint)
+	if err == nil && c.Instance != "" && !ep.ValidUID(c.Instance) {
+		c.Instance, err = e.InstanceID(ctx, c.Instance)
+	}
 	switch {
 	case err != nil:
 		return c.end(a, nil, err)
@@ -87,8 +90,8 @@ func (c *callCmd) check(a *app) (args any, err error) {
 		return usage("command, got %.40q, want 1 to 32 of a-z 0-9 -", c.Command)
 	case a.given["id"] && !ep.ValidID(c.ID):
 		return usage("--id, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", c.ID)
-	case a.given["instance"] && !ep.ValidUID(c.Instance):
-		return usage("--instance, got %.80q, want an id as cotalctl endpoint show prints it", c.Instance)
+	case a.given["instance"] && !ep.ValidUID(c.Instance) && !wire.ValidCommand(c.Instance):
+		return usage("--instance, got %.80q, want a name such as main, or an id", c.Instance)
 	case a.given["target"] && c.Target != string(ep.Self) && !target.Caller().Valid():
 		return usage("--target, got %.200q, want self or [MODE:]OWNER.ACTOR.UID", c.Target)
 	case c.Args == "":

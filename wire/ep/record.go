@@ -35,6 +35,7 @@ type Protocol struct {
 // ServiceSpec is the registration of an instance (§13.7).
 type ServiceSpec struct {
 	Endpoint       string            `json:"endpoint"`
+	Name           string            `json:"name,omitzero"` // of the instance, as in endpoint add
 	Owner          string            `json:"owner"`
 	Principal      string            `json:"principal"` // that the instance connects as; its mapping has the instance's epoch
 	EndpointType   string            `json:"endpointType,omitzero"`

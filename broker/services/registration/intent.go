@@ -19,7 +19,7 @@ const parallel = 32
 // intent is the slot of a governance head: all that a registration needs to finish.
 type intent struct {
 	Op            string            `json:"opId"`
-	Spec          ep.ServiceSpec    `json:"spec"` // without its principal
+	Spec          ep.ServiceSpec    `json:"spec"` // without its name and principal
 	Policy        *ep.Policy        `json:"policy,omitzero"`
 	NameAuthority uint64            `json:"nameAuthorityRevision"`
 	Instances     map[string]string `json:"instances"` // whose gates it holds: their ids by name
@@ -32,8 +32,8 @@ func (in intent) principal(id string) wire.Principal {
 	return principalOf(in.Spec.Endpoint, in.Spec.Owner, id)
 }
 
-func (in intent) specOf(id string) ep.ServiceSpec {
-	in.Spec.Principal = in.principal(id).Dot()
+func (in intent) specOf(name, id string) ep.ServiceSpec {
+	in.Spec.Name, in.Spec.Principal = name, in.principal(id).Dot()
 	return in.Spec
 }
 
@@ -159,7 +159,8 @@ func (a attempt) writeSpec(ctx context.Context, op cotal.Op, i cotal.Instance) e
 			return err
 		}
 	}
-	value, err := ep.Marshal(a.specOf(i.ID))
+	name, _ := lookup(ep.Govern{Instances: a.Instances}, i.ID)
+	value, err := ep.Marshal(a.specOf(name, i.ID))
 	if err != nil {
 		return err
 	}

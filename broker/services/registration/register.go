@@ -167,7 +167,7 @@ func (r *Registrar) chooseInstances(ctx context.Context, p *proposal) error {
 		var stored ep.ServiceSpec
 		if _, err := duty.Read(ctx, r.Registry.Records, ep.ServiceKey(p.Spec.Endpoint, id, "spec"), &stored); err != nil {
 			return err
-		} else if !reflect.DeepEqual(stored, p.specOf(id)) {
+		} else if !reflect.DeepEqual(stored, p.specOf(name, id)) {
 			p.Instances[name] = id
 		}
 	}
