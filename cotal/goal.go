@@ -26,7 +26,9 @@ func (s *Submission) terminal() ep.Query {
 // An error is about the wait, never about the work.
 func (s *Submission) Wait(ctx context.Context) (ep.Result, error) {
 	page, err := s.endpoint.conn.awaitPage(ctx, s.terminal())
-	if err != nil {
+	if ep.CodeOf(err) == ep.DeadlineExceeded { // the last read was still waiting, which is no fault of the services
+		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result within the timeout", s.ID)
+	} else if err != nil {
 		return ep.Result{}, ep.Errorf(waitCode(ctx, err), ep.Unknown, "%s is accepted, and has no result yet: %v", s.ID, err)
 	}
 	s.Close()

@@ -50,7 +50,11 @@ func (f clientFlags) connect(a *app, more ...cotal.Option) (*cotal.Conn, error) 
 	} else if errors.Is(err, cotal.ErrDropped) {
 		return nil, exit.Failed(err, "cotalctl doctor reads the max_control_line of each server")
 	} else if err != nil {
-		return nil, connect.Explained("connect with "+show.Path(f.Creds), err)
+		err = connect.Explained("connect with "+show.Path(f.Creds), err)
+		if coded, ok := errors.AsType[*exit.Error](err); ok && f.Server == "" && strings.HasPrefix(coded.Hint, "check --server") {
+			coded.Hint = "check that the broker runs at the address in the credential file; --server names another"
+		}
+		return nil, err
 	}
 	return c, nil
 }

@@ -113,4 +113,7 @@ func deeper(value any, levels int) bool {
 	return false
 }
 
-func oneLine(err error) string { return strings.Join(strings.Fields(Cut(err.Error(), 800)), " ") }
+// oneLine leaves out the place of a fault if that is the whole value.
+func oneLine(err error) string {
+	return strings.TrimPrefix(strings.Join(strings.Fields(Cut(err.Error(), 800)), " "), "at '': ")
+}
