@@ -37,6 +37,7 @@ type agentRun struct {
 	*agentCmd
 	app   *app
 	conn  *cotal.Conn
+	peers peers
 	usual string // the channel of a line that names none
 
 	mu      sync.Mutex // also orders the output
@@ -61,7 +62,7 @@ func (c *agentCmd) Run(a *app) error {
 		return err
 	}
 	defer conn.Close()
-	r := &agentRun{agentCmd: c, app: a, conn: conn, held: map[uint64]*cotal.Message{}}
+	r := &agentRun{agentCmd: c, app: a, conn: conn, peers: peers{app: a, flags: c.clientFlags, conn: conn}, held: map[uint64]*cotal.Message{}}
 	if err := r.enter(); err != nil {
 		return clientError(err)
 	}
@@ -207,7 +208,10 @@ func (r *agentRun) typed(line string) {
 	to, err := destination(word)
 	if word == "" || text == "" {
 		err = errors.New("want #channel, @peer or %role, and then a text")
-	} else if err == nil {
+	} else if err == nil && word[0] == '@' {
+		to, err = r.peers.find(word[1:])
+	}
+	if err == nil {
 		ctx, cancel := r.bounded(r.app)
 		defer cancel()
 		err = r.conn.Send(ctx, to, text)

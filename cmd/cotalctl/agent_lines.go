@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"errors"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/wire"
@@ -95,10 +96,14 @@ func (r *agentRun) carryOut(o agentOrder, done *agentEvent) (err error) {
 	case o.Text == "" && len(o.Parts) == 0:
 		return ep.Refuse(ep.BadRequest, "a message needs text or parts")
 	case o.To != "":
-		to = cotal.Peer(o.To)
+		if to, err = r.peers.find(strings.TrimPrefix(o.To, "@")); err != nil {
+			return err
+		}
 	case o.ToService != "":
 		to = cotal.Role(o.ToService)
 	}
+	ctx, cancel = r.bounded(r.app) // the roster may have used the time up
+	defer cancel()
 	done.ID, err = r.conn.Post(ctx, to, o.Text, cotal.Parts(o.Parts...), cotal.Mention(o.Mentions...), cotal.ReplyTo(o.ReplyTo),
 		cotal.InContext(o.ContextID))
 	return err

@@ -15,7 +15,7 @@ import (
 type sayCmd struct {
 	clientFlags
 	outputFlag
-	To   string   `arg:"" help:"A channel, @peer or %role. A peer that was not activated by a bare name is @owner.actor."`
+	To   string   `arg:"" help:"A channel, @peer or %role. A peer is a name in the roster, or owner.actor."`
 	Text []string `arg:"" help:"The text; - reads it from standard input."`
 
 	Mention []string `help:"Name of a peer to wake; repeatable." placeholder:"NAME"`
@@ -24,7 +24,7 @@ type sayCmd struct {
 
 func (sayCmd) Help() string {
 	return "Ends when the broker has stored the message, and prints nothing; -o json prints its id. " +
-		"It does not check that a peer or a holder of the role exists. The exit code is 3 if the sender may not post there.\n\n" +
+		"For a peer that is not present, or a role, it does not check that anybody gets it. The exit code is 3 if the sender may not post there.\n\n" +
 		examples("cotalctl say --creds alice.creds team.backend I rolled a 4", "cotalctl say --creds alice.creds @bob are you there")
 }
 
@@ -49,6 +49,11 @@ func (c *sayCmd) Run(a *app) error {
 		return err
 	}
 	defer conn.Close()
+	if name, ok := strings.CutPrefix(c.To, "@"); ok {
+		if to, err = (&peers{app: a, flags: c.clientFlags, conn: conn}).find(name); err != nil {
+			return clientError(err)
+		}
+	}
 	ctx, cancel := c.bounded(a)
 	defer cancel()
 	id, err := conn.Post(ctx, to, text, cotal.Mention(c.Mention...), cotal.ReplyTo(c.ReplyTo))
