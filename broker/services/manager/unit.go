@@ -136,7 +136,8 @@ func (u *unit) account(ctx context.Context) (o observed, policy ep.Policy, err e
 		if o, err = u.observe(ctx); err != nil || !o.current || o.State == ep.Escalated {
 			return err
 		}
-		if o.Epoch == o.epoch && (running(o.ServiceStatus) || u.died == o.Epoch) {
+		byHand := u.Endpoint != "" && o.Epoch == 1 // no manager runs the file of endpoint add
+		if !byHand && o.Epoch == o.epoch && (running(o.ServiceStatus) || u.died == o.Epoch) {
 			if err := u.m.noteRestart(ctx, med, u.Holder, o.Epoch); err != nil {
 				return err
 			} else if o, err = u.observe(ctx); err != nil {

@@ -90,6 +90,20 @@ func TestInstanceIsRestartedAndEscalates(t *testing.T) {
 	equal(t, "restarts for that", len(renewed.Restarts), 0)
 }
 
+func TestFirstStartIsNoRestart(t *testing.T) {
+	long(t)
+	r, ctx := newRig(t, 1), t.Context()
+	p, def := r.instance("dice", "instance", ep.Policy{}, "")
+	key, env := r.statusKey(def.Endpoint), r.env()
+	r.ServicesIn(env)
+	byHand := cotaltest.Must(r.Connect(cotaltest.Must(r.Register(def, "main", nil))(t)).Serve(ctx, nil))(t)
+	byHand.Handle("epoch", func(context.Context, *cotal.Request) (any, error) { return nil, nil })
+	go byHand.Run(ctx)
+	r.awaitStatus(t, key, "started by hand", at(ep.Ready, 1))
+	r.ServicesIn(env, Manager([]Program{p}))
+	equal(t, "restarts", len(r.awaitStatus(t, key, "managed", at(ep.Ready, 2)).Restarts), 0)
+}
+
 func TestVirtualEndpoint(t *testing.T) {
 	long(t)
 	r, ctx := newRig(t, 1), t.Context()
