@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -18,6 +19,8 @@ type planeLedger struct {
 	planeFlags
 	app *app
 }
+
+func (planeLedger) ServiceProfiles() []string { return plane.ServiceProfiles() }
 
 func (planeLedger) StaticRows(userKey string, tags []string) []login.Ref {
 	for _, tag := range tags {

@@ -20,8 +20,8 @@ type peers struct {
 	read   time.Time
 }
 
-// find returns the one peer in the roster that has the name, or else the agent that was activated by it, which may be away.
-// Unless that agent is present, it says on standard error whom it has chosen.
+// find returns the agent that was activated by the name, which may be away. If another owner's peer of that name is present, it
+// refuses: choosing that one would hand a namesake the messages of whoever is away.
 func (p *peers) find(name string) (to cotal.Destination, err error) {
 	usual := wire.FullID(name)
 	if _, invalid := wire.ParsePrincipal(usual); invalid != nil || usual == name {
@@ -37,13 +37,12 @@ func (p *peers) find(name string) (to cotal.Destination, err error) {
 	switch {
 	case len(ids) > 1:
 		return to, ep.Refuse(ep.Conflict, "several peers are called %s: write to one of @%s", name, strings.Join(ids, ", @"))
+	case len(ids) == 1 && ids[0] != usual:
+		return to, ep.Refuse(ep.Conflict, "the %s that is present has another owner: write to @%s, or to @%s", name, ids[0], usual)
 	case err != nil: // sending needs no service
 		fmt.Fprintf(p.app.stderr, "cotalctl: the roster cannot be read, so @%s is %s\n", name, usual)
 	case len(ids) == 0:
 		fmt.Fprintf(p.app.stderr, "cotalctl: no %s is present, so the message waits for %s, if that exists\n", name, usual)
-	case ids[0] != usual:
-		fmt.Fprintf(p.app.stderr, "cotalctl: @%s is %s\n", name, ids[0])
-		return cotal.Peer(ids[0]), nil
 	}
 	return cotal.Peer(usual), nil
 }

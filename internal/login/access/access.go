@@ -139,9 +139,13 @@ func (s *Site) holderOf(c evict.Conn) Holder {
 	return h
 }
 
-// isService reports whether a holder is static and has a profile of the contract that no login gets. It needs no row.
+// isService reports whether a holder is static and has a profile of the contract that no login gets, or only a plane's
+// services. It needs no row.
 func (s *Site) isService(h Holder) bool {
-	return h.Kind == kindStatic && s.Rules.Contract.Profiles[h.Profile] != nil &&
+	if h.Kind != kindStatic || s.Rules.Contract.Profiles[h.Profile] == nil {
+		return false
+	}
+	return s.Plane != nil && slices.Contains(s.Plane.ServiceProfiles(), h.Profile) ||
 		!slices.ContainsFunc(s.Rules.List, func(r *login.Rule) bool { return !r.Refuses && r.Profile.Name == h.Profile })
 }
 

@@ -20,6 +20,8 @@ import (
 // Plane is a process that alone writes the rows, and keeps rows for static credentials too.
 type Plane interface {
 	StaticRows(userKey string, tags []string) []login.Ref
+	// ServiceProfiles are given to logins of trusted services. The plane itself uses some of them as a static user.
+	ServiceProfiles() []string
 	// Revoke revokes the rows and, if name is not "", all that the name holds. It returns when their connections are gone.
 	Revoke(ctx context.Context, name string, refs []login.Ref) (fullName string, revoked []Row, err error)
 }

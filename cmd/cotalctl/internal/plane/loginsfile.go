@@ -72,10 +72,15 @@ func loginRules() []loginRule {
 	return rules
 }
 
-// dutyProfiles are those that the services may log in with.
+// ServiceProfiles names the profiles that the services may log in with.
+func ServiceProfiles() []string {
+	return []string{"activator", "admission-mediator", "canonicalizer", "commit", "delivery", "goal-writer", "inspector",
+		"mapping-reader", "membership-rw", "read-mediator", "record-writer", "supervisor", "timer-writer"}
+}
+
+// dutyProfiles are those of them that the contract has.
 func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
-	for _, name := range []string{"activator", "admission-mediator", "canonicalizer", "commit", "delivery", "goal-writer", "inspector",
-		"mapping-reader", "membership-rw", "read-mediator", "record-writer", "supervisor", "timer-writer"} {
+	for _, name := range ServiceProfiles() {
 		if c.Profiles[name] != nil {
 			profiles = append(profiles, c.Profiles[name])
 		}
