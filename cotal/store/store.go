@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	jsonv2 "github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/nats-io/nats.go"
 )
 
@@ -80,8 +82,11 @@ func decode(data []byte, answer any) error {
 	} else if answer == nil {
 		return nil
 	}
-	return json.Unmarshal(data, answer)
+	return jsonv2.Unmarshal(data, answer, lenient)
 }
+
+// lenient reads as encoding/json does, in one pass and not two.
+var lenient = jsonv2.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false))
 
 // transient reports whether the error says nothing about the store: there is no connection, no leader, or no answer yet.
 func transient(err error) bool {

@@ -422,7 +422,7 @@ var table = map[string]rule{
 
 	"cotal/creds": {may: []string{nkeys}},
 	"cotal/rail":  {may: []string{"wire", "wire/ep", natsGo}},
-	"cotal/store": {may: []string{natsGo}},
+	"cotal/store": {may: []string{"github.com/go-json-experiment/json", natsGo}},
 
 	"cotal/journal": {may: []string{"cotal/store", "wire/ep", natsGo}},
 	"cotal/program": {may: []string{"cotal", "wire", "wire/ep"}},
