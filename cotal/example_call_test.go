@@ -31,7 +31,8 @@ func ExampleEndpoint_Call() {
 		Rolled int `json:"rolled"`
 	}
 	err = dice.Call(ctx, "roll", map[string]int{"sides": 6}, &out)
-	if failure, ok := errors.AsType[*cotal.Error](err); ok && failure.Outcome == ep.NotExecuted {
+	var failure *cotal.Error
+	if errors.As(err, &failure) && failure.Outcome == ep.NotExecuted {
 		log.Print("safe to send again: ", failure)
 	}
 }

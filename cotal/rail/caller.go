@@ -130,7 +130,7 @@ func (c *Caller) Call(ctx context.Context, call Call) (Answer, error) {
 	}
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
-	x, err := c.send(ctx, call, 8)
+	x, err := c.send(ctx, call, lineBacklog)
 	if err != nil {
 		return Answer{}, ep.AsReceived(err)
 	}

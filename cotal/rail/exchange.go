@@ -69,7 +69,7 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 			if !ok || replayed(msg) {
 				continue
 			}
-			if answer, err := read(msg.Data, x.id, by, x.bind); !x.reused || answer.ID == x.id {
+			if answer, err := read(msg.Data, x.id, by, x.bind); x.earlier == 0 || answer.ID == x.id {
 				return answer, err // else it comes from the recipient of an earlier call
 			}
 		}

@@ -17,7 +17,7 @@ type line struct {
 	events            chan *nats.Msg
 	close             func()
 
-	reused    bool
+	earlier   int  // calls that it has carried
 	over      bool // it takes no further call; guarded by idleLines.mu
 	lastReply string
 	lastBy    ep.Incarnation
@@ -59,6 +59,11 @@ func reusable(call Call) bool { return call.Rail != ep.All && call.ID == "" }
 const (
 	lineLife     = time.Second
 	maxIdleLines = 64
+
+	// Each process that serves with one file answers on the instance rail, and a slow one's answers can come all at once. The
+	// backlog has room for those of eight processes, so that they cannot push out the answer that is waited for.
+	lineCalls   = 32
+	lineBacklog = 8 * lineCalls
 )
 
 // idleLines keeps lines whose call is answered. A new subject misses each of the server's caches, and a new subscription with
@@ -77,7 +82,7 @@ func (idle *idleLines) take(a ep.Address) *line {
 			for len(l.events) > 0 { // further answers to the last call
 				<-l.events
 			}
-			idle.lines, l.reused = slices.Delete(idle.lines, i, i+1), true
+			idle.lines, l.earlier = slices.Delete(idle.lines, i, i+1), l.earlier+1
 			return l
 		}
 	}
@@ -88,10 +93,10 @@ func (idle *idleLines) take(a ep.Address) *line {
 func (idle *idleLines) keep(l *line) bool {
 	idle.mu.Lock()
 	defer idle.mu.Unlock()
-	if l.over || len(idle.lines) >= maxIdleLines {
+	if l.over || l.earlier+1 >= lineCalls || len(idle.lines) >= maxIdleLines {
 		return false
 	}
-	if !l.reused {
+	if l.earlier == 0 {
 		time.AfterFunc(lineLife, func() { idle.end(l) })
 	}
 	idle.lines = append(idle.lines, l)
