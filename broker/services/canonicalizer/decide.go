@@ -51,7 +51,7 @@ func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 
 // publish stores a decision unless the id has one.
 func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decision) error {
-	data, err := ep.MarshalCanonical(d)
+	data, err := ep.Marshal(d) // no digest is taken of a decision, and its arguments are canonical already
 	if err != nil {
 		return err
 	}
@@ -82,8 +82,13 @@ func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
 
 // accept returns the acceptance of a valid request, with its obligation and its bind stored, or a refusal.
 func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request) (*ep.Decision, error) {
-	err := s.readCaller()
-	if err != nil {
+	var err error
+	if r.Args != nil {
+		if r.Args, err = ep.Canonical(r.Args); err != nil {
+			return nil, ep.Refuse(ep.BadRequest, "args have no canonical form")
+		}
+	}
+	if err := s.readCaller(); err != nil {
 		return nil, err
 	}
 	d := s.fact(ep.Accepted, c.Now())
@@ -116,7 +121,7 @@ func fits(d *ep.Decision, submitted int, maxPayload int64) bool {
 	if int64(6*submitted+2*headroom) <= min(maxPayload, 64<<10)-headroom {
 		return true
 	}
-	data, err := ep.MarshalCanonical(d)
+	data, err := ep.Marshal(d)
 	return err == nil && int64(len(data)+headroom) <= maxPayload
 }
 
