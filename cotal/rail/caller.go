@@ -35,7 +35,7 @@ type Caller struct {
 func NewCaller(nc *nats.Conn, space ep.Space, self ep.Caller) (*Caller, error) {
 	c := &Caller{Conn: nc, Space: space, Self: self, Refusals: WatchRefusals(nc), inbox: nc.NewInbox() + "."}
 	sub, err := nc.Subscribe(c.inbox+"*", func(msg *nats.Msg) {
-		if msg.Header.Get("Status") == "503" && !replayed(msg) && strings.HasPrefix(msg.Subject, c.inbox) {
+		if msg.Header.Get("Status") == "503" && !Replayed(msg) && strings.HasPrefix(msg.Subject, c.inbox) {
 			c.signal(msg.Subject[len(c.inbox):], noResponders)
 		}
 	})

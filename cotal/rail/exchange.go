@@ -66,7 +66,7 @@ func (x exchange) next(ctx context.Context) (Answer, error) {
 				return Answer{}, ep.Errorf(ep.Unavailable, ep.Unknown, "the connection has ended before %s has answered", a.Endpoint)
 			}
 			by, ok := x.responder(msg.Subject)
-			if !ok || replayed(msg) {
+			if !ok || Replayed(msg) {
 				continue
 			}
 			if answer, err := read(msg.Data, x.id, by, x.bind); x.earlier == 0 || answer.ID == x.id {
@@ -113,7 +113,7 @@ func read(data []byte, id string, by ep.Incarnation, bind *ep.Incarnation) (Answ
 	return answer, nil
 }
 
-// replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the asker names.
-func replayed(msg *nats.Msg) bool {
+// Replayed reports whether a Direct Get has sent the message. The server publishes those on any subject that the asker names.
+func Replayed(msg *nats.Msg) bool {
 	return msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != ""
 }

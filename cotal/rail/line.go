@@ -52,8 +52,8 @@ func (l *line) responder(subject string) (ep.Incarnation, bool) {
 	return l.lastBy, true
 }
 
-// reusable reports whether the call may take the line of an answered one (ADR 76). An earlier recipient knows the nonce, so the
-// call needs a drawn id: only its own recipient learns that, and an answer must repeat it.
+// reusable reports whether the call may reuse the nonce and subscription of an answered call (ADR 76). The instance that got the
+// earlier call knows that nonce. So the request id must be random: a reply has to repeat it, and only this call's receiver has it.
 func reusable(call Call) bool { return call.Rail != ep.All && call.ID == "" }
 
 const (

@@ -111,7 +111,7 @@ func (s *Server) Drain(ctx context.Context) {
 func (s *Server) receive(ctx context.Context, c *ep.Command, handle Handler, msg *nats.Msg) {
 	a, err := ep.ParseAddress(msg.Subject)
 	// A push consumer can deliver another stored subject to this subscription.
-	if err != nil || replayed(msg) || a.Space != s.Space || a.Endpoint != s.Endpoint || a.Command != c.Name || a.Rail == ep.Journal {
+	if err != nil || Replayed(msg) || a.Space != s.Space || a.Endpoint != s.Endpoint || a.Command != c.Name || a.Rail == ep.Journal {
 		if s.Ignored != nil {
 			s.Ignored(c.Name)
 		}

@@ -502,7 +502,7 @@ var table = map[string]rule{
 			"internal/contract", "internal/exit", "internal/identity", "internal/login", "internal/login/keys", "internal/login/loader",
 			"internal/login/service", "internal/login/setup", "cmd/cotalctl/internal/plane/api",
 			"broker/services/duty", "broker/services/registration", "compile", "cotal/creds", "internal/shape", "cotal/session", "cotal/exchange", "wire/ep",
-			"broker/services/drain", jwt,
+			"broker/services/drain", "cotal/rail", jwt,
 			"internal/mint", "internal/provision", "internal/show", "internal/source",
 			"internal/space", "internal/trust", "wire", jose, natsGo, nkeys, "github.com/prometheus/client_golang", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath},

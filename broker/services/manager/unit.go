@@ -120,7 +120,8 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 	return false, u.launch(ctx, work)
 }
 
-// prepare gets a fresh file of an epoch that no process has had. The first one of an instance is the operator's.
+// prepare gets the credential file for the next process, in an epoch that no process has run in. It never uses epoch 1 of an
+// instance, because "endpoint add" has given that file to the operator.
 func (u *unit) prepare(ctx context.Context, o observed) (err error) {
 	if len(u.next.Creds) == 0 || u.next.Epoch <= o.Epoch || u.next.Epoch < o.epoch || time.Since(u.issued) > time.Minute {
 		u.issued = time.Now()

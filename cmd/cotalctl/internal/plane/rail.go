@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/rail"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
@@ -78,8 +79,7 @@ func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error
 	if !onRail || len(t) != 7 || strings.ContainsAny(tail, "*>") {
 		return errors.New("the subject is not that of a retirement")
 	}
-	// A Direct Get makes the server publish a stored payload on any subject, so that subject proves no caller.
-	if msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSequence) != "" {
+	if rail.Replayed(msg) {
 		return errors.New("a stream sent the message, not the caller")
 	}
 	target := wire.Holder{Principal: wire.Principal{Owner: t[0], Actor: t[1]}, LifecycleUID: t[2]}
