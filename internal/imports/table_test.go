@@ -450,6 +450,10 @@ var table = map[string]rule{
 	"broker/services/delivery": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
+	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep",
+		"github.com/go-json-experiment/json", "golang.org/x/sync/semaphore"}},
+	"broker/aep/client": {may: []string{"wire/aep", "github.com/go-json-experiment/json"}},
+
 	"broker/services/manager": {
 		may:        []string{"broker/services/admission", "broker/services/duty", "cotal/rail", "cotal/session", "cotal/store", "wire", "wire/ep", natsGo},
 		mayNotName: map[string]string{"os/exec": "the command starts the processes"},

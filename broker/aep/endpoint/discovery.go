@@ -1,0 +1,14 @@
+package endpoint
+
+// Capabilities is what the endpoint declares in the discovery document (§3.4) and in the hello of a socket (§4).
+// buffer is how many positions of each session are replayed.
+func Capabilities(buffer int) map[string]any {
+	return map[string]any{
+		"filters":      []string{"attr-match"},
+		"replay":       map[string]any{"buffer": buffer, "all": true},
+		"capture":      []string{"none", "metadata", "redacted", "full"},
+		"control":      map[string]any{"accepts": []string{}}, // it routes commands, and is the target of none
+		"roster":       struct{}{},
+		"experimental": struct{}{},
+	}
+}
