@@ -107,6 +107,7 @@ type cli struct {
 	Endpoint    endpointCmd    `cmd:"" help:"Register, show, take over or remove the endpoints of a space that has a plane."`
 	Services    servicesCmd    `cmd:"" help:"Run the trusted services of a Cotal space."`
 	Up          upCmd          `cmd:"" help:"Run a whole Cotal space in one process, to try things."`
+	AEP         aepCmd         `cmd:"" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
@@ -147,7 +148,8 @@ func description() string {
 
 // stopSignals end a command in good order. Under nohup a hangup stays ignored, and services reload on it.
 func stopSignals(args []string) []os.Signal {
-	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains([]string{"callout serve", "plane evictor"}, args[0]+" "+args[1]) {
+	reloading := []string{"aep serve", "callout serve", "plane evictor"}
+	if signal.Ignored(syscall.SIGHUP) || len(args) > 1 && slices.Contains(reloading, args[0]+" "+args[1]) {
 		return []os.Signal{os.Interrupt, syscall.SIGTERM}
 	}
 	return []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}

@@ -395,6 +395,10 @@ var table = map[string]rule{
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"broker/aep/login": {
+		may:   []string{"internal/subject", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
+		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
+	},
 	"broker/callout": {
 		may:   []string{jwt, nkeys, natsGo, "golang.org/x/sync/semaphore"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

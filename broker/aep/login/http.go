@@ -1,0 +1,75 @@
+package login
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"strings"
+)
+
+var errNoToken = fmt.Errorf("%w: the request has no token", ErrRefused)
+
+// Of returns the login of a request: that of its Authorization header, else that of ?access_token, else the anonymous one.
+// The caller must Release it.
+func (l *Logins) Of(r *http.Request) (*Login, error) {
+	if header := r.Header.Get("Authorization"); header != "" {
+		scheme, token, _ := strings.Cut(header, " ")
+		if !strings.EqualFold(scheme, "Bearer") {
+			return nil, l.failed(fmt.Errorf("%w: the Authorization header has no bearer token", ErrRefused))
+		}
+		return l.Get(r.Context(), strings.TrimSpace(token))
+	}
+	switch token := r.URL.Query().Get("access_token"); {
+	case token != "":
+		return l.Get(r.Context(), token)
+	case l.config.Anonymous == nil:
+		return nil, errNoToken
+	case !local(r):
+		return nil, ErrForeign
+	}
+	return l.get(r.Context(), "")
+}
+
+// local reports whether a request comes from this machine, and not from a foreign page in its browser or through a proxy.
+// The Host header shows a foreign name that was made to resolve to this machine.
+func local(r *http.Request) bool {
+	peer, err := netip.ParseAddrPort(r.RemoteAddr)
+	if err != nil || !peer.Addr().IsLoopback() || r.Header.Get("Forwarded") != "" || r.Header.Get("X-Forwarded-For") != "" {
+		return false
+	}
+	for _, origin := range r.Header.Values("Origin") {
+		if u, err := url.Parse(origin); err != nil || !Loopback(u.Hostname()) {
+			return false
+		}
+	}
+	return Loopback((&url.URL{Host: r.Host}).Hostname())
+}
+
+// Loopback reports whether a host without a port can only be this machine.
+func Loopback(host string) bool {
+	address, err := netip.ParseAddr(host)
+	return strings.EqualFold(host, "localhost") || err == nil && address.IsLoopback()
+}
+
+// Refuse answers a request whose login failed. The client does not learn why: that is in the log.
+func Refuse(w http.ResponseWriter, err error) {
+	status, code, detail := http.StatusServiceUnavailable, "unavailable", "the login cannot be checked now; try again"
+	switch {
+	case errors.Is(err, errNoToken):
+		status, code, detail = http.StatusUnauthorized, "unauthorized", "send a token as Authorization: Bearer"
+		w.Header().Set("WWW-Authenticate", `Bearer realm="aep"`)
+	case errors.Is(err, ErrRefused):
+		status, code, detail = http.StatusUnauthorized, "unauthorized", "the token is refused"
+		w.Header().Set("WWW-Authenticate", `Bearer realm="aep", error="invalid_token"`)
+	case errors.Is(err, ErrForeign):
+		status, code, detail = http.StatusForbidden, "forbidden", ErrForeign.Error()
+	default:
+		w.Header().Set("Retry-After", "1")
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(map[string]string{"error": code, "detail": detail}) // the client may be gone
+}

@@ -1,0 +1,127 @@
+package login
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Login is an admitted token with its connection. All requests with that token share it.
+type Login struct {
+	Name      string // of the broker's user
+	Anonymous bool   // it has no token, and so must never control
+
+	logins  *Logins
+	hash    tokenHash
+	decide  Decide
+	own     bool
+	userKey string
+	grant   Grant // the first; a login ends when it would get another
+	may     subject.Permissions
+	conn    *nats.Conn
+	life    context.Context
+	end     context.CancelCauseFunc
+
+	wakeup   chan struct{} // has the keeper admit the login again
+	user     atomic.Pointer[user]
+	connUser atomic.Pointer[user]          // what the connection presented last
+	back     atomic.Pointer[chan struct{}] // closed when the connection is back; nil while it is there
+
+	// Guarded by logins.mu.
+	users    int
+	released time.Time
+}
+
+// Party is the login's name in subjects.
+func (l *Login) Party() string { return l.grant.Party }
+
+// Conn is the connection of the login's user. It buffers nothing while the broker is away, and is closed when the login ends.
+func (l *Login) Conn() *nats.Conn { return l.conn }
+
+// Context ends when the login is revoked, expires or gets other permissions. It survives a restart of the broker.
+func (l *Login) Context() context.Context { return l.life }
+
+// Release ends one use of the login.
+func (l *Login) Release() {
+	l.logins.mu.Lock()
+	defer l.logins.mu.Unlock()
+	l.users--
+	l.released = time.Now()
+}
+
+// MayPublish reports whether the broker lets the login publish on a subject without wildcards.
+func (l *Login) MayPublish(subject string) bool { return admits(&l.may.Pub, subject, true) }
+
+// MaySubscribe reports whether the broker lets the login subscribe to a subject without wildcards, outside any queue.
+func (l *Login) MaySubscribe(subject string) bool { return admits(&l.may.Sub, subject, false) }
+
+// admits is the decision of package subject without its reasons, which allocate. A deny with a queue holds for every publish.
+func admits(list *subject.List, text string, publish bool) bool {
+	return (list.Open() || matches(list.Allow, text, false)) && !matches(list.Deny, text, publish)
+}
+
+func matches(entries []subject.Entry, text string, queued bool) bool {
+	for i := range entries {
+		if e := &entries[i]; (queued || e.Queue == "") && e.Pattern.Matches(text) {
+			return true
+		}
+	}
+	return false
+}
+
+// open admits the login for the first time and connects it. The user's key never leaves the process.
+func (l *Login) open(ctx context.Context, logins *Logins) error {
+	l.logins, l.wakeup = logins, make(chan struct{}, 1)
+	ctx, cancel := context.WithTimeout(ctx, logins.config.Timeout)
+	defer cancel()
+	done, err := logins.turn(ctx)
+	if err != nil {
+		return err
+	}
+	defer done()
+	key, err := nkeys.CreateUser()
+	if err != nil {
+		return err
+	}
+	if l.userKey, err = key.PublicKey(); err != nil {
+		return err
+	}
+	if l.grant, err = l.decide(ctx, l.userKey); err != nil {
+		return err
+	}
+	p := l.grant.Permissions
+	l.may, _ = subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
+	if err := l.sign(ctx, l.grant); err != nil {
+		return err
+	}
+	l.Name = l.grant.Name
+	if l.conn, err = logins.config.Dial(ctx, l.options(key)...); err != nil {
+		return err
+	}
+	l.life, l.end = context.WithCancelCause(logins.life)
+	return nil
+}
+
+// connectionWait bridges a renewal, or the move to another server of a cluster.
+const connectionWait = time.Second
+
+// awaitConnection reports whether the login is connected. One that is not may have been dropped for a revocation.
+func (l *Login) awaitConnection(ctx context.Context) bool {
+	back := l.back.Load()
+	if back == nil {
+		return true
+	}
+	select {
+	case <-*back:
+		return true
+	case <-ctx.Done():
+	case <-l.life.Done():
+	case <-time.After(connectionWait):
+	}
+	return false
+}

@@ -1,0 +1,237 @@
+// Package login turns the bearer of a request into a connection to the broker, as the user that the bearer maps to. It keeps one
+// connection for each token, and ends a login when its token no longer holds. Its caller decides who gets what.
+package login
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/singleflight"
+)
+
+// Any other error than these says that a login could not be decided now.
+var (
+	ErrRefused = errors.New("the login is refused")
+	ErrForeign = errors.New("a request without a token must come from this machine")
+)
+
+// MaxToken is the size in bytes of the largest token.
+const MaxToken = 16 << 10
+
+// Grant is what a token gets by the rules in force.
+type Grant struct {
+	Name        string // of the broker's user
+	Party       string
+	Permissions jwt.Permissions
+	Inbox       string // the prefix of the connection's replies
+
+	// Sign checks what only the broker knows, such as required rows, and then mints the user.
+	Sign func(context.Context) (userJWT string, expires time.Time, err error)
+}
+
+// Decide returns the grant for a user's public key. Its errors and those of Sign wrap [ErrRefused] if the answer is no.
+// They are logged, so they must not quote a token.
+type Decide func(ctx context.Context, userKey string) (Grant, error)
+
+// Config describes the logins of an instance. A zero field has the default in parentheses.
+type Config struct {
+	Bearer    func(token string) Decide
+	Anonymous Decide // for local requests without a token; nil refuses them
+	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
+	Log       *slog.Logger        // (none)
+	Count     func(result string) // is told of each admission: "admitted", "refused" or "undecided"
+
+	Max        int           // logins at once (4096)
+	Admissions int           // that are decided at once (64)
+	Timeout    time.Duration // of an admission, with the wait for its turn (5s)
+	Linger     time.Duration // that a login is kept after its last Release (1m)
+}
+
+// Logins are the logins of an instance.
+type Logins struct {
+	config     Config
+	log        *throttle
+	life       context.Context
+	end        context.CancelCauseFunc
+	turns      chan struct{} // bounds the admissions
+	admissions singleflight.Group
+	keepers    sync.WaitGroup
+
+	mu      sync.Mutex
+	byHash  map[tokenHash]*Login
+	reviews int
+}
+
+type tokenHash = [sha256.Size]byte
+
+var (
+	errClosed = errors.New("the instance stops")
+	errIdle   = errors.New("it is not in use")
+	errAway   = errors.New("the broker is away")
+)
+
+// New returns logins that the caller must Close.
+func New(c Config) *Logins {
+	c.Max, c.Admissions = cmp.Or(c.Max, 4096), cmp.Or(c.Admissions, 64)
+	c.Timeout, c.Linger = cmp.Or(c.Timeout, 5*time.Second), cmp.Or(c.Linger, time.Minute)
+	if c.Count == nil {
+		c.Count = func(string) {}
+	}
+	l := &Logins{config: c, log: &throttle{log: cmp.Or(c.Log, slog.New(slog.DiscardHandler))},
+		turns: make(chan struct{}, c.Admissions), byHash: map[tokenHash]*Login{}}
+	l.life, l.end = context.WithCancelCause(context.Background())
+	return l
+}
+
+// Close ends every login and closes its connection.
+func (l *Logins) Close() {
+	l.mu.Lock()
+	l.end(errClosed)
+	l.mu.Unlock()
+	l.keepers.Wait()
+}
+
+// Len counts the logins, also those that linger.
+func (l *Logins) Len() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.byHash)
+}
+
+// Get returns the login of a token. The caller must Release it.
+func (l *Logins) Get(ctx context.Context, token string) (*Login, error) {
+	if token == "" || len(token) > MaxToken {
+		return nil, l.failed(fmt.Errorf("%w: the token has %d bytes, want 1 to %d", ErrRefused, len(token), MaxToken))
+	}
+	return l.get(ctx, token)
+}
+
+// get takes the empty token for the anonymous login.
+func (l *Logins) get(ctx context.Context, token string) (*Login, error) {
+	hash := sha256.Sum256([]byte(token))
+	for range 3 { // a login may end between its admission and its use
+		login := l.use(hash)
+		if login == nil {
+			if _, err, _ := l.admissions.Do(string(hash[:]), func() (any, error) { return nil, l.admit(hash, token) }); err != nil {
+				return nil, err
+			}
+			if login = l.use(hash); login == nil {
+				continue
+			}
+		}
+		if login.awaitConnection(ctx) {
+			return login, nil
+		}
+		if login.Release(); login.life.Err() == nil {
+			break
+		}
+	}
+	return nil, errAway
+}
+
+func (l *Logins) use(hash tokenHash) *Login {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	login := l.byHash[hash]
+	if login == nil || login.life.Err() != nil {
+		return nil
+	}
+	login.users++
+	return login
+}
+
+func (l *Logins) admit(hash tokenHash, token string) error {
+	l.mu.Lock()
+	known, reviews := l.byHash[hash], l.reviews
+	l.mu.Unlock()
+	if known != nil && known.life.Err() == nil {
+		return nil
+	}
+	login := &Login{Anonymous: token == "", decide: l.config.Anonymous, hash: hash}
+	if token != "" {
+		login.decide = l.config.Bearer(token)
+	}
+	if err := login.open(l.life, l); err != nil {
+		return l.failed(err)
+	}
+	if err := l.add(login, reviews); err != nil {
+		login.end(err)
+		login.conn.Close()
+		return l.failed(err)
+	}
+	l.config.Count("admitted")
+	l.log.write(slog.LevelInfo, "admitted", "name", login.Name)
+	return nil
+}
+
+// add makes room if it can. reviews is the count from before the login was decided.
+func (l *Logins) add(login *Login, reviews int) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.life.Err() != nil {
+		return errClosed
+	}
+	for hash, other := range l.byHash {
+		if len(l.byHash) < l.config.Max {
+			break
+		}
+		if other.users == 0 {
+			other.end(errIdle)
+			delete(l.byHash, hash)
+		}
+	}
+	if len(l.byHash) >= l.config.Max {
+		return fmt.Errorf("all %d logins of this instance are in use", l.config.Max)
+	}
+	if reviews != l.reviews {
+		login.wake()
+	}
+	l.byHash[login.hash], login.released = login, time.Now()
+	l.keepers.Go(login.keep)
+	return nil
+}
+
+func (l *Logins) failed(err error) error {
+	result := "undecided"
+	if errors.Is(err, ErrRefused) {
+		result = "refused"
+	}
+	l.config.Count(result)
+	l.log.write(slog.LevelWarn, result, "reason", err)
+	return err
+}
+
+// Review decides every login again, after the rules have changed. When it returns, those that the rules refuse or give other
+// permissions have ended. Required rows are read afterwards, so that a broker that hangs delays no revocation.
+func (l *Logins) Review() {
+	l.mu.Lock()
+	l.reviews++
+	logins := slices.Collect(maps.Values(l.byHash))
+	l.mu.Unlock()
+	for _, login := range logins {
+		_, _ = login.review(login.life) // what is undecided is tried again by the keeper
+	}
+	for _, login := range logins {
+		login.wake()
+	}
+}
+
+// Own opens a connection of the instance itself, and renews its user until Close. It outlasts any failure.
+func (l *Logins) Own(ctx context.Context, decide Decide) (*nats.Conn, error) {
+	login := &Login{decide: decide, own: true, users: 1}
+	if err := login.open(ctx, l); err != nil {
+		return nil, err
+	}
+	l.keepers.Go(login.keep)
+	return login.conn, nil
+}
