@@ -1,0 +1,176 @@
+package aep
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// MaxInteger is the largest integer of an attribute or a position. Beyond it, JavaScript cannot tell neighbours apart.
+const MaxInteger = 1<<53 - 1
+
+// decoder reads from a bytes.Buffer, which jsontext does without a copy: what it returns is part of the input.
+type decoder struct {
+	jsontext.Decoder
+	input bytes.Buffer
+}
+
+var decoders = sync.Pool{New: func() any { return new(decoder) }}
+
+// walk calls visit for each member of the object, or each element of the array, that text must be. Names come unquoted.
+// It refuses doubled names at any depth, invalid UTF-8, and anything after the end.
+func walk(text []byte, kind jsontext.Kind, visit func(name []byte, value jsontext.Value) bool) error {
+	d := decoders.Get().(*decoder)
+	defer func() {
+		d.input = bytes.Buffer{}
+		d.Reset(&d.input)
+		decoders.Put(d)
+	}()
+	d.input = *bytes.NewBuffer(text)
+	d.Reset(&d.input)
+	if token, err := d.ReadToken(); err != nil || token.Kind() != kind {
+		if kind == '[' {
+			return errors.New("not a JSON array")
+		}
+		return errors.New("not a JSON object")
+	}
+	for next := d.PeekKind(); next != '}' && next != ']'; next = d.PeekKind() {
+		var name []byte
+		if kind == '{' {
+			quoted, err := d.next(text)
+			if err != nil {
+				return err
+			}
+			name = unquote(quoted)
+		}
+		value, err := d.next(text)
+		if err != nil || !visit(name, value) {
+			return err
+		}
+	}
+	if _, err := d.ReadToken(); err != nil {
+		return syntax(err)
+	}
+	if len(trimSpace(text[d.InputOffset():])) > 0 {
+		return fmt.Errorf("text follows the JSON at byte %d", d.InputOffset())
+	}
+	return nil
+}
+
+// next returns the next value as a part of text, so that it outlasts the decoder's next step.
+func (d *decoder) next(text []byte) (jsontext.Value, error) {
+	value, err := d.ReadValue()
+	if err != nil {
+		return nil, syntax(err)
+	}
+	end := int(d.InputOffset())
+	return text[end-len(value) : end : end], nil
+}
+
+// syntax words an error of jsontext without its path, which can be as long as the input.
+func syntax(err error) error {
+	cause, ok := errors.AsType[*jsontext.SyntacticError](err)
+	switch {
+	case !ok || errors.Is(err, io.ErrUnexpectedEOF):
+		return errors.New("the JSON ends too early")
+	case errors.Is(err, jsontext.ErrDuplicateName):
+		return fmt.Errorf("the key %s is doubled at byte %d", brief(cause.JSONPointer.LastToken()), cause.ByteOffset)
+	}
+	return fmt.Errorf("not JSON at byte %d: %v", cause.ByteOffset, cause.Err)
+}
+
+// members yields the members of an object that is known to be JSON. Another value has none.
+func members(object []byte) iter.Seq2[string, jsontext.Value] {
+	return func(yield func(string, jsontext.Value) bool) {
+		_ = walk(object, '{', func(name []byte, value jsontext.Value) bool { return yield(string(name), value) })
+	}
+}
+
+// elements yields the elements of an array that is known to be JSON. Another value has none.
+func elements(array []byte) iter.Seq[jsontext.Value] {
+	return func(yield func(jsontext.Value) bool) {
+		_ = walk(array, '[', func(_ []byte, value jsontext.Value) bool { return yield(value) })
+	}
+}
+
+// appendMember adds a member to an object that is not closed yet.
+func appendMember(object []byte, name string, value []byte) []byte {
+	object, _ = jsontext.AppendQuote(appendComma(object), name) // it fails on invalid UTF-8 alone, which it replaces
+	return append(append(object, ':'), value...)
+}
+
+// appendComma prepares an object or array that is not closed yet for one more entry.
+func appendComma(open []byte) []byte {
+	if last := open[len(open)-1]; last == '{' || last == '[' {
+		return open
+	}
+	return append(open, ',')
+}
+
+func quote(text string) []byte {
+	quoted, _ := jsontext.AppendQuote(nil, text) // as in appendMember
+	return quoted
+}
+
+// unquote returns the text of a valid JSON string.
+func unquote(quoted []byte) []byte {
+	if bytes.IndexByte(quoted, '\\') < 0 {
+		return quoted[1 : len(quoted)-1]
+	}
+	text, _ := jsontext.AppendUnquote(nil, quoted)
+	return text
+}
+
+func trimSpace(text []byte) []byte { return bytes.Trim(text, " \t\r\n") }
+
+// brief quotes the start of a stranger's text for an error.
+func brief(text string) string { return fmt.Sprintf("%.40q", text) }
+
+// scalar returns a string, an int64 or a bool.
+func scalar(value jsontext.Value) (any, bool) {
+	switch kind := value.Kind(); kind {
+	case '"':
+		return string(unquote(value)), true
+	case 't', 'f':
+		return kind == 't', true
+	}
+	return integer(value)
+}
+
+// integer returns a number that is whole, as JSON Schema has it (1.0 and 1e3 are), and within ±MaxInteger.
+func integer(value jsontext.Value) (int64, bool) {
+	if value.Kind() != '0' {
+		return 0, false
+	}
+	f, err := strconv.ParseFloat(string(value), 64)
+	if err != nil || f > MaxInteger || f < -MaxInteger {
+		return 0, false
+	}
+	n := int64(f)
+	if !bytes.ContainsAny(value, ".eE") {
+		return n, true
+	}
+	// A float rounds 1.00000000000000000001 to 1, so the digits have to agree.
+	digits, _, _ := strings.Cut(strings.ToLower(string(value)), "e")
+	return n, f == float64(n) && strings.Trim(strings.Replace(digits, ".", "", 1), "-0") == strings.Trim(strconv.FormatInt(n, 10), "-0")
+}
+
+// deeperThan reports whether valid JSON has more than limit levels of objects and arrays.
+func deeperThan(value []byte, limit int) bool {
+	if len(value) <= 2*limit || bytes.Count(value, []byte("{"))+bytes.Count(value, []byte("[")) <= limit {
+		return false
+	}
+	for d := jsontext.NewDecoder(bytes.NewBuffer(value)); d.StackDepth() <= limit; {
+		if _, err := d.ReadToken(); err != nil {
+			return false
+		}
+	}
+	return true
+}
