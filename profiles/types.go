@@ -172,6 +172,9 @@ func scalarExtras(p *contract.Param, m source.Map) {
 	if g.Dotted {
 		segments = strings.Split(text, ".")
 	}
+	if last := len(segments) - 1; g.Tail && segments[last] == ">" {
+		segments = segments[:last]
+	}
 	if slices.ContainsFunc(segments, func(s string) bool { return !g.Token.MatchString(s) }) {
 		d.Fail("default does not fit its grammar", fmt.Sprintf("%q", text), g.Source, "")
 	}
