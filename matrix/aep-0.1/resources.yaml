@@ -1,0 +1,62 @@
+defaults:
+  streams:
+    storage: file
+    discard: old
+    duplicate_window: 100ms       # the server's least: a redelivery must be stored, and a forged message id must not suppress an event
+    deny_delete: true
+    deny_purge: true
+
+streams:
+  EVENTS:
+    name: "AEP_{space}"
+    subjects: ["{P}.ev.>"]
+    max_age: 7d
+    max_bytes: 8GiB
+    max_msg_size: 1MiB
+    update: true
+    protect: [subjects, mirror, sources, republish, subject_transform, deny_delete, deny_purge, allow_direct, allow_rollup_hdrs,
+              allow_msg_ttl, allow_msg_schedules, allow_atomic]
+    cite: "§5"
+  FIRSTS:                         # which party used a source first, and which relay calls a webhook
+    name: "AEP_FIRSTS_{space}"
+    account: ledger
+    subjects: ["{P}.first.*"]
+    max_age: 30d
+    max_msgs: 1000000
+    max_msgs_per_subject: 1
+    max_msg_size: 4KiB
+    update: true
+    protect: [subjects, mirror, sources, republish, subject_transform, deny_delete, deny_purge, allow_direct, allow_rollup_hdrs,
+              allow_msg_ttl, allow_msg_schedules, allow_atomic]
+    cite: "§8.2"
+
+buckets:
+  logins:                         # the rows that a logins file requires under must
+    account: ledger
+    allow_rollup_hdrs: false
+    update: true
+    cite: "§8.1"
+
+consumers:
+  cutRedacted:                    # all relays share these two, so one of them makes each cut copy
+    name: cut_redacted
+    stream: EVENTS
+    filter: "{P}.ev.redacted.>"
+    standing: true
+    ack: explicit
+    ack_wait: 10s
+    cite: "§6.4"
+  cutFull:
+    name: cut_full
+    stream: EVENTS
+    filter: "{P}.ev.full.>"
+    standing: true
+    ack: explicit
+    ack_wait: 10s
+    cite: "§6.4"
+  history:                        # made by its reader, one for each level of a view
+    name: "h_{party}_{v.name}_{level}"
+    stream: EVENTS
+    ack: explicit
+    unique: "neither the name of a view nor a level has a '_'"
+    cite: "§7"
