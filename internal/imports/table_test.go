@@ -395,6 +395,8 @@ var table = map[string]rule{
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"broker/aep/eventlog":     {may: []string{"internal/subject", "wire/aep", natsGo}},
+	"broker/aep/subscription": {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/login": {
 		may:   []string{"internal/subject", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

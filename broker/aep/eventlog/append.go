@@ -1,0 +1,260 @@
+package eventlog
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"strconv"
+	"sync"
+	"sync/atomic"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// MaxEventBytes is the size of the largest event. With its headers and subject it fits the 1 MiB of a NATS message.
+const MaxEventBytes = 1<<20 - 4<<10
+
+// The events of one round are published without waiting. The server drops what does not fit its queue.
+const (
+	roundEvents = 1024
+	roundBytes  = 1 << 20
+)
+
+const (
+	linkHeader = "Aep-Link"
+	relayParty = "_relay"
+)
+
+// The causes of a Refusal, beside those of wire/aep.
+var (
+	ErrForbidden     = errors.New("the login may not publish this event")
+	ErrForeignSource = errors.New("the source belongs to another party")
+	ErrTooLarge      = fmt.Errorf("the event has more than %d bytes", MaxEventBytes)
+)
+
+// ErrBehind says that a session's last message is not the one that Target.After names. Nothing was stored.
+var ErrBehind = errors.New("the session has a later message")
+
+// Refusal names the first event that cannot be stored. None of the events was.
+type Refusal struct {
+	Index int
+	Err   error
+}
+
+func (r *Refusal) Error() string { return r.Err.Error() }
+func (r *Refusal) Unwrap() error { return r.Err }
+
+// Writer is a login that publishes events on its own connection. The broker answers a forbidden publish with silence, so the log
+// asks MayPublish first.
+type Writer interface {
+	Party() string
+	Conn() *nats.Conn
+	MayPublish(subject string) bool
+}
+
+// Relay is the instance itself as a writer. It may say attention.routed, at the level metadata.
+func (l *Log) Relay() Writer { return relay{l} }
+
+type relay struct{ log *Log }
+
+func (relay) Party() string      { return relayParty }
+func (r relay) Conn() *nats.Conn { return r.log.conn }
+func (r relay) MayPublish(subject string) bool {
+	a, ok := r.log.space.Address(subject)
+	return ok && a.Level == "meta" && a.Type == "attention.routed"
+}
+
+// Target says where a single event goes.
+type Target struct {
+	Owner string  // of the session; "" is the writer
+	Link  string  // the one link that gets a command
+	After *uint64 // store the event only if Last of its session is this
+}
+
+// outgoing is an event on its way into the stream.
+type outgoing struct {
+	event              *aep.Event
+	subject, owner, by string
+	hash               uint64
+	arrived            atomic.Bool
+	twin               *outgoing // the next one with this hash
+}
+
+// Append stores events of the writer's own sessions, in order. Without an error all are durable. After an error that is no Refusal,
+// some may be stored.
+func (l *Log) Append(ctx context.Context, w Writer, events []*aep.Event) error {
+	all, err := l.prepare(ctx, w, w.Party(), events)
+	for len(all) > 0 && err == nil {
+		n := 0
+		for bytes := 0; n < min(len(all), roundEvents) && bytes < roundBytes; n++ {
+			bytes += len(all[n].event.Bytes())
+		}
+		_, err = l.publish(ctx, w.Conn(), all[:n], nil)
+		all = all[n:]
+	}
+	return err
+}
+
+// Send stores one event, and returns its sequence in the stream.
+func (l *Log) Send(ctx context.Context, w Writer, e *aep.Event, to Target) (uint64, error) {
+	owner := cmp.Or(to.Owner, w.Party())
+	one, err := l.prepare(ctx, w, owner, []*aep.Event{e})
+	if err != nil {
+		return 0, err
+	}
+	header := nats.Header{}
+	if to.Link != "" {
+		header.Set(linkHeader, to.Link)
+	}
+	if to.After != nil {
+		header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(*to.After, 10))
+		header.Set(jetstream.ExpectedLastSubjSeqSubjHeader, l.ownEvents(owner, e.Session))
+	}
+	stored, err := l.publish(ctx, w.Conn(), one, header)
+	if isBehind(err) {
+		return 0, ErrBehind
+	}
+	return stored, err
+}
+
+func isBehind(err error) bool {
+	const whileAnotherIsReplicated = 10164
+	api, ok := errors.AsType[*jetstream.APIError](err)
+	return ok && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == whileAnotherIsReplicated)
+}
+
+// prepare binds sources last, so that a batch that the login may not publish takes none.
+func (l *Log) prepare(ctx context.Context, w Writer, owner string, events []*aep.Event) ([]outgoing, error) {
+	all := make([]outgoing, len(events))
+	for i, e := range events {
+		subject, err := l.space.Subject(e, owner, w.Party())
+		switch {
+		case w.Party() == "" || err == nil && !w.MayPublish(subject):
+			err = ErrForbidden
+		case len(e.Bytes()) > MaxEventBytes:
+			err = ErrTooLarge
+		}
+		if err != nil {
+			return nil, &Refusal{i, err}
+		}
+		o := &all[i]
+		o.event, o.subject, o.owner, o.by = e, subject, owner, w.Party()
+	}
+	for i, e := range events {
+		if i > 0 && e.Source == events[i-1].Source {
+			continue
+		}
+		if err := l.firsts.bind(ctx, e.Source, w.Party()); errors.Is(err, ErrForeignSource) {
+			return nil, &Refusal{i, err}
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// publish asks for an acknowledgement of the last event only. The tail, which reads them anyway, proves that the others are stored.
+func (l *Log) publish(ctx context.Context, conn *nats.Conn, round []outgoing, header nats.Header) (uint64, error) {
+	l.pending.add(round)
+	defer l.pending.remove(round)
+	others, last := round[:len(round)-1], &round[len(round)-1]
+	for i := range others {
+		if err := conn.Publish(others[i].subject, others[i].event.Bytes()); err != nil {
+			return 0, err
+		}
+	}
+	stored, err := store(ctx, conn, &nats.Msg{Subject: last.subject, Header: header, Data: last.event.Bytes()})
+	if err != nil || len(others) == 0 {
+		return stored, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestWait)
+	defer cancel()
+	if err := l.await(ctx, stored); err != nil {
+		return 0, fmt.Errorf("waiting to read the events back: %w", err)
+	}
+	for i := range others {
+		if !others[i].arrived.Load() {
+			return 0, errors.New("the stream did not take every event")
+		}
+	}
+	return stored, nil
+}
+
+// store publishes a message to a stream and waits for its acknowledgement.
+func store(ctx context.Context, conn *nats.Conn, m *nats.Msg) (uint64, error) {
+	var ack struct {
+		Error *jetstream.APIError
+		Seq   uint64
+	}
+	switch err := ask(ctx, conn, m, &ack); {
+	case err != nil:
+		return 0, fmt.Errorf("storing an event: %w", err)
+	case ack.Error != nil:
+		return 0, ack.Error
+	case ack.Seq == 0:
+		return 0, errors.New("the answer to an event is no acknowledgement")
+	}
+	return ack.Seq, nil
+}
+
+// pending are the events that this instance is publishing, by the hash of their bytes. The tail need not parse them again.
+type pending struct {
+	mu     sync.Mutex
+	byHash map[uint64]*outgoing
+}
+
+var hashSeed = maphash.MakeSeed()
+
+func (p *pending) add(round []outgoing) {
+	for i := range round {
+		round[i].hash = maphash.Bytes(hashSeed, round[i].event.Bytes())
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byHash == nil {
+		p.byHash = map[uint64]*outgoing{}
+	}
+	for i := range round {
+		o := &round[i]
+		o.twin, p.byHash[o.hash] = p.byHash[o.hash], o
+	}
+}
+
+func (p *pending) remove(round []outgoing) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := len(round) - 1; i >= 0; i-- {
+		o := &round[i]
+		switch at := p.byHash[o.hash]; {
+		case at == o && o.twin == nil:
+			delete(p.byHash, o.hash)
+		case at == o:
+			p.byHash[o.hash] = o.twin
+		default:
+			for at.twin != o {
+				at = at.twin
+			}
+			at.twin = o.twin
+		}
+	}
+}
+
+// arrived marks every pending event that a message is a copy of, and returns one of them.
+func (p *pending) arrived(m message) (found *outgoing) {
+	hash := maphash.Bytes(hashSeed, m.body)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for o := p.byHash[hash]; o != nil; o = o.twin {
+		if o.subject == m.subject && bytes.Equal(o.event.Bytes(), m.body) {
+			found = o
+			o.arrived.Store(true)
+		}
+	}
+	return found
+}

@@ -1,0 +1,87 @@
+package eventlog
+
+import (
+	"context"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// copiesAtOnce is how many cut copies wait for their acknowledgement together.
+const copiesAtOnce = 256
+
+// writeCopies stores each event of a level again, cut to metadata, for native consumers with a lower ceiling. All instances share
+// one durable for a level.
+func (l *Log) writeCopies(level string) {
+	for warned := false; ; {
+		wrote, err := l.copyUntilError(level)
+		if l.Ready() && (wrote || !warned) { // else the tail has said it
+			warned = true
+			l.log.Warn("cannot write cut copies; trying again", "level", level, "error", err)
+		}
+		if l.pause(l.life) != nil {
+			return
+		}
+	}
+}
+
+func (l *Log) copyUntilError(level string) (wrote bool, _ error) {
+	p, err := l.pull("cut_"+level, false)
+	if err != nil {
+		return false, err
+	}
+	defer p.close()
+	for {
+		var batch []message
+		for len(batch) == 0 || len(batch) < copiesAtOnce && p.waiting() {
+			m, ok, err := p.next(l.life)
+			if err != nil {
+				return wrote, err
+			} else if ok {
+				batch = append(batch, m)
+			}
+		}
+		if err := l.copyAll(batch); err != nil {
+			return wrote, err
+		}
+		wrote = true
+	}
+}
+
+// copyAll acknowledges the originals once their copies are stored. A crash between the two gives a second copy, which is legal.
+func (l *Log) copyAll(batch []message) error {
+	ctx, cancel := context.WithTimeout(l.life, requestWait)
+	defer cancel()
+	var acks []jetstream.PubAckFuture
+	for _, m := range batch {
+		e, err := l.entry(ctx, m)
+		if err != nil {
+			return err
+		} else if e == nil {
+			continue
+		}
+		if body := e.Cut(aep.Metadata).Bytes(); len(body) <= MaxEventBytes {
+			ack, err := l.js.PublishAsync(e.copyTopic, body)
+			if err != nil {
+				return err
+			}
+			acks = append(acks, ack)
+		}
+	}
+	for _, ack := range acks {
+		select {
+		case <-ack.Ok():
+		case err := <-ack.Err():
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	for _, m := range batch {
+		if err := l.conn.Publish(m.ack, nil); err != nil {
+			return err
+		}
+	}
+	return nil
+}

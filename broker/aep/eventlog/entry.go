@@ -1,0 +1,79 @@
+package eventlog
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// Reader is a login that reads events. It sees what the broker would let it subscribe to.
+type Reader interface {
+	MaySubscribe(subject string) bool
+}
+
+// Entry is a stored event. Entries are shared and must not be changed.
+type Entry struct {
+	*aep.Event
+	Stored uint64    // its sequence in the stream
+	At     time.Time // when it was stored, by the broker's clock
+	Owner  string    // the party that has the session
+	By     string    // the party that published it
+	Link   string    // the link that a command was routed to, or ""
+
+	topic, copyTopic string // its NATS subject, and that of its cut copy
+	metadata, none   cutOnce
+}
+
+// cutOnce keeps an event at a lower level, which many subscribers may ask for.
+type cutOnce struct {
+	once  sync.Once
+	event *aep.Event
+}
+
+// For returns the event as r may see it under a ceiling, or nil if r may not see it.
+func (e *Entry) For(r Reader, ceiling aep.Capture) *aep.Event {
+	if !r.MaySubscribe(e.topic) {
+		if e.copyTopic == "" || !r.MaySubscribe(e.copyTopic) {
+			return nil
+		}
+		ceiling = min(ceiling, aep.Metadata)
+	}
+	if e.Capture <= ceiling {
+		return e.Event
+	}
+	cut := &e.metadata // also for a full event under the ceiling redacted: a cut cannot redact
+	if ceiling == aep.None {
+		cut = &e.none
+	}
+	cut.once.Do(func() { cut.event = e.Cut(ceiling) })
+	return cut.event
+}
+
+// entry returns nil for a cut copy and for whatever is no event. An error means that the owner of its source could not be read.
+func (l *Log) entry(ctx context.Context, m message) (*Entry, error) {
+	address, ok := l.space.Address(m.subject)
+	if !ok || address.Copy() {
+		return nil, nil
+	}
+	event, _, err := l.space.Read(m.subject, m.body)
+	if err != nil {
+		return nil, nil
+	}
+	if err := l.firsts.bind(ctx, event.Source, address.By); errors.Is(err, ErrForeignSource) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	return l.newEntry(m, event, address.Owner, address.By), nil
+}
+
+func (l *Log) newEntry(m message, event *aep.Event, owner, by string) *Entry {
+	e := &Entry{Event: event, Stored: m.stored, At: m.at, Owner: owner, By: by, Link: m.header.Get(linkHeader), topic: m.subject}
+	if event.Capture > aep.Metadata {
+		e.copyTopic = l.space.CutSubject(m.subject)
+	}
+	return e
+}

@@ -1,0 +1,133 @@
+// Package eventlog keeps AEP events in a JetStream stream. Every instance of an endpoint follows the same stream, so all see the same
+// events in the same order. A message counts as an event only if its body fits its subject and its source belongs to who published it.
+package eventlog
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+const (
+	requestWait = 5 * time.Second // for one answer of the broker
+	retryWait   = 100 * time.Millisecond
+	mostScans   = 16 // that run at once; others wait
+)
+
+// ErrClosed is the error of a log after Close.
+var ErrClosed = errors.New("the event log is closed")
+
+// Config describes the log of a space. Both connections have the profile relay, and reconnect by themselves.
+type Config struct {
+	Space  aep.Space
+	Conn   *nats.Conn // in the account of the events
+	Ledger *nats.Conn // in the account ledger
+	Log    *slog.Logger
+}
+
+// Log is one instance's access to the stream. It is safe for concurrent use.
+type Log struct {
+	space  aep.Space
+	stream string
+	conn   *nats.Conn
+	js     jetstream.JetStream
+	log    *slog.Logger
+
+	firsts  *firsts
+	recent  recent
+	pending pending
+	scans   chan struct{}
+	ready   atomic.Bool
+	evicted atomic.Bool
+
+	life    context.Context
+	end     context.CancelCauseFunc
+	running sync.WaitGroup
+}
+
+// Open follows the stream from its end, and writes the cut copies, until Close. The context bounds only the start.
+func Open(ctx context.Context, c Config) (*Log, error) {
+	js, err := jetstream.New(c.Conn, jetstream.WithPublishAsyncTimeout(requestWait))
+	if err != nil {
+		return nil, err
+	}
+	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Log, scans: make(chan struct{}, mostScans)}
+	if l.firsts, err = openFirsts(ctx, c.Space, c.Ledger); err != nil {
+		return nil, err
+	}
+	info, err := l.info(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l.recent.startAt(info.State.LastSeq)
+	l.life, l.end = context.WithCancelCause(context.Background())
+	l.ready.Store(true)
+	l.running.Go(l.tail)
+	for _, level := range []string{"redacted", "full"} {
+		l.running.Go(func() { l.writeCopies(level) })
+	}
+	return l, nil
+}
+
+// Close ends all reading. It leaves the connections open.
+func (l *Log) Close() {
+	l.end(ErrClosed)
+	l.running.Wait()
+}
+
+// Context ends with Close, or when the stream was replaced or lost events that it had delivered. Its cause says which.
+func (l *Log) Context() context.Context { return l.life }
+
+// Space is the space of the log.
+func (l *Log) Space() aep.Space { return l.space }
+
+// Ready reports whether the instance follows the stream.
+func (l *Log) Ready() bool { return l.ready.Load() && l.life.Err() == nil && l.conn.IsConnected() }
+
+// Head returns the stream's last sequence. Whatever any instance has acknowledged is stored at or before it.
+func (l *Log) Head(ctx context.Context) (uint64, error) {
+	info, err := l.info(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return info.State.LastSeq, nil
+}
+
+// Evicted reports whether, at the last Head, the stream had dropped messages for their age or its size.
+func (l *Log) Evicted() bool { return l.evicted.Load() }
+
+func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestWait)
+	defer cancel()
+	stream, err := l.js.Stream(ctx, l.stream)
+	if err != nil {
+		return nil, fmt.Errorf("stream %s: %w", l.stream, err)
+	}
+	info := stream.CachedInfo()
+	if info.Config.Replicas > 1 && (info.Cluster == nil || info.Cluster.Leader == "") { // a replica has answered, and may be behind
+		return nil, fmt.Errorf("stream %s has no leader", l.stream)
+	}
+	l.evicted.Store(info.State.FirstSeq > 1)
+	return info, nil
+}
+
+// pause waits before the next attempt. It returns the cause if the context or the log ends first.
+func (l *Log) pause(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-l.life.Done():
+		return context.Cause(l.life)
+	case <-time.After(retryWait):
+		return nil
+	}
+}

@@ -1,0 +1,135 @@
+package eventlog
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	pullMessages = 2048
+	pullBytes    = 2 << 20 // more than the largest message
+	pullExpiry   = 5 * time.Second
+	heartbeat    = 500 * time.Millisecond
+	silence      = 4 * heartbeat // after which a consumer counts as lost
+)
+
+// message is a stored message. Its subject and sequence are the server's word; a publisher writes the headers.
+type message struct {
+	subject string
+	body    []byte
+	header  nats.Header
+	stored  uint64
+	at      time.Time
+	ack     string
+}
+
+// pull reads one consumer, one request at a time. After an error it is closed, and its user makes another.
+// The iterators of nats.go hide a lost message or a lost consumer behind their own retries, and take no bound in both messages and bytes.
+type pull struct {
+	conn     *nats.Conn
+	consumer string // stream.name
+	own      bool   // nobody else reads it, and it is deleted at the end
+	sub      *nats.Subscription
+	inbox    chan *nats.Msg
+	quiet    *time.Timer
+
+	delivered       uint64
+	messages, bytes int // left of the open request
+}
+
+// ownPull makes a consumer that starts after a sequence, or at a time if that is not zero.
+func (l *Log) ownPull(ctx context.Context, filter string, after uint64, since time.Time) (*pull, error) {
+	config := jetstream.ConsumerConfig{Name: "read_" + rand.Text(), FilterSubject: filter, AckPolicy: jetstream.AckNonePolicy,
+		DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: after + 1,
+		MemoryStorage: true, Replicas: 1, InactiveThreshold: 30 * time.Second}
+	if !since.IsZero() {
+		config.DeliverPolicy, config.OptStartSeq, config.OptStartTime = jetstream.DeliverByStartTimePolicy, 0, &since
+	}
+	ctx, cancel := context.WithTimeout(ctx, silence) // a cluster may have placed it on a server that is gone
+	defer cancel()
+	if _, err := l.js.CreateConsumer(ctx, l.stream, config); err != nil {
+		return nil, fmt.Errorf("consumer of %s: %w", l.stream, err)
+	}
+	return l.pull(config.Name, true)
+}
+
+func (l *Log) pull(name string, own bool) (p *pull, err error) {
+	p = &pull{conn: l.conn, consumer: l.stream + "." + name, own: own, inbox: make(chan *nats.Msg, pullMessages+32), quiet: time.NewTimer(silence)}
+	p.sub, err = l.conn.ChanSubscribe(l.conn.NewInbox(), p.inbox)
+	return p, err
+}
+
+func (p *pull) close() {
+	_ = p.sub.Unsubscribe()
+	if p.own {
+		_ = p.conn.PublishRequest("$JS.API.CONSUMER.DELETE."+p.consumer, p.sub.Subject, nil) // else it ends when it has been idle
+	}
+}
+
+// waiting reports whether something has arrived that next has not returned.
+func (p *pull) waiting() bool { return len(p.inbox) > 0 }
+
+// next waits for a message. It returns false if a request has ended without one.
+func (p *pull) next(ctx context.Context) (message, bool, error) {
+	if p.messages <= 0 || p.bytes <= 0 {
+		p.messages, p.bytes = pullMessages, pullBytes
+		request := fmt.Appendf(nil, `{"batch":%d,"max_bytes":%d,"expires":%d,"idle_heartbeat":%d}`, pullMessages, pullBytes, pullExpiry, heartbeat)
+		if err := p.conn.PublishRequest("$JS.API.CONSUMER.MSG.NEXT."+p.consumer, p.sub.Subject, request); err != nil {
+			return message{}, false, err
+		}
+	}
+	m, err := p.receive(ctx)
+	if err != nil {
+		return message{}, false, err
+	}
+	if m.Reply == "" {
+		return message{}, false, p.status(m.Header)
+	}
+	meta, err := m.Metadata()
+	if err != nil {
+		return message{}, false, err
+	}
+	p.messages, p.bytes, p.delivered = p.messages-1, p.bytes-m.Size(), p.delivered+1
+	if p.own && meta.Sequence.Consumer != p.delivered {
+		return message{}, false, errLost
+	}
+	return message{m.Subject, m.Data, m.Header, meta.Sequence.Stream, meta.Timestamp, m.Reply}, true, nil
+}
+
+var errLost = errors.New("a delivery was lost")
+
+func (p *pull) receive(ctx context.Context) (*nats.Msg, error) {
+	if p.waiting() {
+		return <-p.inbox, nil
+	}
+	p.quiet.Reset(silence)
+	select {
+	case m := <-p.inbox:
+		return m, nil
+	case <-p.quiet.C:
+		return nil, errors.New("the consumer is silent")
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (p *pull) status(h nats.Header) error {
+	switch {
+	case h.Get("Status") == "100":
+		if p.own && h.Get("Nats-Last-Consumer") != fmt.Sprint(p.delivered) {
+			return errLost
+		}
+	case h.Get("Status") == "408", h.Get("Description") == "Message Size Exceeds MaxBytes":
+		p.messages = 0
+	case h.Get("Description") == "Batch Completed": // of the request before, whose messages were counted
+	default:
+		return fmt.Errorf("the consumer answers %s %s", h.Get("Status"), h.Get("Description"))
+	}
+	return nil
+}

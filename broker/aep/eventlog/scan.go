@@ -1,0 +1,197 @@
+package eventlog
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// scanPatience is how long a scan goes on trying while the broker is away.
+const scanPatience = 15 * time.Second
+
+// Query selects stored events. An empty field selects all.
+type Query struct {
+	Owner   string
+	Session string
+	Types   string    // a type, or a NATS pattern such as attention.>
+	Since   time.Time // by the broker's clock
+	After   uint64
+	UpTo    uint64 // the last sequence that counts; 0 is the stream's end when the scan starts
+
+	token string // of the session, where its name is not known
+}
+
+func (l *Log) filter(q Query) (string, error) {
+	if q.Session != "" {
+		q.token = aep.SessionToken(q.Session)
+	}
+	filter := l.space.Format(aep.Address{Level: "*", Owner: cmp.Or(q.Owner, "*"), By: "*", Session: cmp.Or(q.token, "*"), Type: cmp.Or(q.Types, ">")})
+	if _, err := subject.ParseStrict(filter); err != nil || q.Owner != "" && !subject.IsToken(q.Owner) {
+		return "", errors.New("the owner or the types of the query fit no subject")
+	}
+	return filter, nil
+}
+
+// Scan returns the events of a query in stored order. An error ends it. The loop over it should not wait for a client, nor scan.
+func (l *Log) Scan(ctx context.Context, q Query) iter.Seq2[*Entry, error] {
+	return func(yield func(*Entry, error) bool) {
+		filter, err := l.filter(q)
+		if err != nil {
+			yield(nil, err)
+			return
+		}
+		select {
+		case l.scans <- struct{}{}:
+			defer func() { <-l.scans }()
+		case <-ctx.Done():
+			yield(nil, context.Cause(ctx))
+			return
+		}
+		q.UpTo = cmp.Or(q.UpTo, math.MaxUint64)
+		for progress := time.Now(); ; {
+			before := q.After
+			if err = l.scanOnce(ctx, filter, &q, yield); err == nil {
+				return
+			}
+			if q.After > before {
+				progress = time.Now()
+			}
+			if time.Since(progress) > scanPatience || l.pause(ctx) != nil {
+				yield(nil, err)
+				return
+			}
+		}
+	}
+}
+
+// scanOnce moves q.After along. The leader says where the scan ends, because the consumer may stand on a replica that is behind.
+func (l *Log) scanOnce(ctx context.Context, filter string, q *Query, yield func(*Entry, error) bool) error {
+	last, err := l.lastOf(ctx, filter)
+	if q.UpTo = min(q.UpTo, cmp.Or(last.stored, q.UpTo)); err != nil || last.stored == 0 || q.After >= q.UpTo || last.at.Before(q.Since) {
+		return err
+	}
+	since := q.Since
+	if q.After > 0 {
+		since = time.Time{}
+	}
+	p, err := l.ownPull(ctx, filter, q.After, since)
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	for q.After < q.UpTo {
+		m, ok, err := p.next(ctx)
+		switch {
+		case err != nil:
+			return err
+		case !ok && p.messages == 0 && p.bytes == pullBytes: // the last message may have been evicted meanwhile
+			return errors.New("the stream does not deliver its last message")
+		case !ok:
+			continue
+		case m.stored > q.UpTo:
+			return nil
+		}
+		e, err := l.entry(ctx, m)
+		if err != nil {
+			return err
+		}
+		if q.After = m.stored; e != nil && !e.At.Before(q.Since) && !yield(e, nil) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// Sessions returns a query for each session of which r may see an event, sorted.
+func (l *Log) Sessions(ctx context.Context, r Reader) ([]Query, error) {
+	stream, err := l.js.Stream(ctx, l.stream)
+	if err != nil {
+		return nil, err
+	}
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(l.space.Events()))
+	if err != nil {
+		return nil, err
+	}
+	sessions := map[Query]bool{}
+	for topic := range info.State.Subjects {
+		a, ok := l.space.Address(topic)
+		if !ok || a.Copy() || a.Session == aep.SessionToken("") {
+			continue
+		}
+		if cut := l.space.CutSubject(topic); r.MaySubscribe(topic) || cut != "" && r.MaySubscribe(cut) {
+			sessions[Query{Owner: a.Owner, token: a.Session}] = true
+		}
+	}
+	return slices.SortedFunc(maps.Keys(sessions), func(a, b Query) int {
+		return cmp.Or(cmp.Compare(a.token, b.token), cmp.Compare(a.Owner, b.Owner))
+	}), nil
+}
+
+// Last returns where the last message is stored that the owner published in a session, or its cut copy. It is 0 if there is none.
+func (l *Log) Last(ctx context.Context, owner, session string) (uint64, error) {
+	m, err := l.lastOf(ctx, l.ownEvents(owner, session))
+	return m.stored, err
+}
+
+func (l *Log) ownEvents(owner, session string) string {
+	return l.space.Format(aep.Address{Level: "*", Owner: owner, By: owner, Session: aep.SessionToken(session), Type: ">"})
+}
+
+// Get returns the event that is stored at a sequence, or nil.
+func (l *Log) Get(ctx context.Context, stored uint64) (*Entry, error) {
+	m, err := getMessage(ctx, l.conn, l.stream, map[string]any{"seq": stored})
+	if err != nil || m.stored == 0 {
+		return nil, err
+	}
+	return l.entry(ctx, m)
+}
+
+func (l *Log) lastOf(ctx context.Context, filter string) (message, error) {
+	return getMessage(ctx, l.conn, l.stream, map[string]any{"last_by_subj": filter})
+}
+
+// getMessage asks the leader, and returns the zero message if there is none. nats.go would fail on headers that a publisher has broken.
+func getMessage(ctx context.Context, conn *nats.Conn, stream string, which map[string]any) (message, error) {
+	var answer struct {
+		Error   *jetstream.APIError
+		Message struct {
+			Subject    string
+			Seq        uint64
+			Hdrs, Data []byte
+			Time       time.Time
+		}
+	}
+	request, _ := json.Marshal(which)
+	if err := ask(ctx, conn, &nats.Msg{Subject: "$JS.API.STREAM.MSG.GET." + stream, Data: request}, &answer); err != nil {
+		return message{}, fmt.Errorf("stream %s: %w", stream, err)
+	}
+	if answer.Error != nil && answer.Error.ErrorCode != jetstream.JSErrCodeMessageNotFound {
+		return message{}, fmt.Errorf("stream %s: %w", stream, answer.Error)
+	}
+	m := answer.Message
+	header, _ := nats.DecodeHeadersMsg(m.Hdrs)
+	return message{subject: m.Subject, body: m.Data, header: header, stored: m.Seq, at: m.Time}, nil
+}
+
+func ask(ctx context.Context, conn *nats.Conn, request *nats.Msg, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, requestWait)
+	defer cancel()
+	m, err := conn.RequestMsgWithContext(ctx, request)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(m.Data, answer)
+}

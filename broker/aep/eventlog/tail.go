@@ -1,0 +1,156 @@
+package eventlog
+
+import (
+	"context"
+	"fmt"
+	"sort"
+	"sync"
+	"time"
+)
+
+const (
+	recentBytes = 32 << 20 // of the newest events, which cursors read from memory
+	entryBytes  = 600      // what an entry takes beside its text
+	batchBytes  = 256 << 10
+)
+
+// tail reads every new message into recent, and makes its consumer anew after each loss.
+func (l *Log) tail() {
+	for {
+		err := l.tailOnce()
+		if l.life.Err() == nil && l.ready.Swap(false) {
+			l.log.Warn("lost the event stream; trying again", "error", err)
+		}
+		if l.pause(l.life) != nil {
+			return
+		}
+	}
+}
+
+func (l *Log) tailOnce() error {
+	info, err := l.info(l.life)
+	if err != nil {
+		return err
+	}
+	position := l.recent.position()
+	if info.State.LastSeq < position { // going on would skip the new events that get these sequences
+		l.end(fmt.Errorf("stream %s ends at %d, and this instance has read to %d: it was replaced or has lost messages",
+			l.stream, info.State.LastSeq, position))
+		return nil
+	}
+	p, err := l.ownPull(l.life, l.space.Events(), position, time.Time{})
+	if err != nil {
+		return err
+	}
+	defer p.close()
+	if !l.ready.Swap(true) {
+		l.log.Info("following the event stream again")
+	}
+	if info.State.FirstSeq > position+1 {
+		l.recent.startAt(info.State.FirstSeq - 1)
+	}
+	for {
+		m, ok, err := p.next(l.life)
+		if ok {
+			err = l.take(m)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (l *Log) take(m message) (err error) {
+	var e *Entry
+	if own := l.pending.arrived(m); own != nil {
+		e = l.newEntry(m, own.event, own.owner, own.by)
+	} else if e, err = l.entry(l.life, m); err != nil {
+		return err
+	}
+	l.recent.add(m.stored, e)
+	return nil
+}
+
+// recent holds every event after start, up to end.
+type recent struct {
+	mu         sync.Mutex
+	start, end uint64
+	entries    []*Entry
+	bytes      int
+	grown      chan struct{} // closed when end moves; nil while nobody waits
+}
+
+func size(e *Entry) int { return entryBytes + len(e.Bytes()) }
+
+func (r *recent) startAt(stored uint64) {
+	r.mu.Lock()
+	r.start, r.entries, r.bytes = stored, nil, 0
+	r.mu.Unlock()
+	r.add(stored, nil)
+}
+
+func (r *recent) position() uint64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.end
+}
+
+// add moves the end. e is nil for a message that is no event.
+func (r *recent) add(stored uint64, e *Entry) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.end = stored
+	if e != nil {
+		r.entries, r.bytes = append(r.entries, e), r.bytes+size(e)
+	}
+	for r.bytes > recentBytes {
+		oldest := r.entries[0]
+		r.entries[0] = nil
+		r.entries, r.bytes, r.start = r.entries[1:], r.bytes-size(oldest), oldest.Stored
+	}
+	if r.grown != nil {
+		close(r.grown)
+		r.grown = nil
+	}
+}
+
+// await waits until the tail has read a sequence.
+func (l *Log) await(ctx context.Context, stored uint64) error {
+	r := &l.recent
+	for {
+		r.mu.Lock()
+		if r.end >= stored {
+			r.mu.Unlock()
+			return nil
+		}
+		if r.grown == nil {
+			r.grown = make(chan struct{})
+		}
+		grown := r.grown
+		r.mu.Unlock()
+		select {
+		case <-grown:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-l.life.Done():
+			return context.Cause(l.life)
+		}
+	}
+}
+
+// after appends the next entries to batch, and says up to where they reach. If memory no longer has them, it returns false and
+// where memory starts.
+func (r *recent) after(stored uint64, batch []*Entry) (_ []*Entry, upTo uint64, ok bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if stored < r.start {
+		return batch, r.start, false
+	}
+	bytes := 0
+	for _, e := range r.entries[sort.Search(len(r.entries), func(i int) bool { return r.entries[i].Stored > stored }):] {
+		if batch, bytes = append(batch, e), bytes+size(e); bytes >= batchBytes {
+			return batch, e.Stored, true
+		}
+	}
+	return batch, r.end, true
+}

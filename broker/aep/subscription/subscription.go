@@ -1,0 +1,149 @@
+// Package subscription gives one subscriber its events: what it asked to have replayed, then the live ones. SSE and WebSocket share it.
+package subscription
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+const (
+	// DefaultBuffer is how many events of a session are replayed, unless a Source says otherwise.
+	DefaultBuffer = 10_000
+	// MaxFrom is how many resume positions a request may have.
+	MaxFrom = 1000
+)
+
+// ErrLimit refuses a request with too many resume positions.
+var ErrLimit = fmt.Errorf("from has more than %d positions", MaxFrom)
+
+// Request is what a subscriber asks for.
+type Request struct {
+	Filter     aep.Filter
+	Ceiling    aep.Capture // aep.Full if it names none
+	From       []aep.Position
+	All        bool // replay every session
+	ReplayOnly bool
+}
+
+// Item is an event, or the notice that a replay starts later than was asked for.
+type Item struct {
+	Event     *aep.Event
+	Exhausted *aep.Position // the earliest that is held
+}
+
+// Source opens subscriptions on a log.
+type Source struct {
+	Log    *eventlog.Log
+	Buffer int // the last events of a session that are replayed; DefaultBuffer if 0
+}
+
+// Subscription is used by one goroutine. It holds little while that goroutine waits for a slow reader, and then reads on from the stream.
+type Subscription struct {
+	Request
+	log    *eventlog.Log
+	buffer int
+	reader eventlog.Reader
+	head   uint64 // replay ends here, and the live events begin after it
+
+	replays []replay // that have not begun
+	held    []held   // of the replay that has
+	live    *eventlog.Cursor
+	items   []Item
+}
+
+// replay is a session to replay. Without a position it is replayed whole.
+type replay struct {
+	query eventlog.Query
+	from  *aep.Position
+}
+
+// Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one comes live.
+func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*Subscription, error) {
+	if len(request.From) > MaxFrom {
+		return nil, ErrLimit
+	}
+	head, err := s.Log.Head(ctx)
+	if err != nil {
+		return nil, err
+	}
+	sub := &Subscription{Request: request, log: s.Log, buffer: cmp.Or(s.Buffer, DefaultBuffer), reader: r, head: head, live: s.Log.Follow(head)}
+	if head == 0 {
+		return sub, nil
+	}
+	if !request.All {
+		sub.replays = resumed(request.From)
+		return sub, nil
+	}
+	sessions, err := s.Log.Sessions(ctx, r)
+	for _, query := range sessions {
+		sub.replays = append(sub.replays, replay{query: query})
+	}
+	return sub, err
+}
+
+// resumed replays a session that is named twice once, from the earlier position.
+func resumed(from []aep.Position) (replays []replay) {
+	earliest := map[string]*aep.Position{}
+	for _, p := range from {
+		if known := earliest[p.Session]; known == nil && p.Session != "" {
+			earliest[p.Session] = &p
+			replays = append(replays, replay{eventlog.Query{Session: p.Session}, &p})
+		} else if known != nil && p.Compare(*known) < 0 {
+			*known = p
+		}
+	}
+	return replays
+}
+
+// Next waits for the next items, which are valid until the next call. After the replay of a ReplayOnly request it returns io.EOF.
+func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
+	clear(s.items)
+	for s.items = s.items[:0]; len(s.items) == 0 && err == nil; {
+		switch {
+		case len(s.held) > 0:
+			err = s.nextHeld(ctx)
+		case len(s.replays) > 0:
+			if s.held, err = s.collect(ctx, s.replays[0]); err == nil {
+				s.replays = s.replays[1:]
+			}
+		case s.ReplayOnly:
+			err = io.EOF
+		default:
+			err = s.nextLive(ctx)
+		}
+	}
+	if len(s.items) > 0 { // an error that lasts comes again
+		return s.items, nil
+	}
+	return nil, err
+}
+
+// Close releases the subscription.
+func (s *Subscription) Close() { s.live.Close() }
+
+func (s *Subscription) nextLive(ctx context.Context) error {
+	entries, err := s.live.Next(ctx)
+	for _, e := range entries {
+		if event := s.view(e); event != nil {
+			s.items = append(s.items, Item{Event: event})
+		}
+	}
+	return cmp.Or(err, context.Cause(ctx))
+}
+
+// view returns what the subscriber gets of an entry, or nil. The filter sees what the login may see, before the request's own ceiling.
+func (s *Subscription) view(e *eventlog.Entry) *aep.Event {
+	event := e.For(s.reader, aep.Full)
+	if event == nil || !s.Filter.Match(event) {
+		return nil
+	}
+	if event.Capture > s.Ceiling {
+		return e.For(s.reader, s.Ceiling)
+	}
+	return event
+}
