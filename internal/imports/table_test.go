@@ -397,6 +397,9 @@ var table = map[string]rule{
 	},
 	"broker/aep/eventlog":     {may: []string{"internal/subject", "wire/aep", natsGo}},
 	"broker/aep/subscription": {may: []string{"broker/aep/eventlog", "wire/aep"}},
+	"broker/aep/control":      {may: []string{"broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
+	"broker/aep/socket": {may: []string{"broker/aep/control", "broker/aep/endpoint", "broker/aep/eventlog", "broker/aep/login",
+		"broker/aep/subscription", "wire/aep", "github.com/coder/websocket", "github.com/go-json-experiment/json"}},
 	"broker/aep/login": {
 		may:   []string{"internal/subject", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

@@ -1,0 +1,63 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+)
+
+// deliver follows the log and hands each command to its link, if that is at this instance.
+func (r *Router) deliver(cursor *eventlog.Cursor) {
+	defer func() { cursor.Close() }()
+	for {
+		entries, err := cursor.Next(r.ctx)
+		if errors.Is(err, eventlog.ErrEvicted) {
+			r.cfg.Logger.Warn("the stream dropped events before their commands were delivered; senders may retry")
+			cursor = r.cfg.Log.Follow(0)
+		} else if err != nil { // the router or the log is closed
+			r.stop()
+			return
+		}
+		for _, e := range entries {
+			if !e.IsCommand() || IsRule(e.Event) {
+				continue
+			}
+			if l := r.target(e); l != nil && !l.offer(e) {
+				r.cfg.Logger.Warn("closing a link that does not take its commands", "party", e.Owner)
+				go l.Close() // it publishes, which may block
+			}
+		}
+	}
+}
+
+// target returns the local link that gets the command, or nil.
+func (r *Router) target(e *eventlog.Entry) *Link {
+	claims, _ := r.claimants(e.Session, e.Owner)
+	claims = slices.DeleteFunc(claims, func(c *Claim) bool { return e.Link != "" && c.Link != e.Link })
+	if len(claims) != 1 {
+		return nil
+	}
+	l := claims[0].local
+	if l == nil || !l.takesCommands() {
+		return nil
+	}
+	// A command that names the link cannot be older than the link.
+	if e.Link == "" && !(l.existedBefore(e) && r.first(e, l)) {
+		return nil
+	}
+	return l
+}
+
+// first settles a command that names no link. Two instances may each know only their own claimant; one of them comes first.
+func (r *Router) first(e *eventlog.Entry, l *Link) bool {
+	ctx, cancel := context.WithTimeout(r.ctx, brokerTimeout)
+	defer cancel()
+	winner, err := r.cfg.Log.First(ctx, fmt.Sprintf("command %d %d", e.Stored, e.At.UnixNano()), l.id)
+	if err != nil {
+		r.cfg.Logger.Warn("a command was not delivered; its sender may retry", "party", e.By, "error", err)
+	}
+	return err == nil && winner == l.id
+}

@@ -1,0 +1,142 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// lapseBeats is how many heartbeats may be missed before claims lapse.
+const lapseBeats = 5
+
+// Config is what a Router needs.
+type Config struct {
+	Space  aep.Space
+	Conn   *nats.Conn // the relay's connection
+	Log    *eventlog.Log
+	Logger *slog.Logger // nil discards
+
+	// Beat is the time between heartbeats, 1 s by default. All instances need the same.
+	Beat time.Duration
+	// Grace is how long a claim may take from another instance, 250 ms by default.
+	Grace time.Duration
+}
+
+// Router knows the claims of all instances and delivers commands to the links of its own.
+type Router struct {
+	cfg     Config
+	id      string // begins the name of each own group
+	ctx     context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	claims  *table
+	settled atomic.Pointer[time.Time] // when the answers to the last "who" are in
+
+	mu     sync.Mutex
+	groups map[*login.Login]*group
+}
+
+// New starts a router and asks the other instances for their claims. ctx bounds the start only.
+func New(ctx context.Context, cfg Config) (*Router, error) {
+	cfg.Beat = cmp.Or(cfg.Beat, time.Second)
+	cfg.Grace = cmp.Or(cfg.Grace, 250*time.Millisecond)
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	head, err := cfg.Log.Head(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("follow commands: %w", err)
+	}
+	r := &Router{cfg: cfg, id: rand.Text()[:16], claims: newTable(), groups: map[*login.Login]*group{}}
+	r.ctx, r.stop = context.WithCancel(context.WithoutCancel(ctx))
+	for subject, handle := range map[string]nats.MsgHandler{cfg.Space.Claim("*", "*"): r.onClaim, cfg.Space.Who(): r.onWho} {
+		sub, err := cfg.Conn.Subscribe(subject, handle)
+		if err != nil {
+			r.stop()
+			return nil, fmt.Errorf("listen to claims: %w", err)
+		}
+		context.AfterFunc(r.ctx, func() { _ = sub.Unsubscribe() })
+	}
+	r.askAll()
+	cursor := cfg.Log.Follow(head)
+	r.running.Go(func() { r.deliver(cursor) })
+	r.running.Go(r.watch)
+	return r, nil
+}
+
+// Close closes every link and withdraws its claims.
+func (r *Router) Close() {
+	r.mu.Lock()
+	r.stop()
+	r.mu.Unlock()
+	r.running.Wait()
+}
+
+// watch lets claims lapse, and asks for all of them after a reconnect.
+func (r *Router) watch() {
+	connected := r.cfg.Conn.StatusChanged(nats.CONNECTED)
+	defer r.cfg.Conn.RemoveStatusListener(connected)
+	tick := time.NewTicker(r.cfg.Beat)
+	defer tick.Stop()
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-tick.C:
+			r.claims.lapse(time.Now().Add(-lapseBeats * r.cfg.Beat))
+		case _, open := <-connected:
+			if !open {
+				connected = nil
+			}
+			r.askAll()
+		}
+	}
+}
+
+func (r *Router) askAll() {
+	settled := time.Now().Add(r.cfg.Grace)
+	r.settled.Store(&settled)
+	r.ask(aep.AskAll)
+}
+
+// ask needs no retry: the next heartbeat of a group that is not known in full asks again.
+func (r *Router) ask(group string) { _ = r.cfg.Conn.Publish(r.cfg.Space.Who(), []byte(group)) }
+
+func (r *Router) onClaim(m *nats.Msg) {
+	party, link, ok := r.cfg.Space.Claimant(m.Subject)
+	c, err := aep.ParseClaim(m.Data)
+	if !ok || err != nil || strings.HasPrefix(c.Group, r.id) {
+		return
+	}
+	if incomplete := r.claims.hear(party, link, c, time.Now()); incomplete {
+		r.ask(c.Group)
+	}
+}
+
+// onWho ignores other bodies: a client can have the broker's own answers sent to this subject.
+func (r *Router) onWho(m *nats.Msg) {
+	asked := string(m.Data)
+	if asked != aep.AskAll && !strings.HasPrefix(asked, r.id) {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, g := range r.groups {
+		if asked == aep.AskAll || asked == g.id {
+			select {
+			case g.asked <- struct{}{}:
+			default:
+			}
+		}
+	}
+}

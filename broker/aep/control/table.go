@@ -1,0 +1,239 @@
+package control
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// The memory that claims may take. A claim beyond it is ignored.
+const (
+	maxPartyBytes = 32 << 20
+	maxBytes      = 256 << 20
+	overhead      = 768 // of a claim or a peer, in the maps
+)
+
+// Claim is one live pair of a link and a session. As JSON it is the entry of a roster.
+type Claim struct {
+	aep.RosterEntry
+	Party     string `json:"-"` // proven by the broker
+	Link      string `json:"-"`
+	Anonymous bool   `json:"-"` // the link gets no commands
+
+	local *Link  // nil at another instance
+	n     uint64 // of the message that brought it
+}
+
+type claimant struct{ party, link string }
+
+func (c *Claim) claimant() claimant { return claimant{c.Party, c.Link} }
+
+func (c *Claim) size() int {
+	return overhead + len(c.Session) + len(c.Agent) + len(c.Instance) + len(c.Control) + len(c.Emits)
+}
+
+// A peer is a set of claims that lapse together: a group at another instance, or one claim of a native program.
+type peer struct {
+	links map[string]map[string]*Claim // by link and session
+	heard time.Time
+	// The messages first to last arrived without a gap. Claims from before since are dropped.
+	first, last, since uint64
+}
+
+type peerKey struct{ party, group, link, session string }
+
+// table holds the live claims of all instances.
+type table struct {
+	mu       sync.Mutex
+	sessions map[string]map[claimant]*Claim
+	peers    map[peerKey]*peer
+	used     map[string]int // bytes by party
+	total    int
+	added    chan struct{} // closed by the next new claim; nil if no caller waits
+}
+
+func newTable() *table {
+	return &table{sessions: map[string]map[claimant]*Claim{}, peers: map[peerKey]*peer{}, used: map[string]int{}}
+}
+
+// of returns the claims on a session. If there are none, the channel closes when there may be one.
+func (t *table) of(session string) ([]*Claim, <-chan struct{}) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.added == nil {
+		t.added = make(chan struct{})
+	}
+	return slices.Collect(maps.Values(t.sessions[session])), t.added
+}
+
+func (t *table) all() []*Claim {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	var all []*Claim
+	for _, claims := range t.sessions {
+		all = slices.AppendSeq(all, maps.Values(claims))
+	}
+	return all
+}
+
+func (t *table) addLocal(c *Claim) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.add(c)
+}
+
+func (t *table) removeLocal(c *Claim) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.remove(c)
+}
+
+// hear applies a message. It reports whether messages of the group were lost, so that its claims must be asked for.
+func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	key := peerKey{party: party, group: m.Group}
+	if m.Group == "" {
+		key.link, key.session = link, m.Session
+		if m.Gone {
+			t.withdrawNative(key)
+			return false
+		}
+	}
+	p := t.peers[key]
+	if p == nil {
+		if !t.charge(party, overhead) {
+			return false
+		}
+		p = &peer{links: map[string]map[string]*Claim{}, first: m.N}
+		t.peers[key] = p
+	}
+	if m.N != p.last+1 {
+		p.first = m.N
+	}
+	p.last, p.heard = m.N, now
+	switch {
+	case m.Since > 0:
+		return t.heartbeat(p, m.Since)
+	case m.Gone && m.Session == "":
+		for session := range p.links[link] {
+			t.drop(p, link, session)
+		}
+	case m.Gone:
+		t.drop(p, link, m.Session)
+	default:
+		t.put(p, &Claim{RosterEntry: m.RosterEntry, Party: party, Link: link, Anonymous: m.Anonymous, n: m.N})
+	}
+	return false
+}
+
+func (t *table) heartbeat(p *peer, since uint64) (incomplete bool) {
+	if since < p.first {
+		return true
+	}
+	if since != p.since {
+		p.since = since
+		t.dropIf(p, func(c *Claim) bool { return c.n < since })
+	}
+	return false
+}
+
+func (t *table) withdrawNative(key peerKey) {
+	if key.session != "" {
+		t.forget(key)
+		return
+	}
+	for k := range t.peers {
+		if k.party == key.party && k.link == key.link {
+			t.forget(k)
+		}
+	}
+}
+
+// lapse forgets the peers that were last heard before the time.
+func (t *table) lapse(before time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for key, p := range t.peers {
+		if p.heard.Before(before) {
+			t.forget(key)
+		}
+	}
+}
+
+func (t *table) forget(key peerKey) {
+	if p := t.peers[key]; p != nil {
+		t.dropIf(p, func(*Claim) bool { return true })
+		t.charge(key.party, -overhead)
+		delete(t.peers, key)
+	}
+}
+
+func (t *table) put(p *peer, c *Claim) {
+	t.drop(p, c.Link, c.Session)
+	if p.links[c.Link] == nil {
+		p.links[c.Link] = map[string]*Claim{}
+	}
+	if len(p.links[c.Link]) < MaxSessions && t.add(c) {
+		p.links[c.Link][c.Session] = c
+	} else if len(p.links[c.Link]) == 0 {
+		delete(p.links, c.Link)
+	}
+}
+
+func (t *table) drop(p *peer, link, session string) {
+	if c := p.links[link][session]; c != nil {
+		t.remove(c)
+		if delete(p.links[link], session); len(p.links[link]) == 0 {
+			delete(p.links, link)
+		}
+	}
+}
+
+func (t *table) dropIf(p *peer, stale func(*Claim) bool) {
+	for link, claims := range p.links {
+		for session, c := range claims {
+			if stale(c) {
+				t.drop(p, link, session)
+			}
+		}
+	}
+}
+
+// add refuses a pair that another peer holds, so that no message replaces a local claim.
+func (t *table) add(c *Claim) bool {
+	if t.sessions[c.Session][c.claimant()] != nil || !t.charge(c.Party, c.size()) {
+		return false
+	}
+	if t.sessions[c.Session] == nil {
+		t.sessions[c.Session] = map[claimant]*Claim{}
+	}
+	t.sessions[c.Session][c.claimant()] = c
+	if t.added != nil {
+		close(t.added)
+		t.added = nil
+	}
+	return true
+}
+
+func (t *table) remove(c *Claim) {
+	t.charge(c.Party, -c.size())
+	if delete(t.sessions[c.Session], c.claimant()); len(t.sessions[c.Session]) == 0 {
+		delete(t.sessions, c.Session)
+	}
+}
+
+// charge counts bytes for a party, unless they exceed a limit.
+func (t *table) charge(party string, bytes int) bool {
+	if t.used[party]+bytes > maxPartyBytes || t.total+bytes > maxBytes {
+		return false
+	}
+	t.total += bytes
+	if t.used[party] += bytes; t.used[party] == 0 {
+		delete(t.used, party)
+	}
+	return true
+}

@@ -1,0 +1,56 @@
+package control
+
+import (
+	"crypto/sha256"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// WindowSize is how many commands a Window remembers.
+const WindowSize = 1024
+
+// Window is a target's memory of its last commands and their acknowledgements (AEP-0004 §2 item 3, §3).
+// The zero value is empty. It is safe for concurrent use.
+type Window struct {
+	mu    sync.Mutex
+	acks  map[commandKey]*aep.Event
+	order []commandKey
+}
+
+type commandKey [sha256.Size]byte
+
+func keyOf(command *aep.Event) commandKey {
+	source := sha256.Sum256([]byte(command.Source))
+	return sha256.Sum256(append(source[:], command.ID...))
+}
+
+// Seen notes a command, and reports whether its (source, id) came before. If so, the target must not execute it,
+// and emits ack again unchanged. ack is nil while the decision is pending: then there is nothing to do.
+func (w *Window) Seen(command *aep.Event) (ack *aep.Event, seen bool) {
+	key := keyOf(command)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if ack, seen = w.acks[key]; seen {
+		return ack, true
+	}
+	if w.acks == nil {
+		w.acks = map[commandKey]*aep.Event{}
+	}
+	if len(w.order) == WindowSize {
+		delete(w.acks, w.order[0])
+		w.order = w.order[1:]
+	}
+	w.acks[key], w.order = nil, append(w.order, key)
+	return nil, false
+}
+
+// Record keeps the acknowledgement of a command that Seen has noted. The first one stays.
+func (w *Window) Record(command, ack *aep.Event) {
+	key := keyOf(command)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if recorded, seen := w.acks[key]; seen && recorded == nil {
+		w.acks[key] = ack
+	}
+}

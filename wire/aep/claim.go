@@ -1,0 +1,93 @@
+package aep
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const (
+	// LinkHeader names, on a stored command, the one link that may execute it.
+	LinkHeader = "Aep-Link"
+	// AskAll is the body of a message on the subject Who that asks for all claims. Any other body names one group.
+	AskAll = "*"
+	// MaxClaim is the size limit of an encoded claim, in bytes.
+	MaxClaim = 8 << 10
+)
+
+// RosterEntry is a session with what its connection declared in hello, unchanged (AEP-0003 §4.1).
+type RosterEntry struct {
+	Session  string          `json:"session,omitempty"`
+	Agent    string          `json:"agent,omitempty"`
+	Instance string          `json:"instance,omitempty"`
+	Control  json.RawMessage `json:"control,omitempty"`
+	Emits    json.RawMessage `json:"emits,omitempty"`
+}
+
+// Accepts reports whether control.accepts lists the type.
+func (e RosterEntry) Accepts(commandType string) bool {
+	var control map[string]any
+	_ = json.Unmarshal(e.Control, &control) // any other shape accepts nothing
+	accepts, _ := control["accepts"].([]any)
+	return slices.Contains(accepts, any(commandType))
+}
+
+// Claim says that a link takes the commands of a session. A link is one connection of a target.
+// A claim without a group lapses unless it is repeated.
+type Claim struct {
+	RosterEntry
+	// Gone withdraws the claim, or all claims of the link if there is no session.
+	Gone bool `json:"gone,omitempty"`
+	// Anonymous marks a link that is not authenticated: it is in the roster, and gets no commands.
+	Anonymous bool `json:"anonymous,omitempty"`
+
+	// Group joins the links of one publisher, so that one heartbeat keeps all their claims.
+	Group string `json:"group,omitempty"`
+	// N numbers the messages of a group from 1, so that a loss shows.
+	N uint64 `json:"n,omitempty"`
+	// Since marks a heartbeat: every live claim of the group was sent with this number or a later one.
+	Since uint64 `json:"since,omitempty"`
+}
+
+// ParseClaim reads a message on a claim's subject.
+func ParseClaim(body []byte) (Claim, error) {
+	var c Claim
+	if len(body) > MaxClaim {
+		return c, fmt.Errorf("claim of %d bytes, want at most %d", len(body), MaxClaim)
+	}
+	if err := json.Unmarshal(body, &c); err != nil {
+		return c, fmt.Errorf("claim: %w", err)
+	}
+	switch {
+	case c.Group != "" && (!isLink(c.Group) || c.N == 0):
+		return c, errors.New("claim: a group needs a name like a link's, and n")
+	case c.Since > 0 && (c.Group == "" || c.Session != "" || c.Gone):
+		return c, errors.New("claim: a heartbeat has a group and no session")
+	case c.Session == "" && !c.Gone && c.Since == 0:
+		return c, errors.New("claim without a session")
+	}
+	return c, nil
+}
+
+// Bytes encodes the claim. Control and Emits must be JSON; the result is nil if they are not.
+func (c Claim) Bytes() []byte {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	if enc.Encode(c) != nil {
+		return nil
+	}
+	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
+}
+
+// Claimant is the inverse of Space.Claim.
+func (s Space) Claimant(subject string) (party, link string, ok bool) {
+	rest, ok := strings.CutPrefix(subject, "aep."+string(s)+".claim.")
+	party, link, _ = strings.Cut(rest, ".")
+	return party, link, ok && isLink(party) && isLink(link)
+}
+
+func isLink(name string) bool { return len(name) <= 64 && isToken(name) }
