@@ -470,6 +470,12 @@ var table = map[string]rule{
 		"github.com/go-json-experiment/json", "golang.org/x/sync/semaphore"}},
 	"broker/aep/client": {may: []string{"wire/aep", "github.com/go-json-experiment/json"}},
 
+	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
+	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep"}},
+	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep", "internal/source"}},
+	"broker/aep/inbox": {may: []string{"broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
+		"broker/aep/rules", "wire/aep"}},
+
 	"broker/services/manager": {
 		may:        []string{"broker/services/admission", "broker/services/duty", "cotal/rail", "cotal/session", "cotal/store", "wire", "wire/ep", natsGo},
 		mayNotName: map[string]string{"os/exec": "the command starts the processes"},

@@ -87,21 +87,21 @@ type Group struct {
 // Request is one request, with its whole command.
 type Request struct {
 	Row
-	Time    int64         `json:"time"`
-	Kind    string        `json:"kind"`            // permission, input, auth, review, form, other
-	Shell   bool          `json:"shell,omitzero"`  // Command is a shell's; else it is a tool's input or a question
-	Tool    string        `json:"tool,omitempty"`  // agent's
-	Else    string        `json:"else,omitempty"`  // what follows silence: deny, ask; empty if not known
-	Seen    string        `json:"seen,omitempty"`  // the digest of the command, for the answer
-	Agent   string        `json:"agent,omitempty"` // agent's
-	Cwd     string        `json:"cwd,omitempty"`   // agent's
-	Says    danger.Text   `json:"says,omitempty"`
-	Started int64         `json:"started,omitzero"` // the session
-	Warning *Warning      `json:"warning,omitempty"`
-	Labels  int           `json:"labels,omitzero"` // places in Command that hide something or pretend
-	Names   []danger.Name `json:"names,omitempty"`
-	Options []Option      `json:"options,omitempty"` // those beside allow and deny
-	May     May           `json:"may"`
+	Time    int64           `json:"time"`
+	Kind    string          `json:"kind"`            // permission, input, auth, review, form, other
+	Shell   bool            `json:"shell,omitzero"`  // Command is a shell's; else it is a tool's input or a question
+	Tool    string          `json:"tool,omitempty"`  // agent's
+	Else    string          `json:"else,omitempty"`  // what follows silence: deny, ask; empty if not known
+	Seen    string          `json:"seen,omitempty"`  // the digest of the command, for the answer
+	Agent   string          `json:"agent,omitempty"` // agent's
+	Cwd     string          `json:"cwd,omitempty"`   // agent's
+	Says    danger.Text     `json:"says,omitempty"`
+	Started int64           `json:"started,omitzero"` // the session
+	Warning *danger.Warning `json:"warning,omitempty"`
+	Labels  int             `json:"labels,omitzero"` // places in Command that hide something or pretend
+	Names   []danger.Name   `json:"names,omitempty"`
+	Options []Option        `json:"options,omitempty"` // those beside allow and deny
+	May     May             `json:"may"`
 	// Limit says why May is less than all: look (the login may only look), terminal (answer at the agent's terminal),
 	// hidden (the login may not see the command), marks (hidden text), shortened (the command is not whole). The last three leave Deny.
 	Limit    string   `json:"limit,omitempty"`
@@ -109,15 +109,6 @@ type Request struct {
 	Mine     *Tap     `json:"mine,omitempty"`     // the login's last answer in the log
 	Timeline []Moment `json:"timeline,omitempty"` // oldest first
 	Before   []Step   `json:"before,omitempty"`   // oldest first; not in a group
-}
-
-// Warning is the gravest danger of a request.
-type Warning struct {
-	Kind     danger.Kind `json:"kind"`
-	Sign     string      `json:"sign"`         // after "Dangerous: ", as "no way back"
-	Question string      `json:"question"`     // the heading, as "Overwrite a shared branch?"
-	Tick     string      `json:"tick"`         // after "I know: ", as "others may lose work"
-	On       string      `json:"on,omitempty"` // agent's: follows Tick and " on ", as "main"
 }
 
 // Option is an answer that the agent offers. Both members are the agent's.

@@ -1,0 +1,49 @@
+package danger
+
+import "strings"
+
+// Warning has the page's words for the gravest danger of a request.
+type Warning struct {
+	Kind     Kind   `json:"kind"`
+	Sign     string `json:"sign"`         // after "Dangerous: ", as "no way back"
+	Question string `json:"question"`     // the heading, as "Overwrite a shared branch?"
+	Tick     string `json:"tick"`         // after "I know: ", as "others may lose work"
+	On       string `json:"on,omitempty"` // the agent's words: they follow Tick and " on ", as "main"
+}
+
+var warnings = map[Kind]Warning{
+	Download:   {Sign: "runs a download", Question: "Run code from the network?", Tick: "this runs code that is not shown here"},
+	Overwrites: {Sign: "no way back", Question: "Overwrite shared work?", Tick: "others may lose work"},
+	Deletes:    {Sign: "deletes", Question: "Delete this?", Tick: "what is deleted may not come back"},
+	Secrets:    {Sign: "touches secrets", Question: "Let the agent at secrets?", Tick: "the agent may read, change or pass on secrets"},
+	Rights:     {Sign: "takes more rights", Question: "Give the agent more rights?", Tick: "the agent may then do more without asking"},
+	Listed:     {Sign: "a name on your list", Question: "Touch what is on your list?", Tick: "this names something that we protect"},
+	Hidden:     {Sign: "hidden text", Question: "Allow text that hides something?", Tick: "the text is not what it looks like"},
+	Unclear:    {Sign: "cannot be read in advance", Question: "Run what cannot be checked?", Tick: "the text does not show all that will run"},
+	Severe:     {Sign: "the agent says so", Question: "Allow what the agent calls risky?", Tick: "the agent itself warns of this"},
+}
+
+// Warning returns the words for the gravest finding, or nil.
+func (v *Verdict) Warning() *Warning {
+	if !v.Dangerous() {
+		return nil
+	}
+	w := warnings[v.Findings[0].Kind]
+	w.Kind = v.Findings[0].Kind
+	var branches []string
+	for _, n := range v.Names {
+		if n.Kind == "branch" {
+			branches = append(branches, n.Text)
+		}
+	}
+	// With a second danger, a question about the branch alone would tell half of it.
+	if w.Kind == Overwrites && len(v.Findings) == 1 && branches != nil {
+		w.Question, w.On = "Overwrite a shared branch?", strings.Join(branches, ", ")
+	}
+	for i, f := range v.Findings[1:] {
+		if f.Kind != v.Findings[i].Kind && f.Kind != Unclear && f.Kind != Severe {
+			w.Tick += "; " + warnings[f.Kind].Tick
+		}
+	}
+	return &w
+}
