@@ -86,10 +86,14 @@ type outgoing struct {
 	twin               *outgoing // the next one with this hash
 }
 
-// Append stores events of the writer's own sessions, in order. Without an error all are durable. After an error that is no Refusal,
-// some may be stored.
+// Append stores events of the writer's own sessions, in order; attention.routed goes to the session of its request if the writer may
+// route that. Without an error all are durable. After an error that is no Refusal, some may be stored.
 func (l *Log) Append(ctx context.Context, w Writer, events []*aep.Event) error {
-	all, err := l.prepare(ctx, w, w.Party(), events)
+	owners, err := l.routedOwners(ctx, w, events)
+	if err != nil {
+		return err
+	}
+	all, err := l.prepare(ctx, w, events, owners)
 	for len(all) > 0 && err == nil {
 		n := 0
 		for bytes := 0; n < min(len(all), roundEvents) && bytes < roundBytes; n++ {
@@ -104,7 +108,7 @@ func (l *Log) Append(ctx context.Context, w Writer, events []*aep.Event) error {
 // Send stores one event, and returns its sequence in the stream.
 func (l *Log) Send(ctx context.Context, w Writer, e *aep.Event, to Target) (uint64, error) {
 	owner := cmp.Or(to.Owner, w.Party())
-	one, err := l.prepare(ctx, w, owner, []*aep.Event{e})
+	one, err := l.prepare(ctx, w, []*aep.Event{e}, map[*aep.Event]string{e: owner})
 	if err != nil {
 		return 0, err
 	}
@@ -130,9 +134,10 @@ func isBehind(err error) bool {
 }
 
 // prepare binds sources last, so that a batch that the login may not publish takes none.
-func (l *Log) prepare(ctx context.Context, w Writer, owner string, events []*aep.Event) ([]outgoing, error) {
+func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners map[*aep.Event]string) ([]outgoing, error) {
 	all := make([]outgoing, len(events))
 	for i, e := range events {
+		owner := cmp.Or(owners[e], w.Party())
 		subject, err := l.space.Subject(e, owner, w.Party())
 		switch {
 		case w.Party() == "" || err == nil && !w.MayPublish(subject):
