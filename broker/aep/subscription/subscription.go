@@ -28,6 +28,7 @@ type Request struct {
 	From       []aep.Position
 	All        bool // replay every session
 	ReplayOnly bool
+	After      *uint64 // a Cursor of an earlier subscription: the live events begin after it
 }
 
 // Item is an event, or the notice that a replay starts later than was asked for.
@@ -72,6 +73,11 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 		return nil, err
 	}
 	sub := &Subscription{Request: request, log: s.Log, buffer: cmp.Or(s.Buffer, DefaultBuffer), reader: r, head: head, live: s.Log.Follow(head)}
+	if after := request.After; after != nil && *after <= head {
+		sub.live = s.Log.Follow(*after)
+	} else if after != nil { // of a log that was replaced, so every event is new
+		sub.live = s.Log.Follow(0)
+	}
 	if head == 0 {
 		return sub, nil
 	}
@@ -121,6 +127,11 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 		return s.items, nil
 	}
 	return nil, err
+}
+
+// Cursor is the sequence of the log up to which Next has returned everything. There is none until the replay is over.
+func (s *Subscription) Cursor() (stored uint64, ok bool) {
+	return s.live.Position(), len(s.replays) == 0 && len(s.held) == 0
 }
 
 // Close releases the subscription.
