@@ -1,0 +1,161 @@
+// Package client emits and consumes AEP events over HTTP (AEP-0003 §3.2, §3.3), at any endpoint, and reads them from JSONL (§3.1).
+// It tries again where that is safe, and leaves the socket to others.
+package client
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// Client talks to one endpoint.
+type Client struct {
+	URL   string       // without /events
+	Token string       // a bearer, or ""
+	HTTP  *http.Client // nil: http.DefaultClient
+	// Patience is how long an endpoint that fails is tried again. The zero value is 30 s.
+	Patience time.Duration
+	// Note is told of the first failure of a series, and of what is skipped. It may be nil.
+	Note func(error)
+}
+
+// Refusal is an answer with another status than 2xx.
+type Refusal struct {
+	Status int    `json:"-"`
+	Code   string `json:"error"`
+	Detail string `json:"detail"`
+	Index  *int   `json:"index"` // of the event in its batch, if the endpoint names one
+
+	retryAfter time.Duration
+}
+
+// Error has the status and the endpoint's own words.
+func (r *Refusal) Error() string {
+	text := fmt.Sprintf("the endpoint answers %d %s", r.Status, cmp.Or(r.Code, http.StatusText(r.Status)))
+	if r.Detail != "" {
+		text += ": " + r.Detail
+	}
+	return text
+}
+
+// Final says that the same request would be refused again.
+func (r *Refusal) Final() bool {
+	return r.Status < 500 && r.Status != http.StatusTooManyRequests && r.Status != http.StatusRequestTimeout
+}
+
+// Post sends events as one batch. After a network failure or a 5xx it sends the same bytes again (§3.2 item 4).
+func (c *Client) Post(ctx context.Context, events []*aep.Event) error {
+	var body []byte
+	for _, e := range events {
+		body = append(append(body, e.Bytes()...), '\n')
+	}
+	again := retry{client: c, until: time.Now().Add(c.patience())}
+	for {
+		err := c.post(ctx, body)
+		if err == nil {
+			return nil
+		}
+		if err := again.wait(ctx, err); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *Client) post(ctx context.Context, body []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, c.patience())
+	defer cancel()
+	response, err := c.do(ctx, http.MethodPost, "/events", body, http.Header{"Content-Type": {"application/x-ndjson"}})
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	_, _ = io.CopyN(io.Discard, response.Body, maxAnswer) // so that the connection is used again
+	if response.StatusCode != http.StatusAccepted {
+		return &Refusal{Status: response.StatusCode, Detail: "want 202, as an AEP endpoint answers"}
+	}
+	return nil
+}
+
+// maxAnswer is how much of an answer that is no stream is read.
+const maxAnswer = 4 << 10
+
+// do returns a response with a status of 2xx.
+func (c *Client) do(ctx context.Context, method, path string, body []byte, header http.Header) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, method, strings.TrimSuffix(c.URL, "/")+path, bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	request.Header = header
+	header.Set("AEP-Version", aep.Version)
+	if c.Token != "" {
+		header.Set("Authorization", "Bearer "+c.Token)
+	}
+	response, err := cmp.Or(c.HTTP, http.DefaultClient).Do(request)
+	if failure, ok := errors.AsType[*url.Error](err); ok {
+		return nil, fmt.Errorf("%s: %w", c.URL, failure.Err) // without the long query
+	} else if response.StatusCode/100 == 2 {
+		return response, nil
+	}
+	defer response.Body.Close()
+	refusal := &Refusal{Status: response.StatusCode}
+	_ = json.NewDecoder(io.LimitReader(response.Body, maxAnswer)).Decode(refusal) // a proxy answers in its own form
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+	refusal.retryAfter = time.Duration(min(seconds, 60)) * time.Second
+	return nil, refusal
+}
+
+func (c *Client) patience() time.Duration { return cmp.Or(c.Patience, 30*time.Second) }
+
+func (c *Client) note(err error) {
+	if c.Note != nil {
+		c.Note(err)
+	}
+}
+
+// retry spaces the attempts of one series of failures.
+type retry struct {
+	client *Client
+	until  time.Time // zero: for ever
+	pause  time.Duration
+}
+
+// wait returns nil when it is time for the next attempt, or the error to give up with.
+func (r *retry) wait(ctx context.Context, failure error) error {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	first := r.pause == 0
+	r.pause = min(max(2*r.pause, 100*time.Millisecond), 2*time.Second)
+	pause := r.pause/2 + rand.N(r.pause/2)
+	if refusal, ok := errors.AsType[*Refusal](failure); ok {
+		if refusal.Final() {
+			return failure
+		}
+		pause += refusal.retryAfter
+	}
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](failure); untrusted || !r.until.IsZero() && time.Until(r.until) < pause {
+		return failure
+	}
+	if first {
+		r.client.note(fmt.Errorf("%w; trying again", failure))
+	}
+	select {
+	case <-time.After(pause):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,202 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"maps"
+	"mime"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// Request is a subscription.
+type Request struct {
+	Filter     string       // attr-match JSON; "" for all events
+	Ceiling    *aep.Capture // nil: as stored
+	From       []aep.Position
+	All        bool // replay every session
+	ReplayOnly bool
+	// Opened is called each time the endpoint has taken the subscription. It may be nil.
+	Opened func()
+}
+
+// Item is an event, or says that the replay of a session begins later than was asked, at Exhausted.
+type Item struct {
+	Event     *aep.Event
+	Exhausted *aep.Position
+}
+
+// Limits of a stream.
+const (
+	silence      = 90 * time.Second // three missed pings (§3.3 item 4)
+	maxPositions = 100              // sessions that are resumed by triples
+)
+
+// Stream yields each event of a subscription once, and ends after a replay or with an error. When the connection is lost it
+// resumes: exactly at an endpoint that tells its cursor, and elsewhere by the positions of the sessions that it saw last.
+// A live stream that was open once is tried again for as long as ctx lasts.
+func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, error] {
+	return func(yield func(Item, error) bool) {
+		s := &stream{client: c, request: request, yield: yield, positions: map[string]reached{}}
+		for _, p := range request.From {
+			s.positions[p.Session] = reached{Position: p}
+		}
+		again := retry{client: c, until: time.Now().Add(c.patience())}
+		for {
+			before := s.count
+			opened, err := s.once(ctx)
+			if err == nil {
+				return
+			}
+			if opened && !request.ReplayOnly {
+				again = retry{client: c}
+			} else if s.count > before {
+				again = retry{client: c, until: time.Now().Add(c.patience())}
+			}
+			if err := again.wait(ctx, err); err != nil {
+				yield(Item{}, err)
+				return
+			}
+		}
+	}
+}
+
+// stream is what a subscription keeps between its connections.
+type stream struct {
+	client  *Client
+	request Request
+	yield   func(Item, error) bool
+
+	seen      Seen
+	count     int
+	cursor    string
+	positions map[string]reached
+}
+
+// reached is the highest position of a session, and the count of events when it came.
+type reached struct {
+	aep.Position
+	count int
+}
+
+// once reads one connection. Without an error the stream is over.
+func (s *stream) once(ctx context.Context) (opened bool, err error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silent := time.AfterFunc(s.client.patience(), func() { cancel(errors.New("the endpoint is silent")) })
+	defer silent.Stop()
+	response, err := s.client.do(ctx, http.MethodGet, "/stream?"+s.query().Encode(), nil, http.Header{"Accept": {"text/event-stream"}})
+	if err != nil {
+		return false, err
+	}
+	defer response.Body.Close()
+	if kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type")); kind != "text/event-stream" {
+		return false, &Refusal{Status: response.StatusCode, Detail: fmt.Sprintf("got %q, want text/event-stream", kind)}
+	}
+	if s.request.Opened != nil {
+		s.request.Opened()
+	}
+	for m, err := range messages(watched{response.Body, silent}) {
+		if err != nil {
+			return true, fmt.Errorf("the stream broke: %w", err)
+		}
+		if item, ok := s.take(m); ok && !s.yield(item, nil) {
+			return true, nil
+		}
+	}
+	if s.request.ReplayOnly {
+		return true, nil
+	}
+	return true, errors.New("the endpoint ended the stream")
+}
+
+func (s *stream) query() url.Values {
+	query := url.Values{}
+	if s.request.Filter != "" {
+		query.Set("filter", s.request.Filter)
+	}
+	if s.request.Ceiling != nil {
+		query.Set("capture", s.request.Ceiling.String())
+	}
+	if s.request.ReplayOnly {
+		query.Set("live", "0")
+	} else {
+		query.Set("cursor", cmp.Or(s.cursor, "now"))
+	}
+	switch {
+	case s.cursor != "":
+	case s.request.All:
+		query.Set("from", "all")
+	case len(s.positions) > 0:
+		var from []aep.Position
+		for _, session := range slices.Sorted(maps.Keys(s.positions)) {
+			from = append(from, s.positions[session].Position)
+		}
+		text, _ := json.Marshal(from) // strings and numbers
+		query.Set("from", string(text))
+	}
+	return query
+}
+
+// take notes how far the stream has come, and returns what the caller is to see of a message.
+func (s *stream) take(m message) (Item, bool) {
+	if m.comment {
+		if cursor, ok := strings.CutPrefix(string(m.text), "cursor "); ok && !s.request.ReplayOnly {
+			s.cursor = cursor
+		} else if string(m.text) == "cursor-exhausted" {
+			s.cursor = "0"
+			s.client.note(errors.New("the log has dropped events that were not read yet; going on with its oldest"))
+		}
+		earliest, ok := exhausted(string(m.text))
+		return Item{Exhausted: &earliest}, ok
+	}
+	e, err := aep.Parse(m.text)
+	if err != nil {
+		s.client.note(fmt.Errorf("skipped a message that is no event: %w", err))
+		return Item{}, false
+	}
+	if !s.seen.First(e) {
+		return Item{}, false
+	}
+	s.count++
+	if e.Sequenced && s.cursor == "" && !s.request.All {
+		s.reach(e.Position())
+	}
+	return Item{Event: e}, true
+}
+
+// reach moves a session's position, and forgets the session that has been quiet longest to make room for it.
+func (s *stream) reach(p aep.Position) {
+	known, ok := s.positions[p.Session]
+	if ok && p.Compare(known.Position) < 0 {
+		return
+	}
+	if !ok && len(s.positions) >= maxPositions {
+		quiet := slices.MinFunc(slices.Collect(maps.Values(s.positions)), func(a, b reached) int { return a.count - b.count })
+		delete(s.positions, quiet.Session)
+	}
+	s.positions[p.Session] = reached{p, s.count}
+}
+
+// watched runs a timer while it waits for bytes, and not while the caller is slow.
+type watched struct {
+	io.Reader
+	timer *time.Timer
+}
+
+// Read is that of io.Reader.
+func (w watched) Read(p []byte) (int, error) {
+	w.timer.Reset(silence)
+	defer w.timer.Stop()
+	return w.Reader.Read(p)
+}
