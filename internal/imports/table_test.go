@@ -401,7 +401,7 @@ var table = map[string]rule{
 	"broker/aep/socket": {may: []string{"broker/aep/control", "broker/aep/endpoint", "broker/aep/eventlog", "broker/aep/login",
 		"broker/aep/subscription", "wire/aep", "github.com/coder/websocket", "github.com/go-json-experiment/json"}},
 	"broker/aep/login": {
-		may:   []string{"internal/subject", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
+		may:   []string{"internal/subject", "wire/aep", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
 	"broker/callout": {
@@ -466,9 +466,8 @@ var table = map[string]rule{
 	"broker/services/delivery": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
-	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep",
-		"github.com/go-json-experiment/json", "golang.org/x/sync/semaphore"}},
-	"broker/aep/client": {may: []string{"wire/aep", "github.com/go-json-experiment/json"}},
+	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
+	"broker/aep/client":   {may: []string{"wire/aep"}},
 
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep"}},

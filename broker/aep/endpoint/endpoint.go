@@ -1,0 +1,157 @@
+package endpoint
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// Store takes events as an [eventlog.Log] does.
+type Store interface {
+	Append(ctx context.Context, w eventlog.Writer, events []*aep.Event) error
+}
+
+// Subscription gives events as a [subscription.Subscription] does.
+type Subscription interface {
+	Next(ctx context.Context) ([]subscription.Item, error)
+	Cursor() (stored uint64, ok bool)
+	Close()
+}
+
+// Subscribe opens a subscription.
+type Subscribe func(ctx context.Context, r eventlog.Reader, request subscription.Request) (Subscription, error)
+
+// SubscribeTo opens the subscriptions of a source.
+func SubscribeTo(source subscription.Source) Subscribe {
+	return func(ctx context.Context, r eventlog.Reader, request subscription.Request) (Subscription, error) {
+		return source.Open(ctx, r, request)
+	}
+}
+
+// Config describes an endpoint.
+type Config struct {
+	Context   context.Context // its end ends every stream
+	Space     aep.Space
+	Logins    *login.Logins
+	Store     Store
+	Subscribe Subscribe
+	Buffer    int // what Subscribe replays of a session; subscription.DefaultBuffer if 0
+	Log       *slog.Logger
+	Limits
+}
+
+// Limits bound what clients can take. A zero field has the default in parentheses.
+type Limits struct {
+	Body         int           // bytes of one request (8 MiB)
+	Held         int           // bytes of all bodies at once (128 MiB)
+	PartyHeld    int           // the same for one party (32 MiB)
+	Streams      int           // (4096)
+	PartyStreams int           // the same for one party (1024)
+	ReadTimeout  time.Duration // for one body (30s)
+	WriteTimeout time.Duration // for which a reader may take nothing (10m)
+	Ping         time.Duration // (15s)
+}
+
+func (l Limits) withDefaults() Limits {
+	return Limits{
+		Body: cmp.Or(l.Body, 8<<20), Held: cmp.Or(l.Held, 128<<20), PartyHeld: cmp.Or(l.PartyHeld, 32<<20),
+		Streams: cmp.Or(l.Streams, 4096), PartyStreams: cmp.Or(l.PartyStreams, 1024),
+		ReadTimeout: cmp.Or(l.ReadTimeout, 30*time.Second), WriteTimeout: cmp.Or(l.WriteTimeout, 10*time.Minute),
+		Ping: cmp.Or(l.Ping, 15*time.Second),
+	}
+}
+
+// Endpoint is the handler of /events, /stream and /.well-known/aep.
+type Endpoint struct {
+	config        Config
+	held, streams *quota
+}
+
+// New returns an endpoint.
+func New(c Config) *Endpoint {
+	c.Limits, c.Buffer = c.Limits.withDefaults(), cmp.Or(c.Buffer, subscription.DefaultBuffer)
+	c.Context, c.Log = cmp.Or(c.Context, context.Background()), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	return &Endpoint{config: c, held: newQuota(c.Held, c.PartyHeld), streams: newQuota(c.Streams, c.PartyStreams)}
+}
+
+// ServeHTTP lets a page of any origin read every answer: a browser adds no token by itself, and without one a foreign page is refused.
+func (e *Endpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Origin") != "" {
+		w.Header().Set("Access-Control-Allow-Origin", "*")
+		w.Header().Set("Access-Control-Expose-Headers", "Retry-After, WWW-Authenticate")
+	}
+	if r.ContentLength != 0 { // also for a refusal, after which net/http reads the body
+		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(e.config.ReadTimeout))
+	}
+	methods, known := methodsOf[r.URL.Path]
+	switch {
+	case !known:
+		refuse(w, refusal{Status: http.StatusNotFound, Code: "not-found", Detail: "want /events or /stream"})
+	case r.Method == http.MethodPost && r.URL.Path == "/events":
+		e.post(w, r)
+	case r.Method == http.MethodGet && r.URL.Path == "/stream":
+		e.stream(w, r)
+	case (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.URL.Path != "/stream":
+		answer(w, http.StatusOK, discovery(e.config.Buffer))
+	case r.Method == http.MethodOptions:
+		preflight(w, methods)
+	default:
+		w.Header().Set("Allow", methods)
+		refuse(w, refusal{Status: http.StatusMethodNotAllowed, Code: "method-not-allowed", Detail: "want one of " + methods})
+	}
+}
+
+var methodsOf = map[string]string{"/events": "GET, HEAD, POST, OPTIONS", "/stream": "GET, OPTIONS", "/.well-known/aep": "GET, HEAD, OPTIONS"}
+
+func preflight(w http.ResponseWriter, methods string) {
+	h := w.Header()
+	h.Set("Allow", methods)
+	h.Set("Access-Control-Allow-Methods", methods)
+	h.Set("Access-Control-Allow-Headers", "Authorization, AEP-Version, Cache-Control, Content-Type, Last-Event-ID, *") // * leaves out the first
+	h.Set("Access-Control-Allow-Private-Network", "true")
+	h.Set("Access-Control-Max-Age", "7200")
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// refusal is the answer to a request that is not carried out.
+type refusal struct {
+	Status int    `json:"-"`
+	Code   string `json:"error"`
+	Detail string `json:"detail"`
+	Index  *int   `json:"index,omitempty"` // of the first line that fails, from 0
+}
+
+// unavailable keeps the cause in the log: it may name servers and streams.
+func (e *Endpoint) unavailable(ctx context.Context, cause error) refusal {
+	if ctx.Err() == nil {
+		e.config.Log.Warn("the event log failed a request", "error", cause)
+	}
+	return refusal{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: "the event log does not answer; try again"}
+}
+
+func refuse(w http.ResponseWriter, r refusal) {
+	if r.Status == http.StatusServiceUnavailable || r.Status == http.StatusTooManyRequests {
+		w.Header().Set("Retry-After", "1")
+	}
+	answer(w, r.Status, r)
+}
+
+func answer(w http.ResponseWriter, status int, value any) {
+	body, _ := json.Marshal(value) // texts and numbers
+	h := w.Header()
+	h.Set("Content-Type", "application/json")
+	h.Set("Content-Length", strconv.Itoa(len(body)+1))
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Content-Type-Options", "nosniff")
+	w.WriteHeader(status)
+	_, _ = w.Write(append(body, '\n')) // the client may be gone
+}

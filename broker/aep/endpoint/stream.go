@@ -1,0 +1,139 @@
+package endpoint
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// stream is §3.3.
+func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
+	l, err := e.config.Logins.Of(r)
+	if err != nil {
+		login.Refuse(w, err)
+		return
+	}
+	defer l.Release()
+	if !l.MayConsume(e.config.Space) {
+		refuse(w, refusal{Status: http.StatusForbidden, Code: "unauthorized", Detail: "the login may see no events"})
+		return
+	}
+	request, withCursor, err := parseRequest(r)
+	if err != nil {
+		refuse(w, refusal{Status: http.StatusBadRequest, Code: "invalid-filter", Detail: err.Error()})
+		return
+	}
+	if !e.streams.take(l.Party(), 1, false) {
+		refuse(w, refusal{Status: http.StatusTooManyRequests, Code: "limit-exceeded",
+			Detail: fmt.Sprintf("an instance serves %d streams, and %d of one party", e.config.Streams, e.config.PartyStreams)})
+		return
+	}
+	defer e.streams.give(l.Party(), 1)
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(l.Context(), cancel)()
+	defer context.AfterFunc(e.config.Context, cancel)()
+
+	sub, err := e.config.Subscribe(ctx, l, request) // before the headers: who has them misses no later event
+	if errors.Is(err, subscription.ErrLimit) {
+		refuse(w, refusal{Status: http.StatusBadRequest, Code: "limit-exceeded", Detail: err.Error()})
+		return
+	} else if err != nil {
+		refuse(w, e.unavailable(ctx, err))
+		return
+	}
+	defer sub.Close()
+	if err := e.deliver(ctx, w, sub, withCursor); request.ReplayOnly && err != io.EOF {
+		panic(http.ErrAbortHandler) // a regular end would say that the replay is complete
+	}
+}
+
+// deliver returns why the stream has ended.
+func (e *Endpoint) deliver(ctx context.Context, w http.ResponseWriter, sub Subscription, withCursor bool) (err error) {
+	out := openSSE(ctx, w, e.config.Limits)
+	defer out.close()
+	for items := []subscription.Item(nil); ; { // the first round sends the headers
+		var last []byte
+		if withCursor {
+			if stored, ok := sub.Cursor(); ok {
+				last = fmt.Appendf(nil, ": cursor %d\n\n", stored)
+			}
+		}
+		if err := out.send(items, last); err != nil {
+			return err
+		}
+		if items, err = sub.Next(ctx); err != nil {
+			break
+		}
+	}
+	if _, live := sub.Cursor(); withCursor && live && errors.Is(err, eventlog.ErrEvicted) {
+		_ = out.send(nil, []byte(": cursor-exhausted\n\n")) // the stream ends in any case
+	} else if err != io.EOF && ctx.Err() == nil {
+		e.config.Log.Warn("the event log failed a stream", "error", err)
+	}
+	return err
+}
+
+// parseRequest refuses a parameter that it cannot read, because without it the subscription would be wider.
+func parseRequest(r *http.Request) (request subscription.Request, withCursor bool, err error) {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		return request, false, errors.New("the query is not URL-encoded") // the cause may quote a token
+	}
+	request.Ceiling = aep.Full
+	for _, name := range []string{"filter", "capture", "from", "live", "cursor"} {
+		switch values := query[name]; len(values) {
+		case 0:
+		case 1:
+			err = setParameter(&request, name, values[0])
+		default:
+			err = errors.New("it is given more than once")
+		}
+		if err != nil {
+			return request, false, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	if request.After != nil && (query.Has("from") || request.ReplayOnly) {
+		return request, false, errors.New("cursor: a number goes with neither from nor live=0")
+	}
+	if id := r.Header.Get("Last-Event-Id"); id != "" && !query.Has("from") && request.After == nil {
+		position, err := aep.ParsePosition(id)
+		if err != nil {
+			return request, false, fmt.Errorf("header Last-Event-ID: %w", err)
+		}
+		request.From = []aep.Position{position}
+	}
+	return request, query.Has("cursor"), nil
+}
+
+func setParameter(request *subscription.Request, name, value string) (err error) {
+	switch name {
+	case "filter":
+		request.Filter, err = aep.ParseFilter([]byte(value))
+	case "capture":
+		request.Ceiling, err = aep.ParseCapture(value)
+	case "from":
+		request.From, request.All, err = aep.ParseFrom([]byte(value))
+	case "live":
+		live, err := strconv.ParseBool(value)
+		if request.ReplayOnly = !live; err != nil {
+			return errors.New("want 0 or 1")
+		}
+	case "cursor":
+		if stored, err := strconv.ParseUint(value, 10, 63); err == nil {
+			request.After = &stored
+		} else if value != "now" {
+			return errors.New("want now, or the number of a cursor comment")
+		}
+	}
+	return err
+}
