@@ -414,13 +414,14 @@ var table = map[string]rule{
 			jwt: "reading a message needs no credential", yaml: whyNoYAML, opa: whyNoOPA},
 		mayNotName: pureIO,
 	},
+	"wire/aep/internal/schemas": {may: []string{"github.com/go-json-experiment/json"}, mayNotName: pureIO},
 	"wire/aep": {
-		may: []string{"github.com/go-json-experiment/json"},
+		may: []string{"wire/aep/internal/schemas", "github.com/go-json-experiment/json"},
 		never: map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML,
 			jsonschema: "an envelope is checked for every message, by hand; wire/aep/check has the schemas of payloads"},
 		mayNotName: pureIO,
 	},
-	"wire/aep/check": {may: []string{"wire/aep", "github.com/go-json-experiment/json", jsonschema, textM}, mayNotName: pureIO},
+	"wire/aep/check": {may: []string{"wire/aep", "wire/aep/internal/schemas", "github.com/go-json-experiment/json", jsonschema}, mayNotName: pureIO},
 	"wire/ep": {
 		may:        []string{"wire", "github.com/go-json-experiment/json", jsonschema, nkeys},
 		never:      map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML},

@@ -100,6 +100,47 @@ func elements(array []byte) iter.Seq[jsontext.Value] {
 	}
 }
 
+// memberOf returns the member of an object with this name, or nil.
+func memberOf(object []byte, name string) jsontext.Value {
+	for other, value := range members(object) {
+		if other == name {
+			return value
+		}
+	}
+	return nil
+}
+
+// textOf returns the member of an object with this name if it is a string, else "".
+func textOf(object []byte, name string) string {
+	if value := memberOf(object, name); value.Kind() == '"' {
+		return string(unquote(value))
+	}
+	return ""
+}
+
+// rewriteObject returns the object with the values that rewrite gives, in the same order. A nil drops the member.
+func rewriteObject(object []byte, rewrite func(name string, value jsontext.Value) []byte) []byte {
+	out := []byte{'{'}
+	for name, value := range members(object) {
+		if kept := rewrite(name, value); kept != nil {
+			out = appendMember(out, name, kept)
+		}
+	}
+	return append(out, '}')
+}
+
+// rewriteArray is rewriteObject for an array, whose places count from 1.
+func rewriteArray(array []byte, rewrite func(place int, value jsontext.Value) []byte) []byte {
+	out, place := []byte{'['}, 0
+	for value := range elements(array) {
+		place++
+		if kept := rewrite(place, value); kept != nil {
+			out = append(appendComma(out), kept...)
+		}
+	}
+	return append(out, ']')
+}
+
 // appendMember adds a member to an object that is not closed yet.
 func appendMember(object []byte, name string, value []byte) []byte {
 	object, _ = jsontext.AppendQuote(appendComma(object), name) // it fails on invalid UTF-8 alone, which it replaces

@@ -69,16 +69,9 @@ func ParseFrom(text []byte) (from []Position, all bool, err error) {
 }
 
 func readTriple(triple jsontext.Value) (Position, bool) {
-	session, epoch, seq := "", jsontext.Value("0"), jsontext.Value(nil)
-	for name, value := range members(triple) {
-		switch {
-		case name == "session" && value.Kind() == '"':
-			session = string(unquote(value))
-		case name == "epoch":
-			epoch = value
-		case name == "seq":
-			seq = value
-		}
+	epoch := memberOf(triple, "epoch")
+	if epoch == nil {
+		epoch = jsontext.Value("0")
 	}
-	return newPosition(session, epoch, seq)
+	return newPosition(textOf(triple, "session"), epoch, memberOf(triple, "seq"))
 }

@@ -1,0 +1,173 @@
+package aep
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+// pattern finds one kind of text to redact. Each has its own expression: an alternation of them would rescan, and not be linear.
+type pattern struct {
+	clues      []string // in lower case; a text with none of them is not searched, which is far cheaper
+	expression func() *regexp.Regexp
+	accept     func(before, found, after string) bool // nil accepts all
+}
+
+// compile defers an expression to its first use. Its last group, or else its whole match, is what gets replaced.
+func compile(expression string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
+}
+
+func find(text string, patterns ...pattern) (spans []span) {
+	folded := strings.ToLower(text)
+	for _, p := range patterns {
+		if !slices.ContainsFunc(p.clues, func(clue string) bool { return strings.Contains(folded, clue) }) {
+			continue
+		}
+		for _, match := range p.expression().FindAllStringSubmatchIndex(text, -1) {
+			s := span{match[len(match)-2], match[len(match)-1]}
+			if p.accept == nil || p.accept(text[:s.start], text[s.start:s.end], text[s.end:]) {
+				spans = append(spans, s)
+			}
+		}
+	}
+	return spans
+}
+
+const (
+	secretName = `(?i:password|passwd|secret|api[_-]?key|token|(?:secret|private)[_-]?(?:access[_-]?)?key)`
+	blank      = `[\s\v\p{Z}]`
+	credential = "([^\\s\"'`$;&|<>(),\\\\]+)" // it ends where a shell or a quotation would end it
+)
+
+var (
+	secretClues = []string{"passw", "secret", "key", "token"}
+	secretNames = pattern{clues: secretClues, expression: compile(secretName + `$`)}
+
+	secretPatterns = []pattern{
+		// The protocol's floor, beside PEM blocks.
+		{[]string{"akia"}, compile(`AKIA[0-9A-Z]{16}`), nil},
+		{[]string{"bearer"}, compile(`(?i:bearer)` + blank + `+` + credential), isBearerToken},
+		{secretClues, compile(secretName + blank + `*[=:]` + blank + `*(\S+)`), nil},
+		{[]string{"eyj"}, compile(`eyJ[\w=-]*\.[\w=-]+\.[\w=-]*`), nil},
+		// Beyond it: JSON inside a text, headers, passwords of URLs, tokens with a well-known start, and seeds of NATS.
+		{secretClues, compile(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
+		{[]string{"authorization"}, compile(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
+		{[]string{"://"}, compile(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
+		{[]string{"gh", "github_pat_", "sk-", "xox"}, compile(`\b(?:gh[pousr]_|github_pat_|sk-|xox[abprs]-)[\w-]{20,}`), hasDigit},
+		{[]string{"su", "sa", "so"}, compile(`S[UAO][A-Z2-7]{56}\b`), standsAlone},
+	}
+
+	homePatterns = []pattern{
+		{[]string{"/home/", "/users/"}, compile(`/(?:home|Users)/[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), isHome},
+		{[]string{`\users\`}, compile(`\b[A-Za-z]:\\{1,2}Users\\{1,2}[\pL\pN_]+(?:[.-][\pL\pN_]+)*`), nil},
+	}
+
+	piiPatterns = []pattern{
+		{[]string{"@"}, compile(`[\pL\pN_][\pL\pN._%+-]*@(?:[\pL\pN-]+\.)+\pL{2,}`), isEmail},
+		{[]string{"+"}, compile(`\+[1-9](?:[ .()-]{0,2}\d){7,14}`), isInternational},
+		{strings.Split(digits, ""), compile(`(?:1[ .-])?(?:\(\d{3}\) ?|\d{3}[ .-])\d{3}[ .-]\d{4}|0[1-9]\d{1,3}[ -]\d{3,4}[ -]\d{3,4}`), standsAlone},
+	}
+
+	sshCommand = compile(`\b(?:ssh|sftp|mosh)(?: +-\S+(?: +[^\s-]\S*)?)* +$`)
+	notPhone   = compile(`^\+(?:\d{4}-\d\d-\d\d(?:$| )|\d+\.\d{1,8}$|\d{1,3}(?:\.\d{1,3}){3}$)`) // a date, a decimal, an IP address
+)
+
+func isSecretName(name string) bool { return find(name, secretNames) != nil }
+
+func (r Redactor) findSecrets(text string) []span {
+	spans := append(findPEM(text), find(text, secretPatterns...)...)
+	for _, secret := range r.Secrets {
+		spans = append(spans, occurrences(text, secret)...)
+	}
+	return spans
+}
+
+func (r Redactor) findHomes(text string) (spans []span) {
+	if len(r.Homes) == 0 {
+		return find(text, homePatterns...)
+	}
+	for _, home := range r.Homes {
+		for _, s := range occurrences(text, strings.TrimRight(home, `/\`)) {
+			if isHome(text[:s.start], "", text[s.end:]) {
+				spans = append(spans, s)
+			}
+		}
+	}
+	return spans
+}
+
+func findPII(text string) []span { return find(text, piiPatterns...) }
+
+func occurrences(text, part string) (spans []span) {
+	for done := 0; part != ""; {
+		i := strings.Index(text[done:], part)
+		if i < 0 {
+			break
+		}
+		spans = append(spans, span{done + i, done + i + len(part)})
+		done += i + len(part)
+	}
+	return spans
+}
+
+var (
+	pemMarker = compile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+	pemLines  = compile(`^(?:(?:\s|\\[rn])+[A-Za-z0-9+/=]{16,})+`)
+)
+
+// findPEM finds blocks from BEGIN to END. Of a block that was cut off it takes the lines of base64, and not the rest of the text.
+func findPEM(text string) (spans []span) {
+	if !strings.Contains(text, "-----BEGIN ") {
+		return nil
+	}
+	open := false
+	for _, marker := range pemMarker().FindAllStringSubmatchIndex(text, -1) {
+		begins := text[marker[2]] == 'B'
+		if begins {
+			spans = append(spans, span{marker[0], marker[1] + len(pemLines().FindString(text[marker[1]:]))})
+		} else if open {
+			spans[len(spans)-1].end = marker[1]
+		}
+		open = begins
+	}
+	return spans
+}
+
+func hasDigit(_, found, _ string) bool { return strings.ContainsAny(found, digits) }
+
+// isBearerToken takes all after "Bearer", but spares plain words after "bearer".
+func isBearerToken(before, found, _ string) bool {
+	return !strings.HasSuffix(strings.TrimRight(before, " "), "bearer") || len(found) >= 20 || hasDigit("", found, "")
+}
+
+var nameBytes = newAlphabet(letters + digits + "_")
+
+// continues reports whether a name or a number goes on in after. A full stop that ends a sentence does not continue it.
+func continues(after string) bool {
+	return after != "" && (nameBytes[after[0]] || len(after) > 1 && (after[0] == '.' || after[0] == '-') && nameBytes[after[1]])
+}
+
+func standsAlone(before, _, after string) bool {
+	n := len(before)
+	return !continues(after) && (n == 0 || !continues(before[n-1:]) && (n == 1 || !continues(before[n-1:]+before[n-2:n-1])))
+}
+
+// isHome refuses the middle of another path. A flag as in -I/home/user is none, nor is an escape as in \n/home/user.
+func isHome(before, _, after string) bool {
+	n := len(before)
+	inPath := n > 0 && (nameBytes[before[n-1]] || before[n-1] == '.') && (n == 1 || before[n-2] != '-' && before[n-2] != '\\')
+	return !inPath && !continues(after)
+}
+
+// isEmail refuses what names a host or a file: git@host, ssh://user@host, ssh user@host, user@host:/path, icon@2x.png.
+func isEmail(before, found, after string) bool {
+	path, _, _ := strings.Cut(after[:min(len(after), 64)], " ")
+	return !strings.HasPrefix(found, "git@") && !strings.Contains(found, "@2x.") && !strings.HasSuffix(before, "://") &&
+		!(strings.HasPrefix(path, ":") && strings.ContainsAny(path, "/~")) && !sshCommand().MatchString(before[max(0, len(before)-128):])
+}
+
+func isInternational(before, found, _ string) bool {
+	return (before == "" || !digitBytes[before[len(before)-1]]) && !notPhone().MatchString(found)
+}
