@@ -2,7 +2,10 @@
 // or a static bearer. It says who that is, and decides nothing about permissions.
 package identity
 
-import "time"
+import (
+	"maps"
+	"time"
+)
 
 // Kind is how an issuer proves identities.
 type Kind string
@@ -36,6 +39,14 @@ type Bearer struct {
 	Name   string
 	SHA256 [32]byte
 	Claims map[string]any
+}
+
+// Identity is who the holder of the secret is.
+func (b Bearer) Identity(issuer string) Identity {
+	claims := map[string]any{}
+	maps.Copy(claims, b.Claims)
+	claims["sub"] = b.Name
+	return Identity{Issuer: issuer, Subject: b.Name, Claims: claims}
 }
 
 // Presented is what a client brought.

@@ -81,10 +81,7 @@ func (v *Verifier) add(issuer Issuer) {
 		v.authorities = append(v.authorities, authority{issuer.Name, roots})
 	case Bearers:
 		for _, b := range issuer.Bearers {
-			claims := map[string]any{}
-			maps.Copy(claims, b.Claims)
-			claims["sub"] = b.Name
-			v.bearers[b.SHA256] = Identity{Issuer: issuer.Name, Subject: b.Name, Claims: claims}
+			v.bearers[b.SHA256] = b.Identity(issuer.Name)
 		}
 	default:
 		if len(issuer.Algorithms) == 0 {

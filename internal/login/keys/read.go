@@ -64,6 +64,14 @@ func isSeed(seed string, want nkeys.PrefixByte) bool {
 	return err == nil && got == want && len(raw) == 32
 }
 
+// Fit refuses the rules of another space or topology.
+func (k *Keys) Fit(space, topology string) error {
+	if space != k.Space || topology != k.Topology {
+		return fmt.Errorf("the rules are for space %q with topology %q, the keys for %q with %q", space, topology, k.Space, k.Topology)
+	}
+	return nil
+}
+
 // Login makes a connection that of the service's own user.
 func (k *Keys) Login() nats.Option {
 	if k.OperatorMode() {

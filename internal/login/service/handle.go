@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/inforce"
 )
 
 // waitShare is the part of a login's time that it may wait for an issuer's keys and for rows. What hangs is then named in the refusal.
@@ -32,14 +33,10 @@ func (s *Service) handle(ctx context.Context, request *jwt.AuthorizationRequest)
 
 // admit decides with one version of the rules. Beside an error, the attributes say what was known by then.
 func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) (answer callout.Grant, err error) {
-	set := s.current.Load()
-	who, err := set.verifier.Verify(ctx, presented(request), time.Now())
-	if err != nil {
-		return answer, err
+	grant, err := s.rules.Decide(ctx, presented(request), login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey})
+	if who := grant.Who; who.Issuer != "" {
+		answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", inforce.ForLog(who.Subject)))
 	}
-	answer.Attrs = append(make([]slog.Attr, 0, 8), slog.String("issuer", who.Issuer), slog.String("subject", shorten(who.Subject)))
-	now := time.Now()
-	grant, err := set.rules.Decide(&who, login.Connection{User: request.ConnectOptions.Username, UserKey: request.UserNkey}, now)
 	if err != nil {
 		return answer, err
 	}
@@ -48,12 +45,7 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	if err := checkLimits(grant.Profile, request); err != nil {
 		return answer, err
 	}
-	end, err := s.reader.rows.Load().Check(ctx, grant.Needs, now)
-	if err != nil {
-		return answer, err
-	}
-	grant.EndBy(end)
-	user, err := s.signers[grant.Account].Mint(grant.Request(request.UserNkey, now))
+	user, err := grant.Mint(ctx, s.reader.rows.Load(), s.signers[grant.Account])
 	if err != nil {
 		return answer, err
 	}

@@ -4,19 +4,15 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/login/inforce"
 )
 
-const (
-	ruleKey        = "rule"
-	longestText    = 2048 // bytes of a logged value
-	shortestSecret = 8    // replacing shorter passwords would let a client garble the log
-)
+const ruleKey = "rule"
 
 // observe counts a request and writes its one line. It leaves out the client's user and name: either can hold the token.
 func (s *Service) observe(o callout.Outcome) {
@@ -35,37 +31,16 @@ func (s *Service) observe(o callout.Outcome) {
 	}
 	attrs = append(attrs, o.Attrs...)
 	if r := o.Request; r != nil {
-		attrs = append(attrs, slog.String("host", shorten(r.ClientInformation.Host)), slog.String("server", r.Server.ID),
+		attrs = append(attrs, slog.String("host", inforce.ForLog(r.ClientInformation.Host)), slog.String("server", r.Server.ID),
 			slog.Uint64("cid", r.ClientInformation.ID))
 	}
 	s.log.LogAttrs(context.Background(), level, message, append(attrs, slog.Int64("took_us", o.Took.Microseconds()))...)
 }
 
-// fetched counts a fetch of an issuer's keys, and logs a failed one.
-func (s *Service) fetched(issuer string, err error) {
-	result := "ok"
-	if err != nil {
-		result = "failed"
-		s.log.Warn("key fetch failed", "issuer", issuer, "error", shorten(err.Error()))
-	}
-	s.metrics.fetches.WithLabelValues(issuer, result).Inc()
-}
-
 // redact removes a client's secrets from a text that may quote what the client sent.
 func redact(text string, request *jwt.AuthorizationRequest) string {
-	if request != nil {
-		for _, secret := range []string{request.ConnectOptions.Token, request.ConnectOptions.Password} {
-			if len(secret) >= shortestSecret {
-				text = strings.ReplaceAll(text, secret, "[token]")
-			}
-		}
+	if request == nil {
+		return inforce.ForLog(text)
 	}
-	return shorten(text)
-}
-
-func shorten(text string) string {
-	if len(text) <= longestText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:longestText], "") + "…"
+	return inforce.ForLog(text, request.ConnectOptions.Token, request.ConnectOptions.Password)
 }

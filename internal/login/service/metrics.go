@@ -77,6 +77,23 @@ func (m *metrics) count(o callout.Outcome) {
 	}
 }
 
+func (m *metrics) reloaded(err error) {
+	if err != nil {
+		m.stale.Set(1)
+		return
+	}
+	m.stale.Set(0)
+	m.loaded.SetToCurrentTime()
+}
+
+func (m *metrics) fetched(issuer string, err error) {
+	result := "ok"
+	if err != nil {
+		result = "failed"
+	}
+	m.fetches.WithLabelValues(issuer, result).Inc()
+}
+
 // Metrics takes further metrics of the process that runs the service.
 func (s *Service) Metrics() prometheus.Registerer { return s.metrics.registry }
 
@@ -118,7 +135,7 @@ func newIssuerKeys(s *Service) issuerKeys {
 func (k issuerKeys) Describe(out chan<- *prometheus.Desc) { out <- k.desc }
 
 func (k issuerKeys) Collect(out chan<- prometheus.Metric) {
-	for _, status := range k.service.current.Load().verifier.Status() {
+	for _, status := range k.service.rules.Keys() {
 		out <- prometheus.MustNewConstMetric(k.desc, prometheus.GaugeValue, float64(status.Keys), status.Issuer)
 	}
 }

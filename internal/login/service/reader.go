@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/inforce"
 	"github.com/cotalctl/cotalctl/internal/login/rows"
 )
 
@@ -39,7 +40,7 @@ type reader struct {
 // ReadWith gives a service that is not run by [Service.Run] its connection for required rows. The caller closes it.
 func (s *Service) ReadWith(ctx context.Context, conn *nats.Conn) error {
 	s.reader.rows.Store(rows.New(conn))
-	return s.prove(ctx, s.reader.rows.Load(), s.current.Load().rules)
+	return s.prove(ctx, s.reader.rows.Load(), s.rules.Current())
 }
 
 // startReader keeps the reader connected until stop is called. A store that is only away does not keep the service from
@@ -82,7 +83,7 @@ func (s *Service) tendReader(ctx context.Context) (err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var unproved error
-	rules := s.current.Load().rules
+	rules := s.rules.Current()
 	if rules.Reader != nil {
 		err = s.connectReader(ctx, rules)
 		unproved = s.prove(ctx, r.rows.Load(), rules)
@@ -96,7 +97,7 @@ func (s *Service) tendReader(ctx context.Context) (err error) {
 	case ctx.Err() != nil:
 	case err != nil && err.Error() != r.failure:
 		r.failure = err.Error()
-		s.log.Error("reader failed", "error", shorten(r.failure), "rows_readable", unproved == nil)
+		s.log.Error("reader failed", "error", inforce.ForLog(r.failure), "rows_readable", unproved == nil)
 	case err == nil && r.failure != "":
 		r.failure = ""
 		s.log.Info("reader recovered")

@@ -72,7 +72,7 @@ func (r *rig) wantDenied(user, reason string) {
 
 func TestRevocationDeniesTheNextLogin(t *testing.T) {
 	withRows(t, func(t *testing.T, r *rig) {
-		ctx, rules := t.Context(), r.current.Load().rules
+		ctx, rules := t.Context(), r.Service.rules.Current()
 		cid := must(r.login(r.token("Alice")).GetClientID())
 		if left := time.Until(r.await("admitted").Expires); left <= 0 || left > time.Minute {
 			t.Errorf("the login lasts %s, want what is left of its row's minute", left)

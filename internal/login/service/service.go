@@ -4,16 +4,18 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
-	"sync"
+	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/callout"
-	"github.com/cotalctl/cotalctl/internal/identity"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/inforce"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
@@ -41,12 +43,8 @@ type Service struct {
 	signers map[string]*mint.Issuer // by the contract's name of the account
 	metrics *metrics
 	reader  reader
-	current atomic.Pointer[ruleset]
+	rules   *inforce.Rules
 	running atomic.Pointer[callout.Service]
-
-	reloading sync.Mutex
-	digest    string // of the files, taken before the last load
-	failure   string // of the last load, or ""
 }
 
 // New loads the rules and checks that the keys can sign for them. End the service with Drain, also if it was not started.
@@ -68,14 +66,12 @@ func New(c Config) (*Service, error) {
 		}
 		s.signers[name] = issuer
 	}
-	verifier, err := identity.NewVerifier(nil, identity.Options{OnFetch: s.fetched})
+	var err error
+	s.rules, err = inforce.New(inforce.Config{Load: c.Load, Check: s.check, Reloaded: s.metrics.reloaded, Fetched: s.metrics.fetched, Log: s.log})
 	if err != nil {
 		return nil, err
 	}
-	s.current.Store(&ruleset{verifier: verifier})
-	if err := s.load(nil); err != nil {
-		return nil, err
-	}
+	s.metrics.loaded.SetToCurrentTime()
 	return s, nil
 }
 
@@ -90,19 +86,33 @@ func (s *Service) Callout() callout.Config {
 	return c
 }
 
-// keysWait bounds the wait for the issuers' keys at the start and at a reload.
-const keysWait = 5 * time.Second
+// check refuses rules that the service could not follow.
+func (s *Service) check(old, next *login.Rules) error {
+	if err := s.config.Keys.Fit(next.Space, next.Topology.Name); err != nil {
+		return exit.Failed(err, keysForRulesHint)
+	}
+	for _, rule := range next.Granting() {
+		if s.signers[rule.Account] == nil {
+			return exit.Failed(fmt.Errorf("rule %s: the keys cannot sign for account %s", rule.ID, rule.Account), keysForRulesHint)
+		}
+	}
+	return s.prepareReader(old, next)
+}
 
-func (r *ruleset) waitForKeys() {
-	ctx, cancel := context.WithTimeout(context.Background(), keysWait)
-	defer cancel()
-	r.verifier.Wait(ctx)
+const keysForRulesHint = "run cotalctl callout provision for these rules, then start the service with its keys"
+
+// Reload reads rules and contract again and logs the result. After an error the old rules stay in force.
+func (s *Service) Reload() error { return s.rules.Reload() }
+
+// Watch reloads at each signal and when the files change, until ctx ends.
+func (s *Service) Watch(ctx context.Context, signals <-chan os.Signal, ticks <-chan time.Time) {
+	s.rules.Watch(ctx, signals, ticks)
 }
 
 // Start answers logins on a connection of the service's user. It first waits for the issuers' keys, so that a new instance does not
 // refuse what the others would admit.
 func (s *Service) Start(conn *nats.Conn) error {
-	s.current.Load().waitForKeys()
+	s.rules.WaitForKeys()
 	running, err := callout.Start(conn, s.Callout())
 	if err == nil {
 		s.running.Store(running)
@@ -112,11 +122,7 @@ func (s *Service) Start(conn *nats.Conn) error {
 
 // Drain answers the logins that have arrived and takes no more. The caller closes the connection afterwards.
 func (s *Service) Drain() error {
-	defer func() {
-		s.reloading.Lock()
-		defer s.reloading.Unlock()
-		s.current.Load().verifier.Close()
-	}()
+	defer s.rules.Close()
 	if running := s.running.Swap(nil); running != nil {
 		return running.Drain()
 	}
