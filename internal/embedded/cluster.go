@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
@@ -18,7 +19,15 @@ import (
 // Cluster is several servers on loopback that trust one directory. It is for demonstrations: they all end with the process.
 type Cluster struct {
 	nodes  []*server.Server
+	places []place
+	dir    *trust.Dir
 	silent net.Listener // the route of the first server
+}
+
+// place is what a server needs to start again as itself.
+type place struct {
+	options   trust.ServerOptions
+	routePort int
 }
 
 // StartCluster runs n servers with their stores below a folder, and returns once JetStream has a leader that knows them all.
@@ -28,15 +37,15 @@ func StartCluster(ctx context.Context, dir *trust.Dir, stores string, n int) (*C
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{silent: silent}
-	routes := []*url.URL{{Scheme: "nats-route", Host: silent.Addr().String()}}
+	c := &Cluster{dir: dir, silent: silent}
 	for i := range n {
 		name := fmt.Sprintf("n%d", i+1)
-		if err := c.add(ctx, dir, trust.ServerOptions{Port: -1, ServerName: name, Store: filepath.Join(stores, name)}, routes); err != nil {
+		c.nodes = append(c.nodes, nil)
+		c.places = append(c.places, place{trust.ServerOptions{Port: -1, ServerName: name, Store: filepath.Join(stores, name)}, -1})
+		if err := c.Start(ctx, i); err != nil {
 			c.Shutdown()
 			return nil, fmt.Errorf("server %s: %w", name, err)
 		}
-		routes = append(routes[:i:i], &url.URL{Scheme: "nats-route", Host: c.nodes[i].ClusterAddr().String()})
 	}
 	for !slices.ContainsFunc(c.nodes, c.leadsAll) {
 		select {
@@ -49,29 +58,57 @@ func StartCluster(ctx context.Context, dir *trust.Dir, stores string, n int) (*C
 	return c, nil
 }
 
-func (c *Cluster) add(ctx context.Context, dir *trust.Dir, o trust.ServerOptions, routes []*url.URL) error {
-	text, err := dir.ServerConfig(o)
+// Start runs server i again after Stop, on its store and ports.
+func (c *Cluster) Start(ctx context.Context, i int) error {
+	at := &c.places[i]
+	text, err := c.dir.ServerConfig(at.options)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(o.Store, 0o700); err != nil {
+	if err := os.MkdirAll(at.options.Store, 0o700); err != nil {
 		return err
 	}
 	opts := &server.Options{}
 	if err := opts.ProcessConfigString(string(text)); err != nil {
 		return err
 	}
-	opts.NoSigs, opts.PidFile, opts.PortsFileDir, opts.Routes = true, "", "", routes
-	opts.Cluster = server.ClusterOpts{Name: "embedded", Host: trust.DefaultHost, Port: -1}
+	opts.NoSigs, opts.PidFile, opts.PortsFileDir, opts.Routes = true, "", "", c.routes(i)
+	opts.Cluster = server.ClusterOpts{Name: "embedded", Host: trust.DefaultHost, Port: at.routePort}
 	node, err := server.NewServer(opts)
 	if err != nil {
 		opts.AccountResolver.Close()
 		return err
 	}
-	c.nodes = append(c.nodes, node)
+	c.nodes[i] = node
 	log := &fatal{failed: make(chan error, 1)}
 	node.SetLogger(log, false, false)
-	return (&Server{srv: node}).ready(ctx, log.failed)
+	if err := (&Server{srv: node}).ready(ctx, log.failed); err != nil {
+		return err
+	}
+	at.options.Port, at.routePort = node.Addr().(*net.TCPAddr).Port, node.ClusterAddr().Port
+	return nil
+}
+
+func (c *Cluster) routes(i int) (routes []*url.URL) {
+	for other, at := range c.places {
+		if other != i {
+			routes = append(routes, &url.URL{Scheme: "nats-route", Host: net.JoinHostPort(trust.DefaultHost, strconv.Itoa(at.routePort))})
+		}
+	}
+	if routes == nil {
+		return []*url.URL{{Scheme: "nats-route", Host: c.silent.Addr().String()}}
+	}
+	return routes
+}
+
+// Stop stops server i, if it runs, and waits for it.
+func (c *Cluster) Stop(i int) {
+	if node := c.nodes[i]; node != nil {
+		node.Shutdown()
+		node.WaitForShutdown()
+		node.AccountResolver().Close()
+		c.nodes[i] = nil
+	}
 }
 
 func (c *Cluster) leadsAll(node *server.Server) bool {
@@ -114,10 +151,8 @@ func (c *Cluster) Interested(account, subject string) bool {
 
 // Shutdown stops the servers and waits for them.
 func (c *Cluster) Shutdown() {
-	for _, node := range c.nodes {
-		node.Shutdown()
-		node.WaitForShutdown()
-		node.AccountResolver().Close()
+	for i := range c.nodes {
+		c.Stop(i)
 	}
 	c.silent.Close()
 }
