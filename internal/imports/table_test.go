@@ -368,7 +368,7 @@ var table = map[string]rule{
 	},
 	"internal/login/service": {
 		may: []string{"broker/callout", "internal/connect", "internal/contract", "internal/exit", "internal/identity", "internal/login",
-			"broker/ledger", "internal/login/rows",
+			"broker/ledger", "internal/login/inforce", "internal/login/rows",
 			"internal/login/keys", "internal/mint", "internal/source", jwt, natsGo, semver, "github.com/prometheus/client_golang"},
 		never: map[string]string{opa: whyAuthPath},
 	},
@@ -484,6 +484,13 @@ var table = map[string]rule{
 		"broker/services/registration", "cmd/cotalctl/internal/plane/api", "cotal/exchange", "cotal/program", "cotal/session",
 		"internal/contract", "internal/source", "wire", "wire/ep", natsGo}},
 
+	"cmd/cotalctl/aeptest":       {may: []string{all}, test: true},
+	"cmd/cotalctl/internal/aepd": {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
+	"internal/login/inforce": {
+		may:   []string{"internal/identity", "internal/login", "internal/login/rows", "internal/mint", "internal/source"},
+		never: map[string]string{opa: whyAuthPath},
+	},
+
 	"cmd/cotalctl/cotaltest": {may: []string{all}, test: true},
 
 	"cmd/cotalctl": {may: []string{all}, never: map[string]string{"testing": "the product must not link the testing flags"}},
@@ -570,6 +577,7 @@ var everywhere = []struct {
 		"internal/page", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "internal/cutover",
+		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
@@ -581,5 +589,5 @@ var everywhere = []struct {
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
-		"cmd/cotalctl/cotaltest"}},
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest"}},
 }

@@ -79,7 +79,7 @@ func (l *Login) options(key nkeys.KeyPair) []nats.Option {
 // present gives the connection its JWT. It runs under the connection's lock, so it leaves a new admission to the keeper.
 func (l *Login) present() (string, error) {
 	u := l.user.Load()
-	if l.connUser.Load() != nil && !l.own && time.Since(u.minted) > freshFor {
+	if l.opened.Load() && !l.own && time.Since(u.minted) > freshFor {
 		l.wake()
 		return "", errStale
 	}

@@ -28,6 +28,7 @@ type Login struct {
 	end     context.CancelCauseFunc
 
 	wakeup   chan struct{} // has the keeper admit the login again
+	opened   atomic.Bool
 	user     atomic.Pointer[user]
 	connUser atomic.Pointer[user]          // what the connection presented last
 	back     atomic.Pointer[chan struct{}] // closed when the connection is back; nil while it is there
@@ -103,6 +104,7 @@ func (l *Login) open(ctx context.Context, logins *Logins) error {
 	if l.conn, err = logins.config.Dial(ctx, l.options(key)...); err != nil {
 		return err
 	}
+	l.opened.Store(true)
 	l.life, l.end = context.WithCancelCause(logins.life)
 	return nil
 }

@@ -1,0 +1,96 @@
+package aeptest
+
+import (
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// entry is a bearer with its rule. params is the inside of a YAML map.
+type entry struct{ name, profile, params, more string }
+
+func warnings(t testing.TB) *slog.Logger {
+	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+func (s *Space) addUsual() {
+	const (
+		emits   = "emits: [{capture: full}]"
+		answers = "views: [{capture: redacted, history: true}], commands: [{verbs: [respond, cancel, rules]}]"
+	)
+	s.logins = []entry{
+		{name: "coder", profile: "emitter", params: emits},
+		{name: "deployer", profile: "emitter", params: emits},
+		{name: "viewer", profile: "consumer", params: "views: [{capture: metadata, history: true}]"},
+		{name: "reader", profile: "consumer", params: "views: [{capture: redacted, history: true}]"},
+		{name: "on-call", profile: "controller", params: answers},
+		{name: "db-owner", profile: "controller", params: answers},
+		{name: "all", profile: "controller", params: emits + ", views: [{capture: full, history: true}], commands: [{verbs: [any]}]"},
+	}
+	s.change(func() {})
+}
+
+// Token returns the token of a login, also of a revoked one. Its party is its name. A new space has:
+//
+//	coder, deployer    emitters, up to full
+//	viewer, reader     consumers of everything, at metadata and at redacted
+//	on-call, db-owner  controllers that see everything at redacted, and may answer, cancel and make rules for everybody
+//	all                a controller that emits, sees everything at full, and may send any command
+func (s *Space) Token(name string) string {
+	s.t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.tokens[name] == "" {
+		s.t.Fatalf("the space has no login %s", name)
+	}
+	return s.tokens[name]
+}
+
+// Add adds a login, or changes the one of that name, and returns its token. It is in force at every instance when Add returns.
+// params are those of the profile beside party, as the inside of a YAML map: "views: [{party: coder, capture: full}]".
+// more are further keys of the rule, such as "lifetime: 2s".
+func (s *Space) Add(name, profile, params string, more ...string) string {
+	s.t.Helper()
+	s.change(func() {
+		s.remove(name)
+		s.logins = append(s.logins, entry{name, profile, params, strings.Join(more, ", ")})
+	})
+	return s.Token(name)
+}
+
+// Revoke removes a login from the file. It has ended at every instance when Revoke returns.
+func (s *Space) Revoke(name string) {
+	s.t.Helper()
+	s.change(func() { s.remove(name) })
+}
+
+func (s *Space) remove(name string) {
+	s.logins = slices.DeleteFunc(s.logins, func(e entry) bool { return e.name == name })
+}
+
+func (s *Space) change(edit func()) {
+	s.t.Helper()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	edit()
+	var bearers, rules strings.Builder
+	for n, e := range s.logins {
+		if s.tokens[e.name] == "" {
+			s.tokens[e.name] = rand.Text()
+		}
+		fmt.Fprintf(&bearers, "    - {name: %q, sha256: \"%x\"}\n", e.name, sha256.Sum256([]byte(s.tokens[e.name])))
+		fmt.Fprintf(&rules, "- {id: R%d, issuer: site, when: {sub: %q}, profile: %s, params: {party: \"{sub}\", %s}, %s}\n",
+			n, e.name, e.profile, e.params, e.more)
+	}
+	text := fmt.Sprintf("logins: aep-0.1\nspace: %s\nreader: login-reader\nissuers:\n  site:\n    bearers:\n%srules:\n%s", Name, &bearers, &rules)
+	s.ok(trust.ReplaceFile(s.LoginsFile, []byte(text)))
+	for _, i := range s.instances {
+		s.ok(i.Reload())
+	}
+}

@@ -1,0 +1,195 @@
+// Package aepd is the process of cotalctl aep serve: it follows a logins file, holds the instance's connections to the broker, and
+// serves the bindings, the bridges and the page on one listener.
+package aepd
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/inforce"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// Contract is the embedded contract of the spaces that an instance serves.
+const Contract = "aep-0.1"
+
+// WatchInterval is the time between two looks at the logins file. A change is in force after two of them at the latest.
+const WatchInterval = 200 * time.Millisecond
+
+// Config describes an instance. A zero field has the default in parentheses.
+type Config struct {
+	Load    func() (*login.Rules, error) // reads the logins file, at the start and at each reload
+	Signers Signers
+	Server  string        // URLs of the broker
+	Options []nats.Option // of every connection, beside its credential
+
+	Listen      string      // HOST:PORT (127.0.0.1:0)
+	TLS         *tls.Config // of the listener (none)
+	Connections int         // that are open at once; more wait (20,000)
+	Anonymous   string      // the bearer whose login local requests without a token get (none)
+	Replay      int         // positions of a session that are replayed (10,000)
+
+	Reload <-chan os.Signal // reloads the logins file at once
+	Log    *slog.Logger     // (none)
+	Buffer *service.LogBuffer
+}
+
+// Instance is one running endpoint.
+type Instance struct {
+	URL    string
+	Space  aep.Space
+	Logins *aeplogin.Logins
+	Log    *eventlog.Log
+	Relay  *nats.Conn // the instance's own connection in the account of the events
+	parts
+
+	config   Config
+	log      *slog.Logger
+	metrics  *metrics
+	rules    *inforce.Rules
+	rows     *rows.Reader
+	ledger   *nats.Conn
+	stopping context.Context // ends first at a stop: it tells streams, sockets and waiting hooks
+	stop     context.CancelFunc
+	closers  []func()
+	stopped  sync.Once
+}
+
+// Start serves until Stop. It waits for a broker that is away, for as long as ctx lasts.
+func Start(ctx context.Context, c Config) (*Instance, error) {
+	c.Listen, c.Connections, c.Replay = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Connections, 20_000), cmp.Or(c.Replay, 10_000)
+	i := &Instance{config: c, log: cmp.Or(c.Log, slog.New(slog.DiscardHandler))}
+	i.stopping, i.stop = context.WithCancel(context.Background())
+	if err := i.start(ctx); err != nil {
+		i.Stop()
+		return nil, err
+	}
+	return i, nil
+}
+
+func (i *Instance) start(ctx context.Context) error {
+	listener, err := i.listen()
+	if err != nil {
+		return err
+	}
+	i.metrics = newMetrics(i)
+	if err := i.openLogins(); err != nil {
+		return err
+	}
+	if err := i.openLog(ctx); err != nil {
+		return err
+	}
+	if err := i.openReader(ctx); err != nil {
+		return err
+	}
+	i.rules.WaitForKeys()
+	var background sync.WaitGroup
+	background.Go(func() { i.rules.Watch(i.stopping, i.config.Reload, time.Tick(WatchInterval)) })
+	background.Go(i.watchRows)
+	i.onStop(background.Wait)
+	mux := http.NewServeMux()
+	mux.Handle("GET /healthz", i.Probes())
+	mux.Handle("GET /readyz", i.Probes())
+	if err := i.mount(ctx, mux); err != nil {
+		return err
+	}
+	i.serve(listener, mux)
+	return nil
+}
+
+func (i *Instance) openLog(ctx context.Context) (err error) {
+	if i.Relay, err = i.connect(ctx, "relay", "main"); err != nil {
+		return err
+	}
+	if i.ledger, err = i.connect(ctx, "relay", "ledger"); err != nil {
+		return err
+	}
+	if i.Log, err = eventlog.Open(ctx, eventlog.Config{Space: i.Space, Conn: i.Relay, Ledger: i.ledger, Log: i.log}); err != nil {
+		return exit.Failed(err, "the broker needs the streams of the space: run cotalctl provision space with the same --server")
+	}
+	i.onStop(i.Log.Close)
+	return nil
+}
+
+// connect opens one of the instance's own connections.
+func (i *Instance) connect(ctx context.Context, profile, account string) (*nats.Conn, error) {
+	for first := true; ; first = false {
+		conn, err := i.Logins.Own(ctx, i.own(profile, account))
+		switch {
+		case err == nil:
+			return conn, nil
+		case !connect.Unreachable(err):
+			return nil, connect.Explained(fmt.Sprintf("%s as %s in account %s", connect.Redacted(i.config.Server), profile, account), err)
+		case first:
+			i.log.Warn("waiting for a server", "url", connect.Redacted(i.config.Server), "error", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
+}
+
+func (i *Instance) dial(ctx context.Context, options ...nats.Option) (*nats.Conn, error) {
+	options = slices.Concat(options, i.config.Options, []nats.Option{connect.Reach(nats.DefaultTimeout)})
+	return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(i.config.Server, options...) })
+}
+
+// onStop has Stop call f, in the reverse order of the calls.
+func (i *Instance) onStop(f func()) { i.closers = append(i.closers, f) }
+
+// Stop tells streams, sockets and waiting hooks, lets the other requests finish, and closes everything.
+func (i *Instance) Stop() {
+	i.stopped.Do(func() {
+		i.stop()
+		for _, f := range slices.Backward(i.closers) {
+			f()
+		}
+	})
+}
+
+// Wait returns nil when ctx ends, or the reason why the instance can serve no more.
+func (i *Instance) Wait(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-i.Log.Context().Done():
+		return exit.Failed(context.Cause(i.Log.Context()), "run it again: it goes on from what is stored")
+	}
+}
+
+// Reload reads the logins file again. After an error the old rules stay in force.
+func (i *Instance) Reload() error { return i.rules.Reload() }
+
+// Ready reports whether the instance can store and deliver events now.
+func (i *Instance) Ready() bool {
+	return i.stopping.Err() == nil && i.Log.Ready() && i.ledger.IsConnected()
+}
+
+// healthy is false if only a restart helps. Waiting for a server is healthy.
+func (i *Instance) healthy() bool {
+	return i.Log.Context().Err() == nil && !i.Relay.IsClosed() && !i.ledger.IsClosed()
+}
+
+// Probes serves /metrics, /healthz and /readyz.
+func (i *Instance) Probes() http.Handler {
+	return service.Probes(i.metrics.registry, i.healthy, i.Ready)
+}
