@@ -471,10 +471,10 @@ var table = map[string]rule{
 	"broker/aep/client":   {may: []string{"wire/aep"}},
 
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
-	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep"}},
-	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep", "internal/source"}},
+	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "github.com/go-json-experiment/json"}},
+	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/inbox": {may: []string{"broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
-		"broker/aep/rules", "wire/aep"}},
+		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json"}},
 
 	"broker/services/manager": {
 		may:        []string{"broker/services/admission", "broker/services/duty", "cotal/rail", "cotal/session", "cotal/store", "wire", "wire/ep", natsGo},

@@ -1,30 +1,189 @@
-// Package rules holds the rules by which people approve alike commands for a while.
 package rules
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
 	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
 
-// Rule approves a command in a scope until it ends.
-type Rule struct {
-	ID    string // of the event that made it: the value of cotalctlrule, and the cause of the answer
-	By    string // the party that made it, as the broker proved it
-	Owner string // the party whose requests it answers
-	Ends  time.Time
+// MaxRules is how many rules a book holds for one party, and MaxParties for how many. Later rules answer nothing.
+const (
+	MaxRules   = 256
+	MaxParties = 256
+)
+
+const matchWait = 2 * time.Second
+
+// Config describes a book.
+type Config struct {
+	Log    *eventlog.Log
+	List   danger.List
+	Logger *slog.Logger
 }
 
-// Request is what an agent asks to run.
-type Request struct {
-	Owner, Session string
-	Host           string // as in the event's source
-	Cwd            string // as in the event: cotalctl.cwd
-	Command        string // as in the event: the prompt, after redaction
-	Shell, Whole   bool   // as in the event; a rule answers only if both are true
+// Book has the rules of the log. The process opens one, for the hook receiver and the inbox.
+type Book struct {
+	c      Config
+	mirror *eventlog.Mirror
+
+	mu    sync.Mutex
+	rules byOwner
 }
 
-// Book has the rules in force. The process opens one, for the hook receiver and the inbox.
-type Book struct{}
+// byOwner has each party's rules by id. Those that have ended stay while there is room: history names their makers.
+type byOwner map[string]map[string]*kept
 
-// Match returns the rule that approves r. It first catches up with the log; if it cannot, or if b is nil, no rule answers.
-func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) { return Rule{}, false }
+type kept struct {
+	Rule
+	until time.Time // the end that it was made with; until then, a redelivery must not bring it back
+}
+
+// Open reads the rules in the background, and follows the log until Close.
+func Open(c Config) *Book {
+	b := &Book{c: c, rules: byOwner{}}
+	b.mirror = c.Log.Mirror(b.load, func(batch []*eventlog.Entry) {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		for _, e := range batch {
+			b.apply(b.rules, e)
+		}
+	})
+	return b
+}
+
+// Close stops following the log.
+func (b *Book) Close() { b.mirror.Close() }
+
+// List is the operator's list of dangerous names.
+func (b *Book) List() danger.List { return b.c.List }
+
+// CatchUp waits until the book has all that any instance has acknowledged.
+func (b *Book) CatchUp(ctx context.Context) error { return b.mirror.CatchUp(ctx) }
+
+// Match returns the oldest rule that approves r. It first catches up with the log; if it cannot, or if b is nil, no rule answers.
+func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
+	if b == nil {
+		return Rule{}, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, matchWait)
+	defer cancel()
+	v := b.c.List.Judge(danger.Request{Text: r.Command, Shell: r.Shell, Cwd: r.Cwd})
+	if v.Alone != "" || b.CatchUp(ctx) != nil {
+		return Rule{}, false
+	}
+	for _, rule := range b.InForce(r.Owner) {
+		if rule.Covers(r, v) {
+			return rule, true
+		}
+	}
+	return Rule{}, false
+}
+
+// InForce returns the rules for a party's requests, oldest first; for "" those of all parties.
+func (b *Book) InForce(owner string) (list []Rule) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := time.Now()
+	for party, rules := range b.rules {
+		if owner != "" && party != owner {
+			continue
+		}
+		for _, r := range rules {
+			if now.Before(r.Ends) {
+				list = append(list, r.Rule)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b Rule) int { return cmp.Compare(a.Stored, b.Stored) })
+	return list
+}
+
+// Get returns a rule, also one that has ended. Its Ends then says when it was taken back or its session ended.
+func (b *Book) Get(owner, id string) (Rule, bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if r := b.rules[owner][id]; r != nil {
+		return r.Rule, true
+	}
+	return Rule{}, false
+}
+
+func (b *Book) load(ctx context.Context, upTo uint64) error {
+	rules := byOwner{}
+	var first uint64
+	for _, types := range []string{"x.cotalctl.control.rule.*", "session.ended"} {
+		for e, err := range b.c.Log.Scan(ctx, eventlog.Query{Types: types, After: first, UpTo: upTo}) {
+			if err != nil {
+				return err
+			}
+			first = cmp.Or(first, e.Stored)
+			b.apply(rules, e)
+		}
+		if first == 0 {
+			break
+		}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.rules = rules
+	return nil
+}
+
+func (b *Book) apply(rules byOwner, e *eventlog.Entry) {
+	switch e.Type {
+	case Add:
+		if rules[e.Owner][e.ID] != nil {
+			return
+		}
+		r, err := read(e, b.c.List)
+		if err == nil {
+			err = rules.add(r)
+		}
+		if err != nil {
+			b.c.Logger.Warn("a rule is ignored", "by", e.By, "party", e.Owner, "sequence", e.Stored, "why", err)
+		}
+	case Remove:
+		if r := rules[e.Owner][e.Subject]; r != nil {
+			r.takeBack(e.At)
+		}
+	case "session.ended":
+		for _, r := range rules[e.Owner] {
+			if r.Scope == Session && r.Session == e.Session && r.Stored < e.Stored {
+				r.takeBack(e.At)
+			}
+		}
+	}
+}
+
+// takeBack ends a rule at once, also if the broker's clock is ahead of this one.
+func (r *kept) takeBack(at time.Time) {
+	r.endBy(at)
+	r.endBy(time.Now())
+}
+
+func (all byOwner) add(r Rule) error {
+	if len(all[r.Owner]) >= MaxRules || len(all) >= MaxParties {
+		maps.DeleteFunc(all, func(owner string, rules map[string]*kept) bool {
+			if owner == r.Owner || all[r.Owner] == nil {
+				maps.DeleteFunc(rules, func(_ string, old *kept) bool { return old.until.Before(r.At) })
+			}
+			return len(rules) == 0
+		})
+	}
+	if len(all[r.Owner]) >= MaxRules || all[r.Owner] == nil && len(all) >= MaxParties {
+		return errors.New("there are too many rules")
+	}
+	if all[r.Owner] == nil {
+		all[r.Owner] = map[string]*kept{}
+	}
+	all[r.Owner][r.ID] = &kept{r, r.Ends}
+	return nil
+}

@@ -1,0 +1,113 @@
+// Package rules holds the rules by which people approve alike commands for a while. A rule is an event in the log, so the broker
+// proves who made it and all instances share it. Any controller can publish one, so each is checked where it is read.
+package rules
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+)
+
+// The types of the events. Add has [Terms] as its data; the subject of Remove is the id of the Add.
+const (
+	Add    = "x.cotalctl.control.rule.add"
+	Remove = "x.cotalctl.control.rule.remove"
+)
+
+// The scopes of a rule. All lie within one party.
+const (
+	Session = "session" // the session of the rule's event, until it ends
+	Folder  = "folder"
+	Party   = "party"
+)
+
+// MaxLife is how long a rule may last, from when the stream stored it.
+const MaxLife = 7 * 24 * time.Hour
+
+const (
+	maxEvent = 8 << 10
+	maxSkew  = 5 * time.Minute // between the clocks of the broker and of who makes a rule
+)
+
+// Terms say what a rule approves.
+type Terms struct {
+	Command string    `json:"command"`
+	More    bool      `json:"more,omitzero"` // Command is a program and its subcommand, and any plain words may follow
+	Scope   string    `json:"scope"`
+	Cwd     string    `json:"cwd,omitempty"`  // of the scope Folder
+	Host    string    `json:"host,omitempty"` // empty for any
+	Ends    time.Time `json:"ends"`
+}
+
+// Rule approves a command in a scope until it ends.
+type Rule struct {
+	Terms
+	*eventlog.Entry // that made it: its ID is the value of cotalctlrule, By made it, and it answers the requests of Owner
+
+	words []string
+}
+
+// Request is what an agent asks to run.
+type Request struct {
+	Owner, Session string
+	Host           string // as in the event's source
+	Cwd            string // as in the event: cotalctl.cwd
+	Command        string // as in the event: the prompt, after redaction
+	Shell, Whole   bool   // as in the event; a rule answers only if both are true
+}
+
+// New returns the rule with these terms that an entry makes, or says why there can be none.
+func New(e *eventlog.Entry, t Terms, list danger.List) (Rule, error) {
+	v := list.Judge(danger.Request{Text: t.Command, Shell: true, Cwd: t.Cwd})
+	switch {
+	case len(t.Command)+len(t.Cwd)+len(t.Host) > maxEvent/2:
+		return Rule{}, fmt.Errorf("command, folder and host have more than %d bytes", maxEvent/2)
+	case v.Alone != "":
+		return Rule{}, errors.New("the command is dangerous, runs another program, or is not one plain command")
+	case t.More && v.Program != len(v.Words):
+		return Rule{}, errors.New("more words may follow only a program and its subcommand")
+	case t.Scope != Session && t.Scope != Folder && t.Scope != Party:
+		return Rule{}, errors.New("the scope must be session, folder or party")
+	case (t.Scope == Folder) != (t.Cwd != ""):
+		return Rule{}, errors.New("the scope folder needs a cwd, and no other scope has one")
+	case !t.Ends.After(e.At) || t.Ends.After(e.At.Add(MaxLife+maxSkew)):
+		return Rule{}, errors.New("the end must lie within the next 7 days")
+	}
+	r := Rule{Terms: t, Entry: e, words: v.Words}
+	r.endBy(e.At.Add(MaxLife))
+	return r, nil
+}
+
+// read refuses members that it does not know: they might narrow the rule.
+func read(e *eventlog.Entry, list danger.List) (Rule, error) {
+	var t Terms
+	if len(e.Bytes()) > maxEvent || json.Unmarshal(e.Data, &t, json.RejectUnknownMembers(true)) != nil {
+		return Rule{}, errors.New("the data is not that of a rule")
+	}
+	return New(e, t, list)
+}
+
+func (r *Rule) endBy(t time.Time) {
+	if t.Before(r.Ends) {
+		r.Ends = t
+	}
+}
+
+// Covers reports whether the rule's command and scope fit a request with this verdict. It does not look at the time.
+func (r Rule) Covers(q Request, v *danger.Verdict) bool {
+	switch {
+	case !q.Shell || !q.Whole || v.Alone != "" || q.Owner != r.Owner || r.Host != "" && q.Host != r.Host:
+		return false
+	case r.Scope == Session && q.Session != r.Session, r.Scope == Folder && q.Cwd != r.Cwd:
+		return false
+	case r.More:
+		return len(v.Words) >= len(r.words) && slices.Equal(v.Words[:len(r.words)], r.words)
+	}
+	return slices.Equal(v.Words, r.words)
+}
