@@ -105,11 +105,13 @@ clients: $(JS)/node_modules browser
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
-# Checks the types of the report's script, lints it, and tests the page in the chromium of PATH or CHROMIUM.
+# Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
 # SHOTS=DIR also saves screenshots and PDFs of every size.
 browser: $(PAGE)/node_modules
 	cd $(PAGE) && npm run --silent lint
 	$(GO) test -count=1 -vet=off -v ./internal/report -run TestBrowser -node node -shots "$(abspath $(SHOTS))"
+	cd broker/aep/page && export PATH="$(CURDIR)/$(PAGE)/node_modules/.bin:$$PATH" && tsc -p testdata/browser && eslint -c testdata/browser/eslint.config.js .
+	$(GO) test -count=1 -vet=off -v ./broker/aep/page -run TestBrowser -node node -shots "$(abspath $(SHOTS))"
 
 %/node_modules: %/package-lock.json
 	cd $* && npm ci

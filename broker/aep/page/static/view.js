@@ -1,0 +1,144 @@
+// What an address shows, and the parts that several views use.
+import { call, newID, pathOf } from './api.js';
+import { say } from './calls.js';
+import { el, icon } from './dom.js';
+import { button } from './guard.js';
+import { address, state } from './state.js';
+import { clock } from './words.js';
+
+/** @typedef {import('./dom.js').Piece} Piece */
+/** @typedef {import('./api.js').Failure} Failure */
+
+/** A view lives as long as its address is shown. This one reads nothing and draws nothing. */
+export class View {
+  /** The tab that it belongs to. */
+  tab = 'waiting';
+  /** @type {{href: string, label?: string} | undefined} A view with a way back has no tabs, or stands beside the list. */
+  back;
+  /** @type {Failure | undefined} Of the last reading. */
+  failure;
+  /** What became of the last tap. */
+  note = '';
+  busy = false;
+  #reading = false;
+  #again = false;
+
+  /** @param {string} key */
+  constructor(key) {
+    this.key = key;
+  }
+
+  async read() {}
+
+  /** @returns {Element | undefined} */
+  draw() {
+    return undefined;
+  }
+
+  /** Reads again, one reading at a time. */
+  async refresh() {
+    this.#again = true;
+    if (this.#reading) return;
+    this.#reading = true;
+    while (this.#again) {
+      this.#again = false;
+      this.failure = await this.read().then(() => undefined, error => error);
+      state.redraw();
+    }
+    this.#reading = false;
+  }
+
+  /** Makes one change at a time, and notes why it failed. @param {() => Promise<string | void>} change it may give a note */
+  async act(change) {
+    if (this.busy) return;
+    this.busy = true;
+    state.redraw();
+    this.note = await change().catch(error => error.message) ?? '';
+    say(this.note);
+    this.busy = false;
+    state.redraw();
+    this.refresh();
+  }
+
+  /** @param {string} look @param {string} session @param {keyof typeof ORDERS} verb */
+  order(look, session, verb) {
+    const [label, sent] = ORDERS[verb];
+    const send = () => call('POST', `${pathOf('sessions', session)}/${verb}`, { id: newID() }).then(() => sent);
+    return button(look, label, () => this.act(send), { off: Boolean(state.lost) });
+  }
+
+  /** Stands for the view until it is read. @param {string} unknown the heading if the server does not know the key */
+  absent(unknown) {
+    if (!this.failure) return pane('reading', '', el('p.pad.quiet', {}, 'Reading…'));
+    const heading = this.failure.code === 'unknown' ? unknown : 'This cannot be shown';
+    return pane('failed', '', head(heading, this.failure.message), bar(toList()));
+  }
+}
+
+const ORDERS = {
+  stop: ['Stop this run', 'The order to stop is sent.'],
+  pause: ['Pause the agent', 'The order to pause is sent.'],
+  resume: ['Let it go on', 'The order to go on is sent.'],
+};
+
+/** A pane with another key is drawn anew, from its top. @param {string} key @param {string} look @param {(Piece | Piece[])[]} children */
+export const pane = (key, look, ...children) => el('section', { 'data-key': key, class: `pane ${look}` }, ...children);
+
+/** @param {string} text the page's words */
+export const heading = text => el('h1', { tabindex: -1 }, text);
+
+/** @param {string} title @param {Piece[]} below */
+export const head = (title, ...below) => el('div.head', { 'data-key': 'head' }, heading(title), below.some(Boolean) && el('p', {}, below));
+
+/** @param {(Piece | Piece[])[]} children */
+export const bar = (...children) => el('div.bar', { 'data-key': 'bar' }, ...children);
+
+/** @param {Piece[]} children */
+export const links = (...children) => children.some(Boolean) && el('div.links', {}, children);
+
+/** @param {string} label @param {Record<string, string>} to */
+export const link = (label, to) => el('a.link', { href: address(to) }, label);
+
+/** @param {string} href */
+export const go = href => location.hash = href;
+
+export const toList = () => button('button.main', 'Back to the list', () => go('#'));
+
+/** @param {string} look @param {import('./dom.js').Icon} sign @param {Piece[]} children */
+export function notice(look, sign, ...children) {
+  return el('div.notice', { class: look, 'data-key': `notice ${sign}` }, icon(sign), el('div', {}, children));
+}
+
+/**
+ * @param {'checkbox' | 'radio'} type @param {string} name @param {boolean} checked
+ * @param {(checked: boolean) => unknown} set @param {Piece[]} label
+ */
+export function choice(type, name, checked, set, ...label) {
+  /** @param {{target: HTMLInputElement}} event */
+  const onchange = ({ target }) => {
+    set(target.checked);
+    state.redraw();
+  };
+  return el('label.choice', {}, el('input', { type, name, checked, onchange }), el('span', {}, label));
+}
+
+/** After five fast approvals in a row. @param {Piece[]} offers */
+export function hasty(...offers) {
+  const { hasty: n = 0, party = '' } = state.now?.me ?? {};
+  return n >= 5 && notice('', 'clock', el('b', {}, `You approved ${n} requests in under 2 seconds each`),
+    el('p', {}, 'Look at them again, or make a rule for them.'),
+    links(link('Look at them again', { history: '', when: 'hour', answer: 'approved', by: party }), ...offers));
+}
+
+/** Each piece of a fact has a line of its own. A fact without any is left out. @param {Record<string, Piece | Piece[]>} all */
+export function facts(all) {
+  return el('dl.facts', {}, Object.entries(all).map(([term, value]) => {
+    const lines = [value].flat().filter(Boolean);
+    return lines.length > 0 && el('div', {}, el('dt', {}, term), el('dd', {}, lines.map(line => el('div', {}, line))));
+  }));
+}
+
+/** @param {{at: number, what: Piece[]}[]} lines */
+export function timeline(lines) {
+  return el('ol.facts', {}, lines.map(({ at, what }) => el('li', {}, el('time', {}, clock(at, true)), el('span', {}, what))));
+}

@@ -1,0 +1,65 @@
+// Numbers and times in the page's words, and an agent's words as text.
+import { el } from './dom.js';
+import { serverTime, state } from './state.js';
+
+export const MINUTE = 60_000, HOUR = 60 * MINUTE, DAY = 24 * HOUR;
+
+/** @param {number} n @param {string} noun */
+export const count = (n, noun) => `${n} ${noun}${n === 1 ? '' : 's'}`;
+
+/** @param {number} n */
+const two = n => String(n).padStart(2, '0');
+
+/** As 14:28, with the day if that is not today. @param {number} time */
+export function clock(time, seconds = false) {
+  const at = new Date(time), today = at.toDateString() === new Date(serverTime()).toDateString();
+  const day = today ? '' : `${at.toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })} `;
+  return `${day}${at.getHours()}:${two(at.getMinutes())}${seconds ? `:${two(at.getSeconds())}` : ''}`;
+}
+
+/** As "41 s", "3 min", "6 days". @param {number} ms */
+export function span(ms) {
+  if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / 1000))} s`;
+  if (ms < HOUR) return `${Math.floor(ms / MINUTE)} min`;
+  return ms < 2 * DAY ? `${Math.round(ms / HOUR)} h` : count(Math.round(ms / DAY), 'day');
+}
+
+/** As 3:42. @param {number} ms */
+export function timer(ms) {
+  const seconds = Math.max(0, Math.floor(ms / 1000));
+  return ms < HOUR ? `${Math.floor(seconds / 60)}:${two(seconds % 60)}` : span(ms);
+}
+
+/** The time left of a row. @param {number | undefined} expires */
+export function left(expires) {
+  if (state.lost || !expires) return el('span.left', {}, !expires && 'no limit');
+  const ms = expires - serverTime();
+  return el('span.left', {}, el('b', { class: ms < 2 * MINUTE && 'soon' }, timer(ms)), ' left');
+}
+
+/** @param {string | undefined} text an agent's */
+export const mono = text => text ? el('samp', {}, text) : undefined;
+
+/** A browser would break "-rf" after the hyphen, so such a word is a box of its own. @param {string} text */
+function words(text) {
+  return text.split(/([ \t]+|\n)/).flatMap(word => {
+    if (word === '\n') return [el('span.newline', { 'aria-hidden': true }), word];
+    return /^[\w \t]*$/.test(word) ? word : el('span.word', {}, word);
+  });
+}
+
+/** @param {API.Part} part */
+function piece({ text = '', danger, label, cut }) {
+  if (label) return [el('mark', { role: 'img', 'aria-label': `marked: ${label}` }, label)];
+  if (cut) return [el('span.cut', { role: 'img', 'aria-label': 'text left out' }, '…')];
+  return danger ? [el('strong', {}, words(text))] : words(text);
+}
+
+/** An agent's text within a line. @param {API.Part[] | undefined} parts */
+export const inline = (parts = []) => el('samp', {}, parts.flatMap(piece));
+
+/** An agent's text with every space and line of it. @param {API.Part[] | undefined} parts */
+export const whole = (parts = []) => el('samp.whole', {}, parts.flatMap(piece));
+
+/** @param {API.Row} row */
+export const commandOf = row => row.hidden ? el('span.quiet', {}, 'Command not visible') : inline(row.command);

@@ -1,0 +1,75 @@
+package page_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/broker/aep/inbox"
+)
+
+var update = flag.Bool("update", false, "rewrite testdata/browser/api.d.ts")
+
+// declarations holds TypeScript interfaces by name.
+type declarations map[string]string
+
+// of names the type of t's JSON, and declares what that needs.
+func (d declarations) of(t reflect.Type) string {
+	switch t.Kind() {
+	case reflect.Pointer:
+		return d.of(t.Elem())
+	case reflect.Slice:
+		return d.of(t.Elem()) + "[]"
+	case reflect.Map:
+		return "Record<string, " + d.of(t.Elem()) + ">"
+	case reflect.String:
+		return "string"
+	case reflect.Bool:
+		return "boolean"
+	case reflect.Struct:
+		members := ""
+		for _, f := range reflect.VisibleFields(t) {
+			if name, option, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
+				if option != "" {
+					name += "?"
+				}
+				members += fmt.Sprintf("    %s: %s\n", name, d.of(f.Type))
+			}
+		}
+		d[t.Name()] = fmt.Sprintf("  interface %s {\n%s  }\n", t.Name(), members)
+		return t.Name()
+	}
+	return "number"
+}
+
+// The scripts are checked against the types that the inbox really sends.
+func TestTypesAreCurrent(t *testing.T) {
+	const path = "testdata/browser/api.d.ts"
+	d := declarations{}
+	for _, body := range []any{
+		inbox.Now{}, inbox.Group{}, inbox.File{}, inbox.History{}, inbox.Rules{}, inbox.Offer{}, inbox.Answer{}, inbox.GroupSent{},
+	} {
+		d.of(reflect.TypeOf(body))
+	}
+	want := "// Code generated from package inbox by go test -update. DO NOT EDIT.\ndeclare namespace API {\n"
+	for _, name := range slices.Sorted(maps.Keys(d)) {
+		want += d[name]
+	}
+	want += "}\n"
+	if *update {
+		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := os.ReadFile(path)
+	if diff := cmp.Diff(want, string(got)); err != nil || diff != "" {
+		t.Errorf("%s is not current; run go test ./broker/aep/page -update: %v\n%s", path, err, diff)
+	}
+}
