@@ -2,7 +2,6 @@ package control
 
 import (
 	"cmp"
-	"context"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
@@ -27,34 +26,4 @@ func (r *Router) Roster(reader eventlog.Reader) []Claim {
 		return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.Party, b.Party), cmp.Compare(a.Link, b.Link))
 	})
 	return roster
-}
-
-// Owner returns the party whose session it is, for attention.routed: the one that claims it or has stored a request in it.
-// The error is a *Refusal if there is no such party or more than one.
-func (r *Router) Owner(ctx context.Context, session string) (string, error) {
-	if session == "" {
-		return "", errNoRoute
-	}
-	var parties []string
-	claims, _ := r.claims.of(session)
-	for _, c := range claims {
-		parties = append(parties, c.Party)
-	}
-	if len(parties) == 0 {
-		for e, err := range r.cfg.Log.Scan(ctx, eventlog.Query{Session: session, Types: "attention.requested"}) {
-			if err != nil {
-				return "", err
-			}
-			if !slices.Contains(parties, e.Owner) {
-				parties = append(parties, e.Owner)
-			}
-		}
-	}
-	switch len(slices.Compact(parties)) {
-	case 0:
-		return "", &Refusal{NoRoute, "no emitter claims the session or has made a request in it"}
-	case 1:
-		return parties[0], nil
-	}
-	return "", &Refusal{Ambiguous, "several parties have a session of this name"}
 }

@@ -36,8 +36,8 @@ func (i *Instance) listen() (net.Listener, error) {
 // serve sets no timeout for writing: streams and sockets bound each of their writes.
 func (i *Instance) serve(listener net.Listener, handler http.Handler) {
 	requests, cancel := context.WithCancel(context.Background())
-	var open atomic.Int64 // also counts sockets, which the server forgets
-	i.metrics.gauge("requests_open", "Requests under way, with streams, sockets and waiting hooks.", func() float64 { return float64(open.Load()) })
+	var open atomic.Int64
+	i.metrics.gauge("requests_open", "Requests under way, with streams and waiting hooks.", func() float64 { return float64(open.Load()) })
 	web := &http.Server{TLSConfig: i.config.TLS, MaxHeaderBytes: headerBytes,
 		ReadHeaderTimeout: headerWait, ReadTimeout: bodyWait, IdleTimeout: idleWait,
 		ErrorLog:    slog.NewLogLogger(i.log.Handler(), slog.LevelWarn),

@@ -1,0 +1,210 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+)
+
+// How long a connection may take to end.
+const (
+	revokedWait = 400 * time.Millisecond
+	stopWait    = 2 * time.Second
+	endWait = 10 * time.Second
+)
+
+// ending says why a connection ends.
+type ending struct {
+	reason string
+	status websocket.StatusCode
+	code   string // of an error frame that comes first, or ""
+	asleep bool   // the client may read on much later
+}
+
+func (e *ending) Error() string { return e.reason }
+
+var (
+	gone       = &ending{reason: "the client has closed the connection"}
+	stopping   = &ending{reason: "the instance is stopping", status: websocket.StatusGoingAway}
+	revoked    = &ending{reason: "the login has ended", status: websocket.StatusPolicyViolation}
+	silent     = &ending{reason: "the client does not answer ping", status: websocket.StatusPolicyViolation, asleep: true}
+	stalled    = &ending{reason: "the client does not read", status: websocket.StatusPolicyViolation, asleep: true}
+	unreadable = &ending{reason: "the event log cannot be read; resume", status: websocket.StatusTryAgainLater, asleep: true}
+	noCommands = &ending{reason: "commands can no longer be delivered", status: websocket.StatusTryAgainLater, asleep: true}
+	slowSender = &ending{reason: "a message took too long to arrive", status: websocket.StatusPolicyViolation}
+	binary     = &ending{reason: "binary frames are reserved", status: websocket.StatusUnsupportedData, code: "binary-unsupported"}
+)
+
+// conn is one socket. While idle it has a goroutine that reads, one for each subscription, and one if it takes commands.
+type conn struct {
+	config    *Config
+	stop      context.Context // the handler's
+	login     *login.Login
+	quota     *quota
+	ws        *websocket.Conn
+	transport *transport
+
+	ctx      context.Context // ends with an *ending
+	end      context.CancelCauseFunc
+	work     context.Context // of storing what has arrived, which outlasts ctx
+	stopWork context.CancelFunc
+	timer    *time.Timer
+	greeted  atomic.Bool
+	pinging  atomic.Bool
+	senders  sync.WaitGroup // of events and commands
+
+	queue queue
+	// Used by the queue's worker alone.
+	role          string
+	refused       bool          // its first message was no hello
+	link          *control.Link // nil for a consumer
+	subscriptions map[string]*subscriber
+	handled       string // the id of the last event that was stored or refused
+
+	writing   sync.Mutex
+	said      bool // the last frame is sent
+	delivered delivered
+}
+
+func newConn(h *Handler, l *login.Login, q *quota, ws *websocket.Conn, t *transport) *conn {
+	c := &conn{config: &h.config, stop: h.ctx, login: l, quota: q, ws: ws, transport: t}
+	c.ctx, c.end = context.WithCancelCause(context.Background())
+	c.work, c.stopWork = context.WithCancel(l.Context())
+	c.queue.changed.L, c.queue.handle = &c.queue.mu, c.handle
+	return c
+}
+
+// serve returns when the connection is closed and holds nothing.
+func (c *conn) serve() {
+	defer c.stopWork()
+	defer context.AfterFunc(c.login.Context(), func() { c.endWithin(revoked, revokedWait) })()
+	defer context.AfterFunc(c.stop, func() { c.endWithin(stopping, stopWait) })()
+	c.timer = time.AfterFunc(time.Hour, c.tick)
+	c.timer.Reset(c.config.Hello)
+	defer c.timer.Stop()
+
+	finished := make(chan struct{})
+	context.AfterFunc(c.ctx, func() {
+		c.finish()
+		close(finished)
+	})
+	c.read()
+	c.end(gone)
+	<-finished
+}
+
+// endWithin also shortens the wait of a connection that is ending already. Half of the time is left for the last frames.
+func (c *conn) endWithin(why *ending, wait time.Duration) {
+	if c.stop.Err() != nil { // logins end with the instance
+		why = stopping
+	}
+	c.end(why)
+	time.AfterFunc(wait/2, c.stopWork)
+	time.AfterFunc(wait, c.transport.cut)
+}
+
+// finish handles what has arrived, waits for the senders, and says why the connection ends (§3.5 item 4).
+func (c *conn) finish() {
+	why, _ := errors.AsType[*ending](context.Cause(c.ctx))
+	wait := endWait
+	if why.asleep {
+		wait = c.config.Stall
+	}
+	defer c.transport.cut()
+	defer time.AfterFunc(wait, c.transport.cut).Stop()
+	if why == gone {
+		_ = c.ws.CloseNow()
+	}
+	c.queue.close()
+	c.senders.Wait()
+	if why == gone {
+		return
+	}
+	c.sayLast(why)
+	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // the reason is in the frame before
+		c.transport.linger()
+	}
+}
+
+func (c *conn) sayLast(why *ending) {
+	var frames [][]byte
+	if why.code != "" {
+		frames = append(frames, encode(errorOf(why)))
+	}
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	if c.greeted.Load() {
+		frames = append(frames, encode(closingFrame{"closing", why.reason, c.delivered.sorted(), c.delivered.truncated, c.handled}))
+	}
+	c.writeLocked(frames...)
+	c.said = true
+}
+
+// tick is the deadline of hello, and then the check of liveness (§3.5 item 5).
+func (c *conn) tick() {
+	if c.ctx.Err() != nil {
+		return
+	}
+	c.timer.Reset(c.config.Ping)
+	switch blocked := c.transport.writing.age(); {
+	case !c.greeted.Load():
+		c.end(noHello("no hello has come in time"))
+	case blocked > c.config.Stall:
+		c.end(stalled)
+	case blocked > c.config.Ping/2 || c.queue.full(): // no ping gets out, or no pong in
+		c.transport.heard.set()
+	case c.transport.heard.age() >= 3*c.config.Ping:
+		c.end(silent)
+	case c.pinging.CompareAndSwap(false, true):
+		c.send(pingFrame{"ping", encode(time.Now().UnixMilli())})
+		c.pinging.Store(false)
+	}
+}
+
+func (c *conn) send(frame any) { c.write(encode(frame)) }
+
+func (c *conn) write(frames ...[]byte) {
+	c.writing.Lock()
+	defer c.writing.Unlock()
+	c.writeLocked(frames...)
+}
+
+// writeLocked has no deadline, because a frame that is cut off could not be followed by closing. tick watches it.
+func (c *conn) writeLocked(frames ...[]byte) {
+	if c.said {
+		return
+	}
+	err := c.transport.join(func() error {
+		for _, frame := range frames {
+			if err := c.ws.Write(context.Background(), websocket.MessageText, frame); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if c.said = err != nil; c.said {
+		c.end(gone)
+	}
+}
+
+// persist repeats a request while the broker is away.
+func (c *conn) persist(ctx context.Context, request func() error) error {
+	for start := time.Now(); ; {
+		err := request()
+		if code, _ := refusal(err); code != unavailable || time.Since(start) > c.config.Patience {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(100 * time.Millisecond):
+		}
+	}
+}

@@ -1,0 +1,102 @@
+package socket
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+func parseEvent(m message) (*aep.Event, error) {
+	if m.tooLarge() {
+		return nil, eventlog.ErrTooLarge
+	}
+	return aep.Parse(m.text)
+}
+
+// store appends the events that can be stored, in order, and answers each of the others.
+func (c *conn) store(events []*aep.Event) {
+	for _, e := range events {
+		if c.link != nil && e.Sequenced {
+			c.link.Claim(e.Session)
+		}
+	}
+	c.append(events)
+}
+
+func (c *conn) append(events []*aep.Event) {
+	for len(events) > 0 {
+		err := c.persist(c.work, func() error { return c.config.Source.Log.Append(c.work, c.login, events) })
+		refused, ok := errors.AsType[*eventlog.Refusal](err)
+		if !ok {
+			c.settle(err, events...)
+			return
+		}
+		c.append(events[:refused.Index])
+		c.settle(err, events[refused.Index])
+		events = events[refused.Index+1:]
+	}
+}
+
+func (c *conn) route(command *aep.Event) {
+	c.settle(c.persist(c.work, func() error { return c.config.Router.Send(c.work, c.login, command, "") }), command)
+}
+
+// settle answers events with an error frame each, unless they are stored.
+func (c *conn) settle(err error, events ...*aep.Event) {
+	c.handled = events[len(events)-1].ID
+	if err == nil {
+		return
+	}
+	code, detail := refusal(err)
+	if code == unavailable { // the client may be gone, and the cause may name servers
+		c.config.Log.Warn("events of a socket were not stored", "party", c.login.Party(), "events", len(events), "error", err)
+	}
+	frames := make([][]byte, len(events))
+	for i, e := range events {
+		frames[i] = encode(errorFrame{Type: "error", Cause: e.ID, Code: code, Detail: detail})
+	}
+	c.write(frames...)
+}
+
+// refuseInvalid answers a message that is neither a frame nor a valid event.
+func (c *conn) refuseInvalid(m message, kind string, err error) {
+	frame := errorFrame{Type: "error", Cause: peekString(m.text, "id"), Code: invalidEvent, Detail: err.Error()}
+	switch {
+	case m.tooLarge():
+		frame.Code = tooLarge
+	case isUnknownCommand(kind) && c.login.Anonymous:
+		frame.Code, frame.Detail = unauthorized, "control needs a token"
+	case isUnknownCommand(kind):
+		frame.Code, frame.Detail = control.Unsupported, "AEP 0.1 has no such command; a vendor's are x.{vendor}.control.{verb}"
+	}
+	c.send(frame)
+}
+
+// isUnknownCommand reports whether a type is shaped like a core command, and is none. Its sender waits for a nack.
+func isUnknownCommand(kind string) bool {
+	e := aep.Event{Type: kind}
+	return strings.HasPrefix(kind, "control.") && !e.IsCommand() && kind != "control.accepted" && kind != "control.rejected"
+}
+
+// refusal returns the code and detail for an error, and nothing for nil.
+func refusal(err error) (code, detail string) {
+	if r, ok := errors.AsType[*control.Refusal](err); ok {
+		return r.Code, r.Detail
+	}
+	_, refused := errors.AsType[*eventlog.Refusal](err)
+	switch {
+	case err == nil:
+		return "", ""
+	case errors.Is(err, eventlog.ErrForbidden), errors.Is(err, eventlog.ErrForeignSource):
+		return unauthorized, err.Error()
+	case errors.Is(err, subscription.ErrLimit):
+		return limitExceeded, err.Error()
+	case refused:
+		return invalidEvent, err.Error()
+	}
+	return unavailable, "the event log does not answer; try again"
+}

@@ -1,0 +1,183 @@
+package socket
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// subscriber sends the events of one subscription.
+type subscriber struct {
+	id   raw
+	stop context.CancelFunc
+	done chan struct{}
+}
+
+// parseSubscribe refuses a member that it cannot read, because without it the subscription would be wider.
+func parseSubscribe(text []byte) (request subscription.Request, err error) {
+	o, err := parseObject(text)
+	if err != nil {
+		return request, errors.New("the frame is no JSON object, or has a name twice")
+	}
+	request.Ceiling = aep.Full
+	if filter, ok := o["filter"]; ok {
+		if request.Filter, err = aep.ParseFilter(filter); err != nil {
+			return request, err
+		}
+	}
+	if from := o.member("from"); from != nil {
+		if request.From, request.All, err = aep.ParseFrom(from); err != nil {
+			return request, err
+		}
+	}
+	if o.member("capture") != nil {
+		if request.Ceiling, err = aep.ParseCapture(as[string](o, "capture")); err != nil {
+			return request, fmt.Errorf("capture: %w", err)
+		}
+	}
+	switch string(o.member("live")) {
+	case "", "true", "1", `"1"`:
+	case "false", "0", `"0"`:
+		request.ReplayOnly = true
+	default:
+		return request, errors.New("live must be true or false")
+	}
+	return request, nil
+}
+
+// subscribe is §6.5. A request with the id of a running subscription replaces it, unless the request is refused.
+func (c *conn) subscribe(m message) {
+	id := requestID(m.text)
+	if !c.mayWatch(id) {
+		return
+	}
+	if m.tooLarge() {
+		c.refuseRequest(id, limitExceeded, fmt.Sprintf("the frame has more than %d bytes", maxMessage))
+		return
+	}
+	request, err := parseSubscribe(m.text)
+	if err != nil {
+		c.refuseRequest(id, invalidFilter, err.Error())
+		return
+	}
+	sub, limit := c.open(id, request)
+	if sub == nil {
+		c.refuseRequest(id, limitExceeded, limit)
+		return
+	}
+	c.stopSubscriber(id)
+	c.send(replyFrame{"subscribed", id})
+	ctx, stop := context.WithCancel(c.ctx)
+	s := &subscriber{id, stop, make(chan struct{})}
+	c.subscriptions[string(id)] = s
+	c.senders.Go(func() {
+		defer close(s.done)
+		defer c.quota.subscriptions.give()
+		defer sub.Close()
+		if err := c.follow(ctx, s, sub); err != nil && ctx.Err() == nil {
+			c.config.Log.Warn("the event log failed a subscription", "error", err)
+			c.end(unreadable)
+		}
+	})
+}
+
+// open takes a slot and the subscription's cursor, or names the limit that was hit.
+func (c *conn) open(id raw, request subscription.Request) (sub *subscription.Subscription, limit string) {
+	if c.subscriptions == nil {
+		c.subscriptions = map[string]*subscriber{}
+	}
+	for key, s := range c.subscriptions {
+		select {
+		case <-s.done: // it was a replay only
+			c.stopSubscriber(raw(key))
+		default:
+		}
+	}
+	switch {
+	case len(c.subscriptions) >= c.config.Subscriptions && c.subscriptions[string(id)] == nil:
+		return nil, fmt.Sprintf("a socket may have %d subscriptions", c.config.Subscriptions)
+	case !c.quota.subscriptions.try():
+		return nil, fmt.Sprintf("an instance serves %d subscriptions, and %d of one party", 2*c.config.Sockets, 2*c.config.PartySockets)
+	}
+	err := c.persist(c.ctx, func() (err error) {
+		sub, err = c.config.Source.Open(c.ctx, c.login, request)
+		return err
+	})
+	if err != nil { // the closed set of codes has no better one for a broker that is away
+		c.quota.subscriptions.give()
+		_, limit = refusal(err)
+		return nil, limit
+	}
+	return sub, ""
+}
+
+// unsubscribe also acknowledges an id that has no subscription.
+func (c *conn) unsubscribe(id raw) {
+	if id == nil {
+		c.refuseRequest(nil, invalidFilter, badID)
+		return
+	}
+	c.stopSubscriber(id)
+	c.send(replyFrame{"unsubscribed", id})
+}
+
+// stopSubscriber returns when the subscription sends no more.
+func (c *conn) stopSubscriber(id raw) {
+	if s := c.subscriptions[string(id)]; s != nil {
+		s.stop()
+		<-s.done
+		delete(c.subscriptions, string(id))
+		c.writing.Lock()
+		defer c.writing.Unlock()
+		c.delivered.forget(s)
+	}
+}
+
+// follow sends the replay, which holds a slot because it takes much memory, and then the live events.
+func (c *conn) follow(ctx context.Context, s *subscriber, sub *subscription.Subscription) error {
+	live := !sub.ReplayOnly
+	if sub.All || len(sub.From) > 0 {
+		if !c.quota.replays.wait(ctx) {
+			return nil
+		}
+		sub.ReplayOnly = true
+		err := c.sendItems(ctx, s, sub)
+		if c.quota.replays.give(); err != io.EOF {
+			return err
+		}
+	}
+	if !live {
+		c.send(replayFrame{Type: "replay-complete", Sub: s.id})
+		return nil
+	}
+	sub.ReplayOnly = false
+	return c.sendItems(ctx, s, sub)
+}
+
+func (c *conn) sendItems(ctx context.Context, s *subscriber, sub *subscription.Subscription) error {
+	for ctx.Err() == nil {
+		items, err := sub.Next(ctx)
+		if err != nil {
+			return err
+		}
+		frames := make([][]byte, len(items))
+		for i, item := range items {
+			if p := item.Exhausted; p != nil {
+				frames[i] = encode(replayFrame{"replay-exhausted", s.id, p.Session, map[string]int64{"epoch": p.Epoch, "seq": p.Seq}})
+			} else {
+				frames[i] = item.Event.Bytes()
+			}
+		}
+		c.writing.Lock()
+		if ctx.Err() == nil {
+			c.delivered.note(s, items)
+			c.writeLocked(frames...)
+		}
+		c.writing.Unlock()
+	}
+	return ctx.Err()
+}
