@@ -17,7 +17,7 @@ import (
 const (
 	revokedWait = 400 * time.Millisecond
 	stopWait    = 2 * time.Second
-	endWait = 10 * time.Second
+	endWait     = 10 * time.Second
 )
 
 // ending says why a connection ends.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -45,6 +46,8 @@ type Config struct {
 	Connections int         // that are open at once; more wait (20,000)
 	Anonymous   string      // the bearer whose login local requests without a token get (none)
 	Replay      int         // positions of a session that are replayed (10,000)
+
+	SocketLimits socket.Limits
 
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // (none)

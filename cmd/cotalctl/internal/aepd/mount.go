@@ -3,13 +3,38 @@ package aepd
 import (
 	"context"
 	"net/http"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/socket"
+	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 )
 
 // parts are what is mounted on the log and the logins.
-type parts struct{}
+type parts struct {
+	Router  *control.Router
+	Sockets *socket.Handler
+}
 
 // mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
 // i.onStop closes a part after the last request.
 func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
+	if err := i.mountSocket(ctx, mux); err != nil {
+		return err
+	}
+	return nil
+}
+
+// mountSocket also starts the router, which the other parts use.
+func (i *Instance) mountSocket(ctx context.Context, mux *http.ServeMux) (err error) {
+	i.Router, err = control.New(ctx, control.Config{Space: i.Space, Conn: i.Relay, Log: i.Log, Logger: i.log})
+	if err != nil {
+		return err
+	}
+	i.onStop(i.Router.Close)
+	i.Sockets = socket.New(socket.Config{Context: i.stopping, Logins: i.Logins, Router: i.Router, Log: i.log,
+		Source: subscription.Source{Log: i.Log, Buffer: i.config.Replay}, Limits: i.config.SocketLimits})
+	i.onStop(i.Sockets.Close)
+	i.metrics.gauge("sockets_open", "Open WebSocket connections.", func() float64 { return float64(i.Sockets.Open()) })
+	mux.Handle("/socket", i.Sockets)
 	return nil
 }
