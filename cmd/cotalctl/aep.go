@@ -1,4 +1,8 @@
 package main
 
 type aepCmd struct {
+	Emit   aepEmitCmd   `cmd:"" help:"Send an event, or the events of JSONL files, to an endpoint."`
+	Tail   aepTailCmd   `cmd:"" help:"Print events as they come."`
+	Replay aepReplayCmd `cmd:"" help:"Write the events of sessions as JSONL."`
+	Check  aepCheckCmd  `cmd:"" help:"Check the events of JSONL files against the protocol."`
 }

@@ -1,0 +1,67 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/aep/check"
+)
+
+type aepCheckCmd struct {
+	outputFlag
+	Files []string `arg:"" name:"file" help:"JSONL files; - is standard input."`
+}
+
+func (aepCheckCmd) Help() string {
+	return "Checks each file by itself: envelopes, payloads, capture levels, and the rules between events, such as their order. " +
+		"Prints one line for each event that breaks a rule; with -o json, one JSON object a line. The exit code is 3 if there is one.\n\n" +
+		examples("cotalctl aep emit --type session.started --session s1 --dry-run > s1.jsonl", "cotalctl aep check s1.jsonl")
+}
+
+// aepFinding is the JSON form of a line that breaks a rule.
+type aepFinding struct {
+	Schema string     `json:"schema"`
+	File   string     `json:"file"`
+	Line   int        `json:"line"`
+	Rule   check.Rule `json:"rule"`
+	Detail string     `json:"detail"`
+}
+
+func (c *aepCheckCmd) Run(a *app) error {
+	lines, findings := 0, 0
+	for _, file := range c.Files {
+		var stream check.Stream
+		err := eachAEPLine(a, []string{file}, func(line aepLine) error {
+			if lines++; line.err == nil {
+				line.err = stream.Add(line.event)
+			}
+			if line.err == nil {
+				return nil
+			}
+			findings++
+			_, err := fmt.Fprintln(a.stdout, c.finding(line))
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(a.stderr, "cotalctl: lines checked: %d, findings: %d\n", lines, findings)
+	if findings > 0 {
+		return exit.ErrFindings
+	}
+	return nil
+}
+
+func (c *aepCheckCmd) finding(line aepLine) string {
+	rule := check.Rule("envelope")
+	if violation, ok := errors.AsType[*check.Violation](line.err); ok {
+		rule = violation.Rule
+	}
+	if c.json() {
+		return jsonLine(aepFinding{"cotalctl/aep-finding/v1", line.file, line.number, rule, line.err.Error()})
+	}
+	return answer.Clean(fmt.Sprintf("%s: %s: %v", line.place(), rule, line.err))
+}

@@ -1,0 +1,119 @@
+package main
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+
+	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+)
+
+// aepDefaultURL is where aep serve listens unless it is told otherwise.
+const aepDefaultURL = "http://127.0.0.1:8787"
+
+// aepClientFlags reach an AEP endpoint over HTTP.
+type aepClientFlags struct {
+	URL       string   `help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
+	TokenFile string   `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN, else none." placeholder:"FILE"`
+	TLSCA     string   `name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
+	TLSCert   string   `name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
+	TLSKey    string   `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
+	Timeout   waitFlag `default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+}
+
+// client follows no redirect, which would take the token and the events elsewhere.
+func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {
+	base := strings.TrimSuffix(cmp.Or(f.URL, os.Getenv("AEP_URL"), aepDefaultURL), "/")
+	u, err := url.Parse(base)
+	switch {
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(base, "?#"):
+		return nil, exit.Usage(errors.New("the endpoint is no URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
+	case u.Scheme == "http" && !aeplogin.Loopback(u.Hostname()):
+		return nil, exit.Usage(fmt.Errorf("%s is on another host, got http, want https", base), "AEP-0003 §8.1 requires TLS there")
+	}
+	token, err := f.token(a)
+	if err != nil {
+		return nil, err
+	}
+	transport := http.DefaultTransport.(*http.Transport).Clone()
+	if transport.TLSClientConfig, err = f.tls(); err != nil {
+		return nil, err
+	}
+	return &aepclient.Client{
+		URL: base, Token: token, Patience: f.Timeout.duration(), Note: a.aepNote,
+		HTTP: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
+	}, nil
+}
+
+func (f aepClientFlags) token(a *app) (string, error) {
+	token, from := strings.TrimSpace(os.Getenv("AEP_TOKEN")), "AEP_TOKEN"
+	if f.TokenFile != "" {
+		text, err := a.files.Text(f.TokenFile, aeplogin.MaxToken)
+		if err != nil {
+			return "", err
+		}
+		token, from = strings.TrimSpace(string(text)), f.TokenFile
+	}
+	if token == "" && f.TokenFile != "" || strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r > '~' }) {
+		return "", exit.Failed(fmt.Errorf("%s holds no token", from), "a token is one word of ASCII")
+	}
+	return token, nil
+}
+
+func (f aepClientFlags) tls() (*tls.Config, error) {
+	if (f.TLSCert == "") != (f.TLSKey == "") {
+		return nil, exit.Usage(errors.New("--tlscert and --tlskey, got one of them, want both or neither"), "")
+	}
+	config := &tls.Config{}
+	if f.TLSCA != "" {
+		pem, err := source.ReadFileUpTo(f.TLSCA, source.MaxBytes)
+		if err != nil {
+			return nil, err
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, exit.Failed(fmt.Errorf("%s holds no certificate", f.TLSCA), "--tlsca takes a PEM file")
+		}
+	}
+	if f.TLSCert != "" {
+		pair, err := tls.LoadX509KeyPair(f.TLSCert, f.TLSKey)
+		if err != nil {
+			return nil, fmt.Errorf("client certificate: %w", err)
+		}
+		config.Certificates = []tls.Certificate{pair}
+	}
+	return config, nil
+}
+
+// aepNote reports what does not end a command. The text may be an agent's or an endpoint's.
+func (a *app) aepNote(err error) { fmt.Fprintf(a.stderr, "cotalctl: %s\n", answer.Clean(err.Error())) }
+
+// aepClientError gives a failure of the client its exit code and its hint.
+func aepClientError(err error) error {
+	refusal, answered := errors.AsType[*aepclient.Refusal](err)
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	switch {
+	case untrusted:
+		return exit.Failed(err, "name the endpoint's CA with --tlsca")
+	case !answered:
+		return exit.Failed(err, "start cotalctl aep serve, or name the endpoint with --url or AEP_URL")
+	case !refusal.Final():
+		return exit.Failed(err, "the endpoint's log says why; --timeout waits longer")
+	case refusal.Status == http.StatusUnauthorized:
+		return exit.Refused(err, "give a valid token with --token-file or AEP_TOKEN")
+	case refusal.Status == http.StatusForbidden:
+		return exit.Refused(err, "the endpoint's logins file says what a login may emit and see")
+	case refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusRequestEntityTooLarge:
+		return exit.Refused(err, "")
+	}
+	return exit.Failed(err, "--url names an endpoint of AEP 0.1, without /events")
+}

@@ -1,0 +1,91 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// aepLine is a line of a JSONL file. One with the number 0 says that the file cannot be read, and is the last.
+type aepLine struct {
+	file   string
+	number int
+	event  *aep.Event
+	err    error
+}
+
+func (l aepLine) place() string { return fmt.Sprintf("%s:%d", l.file, l.number) }
+
+// aepLines reads files in turn. It does so in a goroutine, so that a signal or a timer can end the wait for a pipe.
+func aepLines(ctx context.Context, stdin io.Reader, files []string) <-chan aepLine {
+	lines := make(chan aepLine, 16)
+	send := func(l aepLine) bool {
+		select {
+		case lines <- l:
+			return l.number > 0
+		case <-ctx.Done():
+			return false
+		}
+	}
+	go func() {
+		defer close(lines)
+		for _, file := range files {
+			if !readAEPFile(file, stdin, send) {
+				return
+			}
+		}
+	}()
+	return lines
+}
+
+func readAEPFile(name string, in io.Reader, send func(aepLine) bool) bool {
+	if name == source.StdinPath {
+		name = "stdin"
+	} else {
+		file, err := os.Open(name)
+		if err != nil {
+			return send(aepLine{err: err})
+		}
+		defer file.Close()
+		in = file
+	}
+	for reader := aep.NewReader(in); ; {
+		event, err := reader.Next()
+		line := aepLine{name, reader.Line(), event, nil}
+		if bad, ok := errors.AsType[*aep.LineError](err); ok {
+			line.err = bad.Err
+		} else if err == io.EOF {
+			return true
+		} else if err != nil {
+			line = aepLine{err: err}
+		}
+		if !send(line) {
+			return false
+		}
+	}
+}
+
+// eachAEPLine calls each for every line, until it returns an error.
+func eachAEPLine(a *app, files []string, each func(aepLine) error) error {
+	ctx, cancel := context.WithCancel(a.ctx)
+	defer cancel()
+	for lines := aepLines(ctx, a.stdin, files); ; {
+		select {
+		case line, ok := <-lines:
+			if !ok {
+				return ctx.Err()
+			} else if line.number == 0 {
+				return line.err
+			} else if err := each(line); err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+type aepReplayCmd struct {
+	aepSelectFlags
+	Sessions []string `arg:"" optional:"" name:"session" help:"Sessions to replay. Default: those of --from, else all."`
+	Root     string   `help:"Add the events to DIR/AGENT/SESSION.jsonl, and print the names of these files." placeholder:"DIR"`
+}
+
+func (aepReplayCmd) Help() string {
+	return "Prints what the endpoint holds as JSONL, with the bytes that were stored, and ends. With --root an event that its file " +
+		"has already is not added again. The exit code is 3 if the login is refused, or events that were asked for are missing.\n\n" +
+		examples("cotalctl aep replay s1 > s1.jsonl", "cotalctl aep replay --root sessions")
+}
+
+func (c *aepReplayCmd) Run(a *app) error {
+	sessions := append(c.Sessions, c.Session...)
+	if c.Session = nil; slices.Contains(sessions, "") {
+		return exit.Usage(errors.New("a session has no name"), "")
+	}
+	request, err := c.request(a)
+	if err != nil {
+		return err
+	}
+	for _, session := range sessions {
+		if !slices.ContainsFunc(request.From, func(p aep.Position) bool { return p.Session == session }) {
+			request.From = append(request.From, aep.Position{Session: session, Seq: -1})
+		}
+	}
+	request.All, request.ReplayOnly = len(request.From) == 0, true
+	write, archive, events := aep.NewWriter(a.stdout).Write, &aepclient.Archive{Root: c.Root}, 0
+	if c.Root != "" {
+		write = archive.Add
+	}
+	missing, err := c.read(a, request, func(e *aep.Event) error {
+		events++
+		return write(e)
+	})
+	if err := errors.Join(err, archive.Close()); err != nil {
+		return err
+	}
+	for _, file := range archive.Files() {
+		fmt.Fprintln(a.stdout, filepath.Join(c.Root, file))
+	}
+	if events == 0 {
+		fmt.Fprintln(a.stderr, "cotalctl: no event matches")
+	}
+	if missing {
+		return exit.ErrFindings
+	}
+	return nil
+}
