@@ -16,6 +16,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
@@ -47,6 +48,7 @@ type Config struct {
 	Anonymous   string      // the bearer whose login local requests without a token get (none)
 	Replay      int         // positions of a session that are replayed (10,000)
 
+	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
 
 	Reload <-chan os.Signal // reloads the logins file at once

@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 )
@@ -18,10 +19,19 @@ type parts struct {
 // mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
 // i.onStop closes a part after the last request.
 func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
+	i.mountHTTP(mux)
 	if err := i.mountSocket(ctx, mux); err != nil {
 		return err
 	}
 	return nil
+}
+
+func (i *Instance) mountHTTP(mux *http.ServeMux) {
+	handler := endpoint.New(endpoint.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Store: i.Log, Buffer: i.config.Replay,
+		Subscribe: endpoint.SubscribeTo(subscription.Source{Log: i.Log, Buffer: i.config.Replay}), Log: i.log, Limits: i.config.HTTPLimits})
+	for _, path := range []string{"/events", "/stream", "/.well-known/aep"} {
+		mux.Handle(path, handler)
+	}
 }
 
 // mountSocket also starts the router, which the other parts use.
