@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { FIRST, RIG, awake, behavior, button, heading, rig, row, scene, shot, shows } from './rig.js';
+
+export function logins() {
+  scene('below a proxy, a link opens its request after sign-in, until the login is revoked', signIn);
+  scene('a login sees and does what its grants allow', grants);
+  scene('without a connection the buttons are off', silence);
+}
+
+async function signIn(s) {
+  s.expected = /401/;
+  s.ask('make migrate');
+  const token = await s.login('visitor'), page = await s.open(`${RIG}/agents/#token=${token}`);
+  const link = `${RIG}/agents/${await row(page, 'make migrate').getAttribute('href')}`;
+  assert.equal(page.url(), `${RIG}/agents/`);
+  await page.getByRole('link', { name: 'visitor' }).tap();
+  await button(page, 'Sign out').tap();
+  await heading(page, 'Sign in').waitFor();
+  assert.equal(await page.evaluate(() => localStorage.length), 0);
+
+  await page.goto('about:blank');
+  await page.goto(link);
+  await page.getByLabel('Token').fill('not-the-token');
+  await page.keyboard.press('Enter');
+  await shows(page, 'This token was refused.');
+  await shot(page, 'sign-in');
+  await page.getByLabel('Token').fill(token);
+  await page.keyboard.press('Enter');
+  await heading(page, 'Run this command?').waitFor();
+
+  await rig('revoke', { name: 'visitor' });
+  await shows(page, 'Your login has ended.');
+  assert.doesNotMatch(await page.content(), /migrate/);
+  assert.equal(await page.evaluate(() => localStorage.length), 0);
+}
+
+async function grants(s) {
+  const asked = s.ask('make migrate'), looks = await s.person({ name: 'looks', verbs: '' });
+  await row(looks, 'make migrate').tap();
+  await shows(looks, 'Your login may look, not answer.');
+  assert.equal(await looks.getByRole('button').count(), 0);
+
+  const blind = await s.person({ name: 'blind', capture: 'metadata' });
+  await row(blind, 'Command not visible').tap();
+  await shows(blind, 'Your login may not see the command.');
+  await awake(blind);
+  await shot(blind, 'metadata');
+  assert.doesNotMatch(await blind.content(), /migrate/);
+  assert.ok(await button(blind, 'Approve once').isDisabled());
+  await button(blind, 'Deny').tap();
+  assert.equal(await behavior(asked), 'deny');
+  await heading(looks, 'blind denied this').waitFor();
+}
+
+async function silence(s) {
+  s.expected = /ERR_FAILED/;
+  const asked = s.ask('psql -h db-2 -d shop -f migrations/0042_price.sql'), page = await s.open(`${RIG}/elsewhere`);
+  await page.clock.install();
+  await page.goto(`${FIRST}/#token=${await s.login('traveller')}`);
+  await row(page, 'psql').tap();
+  await awake(page);
+  await page.route('**/inbox/feed', route => route.abort());
+  while (!await page.getByText('Answers are not kept for later.').isVisible()) await page.clock.fastForward(46_000);
+  await shows(page, 'Time left is unknown');
+  await shot(page, '7-no-connection');
+  await button(page, 'Approve once').tap({ force: true });
+  await page.unroute('**/inbox/feed');
+  await button(page, 'Deny').tap();
+  assert.equal(await behavior(asked), 'deny');
+}
