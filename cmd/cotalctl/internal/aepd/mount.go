@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
+	"github.com/cotalctl/cotalctl/broker/aep/page"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 )
@@ -19,6 +20,7 @@ type parts struct {
 // mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
 // i.onStop closes a part after the last request.
 func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
+	mux.Handle("/", page.Handler())
 	i.mountHTTP(mux)
 	if err := i.mountSocket(ctx, mux); err != nil {
 		return err

@@ -75,7 +75,8 @@ async function longCommand(s) {
 
   // The end is within the window, but behind the buttons.
   const scroll = below => page.evaluate(below => new Promise(done => {
-    scrollBy(0, document.querySelector('.end').getBoundingClientRect().y - document.querySelector('.bar').getBoundingClientRect().y - below);
+    const top = selector => document.querySelector(selector).getBoundingClientRect().y;
+    scrollBy(0, top('.end') - top('.bar') - below);
     requestAnimationFrame(() => requestAnimationFrame(() => setTimeout(done, 20)));
   }), below);
   await scroll(30);

@@ -19,8 +19,8 @@ const WORK = {
 
 async function busyDay(s) {
   for (const [i, [prompt, commands]] of Object.entries(WORK).entries()) {
-    const session = { ...fixture('request'), session_id: `session-${i}`, cwd: '~/shop/api', permission_suggestions: undefined };
-    const options = { headers: { 'Cotalctl-Host': `build-${7 + i % 3 * Number(i < 5)}` } };
+    const session = { ...fixture('request'), session_id: `session-${i}`, cwd: '/home/agent/shop/api', permission_suggestions: undefined };
+    const options = { host: ['build-7', 'ops-1', 'build-7', 'build-7', 'build-9'][i], limit: [200, 440, 190][i] };
     await s.hook({ ...session, hook_event_name: 'UserPromptSubmit', prompt }, options);
     for (const [tool_name, tool_input] of [['Read', { file_path: 'migrations/0041_price.sql' }],
       ['Write', { file_path: 'migrations/0042_price.sql', content: 'alter table price add column net numeric;\n' }]]) {
@@ -83,7 +83,7 @@ async function everyView(s) {
   await page.getByLabel('All sessions in').check();
   await page.getByText('It also approves').scrollIntoViewIfNeeded();
   await visit('7-rules', button(page, 'Make the rule').click(), '1 rule');
-  assert.equal(await behavior(s.ask('go test ./mail', { cwd: '~/shop/api' }, { headers: { 'Cotalctl-Host': 'build-7' } })), 'allow');
+  assert.equal(await behavior(s.ask('go test ./mail', { cwd: '/home/agent/shop/api' })), 'allow');
   await visit('6-history', tab('History'), 'History');
   await visit('7-sessions', tab('Sessions'), /sessions/);
   await visit('session', tab('Search by colour'), 'A session of release-team');

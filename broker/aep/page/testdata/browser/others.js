@@ -19,7 +19,8 @@ function client([base, agent]) {
   window.connect = query => new Promise(done => {
     const socket = window.socket = new WebSocket(`${base.replace('http', 'ws')}/socket${query}`);
     const capabilities = { control: { accepts: ['control.attention.respond'] } };
-    socket.onopen = () => socket.send(JSON.stringify({ type: 'hello', versions: ['0.1'], role: 'emitter', identity: { agent }, capabilities }));
+    const hello = { type: 'hello', versions: ['0.1'], role: 'emitter', identity: { agent }, capabilities };
+    socket.onopen = () => socket.send(JSON.stringify(hello));
     socket.onmessage = ({ data }) => done(window.received[window.received.push(JSON.parse(data)) - 1].type);
     socket.onclose = () => done('refused');
   });
@@ -32,9 +33,7 @@ async function otherOrigin(s) {
   const attempt = tokens => page.evaluate(async ([base, emitter, reader]) => {
     const query = token => token ? `?access_token=${token}` : '', source = new EventSource(`${base}/stream${query(reader)}`);
     const stream = await new Promise(done => source.onopen = source.onerror = ({ type }) => done(type));
-    const heard = new Promise(done => {
-      for (const name of ['message', 'aep', 'agent.idle', 'run.started']) source.addEventListener(name, ({ data }) => done(JSON.parse(data).type));
-    });
+    const heard = new Promise(done => source.addEventListener('run.started', ({ data }) => done(JSON.parse(data).type)));
     const headers = { 'Content-Type': 'application/json', ...emitter && { Authorization: `Bearer ${emitter}` } };
     const { status } = await fetch(`${base}/events`, { method: 'POST', headers, body: window.encode('run.started', { run: 'r1' }) });
     return { stream, status, heard: status === 202 && await heard, socket: await window.connect(query(emitter)) };
