@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/timing"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -76,18 +77,18 @@ func plainRequest(t testing.TB) func() error {
 }
 
 func TestTimingCalls(t *testing.T) {
-	measuring(t)
+	timing.Measuring(t)
 	plain, class, instance, fresh := callWays(t)
-	took := medians(p50(t, 2000, plain), p50(t, 2000, class), p50(t, 2000, instance), p50(t, 2000, fresh))
-	rates := medians(rate(t, 16, 1000, plain), rate(t, 16, 500, class), rate(t, 16, 500, instance), rate(t, 16, 300, fresh))
-	report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
+	took := timing.Medians(timing.P50(t, 2000, plain), timing.P50(t, 2000, class), timing.P50(t, 2000, instance), timing.P50(t, 2000, fresh))
+	rates := timing.Medians(timing.Rate(t, 16, 1000, plain), timing.Rate(t, 16, 500, class), timing.Rate(t, 16, 500, instance), timing.Rate(t, 16, 300, fresh))
+	timing.Report(t, "Calls", "`Endpoint.Call` to a `Service`, with the arguments checked against a schema once and the result twice. Caller, server and\n"+
 		"instance run in one process. The plain request carries the same arguments and result as JSON, between users with permissions.", "plain NATS request",
-		figure{what: "class rail, p50, µs", got: took[1], beside: took[0], atMost: 3.5},
-		figure{what: "class rail, 16 callers, calls/s", got: rates[1], beside: rates[0], atLeast: 0.15},
-		figure{what: "instance rail, p50, µs", got: took[2], beside: took[0], atMost: 2.2},
-		figure{what: "instance rail, 16 callers, calls/s", got: rates[2], beside: rates[0], atLeast: 0.35},
-		figure{what: "class rail with a new nonce for each call, p50, µs", got: took[3], beside: took[0]},
-		figure{what: "class rail with a new nonce for each call, 16 callers, calls/s", got: rates[3], beside: rates[0]})
+		timing.Figure{What: "class rail, p50, µs", Got: took[1], Beside: took[0], AtMost: 3.5},
+		timing.Figure{What: "class rail, 16 callers, calls/s", Got: rates[1], Beside: rates[0], AtLeast: 0.15},
+		timing.Figure{What: "instance rail, p50, µs", Got: took[2], Beside: took[0], AtMost: 2.2},
+		timing.Figure{What: "instance rail, 16 callers, calls/s", Got: rates[2], Beside: rates[0], AtLeast: 0.35},
+		timing.Figure{What: "class rail with a new nonce for each call, p50, µs", Got: took[3], Beside: took[0]},
+		timing.Figure{What: "class rail with a new nonce for each call, 16 callers, calls/s", Got: rates[3], Beside: rates[0]})
 }
 
 // BenchmarkCalls is for profiles.

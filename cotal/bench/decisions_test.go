@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/canonicalizer"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/timing"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -110,8 +111,8 @@ func (d *decider) bare(t *testing.T) func(*cotaltest.Submission) {
 }
 
 func TestTimingDecisions(t *testing.T) {
-	measuring(t)
-	var figures []figure
+	timing.Measuring(t)
+	var figures []timing.Figure
 	for _, servers := range []int{1, 3} {
 		t.Run(fmt.Sprint(servers), func(t *testing.T) {
 			served, bare := newDecider(t, servers), newDecider(t, servers)
@@ -126,15 +127,15 @@ func TestTimingDecisions(t *testing.T) {
 			calls := bare.bare(t)
 			for _, c := range [][2]string{{"effect", "untargeted"}, {"on-effect", "with a target"}, {"on-job", "with a target, into a pool"}} {
 				round := served.round(t, c[0], func(*cotaltest.Submission) { <-served.done })
-				got := medians(func() float64 {
+				got := timing.Medians(func() float64 {
 					defer served.space.ServicesIn(env, canonicalizer.Start)() // its sweep must not slow the baseline
 					return round()
 				}, bare.round(t, c[0], calls))
-				figures = append(figures, figure{what: fmt.Sprintf("decisions/s, %s, R%d", c[1], servers), got: got[0], beside: got[1], atLeast: 0.75})
+				figures = append(figures, timing.Figure{What: fmt.Sprintf("decisions/s, %s, R%d", c[1], servers), Got: got[0], Beside: got[1], AtLeast: 0.75})
 			}
 		})
 	}
-	report(t, "Decisions", fmt.Sprintf("One endpoint decides %d submissions that wait. Beside it, in a second space, a loop makes the same broker calls\n"+
+	timing.Report(t, "Decisions", fmt.Sprintf("One endpoint decides %d submissions that wait. Beside it, in a second space, a loop makes the same broker calls\n"+
 		"one after the other, and checks nothing. The canonicalizer overlaps a few of them.\n"+
 		"R3 is a cluster of three servers.\n", decisionsPerRound), "bare calls", figures...)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/timing"
 )
 
 var (
@@ -25,7 +26,7 @@ func channelGrants(reads string) map[string]any {
 }
 
 func TestTimingHistory(t *testing.T) {
-	measuring(t)
+	timing.Measuring(t)
 	const messages, pages = 100, 30
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.Services()
@@ -34,7 +35,7 @@ func TestTimingHistory(t *testing.T) {
 		cotaltest.OK(t, direct.Send(t.Context(), cotal.Channel("team"), strings.Repeat("word ", 40)))
 	}
 	page := func(c *cotal.Conn) func() float64 {
-		return p50(t, pages, func() error {
+		return timing.P50(t, pages, func() error {
 			n := 0
 			for _, err := range c.History(context.Background(), "team", time.Time{}) {
 				if n++; err != nil {
@@ -47,13 +48,13 @@ func TestTimingHistory(t *testing.T) {
 			return nil
 		})
 	}
-	got := medians(page(mediated), page(direct))
-	report(t, "History through the read service", "`Conn.History` over 100 messages with 200 bytes of text, each checked and parsed.\n",
-		"the agent's own read", figure{what: "page of 100 messages, p50 in µs", got: got[0], beside: got[1], atMost: 1.4})
+	got := timing.Medians(page(mediated), page(direct))
+	timing.Report(t, "History through the read service", "`Conn.History` over 100 messages with 200 bytes of text, each checked and parsed.\n",
+		"the agent's own read", timing.Figure{What: "page of 100 messages, p50 in µs", Got: got[0], Beside: got[1], AtMost: 1.4})
 }
 
 func TestTimingHeartbeats(t *testing.T) {
-	measuring(t)
+	timing.Measuring(t)
 	s, ctx := cotaltest.New(t, cotaltest.Options{}), t.Context()
 	s.Services()
 	agents, heard := make([]*cotal.Conn, *crowd), new(atomic.Int64)
@@ -87,9 +88,9 @@ func TestTimingHeartbeats(t *testing.T) {
 		heap = append(heap, float64(stats.HeapAlloc)/(1<<20))
 	}
 	t.Logf("MiB: %.0f", heap)
-	early, late := median(heap[samples/4:samples/2]), median(heap[samples*3/4:])
-	writeSection(t, "Memory with heartbeats", fmt.Sprintf("%d agents are members of one channel, send heartbeats and wait for messages, for %v. "+
+	early, late := timing.Median(heap[samples/4:samples/2]), timing.Median(heap[samples*3/4:])
+	timing.WriteSection(t, "Memory with heartbeats", fmt.Sprintf("%d agents are members of one channel, send heartbeats and wait for messages, for %v. "+
 		"Half of them have mediated reads. The heap is that of one process with the server, the plane, the services and all agents, "+
 		"after a collection.\n\n| what | last quarter | second quarter | ratio | target |\n|---|---:|---:|---:|---|\n%s", len(agents), *watched,
-		figure{what: "heap, median in MiB", got: late, beside: early, atMost: 1.05}.row()))
+		timing.Figure{What: "heap, median in MiB", Got: late, Beside: early, AtMost: 1.05}.Row()))
 }

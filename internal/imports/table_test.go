@@ -395,6 +395,7 @@ var table = map[string]rule{
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"broker/aep/bench":        {},
 	"broker/aep/eventlog":     {may: []string{"internal/subject", "wire/aep", natsGo}},
 	"broker/aep/subscription": {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/control":      {may: []string{"broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
@@ -557,6 +558,7 @@ var table = map[string]rule{
 	"internal/spacetest": {may: []string{"compile", "internal/contract", "internal/mint", "internal/natstest", "internal/provision", jwt, nkeys, natsGo},
 		test: true},
 	"internal/imports": {test: true},
+	"internal/timing":  {test: true},
 }
 
 // everywhere holds for every package but the excepted ones, by any path.
@@ -590,5 +592,5 @@ var everywhere = []struct {
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest"}},
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "internal/timing"}},
 }
