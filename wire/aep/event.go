@@ -54,7 +54,7 @@ func New(e Event) (*Event, error) {
 			line = appendMember(line, textNames[i], quote(*text))
 		}
 	}
-	if e.Sequenced || e.Seq != 0 || !e.isAgents() && !e.IsForeign() {
+	if e.Sequenced || e.Seq != 0 || !e.isAgentScoped() && !e.IsForeign() {
 		line = appendMember(line, "seq", fmt.Append(nil, e.Seq))
 	}
 	if e.Epoch != 0 {
@@ -112,5 +112,5 @@ func (e *Event) Category() string {
 	return category
 }
 
-// isAgents reports whether the event is about the agent itself, and so has no session.
-func (e *Event) isAgents() bool { return strings.HasPrefix(e.Type, "agent.") }
+// isAgentScoped reports whether the event is about the agent itself, and so has no session.
+func (e *Event) isAgentScoped() bool { return strings.HasPrefix(e.Type, "agent.") }

@@ -171,7 +171,7 @@ func unquote(quoted []byte) []byte {
 
 func trimSpace(text []byte) []byte { return bytes.Trim(text, " \t\r\n") }
 
-// brief quotes the start of a stranger's text for an error.
+// brief quotes the start of untrusted text for an error.
 func brief(text string) string { return fmt.Sprintf("%.40q", text) }
 
 // scalar returns a string, an int64 or a bool.

@@ -166,7 +166,7 @@ func (e *Event) checkForms() error {
 
 // checkScope applies AEP-0001 §5.2.
 func (e *Event) checkScope() error {
-	if e.isAgents() {
+	if e.isAgentScoped() {
 		if i := slices.Index([]bool{e.Session != "", e.Run != "", e.Step != "", e.Sequenced}, true); i >= 0 {
 			return invalid([]string{"session", "run", "step", "seq"}[i], "must be left out of agent.* events")
 		}

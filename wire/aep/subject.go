@@ -44,12 +44,12 @@ func (s Space) Stream() string { return "AEP_" + string(s) }
 // Events returns the pattern of all subjects of events.
 func (s Space) Events() string { return "aep." + string(s) + ".ev.>" }
 
-// Claim returns the subject on which a party says what one of its links claims. With "*" for both it is the pattern of all.
+// Claim returns the subject on which a party publishes the claims of a link. With "*" for both it is the pattern of all.
 func (s Space) Claim(party, link string) string {
 	return "aep." + string(s) + ".claim." + party + "." + link
 }
 
-// Who returns the subject that asks everybody to say their claims again.
+// Who returns the subject that asks all links to publish their claims again.
 func (s Space) Who() string { return "aep." + string(s) + ".who" }
 
 // Format returns the subject with the tokens of a. It checks nothing, so tokens may be wildcards.
