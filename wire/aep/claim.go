@@ -43,6 +43,8 @@ type Claim struct {
 	Gone bool `json:"gone,omitempty"`
 	// Anonymous marks a link that is not authenticated: it is in the roster, and gets no commands.
 	Anonymous bool `json:"anonymous,omitempty"`
+	// Shared marks a link that reads its commands from the log and agrees there on one decision. Such links of one party are one claimant.
+	Shared bool `json:"shared,omitempty"`
 
 	// Group joins the links of one publisher, so that one heartbeat keeps all their claims.
 	Group string `json:"group,omitempty"`

@@ -32,6 +32,8 @@ type Declared struct {
 	Control, Emits  json.RawMessage // verbatim; nil if absent
 	// Anonymous keeps the link in the roster, but sends it no commands (AEP-0004 §4 item 1).
 	Anonymous bool
+	// Shared makes the link one claimant with the party's other shared links: see aep.Claim.
+	Shared bool
 }
 
 // Link is one target: a socket, or a receiver of hooks for one login.
@@ -97,7 +99,7 @@ func (l *Link) existedBefore(e *eventlog.Entry) bool {
 func (l *Link) message(session string) aep.Claim {
 	d := l.declared
 	entry := aep.RosterEntry{Session: session, Agent: d.Agent, Instance: d.Instance, Control: d.Control, Emits: d.Emits}
-	return aep.Claim{RosterEntry: entry, Anonymous: d.Anonymous}
+	return aep.Claim{RosterEntry: entry, Anonymous: d.Anonymous, Shared: d.Shared}
 }
 
 // Claim makes the link a claimant of the session; a repeat costs little. Call it before the session's first event is appended,
@@ -121,7 +123,7 @@ func (l *Link) Claim(session string) {
 	if len(l.claims) == MaxSessions {
 		l.release(l.order.Front().Value.(*Claim).Session)
 	}
-	c := &Claim{RosterEntry: m.RosterEntry, Party: g.login.Party(), Link: l.id, Anonymous: m.Anonymous, local: l}
+	c := &Claim{RosterEntry: m.RosterEntry, Party: g.login.Party(), Link: l.id, Anonymous: m.Anonymous, shared: m.Shared, local: l}
 	if g.router.claims.addLocal(c) {
 		l.claims[session] = l.order.PushBack(c)
 		g.claims++

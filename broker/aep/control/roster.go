@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"context"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
@@ -14,7 +15,7 @@ var visibleBy = []string{"session.started", "attention.requested", "control.acce
 // Roster returns the claims of all instances on the sessions that the reader may see, sorted by session (§4.1).
 func (r *Router) Roster(reader eventlog.Reader) []Claim {
 	roster := []Claim{}
-	for _, c := range r.claims.all() {
+	for _, c := range joinShared(r.claims.all()) {
 		if slices.ContainsFunc(visibleBy, func(typ string) bool {
 			subject, err := r.cfg.Space.Subject(&aep.Event{Type: typ, Session: c.Session}, c.Party, c.Party)
 			return err == nil && reader.MaySubscribe(subject)
@@ -26,4 +27,24 @@ func (r *Router) Roster(reader eventlog.Reader) []Claim {
 		return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.Party, b.Party), cmp.Compare(a.Link, b.Link))
 	})
 	return roster
+}
+
+// Claims reports whether a link that declared this instance claims a party's session. In doubt it says yes.
+func (r *Router) Claims(ctx context.Context, owner, session, instance string) bool {
+	if r.Settle(ctx) != nil {
+		return true
+	}
+	claims, _ := r.claims.of(session)
+	return slices.ContainsFunc(claims, func(c *Claim) bool { return c.Party == owner && c.Instance == instance })
+}
+
+// joinShared keeps one of a party's shared claims on a session, the same at every instance.
+func joinShared(claims []*Claim) []*Claim {
+	first := map[[2]string]string{}
+	for _, c := range claims {
+		if key := [2]string{c.Party, c.Session}; c.shared {
+			first[key] = min(c.Link, cmp.Or(first[key], c.Link))
+		}
+	}
+	return slices.DeleteFunc(claims, func(c *Claim) bool { return c.shared && c.Link != first[[2]string{c.Party, c.Session}] })
 }

@@ -76,7 +76,7 @@ func (r *Router) mayCommand(l *login.Login, command *aep.Event, owner string) bo
 // claimants is table.of for one party, or for all if owner is empty.
 func (r *Router) claimants(session, owner string) ([]*Claim, <-chan struct{}) {
 	claims, added := r.claims.of(session)
-	return slices.DeleteFunc(claims, func(c *Claim) bool { return owner != "" && c.Party != owner }), added
+	return joinShared(slices.DeleteFunc(claims, func(c *Claim) bool { return owner != "" && c.Party != owner })), added
 }
 
 // await returns the claims on a session, and allows for one that is still on its way.

@@ -23,8 +23,9 @@ type Claim struct {
 	Link      string `json:"-"`
 	Anonymous bool   `json:"-"` // the link gets no commands
 
-	local *Link  // nil at another instance
-	n     uint64 // of the message that brought it
+	shared bool
+	local  *Link  // nil at another instance
+	n      uint64 // of the message that brought it
 }
 
 type claimant struct{ party, link string }
@@ -125,7 +126,7 @@ func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete
 	case m.Gone:
 		t.drop(p, link, m.Session)
 	default:
-		t.put(p, &Claim{RosterEntry: m.RosterEntry, Party: party, Link: link, Anonymous: m.Anonymous, n: m.N})
+		t.put(p, &Claim{RosterEntry: m.RosterEntry, Party: party, Link: link, Anonymous: m.Anonymous, shared: m.Shared, n: m.N})
 	}
 	return false
 }

@@ -47,6 +47,13 @@ func (l *Login) Conn() *nats.Conn { return l.conn }
 // Context ends when the login is revoked, expires or gets other permissions. It survives a restart of the broker.
 func (l *Login) Context() context.Context { return l.life }
 
+// Retain begins another use of a login that is in use.
+func (l *Login) Retain() {
+	l.logins.mu.Lock()
+	defer l.logins.mu.Unlock()
+	l.users++
+}
+
 // Release ends one use of the login.
 func (l *Login) Release() {
 	l.logins.mu.Lock()
