@@ -469,6 +469,8 @@ var table = map[string]rule{
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
+	"broker/aep/hooks": {may: []string{"broker/aep/control", "broker/aep/eventlog", "broker/aep/login", "broker/aep/rules", "wire/aep",
+		"github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client":   {may: []string{"wire/aep"}},
 
 	"broker/aep/page":   {},

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/internal/connect"
@@ -50,6 +51,7 @@ type Config struct {
 
 	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
+	Hooks        hooks.Policy
 
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // (none)

@@ -6,7 +6,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/broker/aep/page"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 )
@@ -15,6 +17,7 @@ import (
 type parts struct {
 	Router  *control.Router
 	Sockets *socket.Handler
+	Book    *rules.Book
 }
 
 // mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
@@ -23,6 +26,9 @@ func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
 	mux.Handle("/", page.Handler())
 	i.mountHTTP(mux)
 	if err := i.mountSocket(ctx, mux); err != nil {
+		return err
+	}
+	if err := i.mountHooks(ctx, mux); err != nil {
 		return err
 	}
 	return nil
@@ -48,5 +54,19 @@ func (i *Instance) mountSocket(ctx context.Context, mux *http.ServeMux) (err err
 	i.onStop(i.Sockets.Close)
 	i.metrics.gauge("sockets_open", "Open WebSocket connections.", func() float64 { return float64(i.Sockets.Open()) })
 	mux.Handle("/socket", i.Sockets)
+	return nil
+}
+
+// mountHooks also opens the book of rules.
+func (i *Instance) mountHooks(ctx context.Context, mux *http.ServeMux) error {
+	i.Book = rules.Open(rules.Config{Log: i.Log, Logger: i.log})
+	i.onStop(i.Book.Close)
+	receiver, err := hooks.New(ctx, hooks.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Log: i.Log, Router: i.Router,
+		Rules: i.Book, Logger: i.log, Policy: i.config.Hooks})
+	if err != nil {
+		return err
+	}
+	i.onStop(receiver.Close)
+	mux.Handle("/hooks/", receiver)
 	return nil
 }

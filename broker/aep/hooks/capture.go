@@ -1,0 +1,126 @@
+package hooks
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// The limits of content in an event, in bytes.
+const (
+	maxText  = 4 << 10  // of free text; more is cut off
+	maxValue = 64 << 10 // of arguments or a result; a larger one is left out
+	// MaxCommand is the longest command that is shown whole.
+	MaxCommand = 64 << 10
+)
+
+var categories = []string{"attention", "control", "delegation", "progress", "run", "session", "tool"}
+
+// Ceilings are the capture ceilings by category. The key "" stands for the categories that are not named.
+// The zero value is metadata, with attention and control at redacted.
+type Ceilings map[string]aep.Capture
+
+// ParseCeilings reads a list of LEVEL and CATEGORY=LEVEL.
+func ParseCeilings(list []string) (Ceilings, error) {
+	c := Ceilings{}
+	for _, item := range list {
+		category, name, found := strings.Cut(item, "=")
+		if !found {
+			category, name = "", item
+		} else if !slices.Contains(categories, category) {
+			return nil, fmt.Errorf("category %q must be one of %s", category, strings.Join(categories, ", "))
+		}
+		level, err := aep.ParseCapture(name)
+		if err != nil {
+			return nil, fmt.Errorf("level %q %w", name, err)
+		}
+		c[category] = level
+	}
+	return c, nil
+}
+
+// of never returns full for a request: a reader with the ceiling redacted would get it without its command.
+func (c Ceilings) of(category string) aep.Capture {
+	level, named := c[category]
+	switch {
+	case category != "attention" && category != "control":
+		if !named {
+			return c[""]
+		}
+		return level
+	case named:
+		return min(level, aep.Redacted)
+	}
+	return aep.Redacted
+}
+
+// capture fills the content of one event, as far as its level allows.
+type capture struct {
+	level    aep.Capture
+	redactor aep.Redactor
+}
+
+// text returns "" below redacted. It redacts before it cuts, so that no half of a secret stays.
+func (c capture) text(s text) string {
+	switch c.level {
+	case aep.Full:
+		return clip(string(s), maxText)
+	case aep.Redacted:
+		return clip(c.redactor.Text(string(s)), maxText)
+	}
+	return ""
+}
+
+// value adds a tool's arguments or result to data: the digest of the original, and the form that the level allows.
+func (c capture) value(data object, name string, v jsontext.Value, kinds string) object {
+	data[name+"_digest"] = digest(v)
+	if c.level < aep.Redacted || len(v) > maxValue || !strings.ContainsRune(kinds, rune(v.Kind())) {
+		return data
+	}
+	if c.level == aep.Full {
+		data[name] = v
+	} else if redacted, err := c.redactor.JSON(v); err == nil {
+		data[name+"_redacted"] = jsontext.Value(redacted)
+	}
+	return data
+}
+
+// clip copies, so that a short string does not keep a long one in memory.
+func clip(s string, limit int) string {
+	if len(s) <= limit {
+		return strings.Clone(s)
+	}
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
+		limit--
+	}
+	return s[:limit] + "…"
+}
+
+// encode leaves out the members that are nil or "".
+func encode(data object) ([]byte, error) {
+	return json.Marshal(prune(data), json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+}
+
+func prune(data object) object {
+	kept := object{}
+	for name, value := range data {
+		if inner, ok := value.(object); ok {
+			kept[name] = prune(inner)
+		} else if value != nil && value != "" {
+			kept[name] = value
+		}
+	}
+	return kept
+}
+
+// prompt is the text of a request, or the one that AEP-0003 §9 item 2 makes of its metadata.
+func (c capture) prompt(message text, agent Agent, kind, subject string) string {
+	return cmp.Or(c.text(message), fmt.Sprintf("%s requests %s: %s", agent, kind, subject))
+}

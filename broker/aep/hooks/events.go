@@ -1,0 +1,245 @@
+package hooks
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+	"github.com/oklog/ulid/v2"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// record stores the events of a hook, by Annex A of AEP-0002. A permission request follows in an update of its own.
+// The one event that the state cannot tell from a repeat comes last, because update may run this again.
+func (w *writer) record(h *hook) {
+	w.startSession(h)
+	w.closeRequests(h)
+	switch h.moment() {
+	case "SessionEnd":
+		w.endSession()
+	case "UserPromptSubmit":
+		w.startRun(h, object{"trigger": "user", "prompt": w.at("run.started").text(h.Prompt)})
+	case "Stop", "StopFailure", "Interrupt":
+		w.stop(h)
+	case "PreToolUse":
+		w.emit(w.toolEvent("tool.requested", h), w.at("tool.requested").value(toolData(h), "args", h.Input, "{"))
+	case "PostToolUse", "PostToolUseFailure", "PermissionDenied":
+		w.endTool(h)
+	case "Notification":
+		w.notify(h)
+	case "Elicitation":
+		w.elicit(h)
+	case "SubagentStart", "SubagentStop":
+		eventType := map[string]string{"SubagentStart": "delegation.subagent.started", "SubagentStop": "delegation.subagent.stopped"}[h.Event]
+		w.emit(w.event(eventType, h.subagent(), h), object{"child": object{"agent": h.subagent()}, "agent_type": identifier(h.AgentType)})
+	case "TaskCreated", "TaskCompleted":
+		eventType := map[string]string{"TaskCreated": "progress.task.planned", "TaskCompleted": "progress.task.completed"}[h.Event]
+		w.emit(w.event(eventType, identifier(h.TaskID), h), object{"task": object{"id": identifier(h.TaskID), "title": w.at(eventType).text(h.Task)}})
+	case "PostCompact":
+		w.emit(w.event("session.compacted", "", h), object{"trigger": identifier(h.Trigger)})
+	}
+}
+
+func (w *writer) event(eventType, subject string, h *hook) aep.Event {
+	e := aep.Event{Type: eventType, Subject: subject, Extensions: object{extSubagent: h.subagent()}}
+	if w.run != nil {
+		e.Run = w.run.id
+	}
+	return e
+}
+
+// startSession serves for any first hook: Claude Code sends no SessionStart over HTTP.
+func (w *writer) startSession(h *hook) {
+	if w.begun {
+		return
+	}
+	c := w.at("session.started")
+	label, _, _ := strings.Cut(strings.TrimSpace(c.text(cmp.Or(h.Title, h.Prompt))), "\n")
+	w.emit(aep.Event{Type: "session.started"}, object{
+		"label": clip(label, 120), "cwd": c.text(h.Cwd), "client": object{"name": string(h.agent)}, "gen_ai.request.model": identifier(h.Model),
+	})
+}
+
+func (w *writer) endSession() {
+	if !w.ended.IsZero() { // Gemini CLI says it twice
+		return
+	}
+	w.endRun("run.cancelled", "", object{"by": "shutdown"})
+	data := object{"reason": "normal"}
+	if !w.started.IsZero() {
+		data["duration_ms"] = since(w.started)
+	}
+	w.emit(aep.Event{Type: "session.ended"}, data)
+}
+
+// startRun first ends a run that is still open: after an interrupt, Claude Code and Gemini CLI send no end.
+func (w *writer) startRun(h *hook, data object) {
+	id := h.run()
+	if h.subagent() != "" || w.run != nil && w.run.id == id {
+		return
+	}
+	w.endRun("run.cancelled", "", object{"by": "user"})
+	if id == "" || slices.Contains(w.endedRuns, id) {
+		id = ulid.Make().String()
+	}
+	w.emit(aep.Event{Type: "run.started", Run: id}, data)
+}
+
+func (w *writer) stop(h *hook) {
+	switch {
+	case h.subagent() != "":
+	case h.Event == "Interrupt":
+		w.endRun("run.cancelled", "", object{"by": "user"})
+	case h.Event == "StopFailure":
+		failure := object{"type": identifier(h.Error), "message": w.at("run.failed").text(h.ErrorDetail)}
+		w.endRun("run.failed", "", object{"reason": "error", "error": failure})
+	default:
+		w.endRun("run.finished", "", object{"summary": w.at("run.finished").text(cmp.Or(h.Reply, h.GeminiReply))})
+	}
+}
+
+func (w *writer) endRun(eventType, cause string, data object) {
+	if w.run != nil {
+		data["duration_ms"] = since(w.run.started)
+		w.emit(aep.Event{Type: eventType, Run: w.run.id, Cause: cmp.Or(cause, w.run.event), Severity: severity(eventType)}, data)
+	}
+}
+
+func severity(eventType string) aep.Severity {
+	return map[string]aep.Severity{
+		"run.failed": aep.Error, "tool.failed": aep.Warning, "tool.denied": aep.Notice, "attention.requested": aep.Notice,
+	}[eventType]
+}
+
+func toolData(h *hook) object {
+	return object{"tool": object{"name": h.tool(), "call_id": identifier(h.CallID)}}
+}
+
+func (w *writer) toolEvent(eventType string, h *hook) aep.Event {
+	e := w.event(eventType, h.tool(), h)
+	e.Severity, e.Extensions[extCall], e.Extensions[extCallID] = severity(eventType), h.call(), identifier(h.CallID)
+	return e
+}
+
+func (w *writer) endTool(h *hook) {
+	var gemini struct {
+		Error *struct {
+			Type    text `json:"type"`
+			Message text `json:"message"`
+		} `json:"error"`
+	}
+	if h.agent == GeminiCLI {
+		_ = json.Unmarshal(h.Response, &gemini) // an error of another shape leaves an empty one
+	}
+	eventType, data, c := "tool.failed", toolData(h), w.at("tool.failed")
+	if ms, err := strconv.ParseUint(string(h.Duration), 10, 53); err == nil {
+		data["duration_ms"] = ms
+	}
+	switch {
+	case h.Event == "PermissionDenied":
+		eventType, data["by"] = "tool.denied", "policy"
+	case h.Event == "PostToolUseFailure":
+		data["error"] = object{"message": c.text(h.Error)}
+	case gemini.Error != nil:
+		data["error"] = object{"type": identifier(gemini.Error.Type), "message": c.text(gemini.Error.Message)}
+	default:
+		eventType, data["status"] = "tool.completed", "success"
+		w.at(eventType).value(data, "result", h.Response, `{"`)
+	}
+	e := w.toolEvent(eventType, h)
+	if c := w.call(h.call(), identifier(h.CallID)); c != nil {
+		e.Cause = c.event
+	}
+	w.emit(e, data)
+}
+
+// closeRequests closes the requests that a hook shows to be over. The hooks of another call or another subagent show nothing:
+// they run beside the request. So does a subagent in the background, beside the main agent's prompts and stops.
+func (w *writer) closeRequests(h *hook) {
+	moment := h.moment()
+	if moment == "PostToolUse" || moment == "PostToolUseFailure" || moment == "PermissionDenied" || moment == "ElicitationResult" {
+		w.closeCall(h)
+	}
+	turnOver := slices.Contains([]string{"UserPromptSubmit", "Stop", "StopFailure", "Interrupt", "PostToolBatch", "SubagentStop"}, moment)
+	for _, r := range slices.Clone(w.requests) {
+		notified := r.what == "" && moment != "Notification" // a request that only a notification told of
+		if moment == "SessionEnd" || r.subagent == h.subagent() && (turnOver || notified) {
+			w.dismiss(r, whyNextEvent, r.id)
+		}
+	}
+}
+
+func (w *writer) closeCall(h *hook) {
+	what, id, option := h.call(), identifier(h.CallID), allow
+	if h.Event == "ElicitationResult" {
+		what, option = h.form(), identifier(h.Action)
+	}
+	switch r := find(w.requests, func(r *request) bool { return sameCall(r.what, r.callID, what, id) }); {
+	case r == nil || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook waits: this is its twin
+	case h.Event == "PermissionDenied":
+		w.dismiss(r, whyNextEvent, r.id)
+	default:
+		w.answeredAtTerminal(r, option)
+	}
+}
+
+// notify makes a request of a prompt at the terminal that no open request stands for.
+func (w *writer) notify(h *hook) {
+	subtype := identifier(h.Notification)
+	kind := map[string]string{"permission_prompt": "permission", "elicitation_dialog": "input", "agent_needs_input": "input"}[subtype]
+	if kind == "" || h.agent != ClaudeCode || len(w.requests) > 0 {
+		w.emit(w.event("progress.status", "", h), object{"phase": subtype, "message": w.at("progress.status").text(h.Message)})
+		return
+	}
+	e := w.event("attention.requested", subtype, h)
+	w.raise(e, object{"kind": kind, "prompt": w.at(e.Type).prompt(h.Message, h.agent, kind, subtype), "respond_via": []string{"oob"}})
+}
+
+// ask stores a permission request. Without a waiter it is for the terminal alone.
+func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
+	if w.run == nil {
+		w.startRun(h, object{})
+	}
+	e := w.toolEvent("attention.requested", h)
+	// The newest: an earlier call that did the same may have run without a request.
+	for _, c := range slices.Backward(w.calls) {
+		if c.what == h.call() && !c.asked {
+			e.Cause, e.Extensions[extCallID] = c.event, c.id
+			break
+		}
+	}
+	if s.widens {
+		e.Severity = aep.Warning
+	}
+	data := object{
+		"kind": "permission", "prompt": s.prompt, "respond_via": []string{"oob"},
+		"cotalctl": object{"shell": s.shell, "whole": s.whole, "cwd": s.cwd, "says": s.says},
+	}
+	if waiter != nil {
+		e.ID, e.Extensions[extHolder], e.Extensions[extElse] = waiter.id, w.id, o.silence()
+		data["options"] = []object{{"id": allow, "label": "Allow"}, {"id": deny, "label": "Deny"}}
+		data["expires_at"], data["respond_via"] = timestamp(waiter.expires), []string{"control"}
+		if h.agent == ClaudeCode && h.subagent() == "" { // the others show their prompt only after the hook
+			data["respond_via"] = []string{"control", "oob"}
+		}
+		w.waiters[waiter.id] = waiter
+	}
+	w.raise(e, data)
+}
+
+// raise makes room first, so that the state never forgets an open request.
+func (w *writer) raise(e aep.Event, data object) {
+	if len(w.requests) == remembered && w.err == nil {
+		oldest := find(w.requests, func(r *request) bool { return r.holder == "" })
+		if oldest == nil {
+			w.err = errBusy
+			return
+		}
+		w.dismiss(oldest, whyNextEvent, oldest.id)
+	}
+	e.Severity = max(e.Severity, severity(e.Type))
+	w.emit(e, data)
+}

@@ -1,0 +1,87 @@
+package hooks
+
+import (
+	"errors"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// MaxLimit is the longest limit that a hook may name.
+const MaxLimit = 24 * time.Hour
+
+// Options are what the body of a hook does not say. They stand in the query of its URL.
+type Options struct {
+	Limit time.Duration // the hook's timeout in the agent's settings; 0 is the agent's default
+	Deny  bool          // a request that expires is denied, and not asked at the terminal
+	Host  string        // the agent's machine; "" is the login's party
+	Home  string        // the home directory there; "" takes it from the paths in the hook
+}
+
+// Query returns the options as parameters.
+func (o Options) Query() url.Values {
+	q := url.Values{}
+	if o.Limit != 0 {
+		q.Set("limit", strconv.FormatFloat(o.Limit.Seconds(), 'f', -1, 64))
+	}
+	if o.Deny {
+		q.Set("else", deny)
+	}
+	if o.Host != "" {
+		q.Set("host", o.Host)
+	}
+	if o.Home != "" {
+		q.Set("home", o.Home)
+	}
+	return q
+}
+
+func parseOptions(q url.Values, agent Agent) (Options, error) {
+	o := Options{Limit: agent.Limit(), Deny: q.Get("else") == deny, Host: q.Get("host"), Home: strings.TrimRight(q.Get("home"), `/\`)}
+	if q.Has("limit") {
+		seconds, err := strconv.ParseFloat(q.Get("limit"), 64)
+		if err != nil || !(seconds > 0 && seconds <= MaxLimit.Seconds()) {
+			return o, errors.New("limit must be the hook's timeout in seconds, at most 86400")
+		}
+		o.Limit = time.Duration(seconds * float64(time.Second))
+	}
+	if q.Has("else") && !o.Deny && q.Get("else") != "ask" {
+		return o, errors.New("else must be ask or deny")
+	}
+	return o, nil
+}
+
+// margin is how long before the limit a request expires. The agent's clock starts before ours, and the expiry has to be stored.
+func (o Options) margin() time.Duration {
+	return min(max(o.Limit/10, 2*time.Second), 10*time.Second, o.Limit/2)
+}
+
+// silence names what follows if there is no answer.
+func (o Options) silence() string {
+	if o.Deny {
+		return deny
+	}
+	return "ask"
+}
+
+var homePrefix = lazy(`^(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)([/\\]|$)`)
+
+// homes returns the one home directory of the agent, if it is known. With two, ~ would stand for either.
+func (o Options) homes(paths ...string) []string {
+	if o.Home != "" {
+		return []string{o.Home}
+	}
+	for _, path := range paths {
+		if m := homePrefix().FindStringSubmatch(path); m != nil {
+			return m[1:2]
+		}
+	}
+	return nil
+}
+
+func lazy(pattern string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(pattern) })
+}

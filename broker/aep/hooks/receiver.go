@@ -1,0 +1,113 @@
+package hooks
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// MaxBody is the size of the largest hook, in bytes.
+const MaxBody = 4 << 20
+
+// storeTimeout bounds the storing of one hook, and so how long a broker that is away holds up an agent.
+const storeTimeout = 4 * time.Second
+
+// Config is what a Receiver needs.
+type Config struct {
+	Context context.Context // when it ends, the waiting requests go back to their terminals
+	Space   aep.Space
+	Logins  *login.Logins
+	Log     *eventlog.Log
+	Router  *control.Router
+	Rules   *rules.Book  // nil has no rules
+	Logger  *slog.Logger // nil discards
+	Policy
+}
+
+// Policy is what the operator chooses. The zero value has the defaults.
+type Policy struct {
+	Ceilings Ceilings
+	Secrets  []string // values to redact
+	KeepPII  bool     // leaves e-mail addresses and phone numbers
+
+	// MaxWaiting is how many requests wait at this instance, 4096 by default. MaxWaitingEach is that for one party, 256 by default.
+	MaxWaiting, MaxWaitingEach int
+	// Linger is how long a session stays claimed after its last request, 1 minute by default.
+	Linger time.Duration
+}
+
+// Receiver serves POST /hooks/AGENT.
+type Receiver struct {
+	config   Config
+	id       string // names this instance as a holder
+	sessions sessions
+
+	reading, waiting, lingering *quota
+
+	mu       sync.Mutex // orders the start of a hook and Close
+	stopping context.Context
+	stop     context.CancelFunc
+	running  sync.WaitGroup
+}
+
+// New starts a receiver. ctx bounds the start only.
+func New(ctx context.Context, config Config) (*Receiver, error) {
+	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
+	config.Linger = cmp.Or(config.Linger, time.Minute)
+	each, all := cmp.Or(config.MaxWaitingEach, 256), cmp.Or(config.MaxWaiting, 4096)
+	head, err := config.Log.Head(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("follow the sessions of hooks: %w", err)
+	}
+	r := &Receiver{
+		config: config, id: "hooks-" + rand.Text()[:16], sessions: sessions{byKey: map[sessionKey]*session{}},
+		reading: newQuota(8*MaxBody, 32*MaxBody), waiting: newQuota(each, all), lingering: newQuota(2*each, 2*all),
+	}
+	r.stopping, r.stop = context.WithCancel(config.Context)
+	r.running.Go(func() { r.follow(head) })
+	return r, nil
+}
+
+// Close hands the waiting requests back to their terminals, and waits until that is stored.
+func (r *Receiver) Close() {
+	r.mu.Lock()
+	r.stop()
+	r.mu.Unlock()
+	r.running.Wait()
+}
+
+// enter counts a hook as running, unless the receiver is closed.
+func (r *Receiver) enter() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.stopping.Err() == nil {
+		r.running.Add(1)
+	}
+	return r.stopping.Err() == nil
+}
+
+func (r *Receiver) follow(after uint64) {
+	cursor := r.config.Log.Follow(after)
+	defer func() { cursor.Close() }()
+	for {
+		entries, err := cursor.Next(r.stopping)
+		if errors.Is(err, eventlog.ErrEvicted) {
+			head, _ := r.config.Log.Head(r.stopping) // from 0 it is evicted again, and tries again
+			cursor = r.config.Log.Follow(head)
+		} else if err != nil { // the receiver or the log is closed
+			return
+		}
+		r.sessions.wake(entries)
+	}
+}

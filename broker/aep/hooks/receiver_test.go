@@ -1,0 +1,268 @@
+package hooks_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+func TestReceiver(t *testing.T) {
+	space := aeptest.New(t, aeptest.Options{})
+	r := rig{space, space.Serve(), space.Serve()}
+	for name, test := range map[string]func(*testing.T, rig){
+		"fixtures": fixtures, "two answers": twoAnswers, "answers": answers, "deny only": denyOnly, "terminal": atTheTerminal,
+		"parallel": parallel, "expiry": expiry, "cancel": cancelRun, "own login": ownLogin,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, r)
+		})
+	}
+}
+
+func fixtures(t *testing.T, r rig) {
+	for _, c := range []struct {
+		agent, request, prompt, cwd, says string
+		answer                            object
+	}{
+		{"claude-code", "claude-code-request", "make migrate DB=staging", "/srv/shop", "Add the new order table on staging", object{"option": "allow"}},
+		{"claude-code", "claude-code-dangerous-request", "git push --force origin main && rm -rf backups/orders", "/srv/shop", "Tidy up old files",
+			object{"option": "allow"}},
+		{"codex", "codex-request", "go mod download", "/srv/billing", "Needs the network to load the modules",
+			object{"option": "deny", "text": "Use the vendored modules; the network stays closed here."}},
+		{"gemini-cli", "gemini-cli-request", "npm publish --tag next", "/srv/docs", "Publish the preview of the docs package",
+			object{"option": "deny", "text": "Publishing waits for the release on Thursday."}},
+	} {
+		s := r.session(t, c.agent)
+		s.query = "host=build-7"
+		p := s.ask(r.a, fixture(t, c.request))
+		data := decode(p.Data)
+		equal(t, "source", "aep://build-7/agent/"+c.agent+"/session/"+s.name, p.Source)
+		equal(t, "request", []any{aep.Redacted, "permission", c.prompt, "ask", object{"shell": true, "whole": true, "cwd": c.cwd, "says": c.says}},
+			[]any{p.Capture, data["kind"], data["prompt"], p.Extensions["cotalctlelse"], data["cotalctl"]})
+		expires, err := time.Parse(time.RFC3339, data["expires_at"].(string))
+		must(t, err)
+		if limit := map[bool]time.Duration{true: 54, false: 590}[c.agent == "gemini-cli"] * time.Second; time.Until(expires) > limit ||
+			time.Until(expires) < limit-patience {
+			t.Errorf("%s: expires in %v, want %v", c.agent, time.Until(expires), limit)
+		}
+		command := s.respond("db-owner", p, c.answer)
+		s.send(r.b, "db-owner", command)
+		equal(t, c.request, response{200, fixture(t, c.agent+"-answer")}, <-p.done)
+		all := s.events() // all is stored before the agent has its answer
+		answered := all[len(all)-2]
+		equal(t, "answered", []any{p.ID, command.ID, object{"answer": c.answer, "by": "db-owner", "via": "control"}},
+			[]any{answered.Subject, answered.Cause, decode(answered.Data)})
+	}
+}
+
+func twoAnswers(t *testing.T, r rig) {
+	s, instances, rounds := r.session(t, "claude-code"), []*aeptest.Instance{r.a, r.b}, 60
+	if testing.Short() {
+		rounds = 10
+	}
+	wins := map[string]int{}
+	for round := range rounds {
+		p := s.ask(instances[round%2], bash("PermissionRequest", fmt.Sprint("make ", round)))
+		var sending sync.WaitGroup
+		for i, by := range []string{"on-call", "db-owner"} {
+			at := instances[(i+round/2)%2]
+			command, l := s.respond(by, p, object{"option": []string{"allow", "deny"}[i]}), at.Login(by)
+			sending.Go(func() {
+				if err := at.Router.Send(t.Context(), l, command, ""); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		sending.Wait()
+		var first *eventlog.Entry
+		acks := map[string]string{}
+		for len(acks) < 2 {
+			if e := s.next("control.attention.respond", "control.accepted", "control.rejected"); !e.IsCommand() {
+				acks[fmt.Sprint(e.Cause == first.ID)] = e.Type
+			} else if first == nil {
+				first = e
+			}
+		}
+		equal(t, "acknowledgements, by whether the command came first", map[string]string{"true": "control.accepted", "false": "control.rejected"}, acks)
+		equal(t, "the agent's answer", map[string]response{"on-call": allowed, "db-owner": denied("Denied by db-owner.")}[first.By], <-p.done)
+		wins[first.By]++
+	}
+	equal(t, "answers that count", rounds, strings.Count(strings.Join(s.types(), " "), "attention.answered"))
+	t.Log("first:", wins)
+}
+
+func answers(t *testing.T, r rig) {
+	s := r.session(t, "claude-code")
+	for text, want := range map[string]response{" Allow\n": allowed, "DENY": denied("Denied by on-call."), "allow it": denied("allow it")} {
+		p := s.ask(r.a, bash("PermissionRequest", "make"))
+		s.send(r.a, "on-call", s.respond("on-call", p, object{"text": text}))
+		equal(t, text, want, <-p.done)
+	}
+
+	p := s.ask(r.a, bash("PermissionRequest", "make <all>"))
+	seen := func(prompt string) object {
+		text, _ := json.Marshal(prompt)
+		digest, _ := aep.Digest(text)
+		return object{"cotalctlseen": digest}
+	}
+	yes := object{"answer": object{"option": "allow"}}
+	for name, command := range map[string]*aep.Event{
+		"another text":    s.command("on-call", "control.attention.respond", p.ID, yes, seen("make")),
+		"a number":        s.command("on-call", "control.attention.respond", p.ID, yes, object{"cotalctlseen": 1}),
+		"another request": s.command("on-call", "control.attention.respond", "other", yes, nil),
+		"another option":  s.respond("on-call", p, object{"option": "always"}),
+		"no answer":       s.respond("on-call", p, object{"text": " "}),
+	} {
+		equal(t, name, "invalid", outcome(s.send(r.b, "on-call", command)))
+	}
+	command := s.command("on-call", "control.attention.respond", p.ID, yes, seen("make <all>"))
+	ack := s.send(r.b, "on-call", command)
+	equal(t, "the right text", allowed, <-p.done)
+	equal(t, "a retry", string(ack.Bytes()), string(s.send(r.a, "on-call", command).Bytes()))
+	equal(t, "a late answer", "invalid", outcome(s.answer(p, "deny")))
+	s.events()
+}
+
+func denyOnly(t *testing.T, r rig) {
+	s := r.session(t, "codex")
+	for _, command := range []string{"token=$(./x) make", "make \u202ella", "make\rls", "echo " + strings.Repeat("a", 70_000)} {
+		p := s.ask(r.a, bash("PermissionRequest", command))
+		equal(t, "allow", "refused", outcome(s.answer(p, "allow")))
+		equal(t, "allow as text", "refused", outcome(s.send(r.a, "on-call", s.respond("on-call", p, object{"text": "allow"}))))
+		s.answer(p, "deny")
+		equal(t, "deny", denied("Denied by on-call."), <-p.done)
+	}
+	p := s.ask(r.a, bash("PermissionRequest", "token=abc123 make"))
+	equal(t, "prompt", any("token=[REDACTED:secret] make"), decode(p.Data)["prompt"])
+	s.answer(p, "allow")
+	equal(t, "a secret that is only a value", allowed, <-p.done)
+}
+
+func atTheTerminal(t *testing.T, r rig) {
+	for name, c := range map[string]struct {
+		at         *aeptest.Instance
+		next       object
+		resolution string
+	}{
+		"the connection closes":               {resolution: "dismissed"},
+		"the tool has run":                    {r.a, bash("PostToolUse", "make"), "answered"},
+		"the tool has run, at another":        {r.b, bash("PostToolUse", "make"), "answered"},
+		"the tool has failed, at another":     {r.b, bash("PostToolUseFailure", "make"), "answered"},
+		"the batch is over, at another":       {r.b, named("PostToolBatch"), "dismissed"},
+		"the user writes a prompt":            {r.a, named("UserPromptSubmit"), "dismissed"},
+		"the run ends, at another":            {r.b, named("Stop"), "dismissed"},
+		"the session has its end, at another": {r.b, named("SessionEnd"), "dismissed"},
+	} {
+		s := r.session(t, "claude-code")
+		p := s.ask(r.a, bash("PermissionRequest", "make"))
+		began := time.Now()
+		if c.at == nil {
+			p.hangUp()
+		} else {
+			s.tell(c.at, c.next)
+			equal(t, name, terminal, <-p.done)
+		}
+		resolved := s.next("attention.resolved")
+		took := time.Since(began)
+		if t.Logf("%s: closed in %v", name, took); took > time.Second {
+			t.Errorf("%s: want at most 1 s", name)
+		}
+		equal(t, name, any(c.resolution), decode(resolved.Data)["resolution"])
+		s.events()
+	}
+}
+
+// parallel has requests of one session at both instances, beside hooks that say nothing about them.
+func parallel(t *testing.T, r rig) {
+	s, sub := r.session(t, "claude-code"), object{"agent_id": "helper"}
+	s.tell(r.a, bash("PreToolUse", "make", object{"tool_use_id": "earlier"}))
+	s.tell(r.b, bash("PreToolUse", "make", object{"tool_use_id": "asked"}))
+	main, other := s.ask(r.a, bash("PermissionRequest", "make")), s.ask(r.b, bash("PermissionRequest", "make", sub))
+	var posts []*pending
+	for i := range 20 {
+		posts = append(posts, s.start([]*aeptest.Instance{r.a, r.b}[i%2], bash("PreToolUse", fmt.Sprint("ls ", i))))
+	}
+	for _, p := range posts {
+		equal(t, "one of many hooks at once", terminal, <-p.done)
+	}
+	s.tell(r.b, bash("PostToolUse", "ls 1"))
+	s.tell(r.a, bash("PostToolUse", "make", object{"tool_use_id": "earlier"}))
+	s.tell(r.a, bash("PostToolUse", "make", object{"agent_id": "second"}))
+	s.tell(r.b, object{"hook_event_name": "SubagentStop", "agent_id": "second"})
+	s.tell(r.b, object{"hook_event_name": "Notification", "notification_type": "permission_prompt"})
+	claims := 0
+	for _, claim := range r.a.Router.Roster(r.a.Login("on-call")) {
+		if claim.Session == s.name {
+			claims++
+		}
+	}
+	equal(t, "claims in the roster", 1, claims)
+	s.answer(main, "allow")
+	equal(t, "the main agent", allowed, <-main.done)
+	s.tell(r.a, named("Stop"))
+	s.tell(r.a, named("UserPromptSubmit"))
+	s.answer(other, "allow")
+	equal(t, "the subagent in the background", allowed, <-other.done)
+	equal(t, "calls", 22, strings.Count(strings.Join(s.types(), " "), "tool.requested"))
+}
+
+func expiry(t *testing.T, r rig) {
+	for _, c := range []struct {
+		agent, query string
+		want         response
+	}{
+		{"claude-code", "limit=0.2", terminal},
+		{"codex", "limit=0.2&else=deny", denied("The request expired without an answer.")},
+		{"gemini-cli", "limit=0.2&else=ask", response{200, object{"decision": "ask"}}},
+	} {
+		s := r.session(t, c.agent)
+		s.query = c.query
+		p := s.ask(r.a, fixture(t, c.agent+"-request"))
+		equal(t, c.query, c.want, <-p.done)
+		equal(t, "timeout of", p.ID, s.next("attention.timeout").Subject)
+		equal(t, "a late answer", "invalid", outcome(s.answer(p, "allow")))
+		s.events()
+	}
+}
+
+func cancelRun(t *testing.T, r rig) {
+	const reason = "The run was stopped by a controller."
+	for agent, want := range map[string]response{
+		"claude-code": decision(object{"behavior": "deny", "message": reason, "interrupt": true}),
+		"gemini-cli":  {200, object{"decision": "deny", "reason": reason, "continue": false, "stopReason": reason}},
+	} {
+		s := r.session(t, agent)
+		cancel := func(scope string) *aep.Event {
+			return s.command("on-call", "control.cancel", "", object{"scope": scope}, nil)
+		}
+		first, second := s.ask(r.a, fixture(t, agent+"-request")), s.ask(r.b, fixture(t, agent+"-request"))
+		equal(t, "scope session", "refused", outcome(s.send(r.b, "on-call", cancel("session"))))
+		command := cancel("run")
+		equal(t, "scope run", "accepted", outcome(s.send(r.b, "on-call", command)))
+		equal(t, agent, []response{want, want}, []response{<-first.done, <-second.done})
+		equal(t, "cause", command.ID, s.next("run.cancelled").Cause)
+		equal(t, "after the run", "invalid", outcome(s.send(r.b, "on-call", cancel("run"))))
+		s.events()
+	}
+}
+
+// ownLogin has the agent use its token to store an approval of its own request.
+func ownLogin(t *testing.T, r rig) {
+	s := r.session(t, "claude-code")
+	p := s.ask(r.a, bash("PermissionRequest", "make"))
+	forged := *p.Event
+	forged.ID, forged.Type, forged.Subject, forged.Seq = "forged", "attention.answered", p.ID, p.Seq+1
+	forged.Data = []byte(`{"answer":{"option":"allow"},"by":"on-call","via":"control"}`)
+	e, err := aep.New(forged)
+	must(t, err)
+	must(t, r.b.Log.Append(t.Context(), r.b.Login("coder"), []*aep.Event{e}))
+	equal(t, "answer", terminal, <-p.done)
+}

@@ -1,0 +1,113 @@
+package hooks
+
+import (
+	"container/list"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+)
+
+// idleSessions is how many sessions that are not in use stay in memory. Another one is read from the log again.
+const idleSessions = 1024
+
+var errBusy = errors.New("too many hooks or waiting requests at once")
+
+type sessionKey struct{ party, name string }
+
+// session is one session at this instance.
+type session struct {
+	sessionKey
+
+	// The lock is a channel, so that a hook can give up on it. It guards what follows.
+	lock chan struct{}
+	state
+	read    uint64             // the state has all entries up to here
+	last    uint64             // the owner's last message, which the next event must follow
+	waiters map[string]*waiter // by the id of the request
+
+	// Guarded by sessions.mu.
+	users    int
+	idle     *list.Element
+	watchers map[*login.Login]*watcher
+}
+
+// sessions are those in use, and the idle ones that were used last.
+type sessions struct {
+	mu    sync.Mutex
+	byKey map[sessionKey]*session
+	idle  list.List
+}
+
+// use returns a session, which the caller must release.
+func (all *sessions) use(key sessionKey) *session {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := all.byKey[key]
+	if s == nil {
+		s = &session{sessionKey: key, lock: make(chan struct{}, 1), waiters: map[string]*waiter{}, watchers: map[*login.Login]*watcher{}}
+		all.byKey[key] = s
+	} else if s.users == 0 {
+		all.idle.Remove(s.idle)
+	}
+	s.users++
+	return s
+}
+
+func (all *sessions) release(s *session) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if s.users--; s.users > 0 {
+		return
+	}
+	if s.idle = all.idle.PushBack(s); all.idle.Len() > idleSessions {
+		delete(all.byKey, all.idle.Remove(all.idle.Front()).(*session).sessionKey)
+	}
+}
+
+// wake tells the watchers of the entries' sessions that there is something to read.
+func (all *sessions) wake(entries []*eventlog.Entry) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, e := range entries {
+		if s := all.byKey[sessionKey{e.Owner, e.Session}]; s != nil {
+			for _, w := range s.watchers {
+				w.wake()
+			}
+		}
+	}
+}
+
+// quota bounds an amount for each party and for all.
+type quota struct {
+	each, all int
+
+	mu    sync.Mutex
+	used  map[string]int
+	total int
+}
+
+func newQuota(each, all int) *quota { return &quota{each: each, all: all, used: map[string]int{}} }
+
+// take returns the function that gives the amount back, or errBusy.
+func (q *quota) take(party string, amount int) (giveBack func(), err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.used[party]+amount > q.each || q.total+amount > q.all {
+		return nil, errBusy
+	}
+	q.used[party] += amount
+	q.total += amount
+	return sync.OnceFunc(func() {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.total -= amount
+		if q.used[party] -= amount; q.used[party] == 0 {
+			delete(q.used, party)
+		}
+	}), nil
+}
+
+func since(t time.Time) int64 { return max(time.Since(t).Milliseconds(), 0) }

@@ -1,0 +1,121 @@
+package hooks
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// shown is a permission request as the approver sees it.
+type shown struct {
+	prompt, cwd, says string
+	shell             bool
+	whole             bool // the prompt lacks nothing that the tool acts on
+	widens            bool // the command asks to leave the agent's sandbox
+}
+
+// show returns what a permission request shows at a level.
+func (c capture) show(h *hook) shown {
+	command, shell := h.command()
+	says, _ := h.input["description"].(string)
+	s := shown{shell: shell, says: c.text(text(says)), cwd: c.text(text(h.folder()))}
+	s.widens = h.input["dangerouslyDisableSandbox"] == true || h.input["additional_permissions"] != nil
+	switch {
+	case c.level < aep.Redacted:
+		s.prompt = c.prompt("", h.agent, "permission", h.tool())
+		return s
+	case shell:
+		s.prompt, s.whole = showCommand(c.redactor, command)
+	default:
+		s.prompt, s.whole = showInput(c.redactor, h.Input)
+	}
+	s.whole = s.whole && len(s.prompt) <= MaxCommand && h.Input.IsValid() // half a surrogate pair is shown as U+FFFD
+	s.prompt = clip(s.prompt, MaxCommand)
+	return s
+}
+
+// folder is where the tool runs. The shell of Gemini CLI takes it as an argument.
+func (h *hook) folder() string {
+	dir, _ := h.input["dir_path"].(string)
+	switch _, shell := h.command(); {
+	case !shell || dir == "":
+		return string(h.Cwd)
+	case path.IsAbs(dir) || strings.Contains(dir, `:\`):
+		return dir
+	}
+	return path.Join(string(h.Cwd), dir)
+}
+
+const plainValue = `[\pL\pN_@+=:/.,%-]*`
+
+var (
+	// plain is a value that a shell passes on as one word.
+	plain = lazy(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
+	phone = lazy(`^[0-9+. -]+$`)
+	// asProgram is a placeholder where a program may be named: in a command's first word, or in the word after the name of a secret.
+	asProgram = lazy(`(?i)((^|[;&|({\n])\s*[^\s=]*|([=:]|Bearer)\s+)\[REDACTED:`)
+	header    = lazy(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
+)
+
+// showCommand redacts a command. It is not whole if a placeholder may stand for code.
+func showCommand(r aep.Redactor, command string) (prompt string, whole bool) {
+	prompt, replaced := r.Explain(command)
+	if !slices.ContainsFunc(replaced, isPlaceholder) {
+		return prompt, true
+	}
+	// After token=reboot, $token runs what the placeholder hides.
+	expands := strings.ContainsAny(prompt, "$`")
+	return prompt, !expands && !slices.ContainsFunc(replaced, hidesCode) && !asProgram().MatchString(header().ReplaceAllString(prompt, ""))
+}
+
+// showInput redacts the input of a tool that is no shell, which may write a script or send a query.
+func showInput(r aep.Redactor, input jsontext.Value) (prompt string, whole bool) {
+	input = slices.Clone(input)
+	if input.Format(jsontext.AllowInvalidUTF8(true), jsontext.PreserveRawStrings(false)) != nil {
+		return "{}", false
+	}
+	redacted, err := r.JSON(input)
+	value := jsontext.Value(redacted)
+	if cmp.Or(err, value.Indent(jsontext.WithIndent("  "))) != nil {
+		return "{}", false
+	}
+	before, after := jsontext.NewDecoder(strings.NewReader(string(input))), jsontext.NewDecoder(strings.NewReader(string(value)))
+	for {
+		was, err := before.ReadToken()
+		if err != nil {
+			return string(value), true
+		}
+		is, err := after.ReadToken()
+		if err != nil || was.Kind() != is.Kind() && is.Kind() != '"' || is.String() != was.String() && hidesInValue(r, was.String(), is.String()) {
+			return string(value), false
+		}
+	}
+}
+
+// hidesInValue judges one changed value. A value that went because of its member's name went as a whole.
+func hidesInValue(r aep.Redactor, was, is string) bool {
+	explained, replaced := r.Explain(was)
+	if explained != is {
+		replaced = []aep.Replacement{{Text: was, With: is}}
+	}
+	return slices.ContainsFunc(replaced, hidesCode)
+}
+
+func isPlaceholder(r aep.Replacement) bool { return r.With != "~" }
+
+func hidesCode(r aep.Replacement) bool {
+	return isPlaceholder(r) && !phone().MatchString(r.Text) && (!plain().MatchString(r.Text) || strings.Contains(r.Text, ".."))
+}
+
+// hasMarks reports whether a text has control or direction marks, with which it can look like another.
+func hasMarks(s string) bool {
+	return strings.ContainsFunc(s, func(r rune) bool {
+		return r != '\t' && r != '\n' && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
+	})
+}

@@ -1,0 +1,238 @@
+package hooks
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// The extension attributes. With them any instance knows a session from its events, at any capture level.
+const (
+	extElse     = "cotalctlelse"     // on a request: what follows silence
+	extHolder   = "cotalctlholder"   // on a request: the instance at which it waits
+	extCall     = "cotalctlcall"     // on a request and a tool event: hook.call
+	extCallID   = "cotalctlcallid"   // on the same: the agent's id of the call
+	extSubagent = "cotalctlsubagent" // on the events of a subagent: its id
+	extSeen     = "cotalctlseen"     // on an answer: the digest of the prompt that was shown
+	extRule     = "cotalctlrule"     // on attention.answered: the rule
+	extWhy      = "cotalctlwhy"      // on a dismissal: one of the reasons below
+	extCommand  = "cotalctlcommand"  // on an acknowledgement: command.key
+)
+
+// Why a request ended without an answer.
+const (
+	whyClosed    = "hook-closed"
+	whyNextEvent = "next-event"
+	whyStopping  = "receiver-stopped"
+	whyLost      = "receiver-lost"
+	whyCancelled = "cancelled"
+	whyExpired   = "expired"
+)
+
+const (
+	remembered = 64  // how many requests, calls, commands, acknowledgements and ended runs a state keeps, of each
+	maxName    = 256 // of an id or a source in a state
+)
+
+// state is what the log says of a session. Only apply changes it.
+type state struct {
+	source         string
+	epoch, seq     int64
+	begun          bool // it has an event
+	started, ended time.Time
+	run            *run
+	endedRuns      []string
+	calls          []*call    // requested, and not ended
+	requests       []*request // not closed
+	commands       []*command // not acknowledged, in stored order
+	acks           []*aep.Event
+}
+
+type run struct {
+	id, event string
+	started   time.Time
+	cancel    *command // accepted
+}
+
+type call struct {
+	what, id, event, subagent string
+	asked                     bool // a permission request belongs to it
+}
+
+type request struct {
+	id, holder, what, callID, subagent, run string
+	asked, expires                          time.Time
+	accepted                                *command // the answer that counts
+	answered                                string   // the id of attention.answered
+	byRule                                  bool
+}
+
+type command struct {
+	key                   string // of its party, source and id
+	id, by, kind, run     string
+	request, option, seen string // of an answer
+	scope                 string // of a cancel
+	text                  string // the reason of either
+	stored                uint64
+}
+
+func extension(e *aep.Event, name string) string {
+	s, _ := e.Extensions[name].(string)
+	return clip(s, maxName)
+}
+
+// keep appends to a list and drops its oldest beyond the limit.
+func keep[T any](list []T, item T) []T {
+	if len(list) == remembered {
+		list = slices.Delete(list, 0, 1)
+	}
+	return append(list, item)
+}
+
+func find[T any](list []*T, match func(*T) bool) *T {
+	if i := slices.IndexFunc(list, match); i >= 0 {
+		return list[i]
+	}
+	return nil
+}
+
+func (s *state) request(id string) *request {
+	return find(s.requests, func(r *request) bool { return r.id == id })
+}
+
+// apply takes in the next entry of the session. It may have seen the entry before.
+func (s *state) apply(e *eventlog.Entry) {
+	switch {
+	case e.IsCommand():
+		if !control.IsRule(e.Event) && len(e.ID) <= maxName && len(s.commands) < remembered {
+			s.commands = append(s.commands, readCommand(e))
+		}
+		return
+	case !e.Sequenced || e.By != e.Owner:
+		return
+	}
+	isNew := !s.begun || cmp.Or(cmp.Compare(e.Epoch, s.epoch), cmp.Compare(e.Seq, s.seq)) > 0
+	if e.Category() == "control" {
+		s.acknowledged(e, isNew)
+	}
+	if !isNew {
+		return
+	}
+	if !s.begun && len(e.Source) <= 4*maxName {
+		s.source = clip(e.Source, 4*maxName)
+	}
+	s.begun, s.epoch, s.seq = true, e.Epoch, e.Seq
+	switch e.Category() {
+	case "session", "run":
+		s.applyLifecycle(e)
+	case "tool":
+		s.applyTool(e.Event)
+	case "attention":
+		s.applyAttention(e)
+	}
+}
+
+func (s *state) applyLifecycle(e *eventlog.Entry) {
+	switch e.Type {
+	case "session.started":
+		s.started = e.At
+	case "session.ended":
+		s.ended = e.At
+	case "run.started":
+		s.run = &run{id: clip(e.Run, maxName), event: clip(e.ID, maxName), started: e.At}
+	case "run.finished", "run.failed", "run.cancelled":
+		s.run, s.endedRuns = nil, keep(s.endedRuns, clip(e.Run, maxName))
+		s.calls = slices.DeleteFunc(s.calls, func(c *call) bool { return c.subagent == "" })
+	}
+}
+
+func (s *state) applyTool(e *aep.Event) {
+	what, id := extension(e, extCall), extension(e, extCallID)
+	if e.Type == "tool.requested" {
+		s.calls = keep(s.calls, &call{what: what, id: id, event: clip(e.ID, maxName), subagent: extension(e, extSubagent)})
+	} else if ended := s.call(what, id); ended != nil {
+		s.calls = slices.DeleteFunc(s.calls, func(c *call) bool { return c == ended })
+	}
+}
+
+func (s *state) call(what, id string) *call {
+	return find(s.calls, func(c *call) bool { return sameCall(c.what, c.id, what, id) })
+}
+
+// sameCall prefers ids: two calls at once may do the same, and the user may change a command at the terminal.
+func sameCall(what, id, otherWhat, otherID string) bool {
+	if id != "" && otherID != "" {
+		return id == otherID
+	}
+	return what == otherWhat
+}
+
+func (s *state) applyAttention(e *eventlog.Entry) {
+	r := s.request(e.Subject)
+	switch {
+	case e.Type == "attention.requested":
+		var data struct {
+			Expires time.Time `json:"expires_at"`
+		}
+		_ = json.Unmarshal(e.Data, &data) // at the level none there is no data
+		r = &request{
+			id: clip(e.ID, maxName), run: clip(e.Run, maxName), asked: e.At, expires: data.Expires, holder: extension(e.Event, extHolder),
+			what: extension(e.Event, extCall), callID: extension(e.Event, extCallID), subagent: extension(e.Event, extSubagent),
+		}
+		s.requests = keep(s.requests, r)
+		if c := find(s.calls, func(c *call) bool { return c.event == e.Cause }); c != nil {
+			c.asked = true
+		}
+	case r == nil:
+	case e.Type == "attention.answered":
+		r.answered, r.byRule = clip(e.ID, maxName), extension(e.Event, extRule) != ""
+	case e.Type == "attention.resolved" || e.Type == "attention.timeout":
+		s.requests = slices.DeleteFunc(s.requests, func(other *request) bool { return other == r })
+	}
+}
+
+// acknowledged settles the deliveries of a command that were stored before its acknowledgement.
+func (s *state) acknowledged(ack *eventlog.Entry, isNew bool) {
+	key := extension(ack.Event, extCommand)
+	c := find(s.commands, func(c *command) bool { return c.key == key })
+	s.commands = slices.DeleteFunc(s.commands, func(c *command) bool { return c.key == key && c.stored < ack.Stored })
+	if !isNew || c == nil || len(ack.Bytes()) > maxText {
+		return
+	}
+	s.acks = keep(s.acks, ack.Event)
+	switch r := s.request(c.request); {
+	case ack.Type != "control.accepted":
+	case c.kind == "control.cancel" && s.run != nil:
+		s.run.cancel = c
+	case r != nil && r.accepted == nil:
+		r.accepted = c
+	}
+}
+
+func readCommand(e *eventlog.Entry) *command {
+	var data struct {
+		Answer struct {
+			Option string `json:"option"`
+			Text   string `json:"text"`
+		} `json:"answer"`
+		Scope  string `json:"scope"`
+		Reason string `json:"reason"`
+	}
+	c := &command{
+		key: hash(e.By, e.Source, e.ID), id: clip(e.ID, maxName), by: clip(e.By, maxName), kind: clip(e.Type, maxName), stored: e.Stored,
+		request: clip(e.Subject, maxName), run: clip(e.Run, maxName), seen: extension(e.Event, extSeen),
+	}
+	if seen, ok := e.Extensions[extSeen]; ok && (c.seen == "" || c.seen != seen) {
+		c.seen = "malformed"
+	}
+	if json.Unmarshal(e.Data, &data) == nil {
+		c.option, c.scope, c.text = clip(data.Answer.Option, maxName), clip(data.Scope, maxName), clip(cmp.Or(data.Answer.Text, data.Reason), maxText)
+	}
+	return c
+}

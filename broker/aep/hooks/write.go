@@ -1,0 +1,164 @@
+package hooks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"time"
+
+	"github.com/oklog/ulid/v2"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// near is how far behind the log's end a session is read by a cursor, which has the newest entries in memory, and not by a scan.
+const near = 1024
+
+// adapter turns the hooks of one login into events.
+type adapter struct {
+	*Receiver
+	login    *login.Login
+	agent    Agent
+	host     string
+	redactor aep.Redactor
+}
+
+// writer appends to a session under its lock. After the first error it appends nothing more.
+type writer struct {
+	adapter
+	*session
+	ctx context.Context
+	err error
+}
+
+// update reads the session to its end, finishes what is due in it, and runs change, which may be nil.
+// If another instance appends meanwhile, it starts again: so change must leave out what the state has already.
+func (a adapter) update(ctx context.Context, s *session, change func(*writer)) error {
+	select {
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	for {
+		w := &writer{adapter: a, session: s, ctx: ctx}
+		if w.err = w.catchUp(); w.err == nil {
+			w.settle()
+		}
+		if w.err == nil && change != nil {
+			change(w)
+		}
+		if !errors.Is(w.err, eventlog.ErrBehind) {
+			return w.err
+		}
+	}
+}
+
+func (w *writer) catchUp() error {
+	log := w.config.Log
+	last, err := log.Last(w.ctx, w.party, w.name)
+	if err != nil {
+		return err
+	}
+	head, err := log.Head(w.ctx)
+	if err != nil {
+		return err
+	}
+	if last == 0 { // a new session, or one that the stream has dropped: the head is above any epoch that it had
+		w.state, w.read = state{epoch: int64(head), seq: -1}, head
+	}
+	w.last = last
+	if w.read > 0 && w.read < head && head-w.read <= near {
+		if err := w.follow(head); !errors.Is(err, eventlog.ErrEvicted) {
+			return err
+		}
+	}
+	if w.read >= head {
+		return nil
+	}
+	for e, err := range log.Scan(w.ctx, eventlog.Query{Owner: w.party, Session: w.name, After: w.read, UpTo: head}) {
+		if err != nil {
+			return err
+		}
+		w.takeIn(e)
+		w.read = e.Stored
+	}
+	w.read = head
+	return nil
+}
+
+func (w *writer) follow(head uint64) error {
+	cursor := w.config.Log.Follow(w.read)
+	defer cursor.Close()
+	for w.read < head {
+		entries, err := cursor.NextUpTo(w.ctx, head)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			if e.Owner == w.party && e.Session == w.name {
+				w.takeIn(e)
+			}
+		}
+		w.read = cursor.Position()
+	}
+	return nil
+}
+
+// takeIn applies an entry, and tells the hook that waits for it.
+func (s *session) takeIn(e *eventlog.Entry) {
+	s.apply(e)
+	if waiter := s.waiters[e.Subject]; waiter != nil && e.By == e.Owner && e.Category() == "attention" && waiter.learn(e.Event) {
+		delete(s.waiters, e.Subject)
+	}
+}
+
+// capture returns the highest level that the ceiling and the login allow for a type.
+func (a adapter) capture(session, eventType string) capture {
+	e := aep.Event{Type: eventType, Session: session}
+	for e.Capture = a.config.Ceilings.of(e.Category()); e.Capture > aep.Metadata; e.Capture-- {
+		if subject, err := a.config.Space.Subject(&e, a.login.Party(), a.login.Party()); err == nil && a.login.MayPublish(subject) {
+			break
+		}
+	}
+	return capture{e.Capture, a.redactor}
+}
+
+// at is the capture of a type in this session.
+func (w *writer) at(eventType string) capture { return w.capture(w.name, eventType) }
+
+// emit completes an event and appends it. Content in data must come from w.at(e.Type).
+func (w *writer) emit(e aep.Event, data object) {
+	if w.err != nil {
+		return
+	}
+	e.ID, e.Time = cmp.Or(e.ID, ulid.Make().String()), timestamp(time.Now())
+	e.Source = cmp.Or(w.source, "aep://"+w.host+"/agent/"+string(w.agent)+"/session/"+w.name)
+	e.Agent, e.Session, e.Epoch, e.Seq = string(w.agent), w.name, w.epoch, w.seq+1
+	maps.DeleteFunc(e.Extensions, func(_ string, value any) bool { return value == "" })
+	if e.Capture = w.at(e.Type).level; e.Capture > aep.None {
+		if e.Data, w.err = encode(data); w.err != nil {
+			return
+		}
+	}
+	var event *aep.Event
+	if event, w.err = aep.New(e); w.err == nil {
+		w.send(event)
+	}
+}
+
+func (w *writer) send(e *aep.Event) {
+	if w.err != nil {
+		return
+	}
+	var stored uint64
+	if stored, w.err = w.config.Log.Send(w.ctx, w.login, e, eventlog.Target{After: &w.last}); w.err == nil {
+		w.last = stored
+		w.takeIn(&eventlog.Entry{Event: e, Stored: stored, At: time.Now(), Owner: w.party, By: w.party})
+	}
+}
+
+func timestamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.000Z") }
