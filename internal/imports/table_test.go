@@ -478,7 +478,7 @@ var table = map[string]rule{
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/inbox": {may: []string{"broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
-		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json"}},
+		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "golang.org/x/sync/errgroup"}},
 
 	"broker/services/manager": {
 		may:        []string{"broker/services/admission", "broker/services/duty", "cotal/rail", "cotal/session", "cotal/store", "wire", "wire/ep", natsGo},

@@ -1,0 +1,238 @@
+// Package calls tells people by a webhook that requests wait. Every instance looks, and the log says which one calls.
+package calls
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+const (
+	tries     = 3   // of one call
+	maxCalls  = 32  // under way at once
+	maxRouted = 200 // requests of one party that are looked at
+)
+
+// Request is a request that waits.
+type Request struct {
+	*eventlog.Entry
+	Expires   time.Time // zero if it has no end
+	Dangerous func() bool
+	Called    []string // the people of its attention.routed
+}
+
+// Inbox knows what waits.
+type Inbox interface {
+	Waiting() []Request // in stored order
+	CatchUp(context.Context) error
+}
+
+// Config says who is called and when. All instances must have the same. A zero time has the default in parentheses.
+type Config struct {
+	People    []Person
+	PublicURL string        // of the page
+	After     time.Duration // that a request which is not dangerous waits for its first call (20s)
+	Every     time.Duration // between two calls to a person about a party (1m); a try may take a twelfth of it
+}
+
+// Caller makes the calls of one instance.
+type Caller struct {
+	Config
+	log    *eventlog.Log
+	inbox  Inbox
+	logger *slog.Logger
+	client *http.Client
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	mu      sync.Mutex
+	busy    map[line]bool
+	rests   map[line]time.Time // until when
+}
+
+// line has at most one call in Config.Every. Dangers have lines of their own, so that they do not wait behind an ordinary call.
+type line struct {
+	person, party string
+	urgent        bool
+}
+
+// Start calls until Close.
+func Start(c Config, log *eventlog.Log, inbox Inbox, logger *slog.Logger) *Caller {
+	c.After, c.Every = cmp.Or(c.After, 20*time.Second), cmp.Or(c.Every, time.Minute)
+	ctx, stop := context.WithCancel(context.Background())
+	caller := &Caller{Config: c, log: log, inbox: inbox, logger: logger, client: newClient(c.Every / 12), stop: stop,
+		busy: map[line]bool{}, rests: map[line]time.Time{}}
+	caller.running.Go(func() {
+		for len(c.People) > 0 && sleep(ctx, min(c.After/4, 250*time.Millisecond)) {
+			for party, waiting := range byParty(inbox.Waiting()) {
+				caller.look(ctx, party, waiting)
+			}
+		}
+	})
+	return caller
+}
+
+// Close ends the calls that are under way.
+func (c *Caller) Close() {
+	c.stop()
+	c.running.Wait()
+}
+
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+func byParty(waiting []Request) map[string][]Request {
+	of, now := map[string][]Request{}, time.Now()
+	for _, r := range waiting {
+		if r.Expires.IsZero() || now.Before(r.Expires) {
+			of[r.Owner] = append(of[r.Owner], r)
+		}
+	}
+	return of
+}
+
+// due returns the requests that a person must now be told of. The first person is called after Config.After, or at once for a danger;
+// the second when half the time is over, the third when half of the rest is, and so on.
+func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urgent bool) {
+	for _, r := range waiting {
+		if len(due) == maxRouted || slices.Contains(r.Called, p.Name) || rank > 0 && (r.Expires.IsZero() || time.Until(r.Expires) > r.Expires.Sub(r.At)>>rank) {
+			continue
+		}
+		if dangerous := r.Dangerous(); dangerous || time.Since(r.At) >= c.After {
+			due, urgent = append(due, r), urgent || dangerous
+		}
+	}
+	return due, urgent
+}
+
+// look starts the calls about a party that are due.
+func (c *Caller) look(ctx context.Context, party string, waiting []Request) {
+	people := slices.DeleteFunc(slices.Clone(c.People), func(p Person) bool { return !p.isFor(party) })
+	for rank, p := range people {
+		due, urgent := c.due(p, rank, waiting)
+		if l := (line{p.Name, party, urgent}); len(due) > 0 && c.take(l) {
+			c.running.Go(func() {
+				until, err := c.call(ctx, l, p, rank)
+				if err != nil && ctx.Err() == nil {
+					c.logger.Warn("a call failed; it is made again while the request waits", "to", p.Name, "party", party, "error", err)
+				}
+				c.release(l, until)
+			})
+		}
+	}
+}
+
+func (c *Caller) take(l line) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.busy[l] || len(c.busy) >= maxCalls || time.Now().Before(c.rests[l]) {
+		return false
+	}
+	delete(c.rests, l)
+	c.busy[l] = true
+	return true
+}
+
+func (c *Caller) release(l line, until time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.busy, l)
+	c.rests[l] = until
+}
+
+// call makes the call of a line, unless another instance does. It returns when to look at the line again.
+func (c *Caller) call(ctx context.Context, l line, p Person, rank int) (time.Time, error) {
+	soon := time.Now().Add(c.Every / 12)
+	if err := c.inbox.CatchUp(ctx); err != nil {
+		return soon, err
+	}
+	waiting := byParty(c.inbox.Waiting())[l.party]
+	due, urgent := c.due(p, rank, waiting)
+	if len(due) == 0 || urgent != l.urgent {
+		return time.Time{}, nil
+	}
+	mine, until, err := c.claim(ctx, l)
+	if err != nil {
+		return soon, err
+	} else if !mine {
+		return until, nil
+	}
+	if l.urgent { // the call for a danger tells of the others too
+		_, _, _ = c.claim(ctx, line{l.person, l.party, false})
+	}
+	for try := 1; ; try++ {
+		again, err := post(ctx, c.client, p, c.message(l, waiting))
+		if err == nil {
+			break
+		} else if !again || try == tries || !sleep(ctx, c.Every/60*time.Duration(try)) {
+			return until, err
+		}
+	}
+	if rank == 0 { // the message has counted those that are not yet due
+		due = slices.DeleteFunc(waiting, func(r Request) bool { return slices.Contains(r.Called, p.Name) })
+	}
+	return until, c.record(ctx, p, due[:min(len(due), maxRouted)])
+}
+
+// claim reports whether this instance makes the line's next call, and until when the line then rests. The clock is cut into slots of
+// Config.Every, and the first instance to put its time into a slot calls. The slot before is read too, or else sealed with 0,
+// so that two calls on both sides of a border keep their distance.
+func (c *Caller) claim(ctx context.Context, l line) (mine bool, until time.Time, err error) {
+	now := time.Now()
+	slot, me := now.UnixNano()/int64(c.Every), fmt.Sprint(now.UnixMilli(), " ", rand.Text())
+	for i, value := range []string{"0", me} {
+		first, err := c.log.First(ctx, fmt.Sprint("call ", l, c.Every, slot-1+int64(i)), value)
+		if err != nil {
+			return false, until, err
+		}
+		at, _, _ := strings.Cut(first, " ")
+		millis, _ := strconv.ParseInt(at, 10, 64)
+		if mine, until = first == me, time.UnixMilli(millis).Add(c.Every); until.After(now) {
+			return mine, until, nil
+		}
+	}
+	return false, now.Add(c.Every / 12), nil // an instance whose clock is ahead has sealed the slot
+}
+
+func (c *Caller) message(l line, waiting []Request) message {
+	m := message{party: l.party, count: len(waiting), urgent: l.urgent, link: c.PublicURL}
+	for _, r := range waiting {
+		if !r.Expires.IsZero() && (m.expires.IsZero() || r.Expires.Before(m.expires)) {
+			m.expires = r.Expires
+		}
+	}
+	return m
+}
+
+// record says in each request's session who was called (AEP-0002 §7 item 3).
+func (c *Caller) record(ctx context.Context, p Person, requests []Request) error {
+	for _, r := range requests {
+		e, err := aep.New(aep.Event{ID: rand.Text(), Type: "attention.routed", Time: time.Now().UTC().Format(time.RFC3339Nano),
+			Source: "aep://inbox/agent/cotalctl-calls", Agent: "cotalctl-calls", Session: r.Session, Subject: r.ID, Cause: r.ID,
+			Data: fmt.Appendf(nil, `{"to":%q,"via":%q}`, p.Name, p.Kind)})
+		if err == nil {
+			_, err = c.log.Send(ctx, c.log.Relay(), e, eventlog.Target{Owner: r.Owner})
+		}
+		if err != nil {
+			return fmt.Errorf("recording it: %w", err)
+		}
+	}
+	return nil
+}

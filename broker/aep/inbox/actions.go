@@ -1,0 +1,153 @@
+package inbox
+
+import (
+	"context"
+	"regexp"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+var tapID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[\w-]{8,64}$`) })
+
+var limits = map[string]string{
+	"look":      "Your login may look, not answer.",
+	"terminal":  "Answer this at the agent's terminal.",
+	"hidden":    "Your login may not see the command. It can only deny.",
+	"marks":     "Hidden text can only be denied.",
+	"shortened": "A command that is not shown whole can only be denied.",
+}
+
+// command returns a command of the login. Its source and id follow from the page's id, so a second sending, at any instance,
+// is the same command (AEP-0004 §2). No other party can guess that source and take it first.
+func (v *view) command(tap string, e aep.Event, data any) (*aep.Event, error) {
+	if !tapID().MatchString(tap) {
+		return nil, &Problem{"invalid", "The id must be 8 to 64 letters, digits, _ or -."}
+	}
+	e.Agent, e.Source = "cotalctl-inbox", "aep://inbox/agent/cotalctl-inbox/tap/"+digest(v.login.Party(), tap)
+	e.ID = digest(e.Source, e.Type, e.Session, e.Subject, e.ID)
+	e.Time, e.Capture, e.Data = v.now.UTC().Format(time.RFC3339Nano), aep.Redacted, encode(data)
+	return aep.New(e)
+}
+
+// refuse says why the login may not give an answer, or returns nil. Whatever is no denial may let the agent go on, and so needs
+// all that an approval needs.
+func (v *view) refuse(r *request, a Answer) error {
+	switch limit := v.limit(r); {
+	case limit == "look" || limit == "terminal" || limit != "" && a.Option != deny:
+		return &Problem{limit, limits[limit]}
+	case len(a.Text) > maxText:
+		return &Problem{"invalid", "The text has more than 2,000 bytes."}
+	case a.Option == "" && (a.Text == "" || len(r.data.Options) > 0), a.Option != "" && !r.offers(a.Option):
+		return &Problem{"invalid", "The answer must be one of the request's options, or a text if it has none."}
+	case a.Option == deny:
+		return nil
+	case a.Seen != r.seen():
+		return errChanged
+	case v.dangerous(r) && !a.Ticked:
+		return &Problem{"tick", "This is dangerous: tick the sentence first."}
+	}
+	return nil
+}
+
+// reply returns the command that answers a request, or nil if this very command is in the log and has closed it.
+func (v *view) reply(r *request, a Answer) (*aep.Event, error) {
+	if err := v.refuse(r, a); err != nil {
+		return nil, err
+	}
+	e := aep.Event{Type: respond, ID: r.key() + "/" + a.Option, Session: r.Session, Subject: r.ID, Cause: r.ID}
+	if v.shows(r) { // the digest would let a login check its guess of a command that it may not see
+		e.Extensions = map[string]any{"cotalctlseen": r.seen()}
+	}
+	var data struct {
+		Answer struct {
+			Option string `json:"option,omitempty"`
+			Text   string `json:"text,omitempty"`
+		} `json:"answer"`
+	}
+	data.Answer.Option, data.Answer.Text = a.Option, v.c.Redactor.Text(a.Text)
+	command, err := v.command(a.ID, e, data)
+	if err != nil || r.waits(v.now) && v.now.Before(r.deadline()) {
+		return command, err
+	}
+	if tap := r.used(); tap != nil && tap.ID == command.ID && tap.By == v.login.Party() {
+		return nil, nil
+	}
+	return nil, errClosed
+}
+
+func (v *view) send(ctx context.Context, command *aep.Event, owner string) error {
+	if command == nil {
+		return nil
+	}
+	return v.c.Router.Send(ctx, v.login, command, owner)
+}
+
+func (v *view) answer(ctx context.Context, r *request, a Answer) error {
+	command, err := v.reply(r, a)
+	if err != nil {
+		return err
+	}
+	return v.send(ctx, command, r.Owner)
+}
+
+// answerGroup sends the answers side by side, so that an agent that is gone delays no other.
+func (v *view) answerGroup(ctx context.Context, g GroupAnswer) (GroupSent, error) {
+	if len(g.Members) == 0 || len(g.Members) > maxRows || g.Option != allow && g.Option != deny {
+		return GroupSent{}, &Problem{"invalid", "A group's answer is allow or deny, for 1 to 200 requests."}
+	}
+	var sending errgroup.Group
+	sending.SetLimit(16)
+	errs := make([]error, len(g.Members))
+	for i, m := range g.Members {
+		r, err := v.lookup(m.Key)
+		if errs[i] = err; err != nil {
+			continue
+		}
+		if g.Option == allow && v.limit(r) == "" && r.verdict().Alone != "" {
+			errs[i] = &Problem{"alone", r.verdict().Alone + ": open it alone."}
+			continue
+		}
+		var command *aep.Event
+		if command, errs[i] = v.reply(r, Answer{ID: g.ID, Option: g.Option, Seen: m.Seen}); errs[i] == nil {
+			sending.Go(func() error {
+				errs[i] = v.send(ctx, command, r.Owner)
+				return nil
+			})
+		}
+	}
+	_ = sending.Wait()
+	sent := GroupSent{Refused: map[string]Problem{}}
+	for i, err := range errs {
+		if err != nil {
+			sent.Refused[g.Members[i].Key] = *v.problem(err)
+		} else {
+			sent.Sent++
+		}
+	}
+	return sent, nil
+}
+
+// order stops the run of a session, pauses it or resumes it.
+func (v *view) order(ctx context.Context, key, verb string, o Order) error {
+	found := v.sessions(func(s *session) bool { return s.key == key && v.seesSession(s) })
+	if len(found) == 0 {
+		return errUnknown
+	}
+	e, data := aep.Event{Type: "control." + verb, Session: found[0].session, ID: key}, map[string]string{}
+	switch verb {
+	case "stop":
+		e.Type, e.Run, data["scope"] = "control.cancel", found[0].run, "run"
+	case "pause", "resume":
+	default:
+		return errUnknown
+	}
+	command, err := v.command(o.ID, e, data)
+	if err != nil {
+		return err
+	}
+	return v.send(ctx, command, found[0].owner)
+}

@@ -1,0 +1,97 @@
+package inbox
+
+import (
+	"cmp"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	pageRows   = 50
+	maxChoices = 200 // in a filter's list
+)
+
+// filter is the query of the history.
+type filter struct {
+	since, until, within, before, limit int64
+	session, answer, by, has            string
+	dangerous                           bool
+}
+
+func parseFilter(q url.Values) (filter, error) {
+	f := filter{until: math.MaxInt64, before: math.MaxInt64, limit: pageRows,
+		session: q.Get("session"), answer: q.Get("answer"), by: q.Get("by"), has: strings.ToLower(q.Get("has")), dangerous: q.Get("dangerous") == "1"}
+	for i, into := range []*int64{&f.since, &f.until, &f.within, &f.before, &f.limit} {
+		if name := []string{"since", "until", "within", "before", "limit"}[i]; q.Get(name) != "" {
+			n, err := strconv.ParseInt(q.Get(name), 10, 64)
+			if *into = n; err != nil || n < 0 {
+				return f, &Problem{"invalid", "The filter " + name + " must be a whole number, 0 or more."}
+			}
+		}
+	}
+	f.limit = min(max(f.limit, 1), maxRows)
+	return f, nil
+}
+
+// pass searches only in what the login may read: else the count of hits would spell out a hidden command.
+func (f filter) pass(v *view, r *request, o *Outcome) bool {
+	return (f.session == "" || f.session == r.about.key) &&
+		(f.answer == "" || State(f.answer) == v.stateOf(r)) &&
+		(f.by == "" || f.by == "_"+o.Via || f.by == o.By && o.Via == "person") &&
+		(f.within == 0 || o.Via == "person" && o.At-millis(r.At) < f.within) &&
+		(f.has == "" || v.shows(r) && strings.Contains(strings.ToLower(r.data.Prompt), f.has)) &&
+		(!f.dangerous || v.dangerous(r))
+}
+
+func (v *view) history(f filter) History {
+	h, listed := History{Time: millis(v.now)}, map[string]bool{}
+	closed := v.requests(func(r *request) bool {
+		return millis(r.At) >= f.since && millis(r.At) < f.until && !r.waits(v.now) && v.knows(r.Entry)
+	})
+	for _, r := range slices.Backward(closed) {
+		o := v.outcome(r)
+		h.count(v.stateOf(r), o, o.At-millis(r.At))
+		if !listed[r.about.key] && len(h.Sessions) < maxChoices {
+			listed[r.about.key] = true
+			h.Sessions = append(h.Sessions, Option{r.about.key, v.title(refOf(r.Entry, ""), r.about)})
+		}
+		if !f.pass(v, r, o) {
+			continue
+		}
+		h.Matched++
+		if int64(r.Stored) >= f.before {
+			continue
+		}
+		if len(h.Rows) < int(f.limit) {
+			h.Rows = append(h.Rows, v.row(r))
+		} else {
+			h.Next = cmp.Or(h.Next, h.Rows[len(h.Rows)-1].Key)
+		}
+	}
+	slices.Sort(h.Parties)
+	return h
+}
+
+func (h *History) count(state State, o *Outcome, took int64) {
+	h.Total++
+	switch o.Via {
+	case "rule":
+		h.Rules++
+	case "nobody":
+		h.Nobody++
+	case "person", "terminal":
+		h.People++
+	}
+	if o.Via != "person" {
+		return
+	}
+	if state == Approved && took < hasty.Milliseconds() {
+		h.Hasty++
+	}
+	if o.By != "" && len(h.Parties) < maxChoices && !slices.Contains(h.Parties, o.By) {
+		h.Parties = append(h.Parties, o.By)
+	}
+}

@@ -1,0 +1,229 @@
+package inbox
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/login"
+)
+
+const (
+	maxRows    = 200
+	leastRows  = 20 // that each party gets, however many another has waiting
+	hasty      = 2 * time.Second
+	feedLook   = 100 * time.Millisecond // how often a feed looks for a change
+	feedSlow   = time.Second            // and how often for what changes with the clock, and for sessions
+	heartbeat  = 15 * time.Second
+	writeWait  = 10 * time.Second
+	maxFeeds   = 1024
+	partyFeeds = 128
+)
+
+// recent returns the requests that wait or had an event in the last hour.
+func (v *view) recent() []*request {
+	return v.requests(func(r *request) bool {
+		return (v.now.Sub(r.last().At) < time.Hour || r.waits(v.now)) && v.knows(r.Entry)
+	})
+}
+
+// waiting returns the requests that wait and have a place in the lists, least time left first, and how many wait in all.
+func (v *view) waiting(list []*request) (shown []*request, count int) {
+	list = slices.DeleteFunc(slices.Clone(list), func(r *request) bool { return !r.waits(v.now) })
+	slices.SortStableFunc(list, func(a, b *request) int { return a.deadline().Compare(b.deadline()) })
+	taken := map[string]int{}
+	for _, r := range list {
+		if taken[r.Owner]++; len(shown) < maxRows || taken[r.Owner] <= leastRows && len(shown) < 2*maxRows {
+			shown = append(shown, r)
+		}
+	}
+	return shown, len(list)
+}
+
+// groupKey returns "" for a request that belongs to no group.
+func (v *view) groupKey(r *request) string {
+	if !v.shows(r) || !r.wants.Whole || !r.offers(allow) || !r.offers(deny) || r.verdict().Alike() == "" {
+		return ""
+	}
+	return digest(r.Owner, r.wants.Host, r.wants.Cwd, r.verdict().Alike())
+}
+
+// alike returns the row of a group whose members have the least time left first.
+func alike(key string, members []*request) Alike {
+	sessions := map[string]bool{}
+	for _, r := range members {
+		sessions[r.Session] = true
+	}
+	r := members[0]
+	return Alike{Key: key, Program: line(r.verdict().Alike()), Count: len(members), Sessions: len(sessions),
+		Cwd: danger.Line(r.wants.Cwd, maxText), Host: line(r.wants.Host), Expires: millis(r.expires)}
+}
+
+func (v *view) group(key string) Group {
+	shown, _ := v.waiting(v.recent())
+	shown = slices.DeleteFunc(shown, func(r *request) bool { return v.groupKey(r) != key })
+	if len(shown) == 0 {
+		return Group{Alike: Alike{Key: line(key)}}
+	}
+	g := Group{Alike: alike(key, shown)}
+	for _, r := range shown {
+		g.Members = append(g.Members, v.request(r))
+	}
+	return g
+}
+
+// snapshot returns a Now without its time and its sessions.
+func (v *view) snapshot(recent []*request) Now {
+	now := Now{Me: Me{Name: v.login.Name, Party: v.login.Party(), Anonymous: v.login.Anonymous, Hasty: v.hasty(recent)}, ByRules: v.byRules(recent)}
+	var shown []*request
+	shown, now.Count = v.waiting(recent)
+	groups, keys := map[string][]*request{}, make([]string, len(shown))
+	for i, r := range shown {
+		keys[i] = v.groupKey(r)
+		groups[keys[i]] = append(groups[keys[i]], r)
+	}
+	for i, r := range shown {
+		switch members := groups[keys[i]]; {
+		case v.dangerous(r):
+			now.Danger = append(now.Danger, v.row(r))
+		case keys[i] == "" || len(members) == 1:
+			now.Single = append(now.Single, v.row(r))
+		case members[0] == r:
+			now.Alike = append(now.Alike, alike(keys[i], members))
+		}
+	}
+	var last, lastRule uint64
+	for _, r := range recent {
+		last = max(last, r.last().Stored)
+	}
+	for _, rule := range v.rules() {
+		now.Rules, lastRule = now.Rules+1, rule.Stored
+	}
+	now.Revision = digest(fmt.Sprint(last, now.Count, lastRule, now.Rules))
+	return now
+}
+
+func (v *view) byRules(recent []*request) (n int) {
+	for _, r := range recent {
+		if _, ok := v.ruleOf(r); ok && v.knows(r.closing().Entry) {
+			n++
+		}
+	}
+	return n
+}
+
+// hasty returns Me.Hasty. The answers of a group share a source, and count as one.
+func (v *view) hasty(recent []*request) (run int) {
+	type answer struct {
+		*note
+		asked time.Time
+	}
+	var mine []answer
+	for _, r := range recent {
+		if tap := r.used(); tap != nil && tap.By == v.login.Party() {
+			mine = append(mine, answer{tap, r.At})
+		}
+	}
+	slices.SortFunc(mine, func(a, b answer) int { return cmp.Compare(a.Stored, b.Stored) })
+	for i, a := range mine {
+		switch {
+		case i > 0 && a.Source == mine[i-1].Source:
+		case a.data.Answer.Option == allow && (a.At.Sub(a.asked) < hasty || i > 0 && a.At.Sub(mine[i-1].At) < hasty):
+			run++
+		default:
+			run = 0
+		}
+	}
+	return run
+}
+
+// feed writes a Now whenever it differs from the last one. It sends states, not changes, so a slow reader needs no queue.
+func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) error {
+	if !h.countFeed(l.Party(), 1) {
+		return &Problem{"busy", "Too many pages are open."}
+	}
+	defer h.countFeed(l.Party(), -1)
+	if err := h.CatchUp(r.Context()); err != nil {
+		return err
+	}
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	w.Header().Set("X-Accel-Buffering", "no")
+	out := http.NewResponseController(w)
+	ctx, cancel := context.WithCancel(r.Context())
+	defer cancel()
+	defer context.AfterFunc(l.Context(), cancel)()
+	defer context.AfterFunc(h.c.Stopping, cancel)()
+	var f feeder
+	for lost := time.Now(); ; {
+		began := time.Now()
+		if h.c.Log.Ready() {
+			lost = began
+		} else if began.Sub(lost) > feedSlow { // the page must not take old news for live
+			return nil
+		}
+		if now, ok := f.next(h, l); ok && ctx.Err() == nil {
+			_ = out.SetWriteDeadline(time.Now().Add(writeWait))
+			if _, err := w.Write(append(encode(now), '\n')); err != nil || out.Flush() != nil {
+				return nil
+			}
+			_ = out.SetWriteDeadline(time.Time{})
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-time.After(min(max(feedLook, 10*time.Since(began)), feedSlow/2)):
+		}
+	}
+}
+
+// feeder remembers what a feed has sent.
+type feeder struct {
+	changes            uint64
+	looked, sent       time.Time
+	lists, sessionList []byte
+}
+
+func (f *feeder) next(h *Inbox, l *login.Login) (Now, bool) {
+	changes := h.changes.Load()
+	if changes == f.changes && time.Since(f.looked) < feedSlow {
+		return Now{}, false
+	}
+	v := h.view(l)
+	f.changes, f.looked = changes, v.now
+	recent := v.recent()
+	now, working := v.snapshot(recent), v.working(recent)
+	lists, sessionList := encode(now), encode(working)
+	if !bytes.Equal(sessionList, f.sessionList) {
+		now.Sessions = working
+	} else if bytes.Equal(lists, f.lists) && v.now.Sub(f.sent) < heartbeat-2*feedSlow {
+		return Now{}, false
+	}
+	f.lists, f.sessionList, f.sent, now.Time = lists, sessionList, v.now, time.Now().UnixMilli()
+	return now, true
+}
+
+// countFeed reports whether there was room.
+func (h *Inbox) countFeed(party string, n int) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if n > 0 && (h.feeds[""] >= maxFeeds || h.feeds[party] >= partyFeeds) {
+		return false
+	}
+	h.feeds[""] += n
+	if h.feeds[party] += n; h.feeds[party] == 0 {
+		delete(h.feeds, party)
+	}
+	return true
+}
+
+func encode(value any) []byte {
+	text, _ := json.Marshal(value, encoding) // the API's types always encode
+	return text
+}

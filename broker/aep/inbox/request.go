@@ -1,0 +1,231 @@
+package inbox
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+const (
+	respond = "control.attention.respond"
+	allow   = "allow"
+	deny    = "deny"
+
+	day        = 24 * time.Hour
+	lapse      = 2 * time.Second // after its expiry, a request that its agent has not closed counts as expired
+	rowBytes   = 160
+	maxNotes   = 96 // of a request, beside those that close it
+	partyNotes = 32 // of these, by one party
+)
+
+// ask is an attention.requested. It never changes.
+type ask struct {
+	*eventlog.Entry
+	data struct {
+		Kind       string   `json:"kind"`
+		Prompt     string   `json:"prompt"`
+		Options    []Option `json:"options"`
+		ExpiresAt  string   `json:"expires_at"`
+		RespondVia []string `json:"respond_via"`
+		Hook       *struct {
+			Shell bool   `json:"shell"`
+			Whole bool   `json:"whole"`
+			Cwd   string `json:"cwd"`
+			Says  string `json:"says"`
+		} `json:"cotalctl"`
+	}
+	wants    rules.Request
+	readable bool      // the event has its prompt as the agent wrote it
+	expires  time.Time // zero if it names none
+	toolsAt  uint64    // where the session's last tool events before it begin
+	verdict  func() *danger.Verdict
+	short    func() danger.Text
+	steps    atomic.Pointer[[]step]
+}
+
+func newAsk(e *eventlog.Entry, toolsAt uint64, list danger.List) *ask {
+	a := &ask{Entry: e, toolsAt: toolsAt}
+	a.readable = json.Unmarshal(e.Data, &a.data) == nil && e.Capture >= aep.Redacted && a.data.Prompt != ""
+	a.expires, _ = time.Parse(time.RFC3339, a.data.ExpiresAt)
+	a.wants = rules.Request{Owner: e.Owner, Session: e.Session, Host: hostOf(e.Source), Command: a.data.Prompt, Whole: true}
+	if hook := a.data.Hook; hook != nil {
+		a.wants.Shell, a.wants.Whole, a.wants.Cwd = hook.Shell, hook.Whole, hook.Cwd
+	}
+	a.verdict = sync.OnceValue(func() *danger.Verdict {
+		return list.Judge(danger.Request{Text: a.data.Prompt, Shell: a.wants.Shell, Tool: e.Subject, Cwd: a.wants.Cwd, Severe: a.severe()})
+	})
+	a.short = sync.OnceValue(func() danger.Text { return a.verdict().Short(rowBytes) })
+	return a
+}
+
+func (a *ask) key() string { return strconv.FormatUint(a.Stored, 10) }
+
+// severe reports whether the agent warns: notice is the severity of an ordinary request (AEP-0002 §4.1).
+func (a *ask) severe() bool { return a.Severity > aep.Notice }
+
+func (a *ask) offers(option string) bool {
+	return slices.ContainsFunc(a.data.Options, func(o Option) bool { return o.ID == option })
+}
+
+// deadline is when the request stops waiting by itself.
+func (a *ask) deadline() time.Time {
+	if a.expires.IsZero() {
+		return a.At.Add(day)
+	}
+	return a.expires
+}
+
+// seen is the digest of the prompt, which an answer carries.
+func (a *ask) seen() string {
+	quoted, _ := json.Marshal(a.data.Prompt)
+	digest, _ := aep.Digest(quoted)
+	return digest
+}
+
+// request is an ask and what followed it. In the state it has its session; a copy has what the session was about.
+type request struct {
+	*ask
+	notes   []*note // in stored order; replaced, never changed, so that copies can share them
+	session *session
+	about   about
+	bytes   int
+}
+
+// note is an event that belongs to a request.
+type note struct {
+	*eventlog.Entry
+	data struct {
+		Answer struct {
+			Option string `json:"option"`
+			Text   string `json:"text"`
+		} `json:"answer"`
+		Via        string `json:"via"`
+		Resolution string `json:"resolution"`
+		Reason     string `json:"reason"`
+		To         string `json:"to"`
+	}
+}
+
+func closes(eventType string) bool {
+	return slices.Contains([]string{"attention.answered", "attention.resolved", "attention.timeout", "session.ended"}, eventType)
+}
+
+// add reports whether the event is new, and there is room for it.
+func (r *request) add(e *eventlog.Entry) bool {
+	own := 0
+	for _, n := range r.notes {
+		if n.Type == e.Type && (closes(e.Type) || n.ID == e.ID && n.Source == e.Source) {
+			return false
+		}
+		if n.By == e.By {
+			own++
+		}
+	}
+	if e.Stored < r.Stored || !closes(e.Type) && (own >= partyNotes || len(r.notes) >= maxNotes) {
+		return false
+	}
+	n := &note{Entry: e}
+	_ = json.Unmarshal(e.Data, &n.data) // an event with a broken payload still closes its request
+	r.notes = append(slices.Clone(r.notes), n)
+	slices.SortFunc(r.notes, func(a, b *note) int { return cmp.Compare(a.Stored, b.Stored) })
+	return true
+}
+
+func (r *request) find(is func(*note) bool) *note {
+	if i := slices.IndexFunc(r.notes, is); i >= 0 {
+		return r.notes[i]
+	}
+	return nil
+}
+
+// closing returns the first event by which the agent closed the request, or nil.
+func (r *request) closing() *note { return r.find(func(n *note) bool { return closes(n.Type) }) }
+
+func (r *request) waits(now time.Time) bool {
+	return now.Before(r.deadline().Add(lapse)) && r.closing() == nil
+}
+
+// last is the request's latest event.
+func (r *request) last() *eventlog.Entry {
+	if len(r.notes) == 0 {
+		return r.Entry
+	}
+	return r.notes[len(r.notes)-1].Entry
+}
+
+// ack returns the agent's control.accepted or control.rejected of an answer, or nil.
+func (r *request) ack(tap *note) *note {
+	return r.find(func(n *note) bool {
+		return n.Cause == tap.ID && n.Stored > tap.Stored && (n.Type == "control.accepted" || n.Type == "control.rejected")
+	})
+}
+
+// used returns the command that the agent followed, or nil. The agent's own word on who answered counts for nothing: the command
+// must be in the log before the closing, must not have been rejected, and must have chosen what the agent says was chosen.
+func (r *request) used() *note {
+	end := r.closing()
+	if end == nil || end.data.Via == "oob" || end.Extensions["cotalctlrule"] != nil ||
+		end.Type != "attention.answered" && end.data.Resolution != "answered" {
+		return nil
+	}
+	var accepted *note
+	for _, tap := range r.notes {
+		chose, applied, ack := tap.data.Answer.Option, end.data.Answer.Option, r.ack(tap)
+		if tap.Type != respond || tap.Stored > end.Stored || ack != nil && ack.Type == "control.rejected" ||
+			chose != applied && end.Type == "attention.answered" && (chose != "" || applied == allow && !r.saysAllow(tap.data.Answer.Text)) {
+			continue
+		}
+		if end.Cause == tap.ID || ack != nil && end.Cause == ack.ID { // AEP-0004 §6: either, by one hop
+			return tap
+		}
+		if ack != nil {
+			accepted = cmp.Or(accepted, tap)
+		}
+	}
+	return accepted
+}
+
+// state says what became of the request.
+func (r *request) state(now time.Time) State {
+	end := r.closing()
+	switch {
+	case r.waits(now):
+		return Waiting
+	case end == nil || end.Type == "attention.timeout":
+		return Expired
+	case end.Type == "session.ended" || end.data.Resolution == "dismissed":
+		return Gone
+	}
+	switch r.option() {
+	case allow:
+		return Approved
+	case deny:
+		return Denied
+	}
+	return Answered
+}
+
+// option is what was chosen for a closed request, as far as the log says.
+func (r *request) option() string {
+	end := r.closing()
+	return cmp.Or(end.data.Answer.Option, cmp.Or(r.used(), end).data.Answer.Option)
+}
+
+// saysAllow reports whether an agent may take a text for the option allow (AEP-0008).
+func (a *ask) saysAllow(text string) bool {
+	text = strings.TrimSpace(text)
+	return slices.ContainsFunc(a.data.Options, func(o Option) bool {
+		return o.ID == allow && (strings.EqualFold(text, o.ID) || strings.EqualFold(text, o.Label))
+	})
+}

@@ -1,0 +1,193 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+)
+
+// What an instance keeps in memory. Beyond a limit, the party that takes most loses its oldest, so that a flood hurts its sender.
+const (
+	maxBytes    = 64 << 20 // of requests and their events
+	entryBytes  = 1 << 10  // what an event takes beside its text
+	maxSessions = 10_000
+	lastEvents  = 20_000 // of all types that are read at the start; of older ones, only requests, commands, sessions and runs
+)
+
+// ref names a session, or with an id an event in it. The owner is proven, so no party can touch what another has asked.
+type ref struct{ owner, session, id string }
+
+func refOf(e *eventlog.Entry, id string) ref { return ref{e.Owner, e.Session, id} }
+
+// state is what follows from the log.
+type state struct {
+	list     danger.List
+	requests []*request       // in stored order
+	asked    map[ref]*request // by the id of the request
+	tapped   map[ref]*request // by the id of an answer to it
+	sessions map[ref]*session
+	bytes    int
+}
+
+func newState(list danger.List) *state {
+	return &state{list: list, asked: map[ref]*request{}, tapped: map[ref]*request{}, sessions: map[ref]*session{}}
+}
+
+// load builds the state anew. Each scan brings what the later ones refer to.
+func (h *Inbox) load(ctx context.Context, upTo uint64) error {
+	s, split := newState(h.list), upTo-min(upTo, lastEvents)
+	var queries []eventlog.Query
+	if split > 0 {
+		for _, types := range []string{"attention.>", "control.>", "session.>"} {
+			queries = append(queries, eventlog.Query{Types: types, UpTo: split})
+		}
+		queries = append(queries, eventlog.Query{Types: "run.>", UpTo: split, Since: time.Now().Add(-day)})
+	}
+	for _, q := range append(queries, eventlog.Query{After: split, UpTo: upTo}) {
+		for e, err := range h.c.Log.Scan(ctx, q) {
+			if err != nil {
+				return err
+			}
+			s.apply(e)
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.state = s
+	h.changes.Add(1)
+	return nil
+}
+
+func (h *Inbox) apply(batch []*eventlog.Entry) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, e := range batch {
+		if h.state.apply(e) {
+			h.changes.Add(1)
+		}
+	}
+}
+
+// apply reports whether the event changes what the page must show at once.
+func (s *state) apply(e *eventlog.Entry) bool {
+	if e.Session == "" {
+		return false
+	}
+	session := s.sessions[refOf(e, "")]
+	if session == nil && !e.IsForeign() {
+		session = s.addSession(e)
+	}
+	changed := session != nil && session.apply(e)
+	switch e.Type {
+	case "attention.requested":
+		return s.addRequest(e, session)
+	case "attention.answered", "attention.resolved", "attention.timeout", "attention.routed", respond:
+		return s.addNote(s.asked[refOf(e, e.Subject)], e)
+	case "control.accepted", "control.rejected":
+		return s.addNote(s.tapped[refOf(e, e.Cause)], e) || changed
+	case "session.ended":
+		for r := range session.open {
+			if r.Stored < e.Stored {
+				s.addNote(r, e)
+			}
+		}
+	}
+	return changed || strings.HasPrefix(e.Type, "x.cotalctl.control.rule.")
+}
+
+func (s *state) addRequest(e *eventlog.Entry, session *session) bool {
+	if s.asked[refOf(e, e.ID)] != nil {
+		return false
+	}
+	r := &request{ask: newAsk(e, session.tools[0], s.list), session: session, bytes: 2 * size(e)} // its text is held once more, decoded
+	s.requests, s.asked[refOf(e, e.ID)], session.open[r] = append(s.requests, r), r, true
+	s.grow(r.bytes)
+	return true
+}
+
+func (s *state) addNote(r *request, e *eventlog.Entry) bool {
+	if r == nil || !r.add(e) {
+		return false
+	}
+	if e.Type == respond && s.tapped[refOf(e, e.ID)] == nil {
+		s.tapped[refOf(e, e.ID)] = r
+	}
+	if r.closing() != nil {
+		delete(r.session.open, r)
+	}
+	r.bytes += size(e)
+	s.grow(size(e))
+	return true
+}
+
+func size(e *eventlog.Entry) int { return entryBytes + len(e.Bytes()) }
+
+// grow makes room by dropping a quarter of what the largest party takes: closed requests first, oldest first.
+func (s *state) grow(bytes int) {
+	if s.bytes += bytes; s.bytes <= maxBytes {
+		return
+	}
+	taken := map[string]int{}
+	for _, r := range s.requests {
+		taken[r.Owner] += r.bytes
+	}
+	party := largest(taken)
+	goal := s.bytes - taken[party]/4
+	for _, waitingToo := range []bool{false, true} {
+		s.requests = slices.DeleteFunc(s.requests, func(r *request) bool {
+			if r.Owner != party || s.bytes <= goal || !waitingToo && r.waits(time.Now()) {
+				return false
+			}
+			s.bytes -= r.bytes
+			delete(s.asked, refOf(r.Entry, r.ID))
+			delete(r.session.open, r)
+			for _, n := range r.notes {
+				if s.tapped[refOf(n.Entry, n.ID)] == r {
+					delete(s.tapped, refOf(n.Entry, n.ID))
+				}
+			}
+			return true
+		})
+	}
+}
+
+// addSession makes room by dropping the half of the largest party's sessions that has been silent longest.
+func (s *state) addSession(e *eventlog.Entry) *session {
+	if len(s.sessions) >= maxSessions {
+		taken := map[string]int{}
+		for at := range s.sessions {
+			taken[at.owner]++
+		}
+		party := largest(taken)
+		own := slices.DeleteFunc(slices.Collect(maps.Values(s.sessions)), func(x *session) bool { return x.owner != party })
+		slices.SortFunc(own, func(a, b *session) int { return cmp.Compare(a.stored, b.stored) })
+		for _, old := range own[:(len(own)+1)/2] {
+			delete(s.sessions, old.ref)
+		}
+	}
+	added := newSession(e)
+	s.sessions[added.ref] = added
+	return added
+}
+
+func largest(taken map[string]int) string {
+	return slices.MaxFunc(slices.Sorted(maps.Keys(taken)), func(a, b string) int { return cmp.Compare(taken[a], taken[b]) })
+}
+
+// requests returns copies of the requests that pass, in stored order. Judging them can take time, and so is done outside the lock.
+func (h *Inbox) requests(pass func(*request) bool) (list []*request) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	for _, r := range h.state.requests {
+		if pass(r) {
+			list = append(list, &request{ask: r.ask, notes: r.notes, about: r.session.about})
+		}
+	}
+	return list
+}
