@@ -16,6 +16,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
+	"github.com/cotalctl/cotalctl/broker/aep/calls"
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
@@ -52,6 +53,9 @@ type Config struct {
 	HTTPLimits   endpoint.Limits
 	SocketLimits socket.Limits
 	Hooks        hooks.Policy
+
+	Dangerous []string     // the operator's own dangerous names (none)
+	Calls     calls.Config // who is called when a request waits (nobody)
 
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // (none)

@@ -4,9 +4,12 @@ import (
 	"context"
 	"net/http"
 
+	"github.com/cotalctl/cotalctl/broker/aep/calls"
 	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
+	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/broker/aep/page"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
@@ -18,6 +21,7 @@ type parts struct {
 	Router  *control.Router
 	Sockets *socket.Handler
 	Book    *rules.Book
+	Inbox   *inbox.Inbox
 }
 
 // mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
@@ -31,6 +35,7 @@ func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
 	if err := i.mountHooks(ctx, mux); err != nil {
 		return err
 	}
+	i.mountInbox(mux)
 	return nil
 }
 
@@ -59,7 +64,7 @@ func (i *Instance) mountSocket(ctx context.Context, mux *http.ServeMux) (err err
 
 // mountHooks also opens the book of rules.
 func (i *Instance) mountHooks(ctx context.Context, mux *http.ServeMux) error {
-	i.Book = rules.Open(rules.Config{Log: i.Log, Logger: i.log})
+	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Logger: i.log})
 	i.onStop(i.Book.Close)
 	receiver, err := hooks.New(ctx, hooks.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Log: i.Log, Router: i.Router,
 		Rules: i.Book, Logger: i.log, Policy: i.config.Hooks})
@@ -69,4 +74,12 @@ func (i *Instance) mountHooks(ctx context.Context, mux *http.ServeMux) error {
 	i.onStop(receiver.Close)
 	mux.Handle("/hooks/", receiver)
 	return nil
+}
+
+// mountInbox also starts the calls.
+func (i *Instance) mountInbox(mux *http.ServeMux) {
+	i.Inbox = inbox.New(inbox.Config{Stopping: i.stopping, Log: i.Log, Logins: i.Logins, Router: i.Router, Rules: i.Book, Logger: i.log})
+	i.onStop(i.Inbox.Close)
+	i.onStop(calls.Start(i.config.Calls, i.Log, i.Inbox, i.log).Close)
+	mux.Handle("/inbox/", i.Inbox)
 }
