@@ -37,6 +37,9 @@ func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
 	if s == nil || len(b.Each)+len(b.When) == 0 {
 		s, b.Each = e.holderScope(of).openLists(b.Each)
 		b.When = nil
+	} else if b.Unbound != "" { // only here: a tag that a credential lacks must not become a wildcard
+		child := *s
+		child.unbound, s = b.Unbound, &child
 	}
 	_ = s.Each(b.Each, b.When, func(s *Scope) error { // a list that the profile lacks has no elements
 		family, familyErr := s.Text(b.Family)

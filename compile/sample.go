@@ -16,8 +16,9 @@ type Sample struct {
 }
 
 // Samples returns inputs that reach the rows of a profile: one with every optional parameter given, one more for each further
-// value of an enumerated, boolean or one-of parameter, one with whole subtrees where a grammar admits them, and one with the
-// required parameters alone; all of them once per member of a family. Lists of records hold every combination of their enumerated and boolean fields. Only a row whose condition asks
+// value of an enumerated, boolean or one-of parameter, one with whole subtrees where a grammar admits them, one without
+// optional fields where rows make wildcards of them, and one with the required parameters alone; all of them once per member of a family.
+// Lists of records hold every combination of their enumerated and boolean fields. Only a row whose condition asks
 // for one text of a grammar may stay out of reach. n picks the identities: different n give different values of every grammar
 // that admits as many.
 func Samples(c *contract.Contract, p *contract.Profile, space string, n int) []Sample {
@@ -60,6 +61,9 @@ func (s sampler) samples(p *contract.Profile, space string) []Sample {
 	if widest, ok := widen(p, full); ok {
 		out = append(out, Sample{"widest", widest})
 	}
+	if s.sparse = widensByAbsence(s.c, p); s.sparse {
+		out = append(out, Sample{"sparse", s.input(p, space, true)})
+	}
 	if p.Family != nil {
 		return s.members(p.Family, out)
 	}
@@ -80,6 +84,13 @@ func widen(p *contract.Profile, full Input) (Input, bool) {
 	return Input{Values: values}, found
 }
 
+// widensByAbsence reports whether a row of the profile makes wildcards of the fields that the elements of a list leave out.
+func widensByAbsence(c *contract.Contract, p *contract.Profile) bool {
+	return slices.ContainsFunc(c.Rows, func(row *contract.Row) bool {
+		return row.Unbound != "" && row.Holds(p.Name) && slices.ContainsFunc(row.Each, func(e contract.Each) bool { return e.Path != nil })
+	})
+}
+
 // chosen reports whether a type has a few values of its own to choose from.
 func chosen(t *contract.Type) bool {
 	return t.Kind == contract.TypeEnum || t.Kind == contract.TypeBool || t.Kind == contract.TypeRecord && t.Record.Cases != nil
@@ -98,6 +109,7 @@ type sampler struct {
 	n       int
 	stated  map[string]string
 	longest bool                                        // texts are as long as may be
+	sparse  bool                                        // records leave out their optional texts
 	open    func(g *contract.Grammar, i, of int) string // if set, it replaces text
 }
 
@@ -263,7 +275,7 @@ func (s sampler) fields(fields []*contract.Param, pick int) map[string]any {
 			own = pick % s.choices(f.Type)
 			pick /= s.choices(f.Type)
 		}
-		if v := s.param(f, own, true); v != nil {
+		if v := s.param(f, own, !s.sparse || f.Type.Kind != contract.TypeScalar); v != nil {
 			m[f.Name] = v
 		}
 	}

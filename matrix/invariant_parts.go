@@ -137,7 +137,7 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 		}
 		text, queue, r := item, source.Node{}, &rowReader{l: l, row: &contract.Row{}, envs: l.holderEnvs(inv.Profiles)}
 		if item.IsMap() {
-			r.m = item.Map("family", "queue", "each", "when")
+			r.m = item.Map("family", "queue", "each", "when", "unbound")
 			text, queue = r.m.Need("family"), r.m.Get("queue")
 			someOf(r.m, []string{"queue", "each", "when"})
 			if queue.Given() && inv.Direction != contract.DirSubscribe {
@@ -146,8 +146,9 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 			r.holdersOfLists()
 			r.eaches()
 			r.row.When = conditions(r.m.Get("when"), r.envs)
+			r.unbound(r.m.Get("unbound"))
 		}
-		b := contract.Bound{Each: r.row.Each, When: r.row.When}
+		b := contract.Bound{Each: r.row.Each, When: r.row.When, Unbound: r.row.Unbound}
 		b.Family, _ = profiles.Template(text)
 		b.Queue, _ = profiles.Template(queue)
 		l.boundSubject(text, b, b.Family, r.envs, len(inv.Profiles) == 0)

@@ -76,6 +76,8 @@ type Bound struct {
 	Queue  Template // zero: with any queue, or none
 	Verbs  []string // in place of Family: on the resources of On, or on any
 	On     []string
+
+	Unbound string // what an absent optional value becomes, as in a row; "": the family then holds nothing
 }
 
 // Side is one of two authorities that no credential may hold together.
