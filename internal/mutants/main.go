@@ -75,7 +75,11 @@ func run(o options, stdout, stderr io.Writer) error {
 		results = append(results, list...)
 	}
 	if o.row == "" && o.class == "" {
-		if err := complete(contracts, results); err != nil {
+		wanted := classes
+		if o.contract != "" { // one contract may have no queue or epoch
+			wanted = nil
+		}
+		if err := complete(contracts, wanted, results); err != nil {
 			return err
 		}
 	}

@@ -90,7 +90,7 @@ func judgeAll(list []*mutant) ([]result, error) {
 }
 
 // complete fails where a class or a row has no mutant: a count of nothing killed would look like all killed.
-func complete(contracts []*contract.Contract, results []result) error {
+func complete(contracts []*contract.Contract, classes []string, results []result) error {
 	var errs []error
 	for _, class := range classes {
 		if !slices.ContainsFunc(results, func(r result) bool { return r.class == class }) {

@@ -128,10 +128,10 @@ func TestEveryRowHasMutants(t *testing.T) {
 			}
 		}
 	}
-	if err := complete(contracts, results); err != nil {
+	if err := complete(contracts, classes, results); err != nil {
 		t.Error(err)
 	}
-	if err := complete(contracts, results[:1]); err == nil {
+	if err := complete(contracts, classes, results[:1]); err == nil {
 		t.Error("one mutant in all is accepted, want an error for every class and row without one")
 	}
 }

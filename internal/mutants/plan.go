@@ -157,5 +157,8 @@ func (p *planner) beside(b *base, i int, a inSet, grants []compile.Grant) inSet 
 // everybodys are the grants that every profile has, such as an inbox of its own: what a holder brings into an account where it has
 // nothing else, so that what is found is not the lack of them.
 func everybodys(b *base) []compile.Grant {
-	return slices.DeleteFunc(slices.Clone(b.grants), func(g compile.Grant) bool { return !slices.Contains(g.Row.Profiles, "*") })
+	return slices.DeleteFunc(slices.Clone(b.grants), func(g compile.Grant) bool {
+		ownInbox := g.Row.Builtin && g.Row.Op.Kind == contract.OpSubscribe // the base gives each profile a row of its own for it
+		return !ownInbox && !slices.Contains(g.Row.Profiles, "*")
+	})
 }
