@@ -329,7 +329,7 @@ func TestEmbedded(t *testing.T) {
 			t.Errorf("position of the first row of %s, got file %s", name, file)
 		}
 		for _, p := range c.Profiles {
-			if !strings.HasPrefix(p.Pos.File, name+"/profiles/") {
+			if !p.Builtin && !strings.HasPrefix(p.Pos.File, name+"/profiles/") {
 				t.Errorf("position of profile %s, got file %s", p.Name, p.Pos.File)
 			}
 		}

@@ -74,6 +74,20 @@ func placeholderGrammar(c *contract.Contract, path []string) *contract.Grammar {
 	return nil
 }
 
+// literalsOf are the texts that rows on a declared consumer iterate under a name.
+func literalsOf(c *contract.Contract, name string) (texts []string) {
+	for _, row := range c.Rows {
+		for _, e := range row.Each {
+			for _, l := range e.Literals {
+				if row.Op.Consumer != "" && e.As == name && l.Resource == "" && !slices.Contains(texts, l.Text.Source) {
+					texts = append(texts, l.Text.Source)
+				}
+			}
+		}
+	}
+	return texts
+}
+
 // namesOf evaluates a name template for every tuple, calling yield with the name and the tuple.
 func namesOf(t *testing.T, c *contract.Contract, parts []contract.Part, name, tuple string, yield func(name, tuple string)) {
 	t.Helper()
@@ -92,6 +106,8 @@ func namesOf(t *testing.T, c *contract.Contract, parts []contract.Part, name, tu
 		for _, k := range contract.Sorted(c.Kinds) {
 			values = append(values, k.Token())
 		}
+	case literalsOf(c, part.Path[0]) != nil:
+		values = literalsOf(c, part.Path[0])
 	default:
 		g := placeholderGrammar(c, part.Path)
 		if g == nil {

@@ -65,7 +65,7 @@ func TestScaffoldOverlay(t *testing.T) {
 	names := OverlayNames()
 	current := slices.DeleteFunc(EmbeddedNames(), func(name string) bool {
 		c, err := Embedded(name)
-		return err == nil && c.Document.SupersededBy != ""
+		return err == nil && (c.Document.SupersededBy != "" || len(c.Kinds) == 0) // the example registers a record kind
 	})
 	if diff := cmp.Diff(current, names); diff != "" {
 		t.Errorf("overlays (-embedded contracts +overlays):\n%s", diff)

@@ -22,7 +22,7 @@ grammars:
   view: {token: "[a-z0-9]{1,16}", hint: "1 to 16 of a-z 0-9"}
   vendor: {token: "[a-z0-9_-]{1,32}", hint: "the second part of a type such as x.acme.control.restart"}
   session:
-    token: "[A-Za-z0-9][A-Za-z0-9_-]{0,63}|=[a-z2-7]{26}|="
+    token: "=|=[a-z2-7]{26}|[A-Za-z0-9][A-Za-z0-9_-]{0,63}"
     hint: "a session id of letters, digits, _ and -; for any other id, the token that its subjects have"
   types:
     dotted: "[a-z0-9_-]+"
@@ -59,6 +59,12 @@ variants:
     any: [x, "*", control, ">"]
 
 residuals:
+  HISTORY-REPEATS:
+    who: a reader with history
+    can: have what it may read, commands too, stored again under its own subject, and so push old events out of a full stream
+    bound: unchanged copies, which readers and targets drop by (source, id) for as long as they remember it
+    deputy: [stored]
+    cite: "§7"
   RELAY-READS:
     who: a relay
     can: read every event uncut, list all subjects, and use, change or delete any consumer of the events

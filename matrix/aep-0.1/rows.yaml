@@ -76,6 +76,7 @@
   when: {v.capture: {in: [none, metadata]}, v.history: true}
   consume: {durable: history, filter: "{P}.ev.{level}.{v.party}.*.{v.session}.{v.types}", verbs: [create, info, next, ack, delete]}
   unbound: "*"
+  residuals: [HISTORY-REPEATS]
   cite: "§6.4; §7"
 - id: HISTORY-REDACTED
   profile: [consumer, controller]
@@ -83,6 +84,7 @@
   when: {v.capture: redacted, v.history: true}
   consume: {durable: history, filter: "{P}.ev.{level}.{v.party}.*.{v.session}.{v.types}", verbs: [create, info, next, ack, delete]}
   unbound: "*"
+  residuals: [HISTORY-REPEATS]
   cite: "§6.4; §7"
 - id: HISTORY-FULL
   profile: [consumer, controller]
@@ -90,6 +92,7 @@
   when: {v.capture: full, v.history: true}
   consume: {durable: history, filter: "{P}.ev.{level}.{v.party}.*.{v.session}.{v.types}", verbs: [create, info, next, ack, delete]}
   unbound: "*"
+  residuals: [HISTORY-REPEATS]
   cite: "§6.4; §7"
 
 - id: SEE-CLAIMS                  # a claim names all sessions of a connection, so a view of one session gets none
