@@ -24,11 +24,13 @@ const aepDefaultURL = "http://127.0.0.1:8787"
 // aepClientFlags reach an AEP endpoint over HTTP.
 type aepClientFlags struct {
 	URL       string   `help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
-	TokenFile string   `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN, else none." placeholder:"FILE"`
+	TokenFile string   `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
 	TLSCA     string   `name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
 	TLSCert   string   `name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
 	TLSKey    string   `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 	Timeout   waitFlag `default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+
+	localToken string // a file that aep serve writes, for an endpoint on this machine when no token is given
 }
 
 // client follows no redirect, which would take the token and the events elsewhere.
@@ -40,6 +42,9 @@ func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {
 		return nil, exit.Usage(errors.New("the endpoint is no URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
 	case u.Scheme == "http" && !aeplogin.Loopback(u.Hostname()):
 		return nil, exit.Usage(fmt.Errorf("%s is on another host, got http, want https", base), "AEP-0003 §8.1 requires TLS there")
+	}
+	if _, err := os.Stat(f.localToken); err == nil && f.TokenFile == "" && os.Getenv("AEP_TOKEN") == "" && aeplogin.Loopback(u.Hostname()) {
+		f.TokenFile = f.localToken
 	}
 	token, err := f.token(a)
 	if err != nil {

@@ -43,13 +43,15 @@ type aepEmitCmd struct {
 
 func (aepEmitCmd) Help() string {
 	return "With --type it builds one event, sends it and prints it. Otherwise it sends JSONL in batches, and a line that is no event " +
-		"is named and skipped. A batch that fails is sent again with the same ids. The exit code is 3 if a line was skipped or refused.\n\n" +
+		"is named and skipped. A batch that fails is sent again with the same ids. The exit code is 3 if a line was skipped or refused. " +
+		"In the folder of cotalctl aep serve it needs no token: it takes agent.token.\n\n" +
 		examples(`cotalctl aep emit --type run.started --agent deploy --session s1 --run r1`, "cotalctl aep emit s1.jsonl")
 }
 
 const aepEmitHint = "cotalctl aep emit --help"
 
 func (c *aepEmitCmd) Run(a *app) error {
+	c.localToken = "agent.token"
 	if c.Type != "" {
 		return c.emitOne(a)
 	}

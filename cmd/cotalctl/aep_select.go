@@ -76,6 +76,7 @@ func (f aepSelectFlags) read(a *app, request aepclient.Request, each func(*aep.E
 	if len(f.File) > 0 {
 		return readAEPFiles(a, f.File, request, each)
 	}
+	f.localToken = "admin.token"
 	client, err := f.client(a)
 	if err != nil {
 		return false, err

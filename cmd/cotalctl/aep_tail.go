@@ -21,7 +21,8 @@ type aepTailCmd struct {
 
 func (aepTailCmd) Help() string {
 	return "Prints each event once, on one line; with -o json, as JSONL with the bytes that were stored. When the connection is lost " +
-		"it goes on where it was. Ctrl-C ends it. The exit code is 3 if the login is refused, or a file has a line that is no event.\n\n" +
+		"it goes on where it was. Ctrl-C ends it. The exit code is 3 if the login is refused, or a file has a line that is no event. " +
+		"In the folder of cotalctl aep serve it needs no token: it takes admin.token.\n\n" +
 		examples("cotalctl aep tail --type 'attention.*' --severity notice")
 }
 
