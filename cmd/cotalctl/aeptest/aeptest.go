@@ -172,6 +172,9 @@ func (s *Space) running() []*Instance {
 	return slices.Clone(s.instances)
 }
 
+// Config is what the edits of Serve change. Tests outside cmd/cotalctl cannot import its package.
+type Config = aepd.Config
+
 // Serve starts an instance on a free port. The edits may change its configuration.
 func (s *Space) Serve(edit ...func(*aepd.Config)) *Instance {
 	s.t.Helper()
