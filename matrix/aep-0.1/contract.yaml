@@ -1,4 +1,4 @@
-# The Agent Event Protocol 0.1 on NATS. One message holds one event, byte for byte as it was sent. docs/aep/native.md is the manual.
+# The Agent Event Protocol 0.1 on NATS. One message holds one event, byte for byte as it was sent.
 #
 #   aep.<space>.ev.<level>.<owner>.<by>.<session>.<type…>      an event; its capture gives the level: meta, redacted or full
 #   aep.<space>.ev.<level>-cut.<owner>.<by>.<session>.<type…>  a copy of a redacted or full event, cut to metadata by a relay
