@@ -1,15 +1,11 @@
 package eventlog
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"hash/maphash"
 	"strconv"
-	"sync"
-	"sync/atomic"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -75,15 +71,6 @@ type Target struct {
 	Owner string  // of the session; "" is the writer
 	Link  string  // the one link that gets a command
 	After *uint64 // store the event only if Last of its session is this
-}
-
-// outgoing is an event on its way into the stream.
-type outgoing struct {
-	event              *aep.Event
-	subject, owner, by string
-	hash               uint64
-	arrived            atomic.Bool
-	twin               *outgoing // the next one with this hash
 }
 
 // Append stores events of the writer's own sessions, in order; attention.routed goes to the session of its request if the writer may
@@ -206,60 +193,4 @@ func store(ctx context.Context, conn *nats.Conn, m *nats.Msg) (uint64, error) {
 		return 0, errors.New("the answer to an event is no acknowledgement")
 	}
 	return ack.Seq, nil
-}
-
-// pending are the events that this instance is publishing, by the hash of their bytes. The tail need not parse them again.
-type pending struct {
-	mu     sync.Mutex
-	byHash map[uint64]*outgoing
-}
-
-var hashSeed = maphash.MakeSeed()
-
-func (p *pending) add(round []outgoing) {
-	for i := range round {
-		round[i].hash = maphash.Bytes(hashSeed, round[i].event.Bytes())
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.byHash == nil {
-		p.byHash = map[uint64]*outgoing{}
-	}
-	for i := range round {
-		o := &round[i]
-		o.twin, p.byHash[o.hash] = p.byHash[o.hash], o
-	}
-}
-
-func (p *pending) remove(round []outgoing) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for i := len(round) - 1; i >= 0; i-- {
-		o := &round[i]
-		switch at := p.byHash[o.hash]; {
-		case at == o && o.twin == nil:
-			delete(p.byHash, o.hash)
-		case at == o:
-			p.byHash[o.hash] = o.twin
-		default:
-			for at.twin != o {
-				at = at.twin
-			}
-			at.twin = o.twin
-		}
-	}
-}
-
-// arrived marks every pending event that a message is a copy of, and returns one of them.
-func (p *pending) arrived(m message) (found *outgoing) {
-	hash := maphash.Bytes(hashSeed, m.body)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for o := p.byHash[hash]; o != nil; o = o.twin {
-		if o.subject == m.subject && bytes.Equal(o.event.Bytes(), m.body) {
-			found = o
-			o.arrived.Store(true)
-		}
-	}
-	return found
 }

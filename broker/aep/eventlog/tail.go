@@ -12,6 +12,9 @@ const (
 	recentBytes = 32 << 20 // of the newest events, which cursors read from memory
 	entryBytes  = 600      // what an entry takes beside its text
 	batchBytes  = 256 << 10
+
+	// mostGathered is how many messages that come together may pass before the cursors wake. Each waking costs every subscriber a write.
+	mostGathered = 256
 )
 
 // tail reads every new message into recent, and makes its consumer anew after each loss.
@@ -49,26 +52,33 @@ func (l *Log) tailOnce() error {
 	if info.State.FirstSeq > position+1 {
 		l.recent.startAt(info.State.FirstSeq - 1)
 	}
-	for {
-		m, ok, err := p.next(l.life)
-		if ok {
-			err = l.take(m)
+	defer l.recent.announce()
+	for gathered := 1; ; gathered++ {
+		m, more, err := p.next(l.life)
+		if more {
+			more, err = l.take(m)
 		}
 		if err != nil {
 			return err
 		}
+		if !more && !p.waiting() || gathered == mostGathered {
+			l.recent.announce()
+			gathered = 0
+		}
 	}
 }
 
-func (l *Log) take(m message) (err error) {
-	var e *Entry
+// take reports whether more messages of the same round are on their way.
+func (l *Log) take(m message) (more bool, err error) {
 	if own := l.pending.arrived(m); own != nil {
-		e = l.newEntry(m, own.event, own.owner, own.by)
-	} else if e, err = l.entry(l.life, m); err != nil {
-		return err
+		l.recent.add(m.stored, l.newEntry(m, own.event, own.owner, own.by))
+		return own.followed, nil
 	}
-	l.recent.add(m.stored, e)
-	return nil
+	e, err := l.entry(l.life, m)
+	if err == nil {
+		l.recent.add(m.stored, e)
+	}
+	return false, err
 }
 
 // recent holds every event after start, up to end.
@@ -77,16 +87,15 @@ type recent struct {
 	start, end uint64
 	entries    []*Entry
 	bytes      int
-	grown      chan struct{} // closed when end moves; nil while nobody waits
+	grown      chan struct{} // nil while nobody waits
 }
 
 func size(e *Entry) int { return entryBytes + len(e.Bytes()) }
 
 func (r *recent) startAt(stored uint64) {
 	r.mu.Lock()
-	r.start, r.entries, r.bytes = stored, nil, 0
-	r.mu.Unlock()
-	r.add(stored, nil)
+	defer r.mu.Unlock()
+	r.start, r.end, r.entries, r.bytes = stored, stored, nil, 0
 }
 
 func (r *recent) position() uint64 {
@@ -108,6 +117,12 @@ func (r *recent) add(stored uint64, e *Entry) {
 		r.entries[0] = nil
 		r.entries, r.bytes, r.start = r.entries[1:], r.bytes-size(oldest), oldest.Stored
 	}
+}
+
+// announce wakes whoever waits for the end to move.
+func (r *recent) announce() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	if r.grown != nil {
 		close(r.grown)
 		r.grown = nil

@@ -1,0 +1,76 @@
+package eventlog
+
+import (
+	"bytes"
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+// outgoing is an event on its way into the stream.
+type outgoing struct {
+	event              *aep.Event
+	subject, owner, by string
+	hash               uint64
+	followed           bool // by others of its round
+	arrived            atomic.Bool
+	twin               *outgoing // the next one with this hash
+}
+
+// pending are the events that this instance is publishing, by the hash of their bytes. The tail need not parse them again.
+type pending struct {
+	mu     sync.Mutex
+	byHash map[uint64]*outgoing
+}
+
+var hashSeed = maphash.MakeSeed()
+
+func (p *pending) add(round []outgoing) {
+	for i := range round {
+		round[i].hash, round[i].followed = maphash.Bytes(hashSeed, round[i].event.Bytes()), i < len(round)-1
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.byHash == nil {
+		p.byHash = map[uint64]*outgoing{}
+	}
+	for i := range round {
+		o := &round[i]
+		o.twin, p.byHash[o.hash] = p.byHash[o.hash], o
+	}
+}
+
+func (p *pending) remove(round []outgoing) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for i := len(round) - 1; i >= 0; i-- {
+		o := &round[i]
+		switch at := p.byHash[o.hash]; {
+		case at == o && o.twin == nil:
+			delete(p.byHash, o.hash)
+		case at == o:
+			p.byHash[o.hash] = o.twin
+		default:
+			for at.twin != o {
+				at = at.twin
+			}
+			at.twin = o.twin
+		}
+	}
+}
+
+// arrived marks every pending event that a message is a copy of, and returns one of them.
+func (p *pending) arrived(m message) (found *outgoing) {
+	hash := maphash.Bytes(hashSeed, m.body)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for o := p.byHash[hash]; o != nil; o = o.twin {
+		if o.subject == m.subject && bytes.Equal(o.event.Bytes(), m.body) {
+			found = o
+			o.arrived.Store(true)
+		}
+	}
+	return found
+}
