@@ -28,7 +28,7 @@ func StartCluster(t testing.TB, n int, edit ...func(*server.Options)) []*Server 
 	t.Helper()
 	o := newOperator(t)
 	app := o.account(t, "APP")
-	ports := freePorts(t, n)
+	ports := FreePorts(t, n)
 	out := make([]*Server, n)
 	for i := range n {
 		out[i] = o.start(t, app, append([]func(*server.Options){func(opts *server.Options) {
@@ -50,7 +50,7 @@ func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Op
 	app := o.account(t, "APP")
 	routes, gateways := make([][]int, len(clusters)), make([][]int, len(clusters))
 	for i, c := range clusters {
-		ports := freePorts(t, 2*c.Size)
+		ports := FreePorts(t, 2*c.Size)
 		routes[i], gateways[i] = ports[:c.Size], ports[c.Size:]
 	}
 	out := make([][]*Server, len(clusters))
@@ -111,8 +111,8 @@ func startPort() *atomic.Int64 {
 
 const firstPort, portSpan = 10_000, 20_000
 
-// freePorts returns ports that were free a moment ago: a cluster needs the addresses of its routes before it starts.
-func freePorts(t testing.TB, n int) []int {
+// FreePorts returns ports that were free a moment ago: a cluster needs the addresses of its routes before it starts.
+func FreePorts(t testing.TB, n int) []int {
 	t.Helper()
 	var ports []int
 	for range portSpan {

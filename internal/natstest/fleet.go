@@ -131,10 +131,10 @@ func (f *Fleet) launch(t testing.TB) error {
 	f.Clusters, f.Leaf = make([][]*Process, len(f.layout.Clusters)), nil
 	sites := make([]site, len(f.layout.Clusters))
 	for i, c := range f.layout.Clusters {
-		ports := freePorts(t, 2*c.Size)
+		ports := FreePorts(t, 2*c.Size)
 		sites[i] = site{c, ports[:c.Size], ports[c.Size:]}
 	}
-	leafPort := freePorts(t, 1)[0]
+	leafPort := FreePorts(t, 1)[0]
 	for i, s := range sites {
 		for k := range s.Size {
 			name, text := s.member(k, sites)

@@ -220,7 +220,7 @@ func TestLog(t *testing.T) {
 	})
 
 	t.Run("a cursor says when its events are evicted", func(t *testing.T) {
-		js, err := jetstream.New(s.Dial("steward", "main", nil))
+		js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))
 		ok(t, err)
 		stream, err := js.Stream(patient(t), aeptest.Name.Stream())
 		ok(t, err)

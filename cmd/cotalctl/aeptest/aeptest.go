@@ -37,8 +37,9 @@ const patience = time.Minute
 
 // Options describe a space.
 type Options struct {
-	Servers  int               // 1 if 0; with more, every stream has that many replicas
-	Settings map[string]string // choices of the contract, as provision space --set takes them
+	Servers   int               // 1 if 0; with more, every stream has that many replicas
+	Processes bool              // the servers are stock ones in processes of their own, which a test can kill
+	Settings  map[string]string // choices of the contract, as provision space --set takes them
 }
 
 // Space is a provisioned space with a logins file. All of it ends with the test.
@@ -46,6 +47,7 @@ type Space struct {
 	URL        string // of all servers
 	Dir        string
 	LoginsFile string
+	Processes  []*natstest.Process // with Options.Processes
 
 	t        testing.TB
 	env      *space.Env
@@ -84,7 +86,7 @@ func New(t testing.TB, o Options) *Space {
 	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), LoginsFile: filepath.Join(folder, "logins.yaml"), port: -1,
 		tokens: map[string]string{}, env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
 	s.request = space.Request{Dir: s.Dir, Name: string(Name), Timeout: patience, Settings: o.Settings, Choice: space.Choice{Contract: aepd.Contract}}
-	s.startServers(cmp.Or(o.Servers, 1), folder)
+	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
 	s.request.Server = s.URL
 	var err error
 	s.resident, err = space.Reside(s.env, s.request)
@@ -93,11 +95,15 @@ func New(t testing.TB, o Options) *Space {
 	return s
 }
 
-func (s *Space) startServers(n int, folder string) {
-	s.provision(n == 1) // a cluster needs the directory first
+func (s *Space) startServers(n int, processes bool, folder string) {
+	s.ok(s.provision(n == 1 && !processes)) // other servers need the directory first
 	var err error
 	s.dir, err = trust.Open(s.Dir)
 	s.ok(err)
+	if processes {
+		s.startProcesses(n, folder)
+		return
+	}
 	if n == 1 {
 		s.StartServer(0)
 		s.t.Cleanup(func() { s.StopServer(0) })
@@ -112,18 +118,23 @@ func (s *Space) startServers(n int, folder string) {
 	s.t.Cleanup(s.cluster.Shutdown)
 	s.URL = strings.Join(s.cluster.URLs(), ",")
 	s.request.Server, s.request.Replicas = s.URL, n
-	s.provision(true)
+	s.ok(s.provision(true))
 }
 
-func (s *Space) provision(apply bool) {
+func (s *Space) provision(apply bool) error {
 	prepared, err := space.Prepare(s.env, s.request)
-	s.ok(err)
-	defer prepared.Close()
-	if apply {
-		change, err := prepared.Provision()
-		s.ok(err)
-		s.ok(change.Apply())
+	if err != nil {
+		return err
 	}
+	defer prepared.Close()
+	if !apply {
+		return nil
+	}
+	change, err := prepared.Provision()
+	if err != nil {
+		return err
+	}
+	return change.Apply()
 }
 
 // StopServer stops server i, counted from 0, if it runs.
