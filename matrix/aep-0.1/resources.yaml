@@ -33,6 +33,7 @@ streams:
 buckets:
   logins:                         # the rows that a logins file requires under must
     account: ledger
+    allow_direct: false           # so that every client reads from the leader
     allow_rollup_hdrs: false
     update: true
     cite: "§8.1"
