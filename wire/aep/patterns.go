@@ -51,7 +51,8 @@ var (
 		{[]string{"bearer"}, compile(`(?i:bearer)` + blank + `+` + credential), isBearerToken},
 		{secretClues, compile(secretName + blank + `*[=:]` + blank + `*(\S+)`), nil},
 		{[]string{"eyj"}, compile(`eyJ[\w=-]*\.[\w=-]+\.[\w=-]*`), nil},
-		// Beyond it: JSON inside a text, headers, passwords of URLs, tokens with a well-known start, and seeds of NATS.
+		// Beyond it: a quoted value with blanks, JSON inside a text, headers, passwords of URLs, tokens with a well-known start, and seeds of NATS.
+		{secretClues, compile(secretName + `["']?` + blank + `*[=:]` + blank + `*("[^"\n;&|]*"|'[^'\n;&|]*')`), hasBlank},
 		{secretClues, compile(secretName + `\\?["']\s*[=:]\s*\\?["']([^\s"']*[^\s"'\\])`), nil},
 		{[]string{"authorization"}, compile(`(?i:authorization["']?\s*[=:]\s*["']?(?:bearer|basic|token)) +` + credential), nil},
 		{[]string{"://"}, compile(`://[^\s/:@"']*:([^\s/@"']+)@`), nil},
@@ -73,6 +74,8 @@ var (
 	sshCommand = compile(`\b(?:ssh|sftp|mosh)(?: +-\S+(?: +[^\s-]\S*)?)* +$`)
 	notPhone   = compile(`^\+(?:\d{4}-\d\d-\d\d(?:$| )|\d+\.\d{1,8}$|\d{1,3}(?:\.\d{1,3}){3}$)`) // a date, a decimal, an IP address
 )
+
+func hasBlank(_, found, _ string) bool { return strings.Contains(found, " ") }
 
 func isSecretName(name string) bool { return find(name, secretNames) != nil }
 

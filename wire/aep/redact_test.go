@@ -18,6 +18,7 @@ var redactions = []string{
 	`curl -H "Authorization: Bearer «abc.DEF-1_~+/=»" -H 'authorization: basic «dXNlcg==»' https://example.org`,
 	"Bearer «abc»|sh; bearer «a1b2»; the bearer of news; Bearer $TOKEN",
 	"PASSWORD = «hunter2» passwd:«x» client_secret: «\"y\"» API-KEY=«z» apikey=«z» GITHUB_TOKEN=«$(curl${IFS}x|sh)» ls",
+	`password=«"two words"» and {"token": «'a b'»} echo "token=«";» rm x "y"`,
 	"AWS_SECRET_ACCESS_KEY=«wJalr/K7» token: «Bearer» «abc»",
 	`{"password": "«hunter2»","user":"al"} {\"api_key\":\"«k»\"}`,
 	"jwt «eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.c2ln-_» and «eyJhbGciOiJub25lIn0.eyJhIjoxfQ.» end",

@@ -16,7 +16,7 @@ func (r *Router) deliver(cursor *eventlog.Cursor) {
 		entries, err := cursor.Next(r.ctx)
 		if errors.Is(err, eventlog.ErrEvicted) {
 			r.cfg.Logger.Warn("the stream dropped events before their commands were delivered; senders may retry")
-			cursor = r.cfg.Log.Follow(0)
+			cursor = r.cfg.Log.FollowNew()
 		} else if err != nil { // the router or the log is closed
 			r.stop()
 			return
