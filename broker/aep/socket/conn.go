@@ -69,7 +69,7 @@ type conn struct {
 	handled       string // the id of the last event that was stored or refused
 
 	writing   sync.Mutex
-	said      bool // the last frame is sent
+	said      bool // the last frame is sent, or a write has failed
 	delivered delivered
 }
 
@@ -189,9 +189,7 @@ func (c *conn) writeLocked(frames ...[]byte) {
 		}
 		return nil
 	})
-	if c.said = err != nil; c.said {
-		c.end(gone)
-	}
+	c.said = err != nil // read fails too, but first takes what the client has sent
 }
 
 // persist repeats a request while the broker is away.
