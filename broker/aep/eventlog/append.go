@@ -22,10 +22,7 @@ const (
 	roundBytes  = 1 << 20
 )
 
-const (
-	linkHeader = "Aep-Link"
-	relayParty = "_relay"
-)
+const relayParty = "_relay"
 
 // The causes of a Refusal, beside those of wire/aep.
 var (
@@ -101,7 +98,7 @@ func (l *Log) Send(ctx context.Context, w Writer, e *aep.Event, to Target) (uint
 	}
 	header := nats.Header{}
 	if to.Link != "" {
-		header.Set(linkHeader, to.Link)
+		header.Set(aep.LinkHeader, to.Link)
 	}
 	if to.After != nil {
 		header.Set(jetstream.ExpectedLastSubjSeqHeader, strconv.FormatUint(*to.After, 10))

@@ -71,7 +71,7 @@ func (l *Log) entry(ctx context.Context, m message) (*Entry, error) {
 }
 
 func (l *Log) newEntry(m message, event *aep.Event, owner, by string) *Entry {
-	e := &Entry{Event: event, Stored: m.stored, At: m.at, Owner: owner, By: by, Link: m.header.Get(linkHeader), topic: m.subject}
+	e := &Entry{Event: event, Stored: m.stored, At: m.at, Owner: owner, By: by, Link: m.header.Get(aep.LinkHeader), topic: m.subject}
 	if event.Capture > aep.Metadata {
 		e.copyTopic = l.space.CutSubject(m.subject)
 	}

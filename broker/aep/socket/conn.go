@@ -15,7 +15,7 @@ import (
 
 // How long a connection may take to end.
 const (
-	revokedWait = 400 * time.Millisecond
+	revokedWait = 500 * time.Millisecond
 	stopWait    = 2 * time.Second
 	endWait     = 10 * time.Second
 )

@@ -28,6 +28,7 @@ func (r rig) roundTrip(t *testing.T) {
 	sender.sendAndWant(`{"type":"subscribe","id":"acks","filter":{"type":["control.accepted","control.rejected"],"session":"trip"}}`,
 		`{"type":"subscribed"}`)
 	target.sync(event("trip", 0))
+	sender.awaitClaims("trip", 1)
 	cancel := command("control.cancel", "c-trip", "trip")
 	ack := strings.Replace(event("trip", 1, `"cause":"c-trip"`), "progress.status", "control.accepted", 1)
 	for range 2 { // the retry passes, and so does the repeated acknowledgement
@@ -43,6 +44,7 @@ func (r rig) refusedCommands(t *testing.T) {
 	target := open(t, r.a, r.Token("coder"), "emitter", cancels)
 	target.sync(event("gated", 0))
 	open(t, r.a, r.Token("coder"), "emitter", "").sync(event("deaf", 0))
+	open(t, r.b, r.Token("viewer"), "consumer", "").awaitClaims("deaf", 1)
 	for _, c := range []struct{ login, kind, session, code string }{
 		{"all", "control.pause", "gated", "unsupported"},
 		{"all", "x.acme.control.restart", "gated", "unsupported"},
@@ -117,7 +119,8 @@ func (r rig) routed(t *testing.T) {
 	routed := strings.Replace(command("attention.routed", "c-routed", "routed"), "{", `{"subject":"routed-0",`, 1)
 	open(t, r.b, r.Token("viewer"), "consumer", "").sendAndWant(routed, `{"cause":"c-routed","code":"unauthorized"}`)
 	c := open(t, r.b, r.Token("all"), "both", "")
-	if c.sync(routed); len(c.roster("routed")) > 1 {
+	c.awaitClaims("routed", 1)
+	if c.sync(routed); len(c.roster("routed")) != 1 {
 		t.Error("attention.routed claims the session")
 	}
 	r.wantHistory(t, "routed", request, routed)

@@ -33,7 +33,7 @@ func (r rig) revocation(t *testing.T) {
 	if _, status := tryDial(r.a, "?access_token="+token, nil); status != 401 {
 		t.Errorf("the token gets status %d", status)
 	}
-	if !testing.Short() { // the login can no longer withdraw its claim, which lapses
+	if !testing.Short() { // if the login can no longer withdraw its claim, it takes seconds to lapse
 		watcher.awaitClaims("revoked", 0)
 	}
 }
@@ -100,7 +100,7 @@ func (r rig) stall(t *testing.T) {
 	if testing.Short() {
 		t.Skip("waits for timeouts")
 	}
-	at := r.serve(socket.Limits{Ping: 300 * time.Millisecond, Stall: 2 * time.Second})
+	at := r.serve(socket.Limits{Ping: time.Second, Stall: 2 * time.Second})
 	c, watcher := open(t, at, r.Token("all"), "both", ""), open(t, at, r.Token("viewer"), "consumer", "")
 	c.sync(event("stall-claim", 0))
 	for i := range 40 { // together more than the kernel buffers
@@ -130,8 +130,9 @@ func TestBrokerAway(t *testing.T) {
 	r.a, r.b = r.Serve(), r.serve(socket.Limits{Patience: time.Millisecond})
 	patient, hasty := open(t, r.a, r.Token("coder"), "emitter", cancels), open(t, r.b, r.Token("all"), "both", "")
 	hasty.subscribe("s", "away", "")
+	coder := r.a.Login("coder")
 	r.StopServer(0)
-	eventually(t, "the loss to show", func() bool { return !r.a.Login("coder").Conn().IsConnected() })
+	eventually(t, "the loss to show", func() bool { return !coder.Conn().IsConnected() })
 	patient.send(event("away", 0))
 	hasty.sendAndWant(event("lost", 0), `{"type":"error","cause":"lost-0","code":"unavailable"}`)
 	r.StartServer(0)

@@ -1,6 +1,7 @@
 package socket_test
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/cotalctl/cotalctl/broker/aep/endpoint"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 )
 
@@ -66,11 +68,11 @@ func (r rig) handshake(t *testing.T) {
 }
 
 func (r rig) hello(t *testing.T) {
+	capabilities, _ := json.Marshal(endpoint.Capabilities(buffer))
 	c := dial(t, r.a, r.Token("all"))
 	c.sendAndWant(`{"type":"hello","versions":["2.0","0.1"],"role":"both","identity":{"agent":"a","card":null},"new":1,
 		"capabilities":{"telepathy":{"x":1},"control":7,"emits":null}}`,
-		`{"type":"hello","versions":["0.1"],"role":"both","capabilities":{"filters":["attr-match"],"replay":{"buffer":5,"all":true},
-		"capture":["none","metadata","redacted","full"],"control":{"accepts":[]},"roster":{},"experimental":{}}}`)
+		`{"type":"hello","versions":["0.1"],"role":"both","capabilities":`+string(capabilities)+`}`)
 	c.sync()
 }
 

@@ -1,0 +1,230 @@
+package control_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+const patience = 30 * time.Second
+
+var cancels = control.Declared{Agent: "bot", Control: []byte(`{"accepts":["control.cancel"]}`)}
+
+type rig struct {
+	*aeptest.Space
+	a, b *aeptest.Instance
+}
+
+func TestRouter(t *testing.T) {
+	r := rig{Space: aeptest.New(t, aeptest.Options{})}
+	r.Add("mortal", "emitter", "emits: [{}]")
+	r.Add("crowd", "emitter", "emits: [{}]")
+	r.a, r.b = r.Serve(), r.Serve()
+	for name, test := range map[string]func(*testing.T){
+		"named owner": r.namedOwner, "claim on its way": r.claimOnItsWay, "native target": r.nativeTarget, "native sender": r.nativeSender,
+		"slow link": r.slowLink, "dead instance": r.deadInstance, "many sessions": r.manySessions, "heartbeat": r.heartbeat,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t)
+		})
+	}
+}
+
+func ok(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func command(t *testing.T, kind, id, session string) *aep.Event {
+	t.Helper()
+	e, err := aep.New(aep.Event{Type: kind, ID: id, Session: session, Time: "2026-07-03T10:15:04Z", Source: "aep://phone", Agent: "phone"})
+	ok(t, err)
+	return e
+}
+
+func link(t *testing.T, at *aeptest.Instance, login string, sessions ...string) *control.Link {
+	l := at.Router.Link(at.Login(login), cancels)
+	t.Cleanup(l.Close)
+	for _, session := range sessions {
+		l.Claim(session)
+	}
+	return l
+}
+
+// router starts a further router beside the instance's own.
+func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Router {
+	c.Space, c.Conn, c.Log = at.Space, at.Relay, at.Log
+	r, err := control.New(t.Context(), c)
+	ok(t, err)
+	t.Cleanup(r.Close)
+	return r
+}
+
+func (r rig) awaitClaims(t *testing.T, at *control.Router, prefix string, want int) {
+	t.Helper()
+	viewer := r.a.Login("viewer")
+	for start, got := time.Now(), -1; got != want; time.Sleep(5 * time.Millisecond) {
+		if time.Since(start) > patience {
+			t.Fatalf("%d claims on %s, want %d", got, prefix, want)
+		}
+		got = 0
+		for _, c := range at.Roster(viewer) {
+			if strings.HasPrefix(c.Session, prefix) {
+				got++
+			}
+		}
+	}
+}
+
+func wantCommand(t *testing.T, l *control.Link, id string) {
+	t.Helper()
+	select {
+	case e := <-l.Commands():
+		if e == nil || e.ID != id || e.By != "all" {
+			t.Fatalf("got %v, want the command %s", e, id)
+		}
+	case <-time.After(patience):
+		t.Fatalf("the command %s does not come", id)
+	}
+}
+
+func (r rig) namedOwner(t *testing.T) {
+	mine, other := link(t, r.a, "coder", "shared"), link(t, r.a, "deployer", "shared")
+	send := func(id, owner string) error {
+		return r.a.Router.Send(t.Context(), r.a.Login("all"), command(t, "control.cancel", id, "shared"), owner)
+	}
+	for owner, want := range map[string]string{"": control.Ambiguous, "nobody": control.NoRoute, "*": control.Unauthorized} {
+		if refusal, _ := errors.AsType[*control.Refusal](send("refused", owner)); refusal == nil || refusal.Code != want {
+			t.Errorf("owner %q: got %v, want %s", owner, refusal, want)
+		}
+	}
+	ok(t, send("first", "coder"))
+	wantCommand(t, mine, "first")
+	mine.Release("shared")
+	ok(t, send("second", ""))
+	wantCommand(t, other, "second")
+}
+
+func (r rig) claimOnItsWay(t *testing.T) {
+	const grace = time.Second
+	waiting, l := router(t, r.b, control.Config{Grace: grace}), link(t, r.a, "coder")
+	ok(t, waiting.Settle(t.Context()))
+	time.AfterFunc(grace/50, func() { l.Claim("travelling") })
+	ok(t, waiting.Send(t.Context(), r.b.Login("all"), command(t, "control.cancel", "c", "travelling"), ""))
+	wantCommand(t, l, "c")
+}
+
+func (r rig) nativeTarget(t *testing.T) {
+	conn := r.Dial("emitter", "", map[string]any{"party": "native", "emits": []any{map[string]any{}}})
+	commands, err := conn.SubscribeSync("aep.main.ev.meta.native.*.*.control.>")
+	ok(t, err)
+	for _, body := range []string{`{"session":"native","control":{"accepts":["control.cancel"]}}`, `{"stream":"x","seq":1}`, ``, `[`} {
+		ok(t, conn.Publish("aep.main.claim.native.main", []byte(body)))
+	}
+	r.awaitClaims(t, r.b.Router, "native", 1)
+	cancel := command(t, "control.cancel", "c", "native")
+	ok(t, r.b.Router.Send(t.Context(), r.b.Login("all"), cancel, ""))
+	m, err := commands.NextMsg(patience)
+	if ok(t, err); m.Header.Get("Aep-Link") != "main" || string(m.Data) != string(cancel.Bytes()) {
+		t.Errorf("got %v and %s", m.Header, m.Data)
+	}
+}
+
+// nativeSender stores commands that name no link. One that must not arrive is followed by one that must.
+func (r rig) nativeSender(t *testing.T) {
+	store := func(kind, id, session string) {
+		_, err := r.b.Log.Send(t.Context(), r.b.Login("all"), command(t, kind, id, session), eventlog.Target{Owner: "coder"})
+		ok(t, err)
+	}
+	store("control.cancel", "too early", "unnamed")
+	first := link(t, r.a, "coder", "unnamed", "only-first")
+	store("x.cotalctl.control.rule.add", "a rule", "unnamed")
+	store("control.cancel", "one claimant", "unnamed")
+	wantCommand(t, first, "one claimant")
+
+	second := link(t, r.b, "coder", "unnamed", "only-second")
+	r.awaitClaims(t, r.a.Router, "unnamed", 2)
+	r.awaitClaims(t, r.b.Router, "unnamed", 2)
+	store("control.cancel", "two claimants", "unnamed")
+	store("control.cancel", "to first", "only-first")
+	store("control.cancel", "to second", "only-second")
+	wantCommand(t, first, "to first")
+	wantCommand(t, second, "to second")
+}
+
+func (r rig) slowLink(t *testing.T) {
+	slow, other := link(t, r.a, "coder", "slow"), link(t, r.a, "coder", "beside-slow")
+	large := *command(t, "control.cancel", "c", "slow")
+	large.Subject = strings.Repeat("x", 900<<10)
+	e, err := aep.New(large)
+	ok(t, err)
+	for range 11 {
+		ok(t, r.a.Router.Send(t.Context(), r.a.Login("all"), e, ""))
+	}
+	ok(t, r.a.Router.Send(t.Context(), r.a.Login("all"), command(t, "control.cancel", "c", "beside-slow"), ""))
+	wantCommand(t, other, "c")
+	r.awaitClaims(t, r.a.Router, "slow", 0)
+	for range slow.Commands() {
+	}
+}
+
+func (r rig) deadInstance(t *testing.T) {
+	fast := control.Config{Beat: 50 * time.Millisecond}
+	dying, login := router(t, r.a, fast), r.a.Login("mortal")
+	dying.Link(login, cancels).Claim("mortal")
+	late := router(t, r.b, fast)
+	r.awaitClaims(t, late, "mortal", 1)
+	login.Conn().Close() // as by a kill: it withdraws nothing
+	r.awaitClaims(t, late, "mortal", 0)
+}
+
+func (r rig) manySessions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("claims thousands of sessions")
+	}
+	l := link(t, r.a, "deployer", "many-busy", "many-idle")
+	for i := range control.MaxSessions {
+		l.Claim(fmt.Sprint("many-", i))
+		l.Claim("many-busy")
+	}
+	r.awaitClaims(t, r.b.Router, "many-", control.MaxSessions)
+	r.awaitClaims(t, r.b.Router, "many-idle", 0)
+	r.awaitClaims(t, r.b.Router, "many-busy", 1)
+	l.Close()
+	r.awaitClaims(t, r.b.Router, "many-", 0)
+}
+
+// heartbeat shows that many links cost one message a beat, on one subject.
+func (r rig) heartbeat(t *testing.T) {
+	messages := make(chan *nats.Msg, 4096)
+	sub, err := r.b.Relay.ChanSubscribe("aep.main.claim.crowd.*", messages)
+	ok(t, err)
+	defer sub.Unsubscribe()
+	ok(t, r.b.Relay.Flush())
+	at, login := router(t, r.a, control.Config{Beat: 20 * time.Millisecond}), r.a.Login("crowd")
+	for i := range 50 {
+		at.Link(login, control.Declared{}).Claim(fmt.Sprint("crowd-", i))
+	}
+	for beats := 0; beats < 3; { // in a row: the other tests start routers, which ask for all claims
+		select {
+		case m := <-messages:
+			if beats++; !strings.Contains(string(m.Data), `"since"`) {
+				beats = 0
+			}
+		case <-time.After(patience):
+			t.Fatal("no heartbeat")
+		}
+	}
+}
