@@ -12,7 +12,7 @@ import (
 const (
 	// LinkHeader names, on a stored command, the one link that may execute it.
 	LinkHeader = "Aep-Link"
-	// AskAll is the body of a message on the subject Who that asks for all claims. Any other body names one group.
+	// AskAll is the body of a message on the subject Who that asks for all claims. Other bodies are for instances.
 	AskAll = "*"
 	// MaxClaim is the size limit of an encoded claim, in bytes.
 	MaxClaim = 8 << 10
@@ -39,7 +39,7 @@ func (e RosterEntry) Accepts(commandType string) bool {
 // A claim without a group lapses unless it is repeated.
 type Claim struct {
 	RosterEntry
-	// Gone withdraws the claim, or all claims of the link if there is no session.
+	// Gone withdraws the claim. In a group it may come without a session, for all claims of the link.
 	Gone bool `json:"gone,omitempty"`
 	// Anonymous marks a link that is not authenticated: it is in the roster, and gets no commands.
 	Anonymous bool `json:"anonymous,omitempty"`
@@ -68,7 +68,7 @@ func ParseClaim(body []byte) (Claim, error) {
 		return c, errors.New("claim: a group needs a name like a link's, and n")
 	case c.Since > 0 && (c.Group == "" || c.Session != "" || c.Gone):
 		return c, errors.New("claim: a heartbeat has a group and no session")
-	case c.Session == "" && !c.Gone && c.Since == 0:
+	case c.Session == "" && c.Since == 0 && (!c.Gone || c.Group == ""):
 		return c, errors.New("claim without a session")
 	}
 	return c, nil

@@ -9,7 +9,8 @@ import (
 
 var claimTexts = map[string]bool{
 	`{"session":"s","agent":"a","control":{"accepts":["control.cancel"],"x":"<"},"emits":["run"]}`: true,
-	`{"gone":true}`:                     true,
+	`{"gone":true}`:                     false,
+	`{"gone":true,"group":"g","n":1}`:   true,
 	`{"group":"g","n":2,"since":1}`:     true,
 	`{"stream":"AEP_main","seq":7}`:     false, // an acknowledgement that was sent to the subject
 	``:                                  false,

@@ -12,7 +12,7 @@ import (
 )
 
 // A group is the links of one login at this instance. They share a broker connection, so their messages keep their order,
-// and one heartbeat serves them all. When the login ends, its heartbeat ends too.
+// and one heartbeat serves them all.
 type group struct {
 	router *Router
 	login  *login.Login
@@ -108,5 +108,8 @@ func (g *group) close() {
 	g.mu.Unlock()
 	for _, l := range links {
 		l.Close()
+	}
+	if g.login.Context().Err() != nil { // a login that has ended can no longer withdraw
+		_ = g.router.cfg.Conn.Publish(g.router.cfg.Space.Who(), []byte(endedPrefix+g.login.Party()+" "+g.id))
 	}
 }

@@ -18,8 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// lapseBeats is how many heartbeats may be missed before claims lapse.
-const lapseBeats = 5
+const (
+	lapseBeats  = 5        // how many heartbeats may be missed before claims lapse
+	endedPrefix = "ended " // on the subject Who, before a party and a group
+)
 
 // Config is what a Router needs.
 type Config struct {
@@ -123,9 +125,15 @@ func (r *Router) onClaim(m *nats.Msg) {
 	}
 }
 
-// onWho ignores other bodies: a client can have the broker's own answers sent to this subject.
+// onWho takes "*", the name of a group, or the end of one. It ignores other bodies, because a client can have the broker's own
+// answers sent to this subject.
 func (r *Router) onWho(m *nats.Msg) {
 	asked := string(m.Data)
+	if ended, ok := strings.CutPrefix(asked, endedPrefix); ok {
+		party, group, _ := strings.Cut(ended, " ")
+		r.claims.ended(party, group)
+		return
+	}
 	if asked != aep.AskAll && !strings.HasPrefix(asked, r.id) {
 		return
 	}

@@ -1,6 +1,7 @@
 package control_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -65,7 +66,7 @@ func link(t *testing.T, at *aeptest.Instance, login string, sessions ...string) 
 
 // router starts a further router beside the instance's own.
 func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Router {
-	c.Space, c.Conn, c.Log = at.Space, at.Relay, at.Log
+	c.Space, c.Conn, c.Log = at.Space, cmp.Or(c.Conn, at.Relay), at.Log
 	r, err := control.New(t.Context(), c)
 	ok(t, err)
 	t.Cleanup(r.Close)
@@ -181,12 +182,14 @@ func (r rig) slowLink(t *testing.T) {
 }
 
 func (r rig) deadInstance(t *testing.T) {
-	fast := control.Config{Beat: 50 * time.Millisecond}
-	dying, login := router(t, r.a, fast), r.a.Login("mortal")
+	const beat = 50 * time.Millisecond
+	relay, login := r.Dial("relay", "main", nil), r.a.Login("mortal")
+	dying := router(t, r.a, control.Config{Conn: relay, Beat: beat})
 	dying.Link(login, cancels).Claim("mortal")
-	late := router(t, r.b, fast)
+	late := router(t, r.b, control.Config{Beat: beat})
 	r.awaitClaims(t, late, "mortal", 1)
-	login.Conn().Close() // as by a kill: it withdraws nothing
+	relay.Close() // as by a kill: it withdraws nothing
+	login.Conn().Close()
 	r.awaitClaims(t, late, "mortal", 0)
 }
 

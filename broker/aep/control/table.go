@@ -40,8 +40,9 @@ func (c *Claim) size() int {
 type peer struct {
 	links map[string]map[string]*Claim // by link and session
 	heard time.Time
-	// The messages first to last arrived without a gap. Claims from before since are dropped.
-	first, last, since uint64
+
+	first, last uint64 // these messages arrived without a gap
+	pruned      uint64 // the heartbeat at which stale claims were last dropped
 }
 
 type peerKey struct{ party, group, link, session string }
@@ -100,7 +101,7 @@ func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete
 	if m.Group == "" {
 		key.link, key.session = link, m.Session
 		if m.Gone {
-			t.withdrawNative(key)
+			t.forget(key)
 			return false
 		}
 	}
@@ -135,23 +136,18 @@ func (t *table) heartbeat(p *peer, since uint64) (incomplete bool) {
 	if since < p.first {
 		return true
 	}
-	if since != p.since {
-		p.since = since
+	if since > p.pruned { // a repetition has ended
+		p.pruned = p.last
 		t.dropIf(p, func(c *Claim) bool { return c.n < since })
 	}
 	return false
 }
 
-func (t *table) withdrawNative(key peerKey) {
-	if key.session != "" {
-		t.forget(key)
-		return
-	}
-	for k := range t.peers {
-		if k.party == key.party && k.link == key.link {
-			t.forget(k)
-		}
-	}
+// ended forgets a group at once.
+func (t *table) ended(party, group string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.forget(peerKey{party: party, group: group})
 }
 
 // lapse forgets the peers that were last heard before the time.

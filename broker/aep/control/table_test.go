@@ -21,16 +21,15 @@ func TestTableHears(t *testing.T) {
 		messages, want []string
 		asks           bool // after the last message
 	}{
-		"complete":              {[]string{claim(1, "a"), claim(2, "b"), beat(3, 1)}, []string{"a", "b"}, false},
-		"late listener":         {[]string{beat(7, 1)}, nil, true},
-		"lost message":          {[]string{claim(1, "a"), beat(3, 1)}, []string{"a"}, true},
-		"lost withdrawal":       {[]string{claim(1, "a"), claim(2, "b"), beat(4, 1), claim(5, "b"), beat(6, 5)}, []string{"b"}, false},
-		"loss while repeating":  {[]string{claim(1, "a"), claim(2, "b"), claim(4, "b"), beat(5, 3)}, []string{"a", "b"}, true},
-		"link withdraws":        {[]string{claim(1, "a"), claim(2, "b"), `{"group":"g","n":3,"gone":true}`}, nil, false},
-		"native repeats":        {[]string{`{"session":"a"}`, `{"session":"a"}`}, []string{"a"}, false},
-		"native releases":       {[]string{`{"session":"a"}`, `{"session":"b"}`, `{"session":"a","gone":true}`}, []string{"b"}, false},
-		"native link withdraws": {[]string{`{"session":"a"}`, `{"session":"b"}`, `{"gone":true}`}, nil, false},
-		"another peer's claim":  {[]string{claim(1, "a"), `{"session":"a"}`, `{"gone":true}`}, []string{"a"}, false},
+		"complete":             {[]string{claim(1, "a"), claim(2, "b"), beat(3, 1)}, []string{"a", "b"}, false},
+		"late listener":        {[]string{beat(7, 1)}, nil, true},
+		"lost message":         {[]string{claim(1, "a"), beat(3, 1)}, []string{"a"}, true},
+		"lost withdrawal":      {[]string{claim(1, "a"), claim(2, "b"), beat(4, 1), claim(5, "b"), beat(6, 5)}, []string{"b"}, false},
+		"loss while repeating": {[]string{claim(1, "a"), claim(2, "b"), claim(4, "b"), beat(5, 3)}, []string{"a", "b"}, true},
+		"link withdraws":       {[]string{claim(1, "a"), claim(2, "b"), `{"group":"g","n":3,"gone":true}`}, nil, false},
+		"native repeats":       {[]string{`{"session":"a"}`, `{"session":"a"}`}, []string{"a"}, false},
+		"native releases":      {[]string{`{"session":"a"}`, `{"session":"b"}`, `{"session":"a","gone":true}`}, []string{"b"}, false},
+		"another peer's claim": {[]string{claim(1, "a"), `{"session":"a"}`, `{"session":"a","gone":true}`}, []string{"a"}, false},
 	} {
 		claims, asks, now := newTable(), false, time.Now()
 		for _, text := range c.messages {

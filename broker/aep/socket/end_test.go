@@ -33,8 +33,8 @@ func (r rig) revocation(t *testing.T) {
 	if _, status := tryDial(r.a, "?access_token="+token, nil); status != 401 {
 		t.Errorf("the token gets status %d", status)
 	}
-	if !testing.Short() { // if the login can no longer withdraw its claim, it takes seconds to lapse
-		watcher.awaitClaims("revoked", 0)
+	if watcher.awaitClaims("revoked", 0); time.Since(revoked) > 3*time.Second {
+		t.Error("the claim was left to lapse")
 	}
 }
 
