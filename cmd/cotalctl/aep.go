@@ -1,6 +1,7 @@
 package main
 
 type aepCmd struct {
+	Hook   aepHookCmd   `cmd:"" help:"Pass the hook of a coding agent to an endpoint, or print the agent's settings."`
 	Emit   aepEmitCmd   `cmd:"" help:"Send an event, or the events of JSONL files, to an endpoint."`
 	Tail   aepTailCmd   `cmd:"" help:"Print events as they come."`
 	Replay aepReplayCmd `cmd:"" help:"Write the events of sessions as JSONL."`

@@ -21,31 +21,50 @@ import (
 // aepDefaultURL is where aep serve listens unless it is told otherwise.
 const aepDefaultURL = "http://127.0.0.1:8787"
 
-// aepClientFlags reach an AEP endpoint over HTTP.
-type aepClientFlags struct {
-	URL       string   `help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
-	TokenFile string   `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
-	TLSCA     string   `name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
-	TLSCert   string   `name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
-	TLSKey    string   `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
-	Timeout   waitFlag `default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+// aepEndpointFlags reach an AEP endpoint over HTTP.
+type aepEndpointFlags struct {
+	URL       string `help:"The endpoint. Default: AEP_URL, else http://127.0.0.1:8787." placeholder:"URL"`
+	TokenFile string `type:"path" help:"File with the bearer token. Default: the token in AEP_TOKEN." placeholder:"FILE"`
+	TLSCA     string `name:"tlsca" type:"path" help:"CA certificates that the endpoint is checked against." placeholder:"FILE"`
+	TLSCert   string `name:"tlscert" type:"path" help:"Client certificate, for a proxy that asks for one." placeholder:"FILE"`
+	TLSKey    string `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
 
 	localToken string // a file that aep serve writes, for an endpoint on this machine when no token is given
 }
 
-// client follows no redirect, which would take the token and the events elsewhere.
+// aepClientFlags are those of a command that tries again.
+type aepClientFlags struct {
+	aepEndpointFlags
+	Timeout waitFlag `default:"10s" help:"How long an endpoint that fails is tried again. Default: 10s." placeholder:"DURATION"`
+}
+
 func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {
+	client, err := f.connect(a)
+	if err == nil {
+		client.Patience = f.Timeout.duration()
+	}
+	return client, err
+}
+
+func (f aepEndpointFlags) base() (string, error) {
 	base := strings.TrimSuffix(cmp.Or(f.URL, os.Getenv("AEP_URL"), aepDefaultURL), "/")
 	u, err := url.Parse(base)
 	switch {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil || strings.ContainsAny(base, "?#"):
-		return nil, exit.Usage(errors.New("the endpoint is no URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
+		return "", exit.Usage(errors.New("the endpoint is no URL such as https://host:port, without a user or a query"), "give --url or AEP_URL")
 	case u.Scheme == "http" && !aeplogin.Loopback(u.Hostname()):
-		return nil, exit.Usage(fmt.Errorf("%s is on another host, got http, want https", base), "AEP-0003 §8.1 requires TLS there")
+		return "", exit.Usage(fmt.Errorf("%s is on another host, got http, want https", base), "AEP-0003 §8.1 requires TLS there")
 	}
-	if _, err := os.Stat(f.localToken); err == nil && f.TokenFile == "" && os.Getenv("AEP_TOKEN") == "" && aeplogin.Loopback(u.Hostname()) {
-		f.TokenFile = f.localToken
+	return base, nil
+}
+
+// connect follows no redirect, which would take the token and the events elsewhere.
+func (f aepEndpointFlags) connect(a *app) (*aepclient.Client, error) {
+	base, err := f.base()
+	if err != nil {
+		return nil, err
 	}
+	f.TokenFile = f.tokenFile(base)
 	token, err := f.token(a)
 	if err != nil {
 		return nil, err
@@ -55,12 +74,21 @@ func (f aepClientFlags) client(a *app) (*aepclient.Client, error) {
 		return nil, err
 	}
 	return &aepclient.Client{
-		URL: base, Token: token, Patience: f.Timeout.duration(), Note: a.aepNote,
+		URL: base, Token: token, Note: a.aepNote,
 		HTTP: &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
 	}, nil
 }
 
-func (f aepClientFlags) token(a *app) (string, error) {
+// tokenFile is "" if the token is in the environment, or if there is none.
+func (f aepEndpointFlags) tokenFile(base string) string {
+	u, _ := url.Parse(base) // base has checked it
+	if _, err := os.Stat(f.localToken); err == nil && f.TokenFile == "" && os.Getenv("AEP_TOKEN") == "" && aeplogin.Loopback(u.Hostname()) {
+		return f.localToken
+	}
+	return f.TokenFile
+}
+
+func (f aepEndpointFlags) token(a *app) (string, error) {
 	token, from := strings.TrimSpace(os.Getenv("AEP_TOKEN")), "AEP_TOKEN"
 	if f.TokenFile != "" {
 		text, err := a.files.Text(f.TokenFile, aeplogin.MaxToken)
@@ -75,7 +103,7 @@ func (f aepClientFlags) token(a *app) (string, error) {
 	return token, nil
 }
 
-func (f aepClientFlags) tls() (*tls.Config, error) {
+func (f aepEndpointFlags) tls() (*tls.Config, error) {
 	if (f.TLSCert == "") != (f.TLSKey == "") {
 		return nil, exit.Usage(errors.New("--tlscert and --tlskey, got one of them, want both or neither"), "")
 	}

@@ -208,7 +208,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		return exited
 	}
 	if err != nil {
-		return a.report(result.complete(exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help")))
+		return a.report(result.complete(hookUsage(a, args, exit.Usage(err, "cotalctl --help, or cotalctl COMMAND --help"))))
 	}
 	a.given = map[string]bool{}
 	for _, p := range command.Path {

@@ -178,11 +178,14 @@ func (w *writer) closeCall(h *hook) {
 		what, option = h.form(), identifier(h.Action)
 	}
 	switch r := find(w.requests, func(r *request) bool { return sameCall(r.what, r.callID, what, id) }); {
-	case r == nil || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook waits: this is its twin
+	case r == nil || h.closedOne || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook waits: this is its twin
 	case h.Event == "PermissionDenied":
 		w.dismiss(r, whyNextEvent, r.id)
+		h.closedOne = w.err == nil
 	default:
-		w.answeredAtTerminal(r, option)
+		w.emit(r.event("attention.answered", r.id), object{"answer": object{"option": option}, "via": "oob"})
+		h.closedOne = w.err == nil
+		w.resolve(r)
 	}
 }
 

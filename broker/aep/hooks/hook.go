@@ -47,8 +47,9 @@ type hook struct {
 	Schema       jsontext.Value `json:"requested_schema"`
 	Action       text           `json:"action"`
 
-	agent Agent
-	input object // Input, if it is an object
+	agent     Agent
+	closedOne bool   // it has closed the request of its call, and must not close that of a twin when it is recorded again
+	input     object // Input, if it is an object
 }
 
 // text is a string that only describes. Agents change the types of such members, and another type reads as absent.

@@ -14,11 +14,17 @@ import (
 )
 
 func TestReceiver(t *testing.T) {
+	t.Parallel()
 	space := aeptest.New(t, aeptest.Options{})
+	for _, level := range []string{"metadata", "redacted", "full"} {
+		space.Add("up-to-"+level, "emitter", "emits: [{capture: "+level+"}]")
+	}
 	r := rig{space, space.Serve(), space.Serve()}
 	for name, test := range map[string]func(*testing.T, rig){
 		"fixtures": fixtures, "two answers": twoAnswers, "answers": answers, "deny only": denyOnly, "terminal": atTheTerminal,
 		"parallel": parallel, "expiry": expiry, "cancel": cancelRun, "own login": ownLogin,
+		"real sessions": realSessions, "ceilings": ceilings, "resume": resume, "forms": forms, "rules": byRule, "bad input": badInput,
+		"limits": limits, "anonymous": anonymous, "stop": stop, "lost holder": lostHolder, "first hooks": firstHooks,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

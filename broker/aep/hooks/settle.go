@@ -109,12 +109,6 @@ func (w *writer) answer(r *request, v verdict, by, cause string) {
 	w.resolve(r)
 }
 
-// answeredAtTerminal closes a request whose answer the agent's next hook has shown.
-func (w *writer) answeredAtTerminal(r *request, option string) {
-	w.emit(r.event("attention.answered", r.id), object{"answer": object{"option": option}, "via": "oob"})
-	w.resolve(r)
-}
-
 // decide acknowledges a command, unless that is for the holder of its request to do.
 func (w *writer) decide(c *command) {
 	if ack := find(w.acks, func(ack *aep.Event) bool { return ack.Extensions[extCommand] == c.key }); ack != nil {

@@ -59,7 +59,7 @@ var (
 	plain = lazy(`^` + plainValue + `("` + plainValue + `"|'` + plainValue + `')?$`)
 	phone = lazy(`^[0-9+. -]+$`)
 	// asProgram is a placeholder where a program may be named: in a command's first word, or in the word after the name of a secret.
-	asProgram = lazy(`(?i)((^|[;&|({\n])\s*[^\s=]*|([=:]|Bearer)\s+)\[REDACTED:`)
+	asProgram = lazy(`(?i)((^|[;&|({\n])\s*\w*([^\s\w=]\S*)?|([=:]|Bearer)\s+)\[REDACTED:`)
 	header    = lazy(`(?i)Authorization: (Bearer |Basic |token )?\[REDACTED:secret\]`)
 )
 

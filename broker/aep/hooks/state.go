@@ -36,8 +36,9 @@ const (
 )
 
 const (
-	remembered = 64  // how many requests, calls, commands, acknowledgements and ended runs a state keeps, of each
-	maxName    = 256 // of an id or a source in a state
+	maxCommands = 1024 // that wait for their acknowledgement; the sender of one more has to retry
+	remembered  = 64   // how many requests, calls, acknowledgements and ended runs a state keeps, of each
+	maxName     = 256  // of an id or a source in a state
 )
 
 // state is what the log says of a session. Only apply changes it.
@@ -110,7 +111,7 @@ func (s *state) request(id string) *request {
 func (s *state) apply(e *eventlog.Entry) {
 	switch {
 	case e.IsCommand():
-		if !control.IsRule(e.Event) && len(e.ID) <= maxName && len(s.commands) < remembered {
+		if !control.IsRule(e.Event) && len(e.ID) <= maxName && len(s.commands) < maxCommands {
 			s.commands = append(s.commands, readCommand(e))
 		}
 		return

@@ -59,14 +59,15 @@ func (a adapter) update(ctx context.Context, s *session, change func(*writer)) e
 
 func (w *writer) catchUp() error {
 	log := w.config.Log
+	head, err := log.Head(w.ctx) // before Last, so that a session without a last message has none up to the head
+	if err != nil {
+		return err
+	}
 	last, err := log.Last(w.ctx, w.party, w.name)
 	if err != nil {
 		return err
 	}
-	head, err := log.Head(w.ctx)
-	if err != nil {
-		return err
-	}
+	head = max(head, last)
 	if last == 0 { // a new session, or one that the stream has dropped: the head is above any epoch that it had
 		w.state, w.read = state{epoch: int64(head), seq: -1}, head
 	}

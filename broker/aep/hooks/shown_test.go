@@ -1,0 +1,87 @@
+package hooks
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+func showOf(t *testing.T, tool string, input any) shown {
+	body, _ := json.Marshal(object{"hook_event_name": "PermissionRequest", "session_id": "s", "tool_name": tool, "tool_input": input})
+	h, err := parseHook(ClaudeCode, body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return capture{aep.Redacted, aep.Redactor{Homes: []string{"/home/ann"}}}.show(h)
+}
+
+func TestRedactionHidesNoCode(t *testing.T) {
+	for command, whole := range map[string]bool{
+		`make $TARGET > /home/ann/log`:                          true,
+		`API_KEY=abc123 make deploy`:                            true,
+		`mysql --password="abc123" shop`:                        true,
+		`curl -H "Authorization: Bearer abc123" https://shop/x`: true,
+		`git commit --author ann@example.com`:                   true,
+		`psql postgres://ann:abc123@db/shop`:                    true,
+		`token=$(./x) make`:                                     false,
+		"token=`./x` make":                                      false,
+		`echo token=a;reboot`:                                   false,
+		`echo token=a|sh`:                                       false,
+		`echo token=a>.bashrc`:                                  false,
+		`sh -c 'echo token=a&&reboot'`:                          false,
+		`echo token='a ' ; reboot ; echo token=' b'`:            false,
+		`rm -r token=/../../src`:                                false,
+		`rm token=*`:                                            false,
+		`token= reboot`:                                         false,
+		"echo token:\nreboot":                                   false,
+		`env -u Bearer reboot`:                                  false,
+		`token=reboot ; $token`:                                 false,
+		`./token=x`:                                             false,
+		`ls; ./a@example.com`:                                   false,
+		"echo -----BEGIN A-----\nreboot\necho -----END A-----":  false,
+	} {
+		if s := showOf(t, "Bash", object{"command": command}); s.whole != whole {
+			t.Errorf("%q is shown as %q: got whole %v, want %v", command, s.prompt, s.whole, whole)
+		}
+	}
+}
+
+func TestInputIsShownWhole(t *testing.T) {
+	for _, c := range []struct {
+		input object
+		want  shown
+	}{
+		{object{"file_path": "/home/ann/a", "content": "<a>\n"}, shown{prompt: "{\n  \"content\": \"<a>\\n\",\n  \"file_path\": \"~/a\"\n}", whole: true}},
+		{object{"password": 1234}, shown{prompt: "{\n  \"password\": \"[REDACTED:secret]\"\n}", whole: true}},
+		{object{"token": "drop table orders"}, shown{prompt: "{\n  \"token\": \"[REDACTED:secret]\"\n}"}},
+		{object{"content": "token=$(./x)"}, shown{prompt: "{\n  \"content\": \"token=[REDACTED:secret]\"\n}"}},
+	} {
+		if got := showOf(t, "Write", c.input); got != c.want {
+			t.Errorf("got %+v, want %+v", got, c.want)
+		}
+	}
+}
+
+// FuzzHook holds that a command which is whole has all the marks that a shell acts on.
+func FuzzHook(f *testing.F) {
+	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"s","tool_name":"Bash","tool_input":{"command":"token=a; b"}}`)
+	f.Add(`{"hook_event_name":"PermissionRequest","session_id":"é","tool_name":"W","tool_input":[{"secret":"\ud800"}],"cwd":7}`)
+	f.Fuzz(func(t *testing.T, body string) {
+		h, err := parseHook(Codex, []byte(body))
+		if err != nil {
+			return
+		}
+		if !safe().MatchString(identifier(h.Session)) {
+			t.Errorf("the session %q is not safe", identifier(h.Session))
+		}
+		s := capture{level: aep.Redacted}.show(h)
+		command, shell := h.command()
+		for _, mark := range "$`;&|<>()\n*?{}" {
+			if shell && s.whole && strings.Count(command, string(mark)) != strings.Count(s.prompt, string(mark)) {
+				t.Errorf("%q is shown as %q", command, s.prompt)
+			}
+		}
+	})
+}
