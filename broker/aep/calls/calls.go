@@ -27,6 +27,7 @@ const (
 // Request is a request that waits.
 type Request struct {
 	*eventlog.Entry
+	Key       string    // names it in the page's address
 	Expires   time.Time // zero if it has no end
 	Dangerous func() bool
 	Called    []string // the people of its attention.routed
@@ -213,6 +214,9 @@ func (c *Caller) claim(ctx context.Context, l line) (mine bool, until time.Time,
 
 func (c *Caller) message(l line, waiting []Request) message {
 	m := message{party: l.party, count: len(waiting), urgent: l.urgent, link: c.PublicURL}
+	if m.link != "" && len(waiting) == 1 && waiting[0].Key != "" {
+		m.link += "#request=" + waiting[0].Key
+	}
 	for _, r := range waiting {
 		if !r.Expires.IsZero() && (m.expires.IsZero() || r.Expires.Before(m.expires)) {
 			m.expires = r.Expires

@@ -78,7 +78,8 @@ func (h *Inbox) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Inbox) Waiting() (list []calls.Request) {
 	now := time.Now()
 	for _, r := range h.requests(func(r *request) bool { return r.waits(now) }) {
-		c := calls.Request{Entry: r.Entry, Expires: r.expires, Dangerous: func() bool { return r.severe() || r.readable && r.verdict().Dangerous() }}
+		c := calls.Request{Entry: r.Entry, Key: r.key(), Expires: r.expires,
+			Dangerous: func() bool { return r.severe() || r.readable && r.verdict().Dangerous() }}
 		for _, n := range r.notes {
 			if n.Type == "attention.routed" && n.By == h.c.Log.Relay().Party() {
 				c.Called = append(c.Called, n.data.To)
