@@ -11,7 +11,9 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
 var (
@@ -50,7 +52,8 @@ func TestBrowser(t *testing.T) {
 		}
 	}
 	space := aeptest.New(t, aeptest.Options{})
-	first, second := space.Serve().URL, space.Serve().URL
+	withTitles := func(c *aeptest.Config) { c.Hooks.Ceilings = hooks.Ceilings{"": aep.Redacted} }
+	first, second := space.Serve(withTitles).URL, space.Serve().URL
 	cmd := exec.CommandContext(t.Context(), *node, "--test-reporter=spec", "page.test.js")
 	cmd.Dir, cmd.Stdout, cmd.Stderr = "testdata/browser", t.Output(), t.Output()
 	// The report's launcher, which these tests share, wants PAGES.

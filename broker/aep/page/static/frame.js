@@ -50,7 +50,7 @@ function panes(view, tab, now) {
 
 /** @param {API.Now} now */
 function login({ me }) {
-  const name = me.anonymous ? 'not signed in' : me.name;
+  const name = me.anonymous ? 'not signed in' : me.party;
   const status = state.lost ? 'no connection' : desk.matches ? `Live${soundOn() ? ', sound on' : ''}` : name;
   return el('a.login', { href: '#login' }, !state.lost && el('span.dot'), status, desk.matches && el('b', {}, name));
 }

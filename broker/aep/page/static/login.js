@@ -24,7 +24,7 @@ export class LoginView extends View {
   tab = 'login';
 
   draw() {
-    const { name, anonymous } = state.now?.me ?? {};
+    const { party, anonymous } = state.now?.me ?? {};
     /** @param {boolean} on */
     const sound = on => {
       kept.set('mute', on ? '' : 'yes');
@@ -34,7 +34,7 @@ export class LoginView extends View {
       history.replaceState(null, '', '#');
       signOut('');
     };
-    return pane('login', '', el('div.account.pad.stack', {}, heading(anonymous ? 'You are not signed in' : `Signed in as ${name}`),
+    return pane('login', '', el('div.account.pad.stack', {}, heading(anonymous ? 'You are not signed in' : `Signed in as ${party}`),
       anonymous && el('p', {}, 'Without a token you may look, not answer.'),
       choice('checkbox', 'sound', !kept.get('mute'), sound, 'Sound for a new request',
         el('small', {}, 'It works after one tap on the page.')),

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { SECOND, awake, behavior, button, desk, fixture, heading, row, scene, shot, shows, spoken } from './rig.js';
+import { FIRST, SECOND, awake, behavior, button, desk, fixture, heading, row, scene, shot, shows, spoken } from './rig.js';
 
 export function answering() {
   scene('a hook is allowed, and denied with a reason, from a phone', allowAndDeny);
@@ -9,6 +9,8 @@ export function answering() {
   scene('hostile text stays text', hostile);
   scene('each of a group gets its own answer, and none joins unseen', group);
   scene('a rule is made, answers, and is taken back', rule);
+  scene('a request expires, its agent goes, or its run is stopped', ends);
+  scene('after five fast approvals the page offers to look again', haste);
 }
 
 async function allowAndDeny(s) {
@@ -174,4 +176,42 @@ async function rule(s) {
   await page.reload();
   await row(page, 'go test ./cart').tap();
   await heading(page, `A rule of ${s.party}-on-call approved this`).waitFor();
+}
+
+async function ends(s) {
+  const page = await s.person(), stopped = s.ask('rm -rf build');
+  await row(page, 'rm -rf').tap();
+  await button(page, 'Stop this run').tap();
+  assert.equal((await stopped.answer).hookSpecificOutput.decision.interrupt, true);
+
+  await page.goBack();
+  const { body } = s.ask('make migrate');
+  await row(page, 'make migrate').tap();
+  await heading(page, 'Run this command?').waitFor();
+  await s.hook({ ...body, hook_event_name: 'SessionEnd' });
+  await heading(page, 'The agent is gone').waitFor();
+
+  await s.ask('make late', {}, { limit: 0.5 }).answer;
+  await page.goto(`${FIRST}/#history&answer=expired`);
+  await row(page, 'make late').tap();
+  await heading(page, 'Too late: nobody answered').waitFor();
+}
+
+async function haste(s) {
+  for (let i = 0; i < 6; i++) s.ask(`tool${i} run`);
+  const token = await s.login('hasty'), page = await s.open(`${FIRST}/#token=${token}`);
+  const headers = { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' };
+  const api = async (path, body) => (await fetch(`${FIRST}/inbox/${path}`, { headers, method: body ? 'POST' : 'GET', body })).json();
+  await heading(page, '6 waiting').waitFor();
+  const keys = (await api('now')).single.map(({ key }) => key);
+  assert.equal(await page.getByText('Look at them again').count(), 0);
+  for (const key of keys) {
+    await api(`requests/${key}/answer`, JSON.stringify({ id: `tap-${key}`, option: 'allow', seen: (await api(`requests/${key}`)).seen }));
+  }
+  await shows(page, /You approved [56] requests in under 2 seconds each/);
+  await page.goto(`${FIRST}/#request=${keys[5]}`);
+  await page.getByRole('link', { name: 'Make a rule' }).waitFor();
+  await shot(page, 'haste');
+  await page.getByRole('link', { name: 'Look at them again' }).tap();
+  await shows(page, '6 requests in the last hour');
 }

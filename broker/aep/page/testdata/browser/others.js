@@ -34,7 +34,7 @@ async function otherOrigin(s) {
     const query = token => token ? `?access_token=${token}` : '', source = new EventSource(`${base}/stream${query(reader)}`);
     const stream = await new Promise(done => source.onopen = source.onerror = ({ type }) => done(type));
     const heard = new Promise(done => source.addEventListener('run.started', ({ data }) => done(JSON.parse(data).type)));
-    const headers = { 'Content-Type': 'application/json', ...emitter && { Authorization: `Bearer ${emitter}` } };
+    const headers = { 'Content-Type': 'application/json', 'AEP-Version': '0.1', ...emitter && { Authorization: `Bearer ${emitter}` } };
     const { status } = await fetch(`${base}/events`, { method: 'POST', headers, body: window.encode('run.started', { run: 'r1' }) });
     return { stream, status, heard: status === 202 && await heard, socket: await window.connect(query(emitter)) };
   }, [FIRST, ...tokens]);

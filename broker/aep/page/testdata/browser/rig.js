@@ -65,7 +65,7 @@ class Scene {
   /** Calls the hook as Claude Code does, and gives its answer. */
   async hook(body, { signal = this.#over.signal, host = 'build-7', limit = 300 } = {}) {
     const response = await fetch(`${FIRST}/hooks/claude-code?${new URLSearchParams({ host, limit, else: 'deny' })}`, {
-      method: 'POST', signal, body: JSON.stringify(body),
+      method: 'POST', signal, body: JSON.stringify({ ...body, session_id: `${this.party}-${body.session_id}` }),
       headers: { Authorization: `Bearer ${this.token}`, 'Content-Type': 'application/json' },
     });
     const text = await response.text();
