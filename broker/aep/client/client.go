@@ -125,6 +125,8 @@ func (c *Client) note(err error) {
 	}
 }
 
+const longestPause = 2 * time.Second
+
 // retry spaces the attempts of one series of failures.
 type retry struct {
 	client *Client
@@ -138,7 +140,7 @@ func (r *retry) wait(ctx context.Context, failure error) error {
 		return ctx.Err()
 	}
 	first := r.pause == 0
-	r.pause = min(max(2*r.pause, 100*time.Millisecond), 2*time.Second)
+	r.pause = min(max(2*r.pause, 100*time.Millisecond), longestPause)
 	pause := r.pause/2 + rand.N(r.pause/2)
 	if refusal, ok := errors.AsType[*Refusal](failure); ok {
 		if refusal.Final() {

@@ -53,14 +53,17 @@ func (c *Client) Stream(ctx context.Context, request Request) iter.Seq2[Item, er
 		}
 		again := retry{client: c, until: time.Now().Add(c.patience())}
 		for {
-			before := s.count
+			before, began := s.count, time.Now()
 			opened, err := s.once(ctx)
 			if err == nil {
 				return
 			}
-			if opened && !request.ReplayOnly {
-				again = retry{client: c}
-			} else if s.count > before {
+			switch progress := s.count > before; {
+			case opened && !request.ReplayOnly:
+				if again.until = (time.Time{}); progress || time.Since(began) > longestPause {
+					again.pause = 0
+				}
+			case progress:
 				again = retry{client: c, until: time.Now().Add(c.patience())}
 			}
 			if err := again.wait(ctx, err); err != nil {

@@ -54,8 +54,8 @@ type Limits struct {
 	Body         int           // bytes of one request (8 MiB)
 	Held         int           // bytes of all bodies at once (128 MiB)
 	PartyHeld    int           // the same for one party (32 MiB)
-	Streams      int           // (4096)
-	PartyStreams int           // the same for one party (1024)
+	Streams      int           // (2048)
+	PartyStreams int           // the same for one party (512)
 	ReadTimeout  time.Duration // for one body (30s)
 	WriteTimeout time.Duration // for which a reader may take nothing (10m)
 	Ping         time.Duration // (15s)
@@ -64,7 +64,7 @@ type Limits struct {
 func (l Limits) withDefaults() Limits {
 	return Limits{
 		Body: cmp.Or(l.Body, 8<<20), Held: cmp.Or(l.Held, 128<<20), PartyHeld: cmp.Or(l.PartyHeld, 32<<20),
-		Streams: cmp.Or(l.Streams, 4096), PartyStreams: cmp.Or(l.PartyStreams, 1024),
+		Streams: cmp.Or(l.Streams, 2048), PartyStreams: cmp.Or(l.PartyStreams, 512),
 		ReadTimeout: cmp.Or(l.ReadTimeout, 30*time.Second), WriteTimeout: cmp.Or(l.WriteTimeout, 10*time.Minute),
 		Ping: cmp.Or(l.Ping, 15*time.Second),
 	}
