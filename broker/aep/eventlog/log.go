@@ -49,6 +49,8 @@ type Log struct {
 	ready   atomic.Bool
 	evicted atomic.Bool
 
+	skippers sync.Map // by party
+
 	life    context.Context
 	end     context.CancelCauseFunc
 	running sync.WaitGroup

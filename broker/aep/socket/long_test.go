@@ -60,10 +60,10 @@ func TestLongManySockets(t *testing.T) {
 		t.Fatalf("the clients say %q", line)
 	}
 	eventually(t, "all claims", func() bool { return len(r.b.Router.Roster(r.b.Login("viewer"))) == crowd+1 })
-	each := (memory() - before) / crowd
-	t.Logf("%d KiB for a socket with a claim and a subscription; another party's event takes %s, and took %s", each>>10, latency(), alone)
-	if each > 64<<10 {
-		t.Error("want at most 64 KiB")
+	each, beside := (memory()-before)/crowd, latency()
+	t.Logf("%d KiB for a socket with a claim and a subscription; another party's event takes %s, and took %s", each>>10, beside, alone)
+	if each > 64<<10 || beside > 20*alone {
+		t.Error("want at most 64 KiB, and at most 20 times as long")
 	}
 	if _, status := tryDial(r.a, "?access_token="+r.Token("all"), nil); status != http.StatusTooManyRequests {
 		t.Errorf("one more socket gets status %d", status)

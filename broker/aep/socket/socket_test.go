@@ -30,7 +30,7 @@ func TestSocket(t *testing.T) {
 	for name, test := range map[string]func(*testing.T){
 		"handshake": r.handshake, "hello": r.hello, "refused hello": r.refusedHello, "unknown frames": r.unknownFrames,
 		"refused subscriptions": r.refusedSubscriptions, "multiplexing": r.multiplexing, "ceiling": r.ceiling, "resume": r.resume,
-		"refused events": r.refusedEvents, "order": r.order,
+		"refused events": r.refusedEvents, "order": r.order, "sparse": r.sparse,
 		"round trip": r.roundTrip, "refused commands": r.refusedCommands, "two claimants": r.twoClaimants, "roster": r.roster,
 		"anonymous": r.anonymous, "routed": r.routed,
 		"revocation": r.revocation, "stop": r.stop, "limits": r.limits, "liveness": r.liveness, "stall": r.stall,
@@ -239,4 +239,21 @@ func (r rig) order(t *testing.T) {
 	emitter.send(events...)
 	emitter.ws.Close(websocket.StatusNormalClosure, "") // what has arrived is stored all the same
 	c.wantBytes(events...)
+}
+
+// sparse has subscriptions that want few of the events, and so wait together.
+func (r rig) sparse(t *testing.T) {
+	const sessions, rounds = 10, 20
+	emitter := open(t, r.a, r.Token("coder"), "emitter", "")
+	var consumers []*client
+	for i := range sessions {
+		consumers = append(consumers, open(t, r.b, r.Token("reader"), "consumer", ""))
+		consumers[i].subscribe("s", fmt.Sprint("sparse-", i), "")
+	}
+	for n := range sessions * rounds {
+		emitter.sync(event(fmt.Sprint("sparse-", n%sessions), n/sessions))
+	}
+	for n := range sessions * rounds {
+		consumers[n%sessions].wantBytes(event(fmt.Sprint("sparse-", n%sessions), n/sessions))
+	}
 }

@@ -144,6 +144,9 @@ func (s *Subscription) nextLive(ctx context.Context) error {
 			s.items = append(s.items, Item{Event: event})
 		}
 	}
+	if err == nil && len(s.items) == 0 {
+		s.live.Skip(ctx, s.reader, func(e *eventlog.Entry) bool { return s.view(e) != nil })
+	}
 	return cmp.Or(err, context.Cause(ctx))
 }
 

@@ -1,0 +1,90 @@
+package eventlog
+
+import (
+	"context"
+	"slices"
+	"sync"
+)
+
+// A skipper reads new events for the cursors of one party that wait in Skip. Waking thousands of goroutines for each event that
+// they do not want would take the processors from everybody else.
+type skipper struct {
+	mu       sync.Mutex
+	position uint64 // no waiting cursor wants an event up to here
+	waiting  map[*skip]bool
+	running  bool
+}
+
+type skip struct {
+	wanted func(*Entry) bool
+	woken  chan uint64 // gets the position
+}
+
+// Skip waits until an event is wanted, and moves the cursor past events that are not. It may return earlier, and so is followed by Next.
+// r is the reader, whose party pays for it. wanted runs on another goroutine, and only until Skip returns.
+func (c *Cursor) Skip(ctx context.Context, r Reader, wanted func(*Entry) bool) {
+	if c.behind != nil {
+		return
+	}
+	s, waiter := c.log.skipperOf(r), &skip{wanted, make(chan uint64, 1)}
+	if !s.join(c.log, waiter, c.after) {
+		return
+	}
+	select {
+	case position := <-waiter.woken:
+		c.after = max(c.after, position)
+	case <-ctx.Done():
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.waiting[waiter] {
+			c.after = max(c.after, s.position)
+			delete(s.waiting, waiter)
+		}
+	}
+}
+
+func (l *Log) skipperOf(r Reader) *skipper {
+	party := ""
+	if login, ok := r.(interface{ Party() string }); ok {
+		party = login.Party()
+	}
+	s, ok := l.skippers.Load(party)
+	if !ok {
+		s, _ = l.skippers.LoadOrStore(party, &skipper{})
+	}
+	return s.(*skipper)
+}
+
+// join reports false if the skipper has passed events that the cursor has not read.
+func (s *skipper) join(l *Log, waiter *skip, after uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.running {
+		s.running, s.position, s.waiting = true, after, map[*skip]bool{}
+		go s.run(l, after)
+	}
+	if after >= s.position {
+		s.waiting[waiter] = true
+	}
+	return after >= s.position
+}
+
+// run ends when no cursor waits. If it cannot read from memory, it wakes all: Next reads from the stream, or has the error.
+func (s *skipper) run(l *Log, position uint64) {
+	for running := true; running; {
+		err := l.await(context.Background(), position+1)
+		batch, upTo, inMemory := l.recent.after(position, nil)
+		s.mu.Lock()
+		for waiter := range s.waiting {
+			if err != nil || !inMemory || slices.ContainsFunc(batch, waiter.wanted) {
+				waiter.woken <- position
+				delete(s.waiting, waiter)
+			}
+		}
+		position, running = upTo, len(s.waiting) > 0
+		if s.position, s.running = position, running; !running {
+			s.waiting = nil
+		}
+		s.mu.Unlock()
+	}
+}
