@@ -23,12 +23,12 @@ export const SCROLL = 'Scroll to the end of the command to approve it.';
 
 /** @param {RequestView} view @param {API.Request} request */
 export function answerBar(view, request) {
-  const { may, warning } = request, { form } = view, two = may.allow || may.deny;
+  const { may, warning } = request, { form } = view, agrees = may.allow || may.choose || may.write;
   const limit = LIMITS[request.kind === 'form' && request.limit !== 'look' ? 'form' : request.limit ?? ''];
-  if (!two && !may.choose && !may.write) return bar(el('p', {}, limit ?? LIMITS.terminal));
+  if (!agrees && !may.deny) return bar(el('p', {}, limit ?? LIMITS.terminal));
 
   const sent = sending(view, request), off = Boolean(state.lost || view.busy || sent.waits), unseen = !endSeen(request);
-  const unready = off || unseen || Boolean(warning && !form.ticked), agrees = may.allow || may.choose || may.write;
+  const unready = off || unseen || form.explains || Boolean(warning && !form.ticked);
   const hint = sent.says || view.note || limit || agrees && unseen && SCROLL;
   const deny = () => view.answer('deny', form.explains ? form.text.trim() : '');
   return bar(hint && el('p', { id: 'hint' }, hint),
@@ -67,7 +67,7 @@ function further(view, request, off) {
     state.redraw();
   };
   return links(
-    may.deny && !may.write && button('link', form.explains ? 'Give no reason' : 'Deny and say why', explain, { off, key: 'why' }),
+    may.deny && !may.write && button('link', form.explains ? 'Drop the reason' : 'Deny and say why', explain, { off, key: 'why' }),
     may.rule && button('link', 'Approve for longer', () => go(address({ rule: request.key })), { off }),
     may.stop && !may.rule && view.order('link', request.session, 'stop'));
 }

@@ -16,7 +16,7 @@ export function say(text) {
 }
 
 export function showCount() {
-  const n = state.lost ? 0 : state.now?.count ?? 0;
+  const n = state.lost || state.yielded ? 0 : state.now?.count ?? 0;
   const title = `${state.lost ? 'No connection: ' : n ? `(${n}) ` : ''}Agents at work`;
   if (document.title !== title) document.title = title;
   if (n === shown) return;

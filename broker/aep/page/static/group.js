@@ -62,11 +62,12 @@ export class GroupView extends View {
       if (!this.unticked.delete(key)) this.unticked.add(key);
       state.redraw();
     };
-    const alone = !open && [member.alone ? `${member.alone}: ` : '', el('a', { href: address({ request: key }) }, 'open it alone')];
-    const status = member.state === 'waiting' ? this.sent.get(key) ?? alone : verdict(member);
+    const why = this.sent.get(key) ?? (member.alone && `${member.alone}.`);
+    const alone = !open && [why, ' ', el('a', { href: address({ request: key }) }, 'Open it alone')];
+    const status = member.state === 'waiting' ? alone : verdict(member);
     return el('li', { 'data-key': key }, el('label.choice.member', {},
       el('input', { type: 'checkbox', checked: open && !this.unticked.has(key), disabled: !open, onchange }),
-      el('span.shell', {}, whole(member.command), endOf(member), el('small.line', {}, status || mono(member.title)))));
+      el('span.shell', {}, whole(member.command), endOf(member), el('small', { class: open && 'line' }, status || mono(member.title)))));
   }
 
   /** @param {API.Request[]} members */

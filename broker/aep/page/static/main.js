@@ -57,20 +57,22 @@ function restart() {
 // A browser has six connections to a server without HTTP/2, and each link of a call opens a tab.
 // So hidden tabs leave the feed to the last one shown.
 const otherTabs = new BroadcastChannel(kept.key('feed'));
-let yielded = false;
+let claim = 0, takeOver = 0;
 
 function connect() {
   if (state.signIn !== undefined) return;
-  yielded = false;
+  state.yielded = false;
   follow(take);
-  if (!document.hidden) otherTabs.postMessage('following');
+  otherTabs.postMessage(claim = Date.now() + Math.random());
 }
 
 otherTabs.onmessage = (/** @type {MessageEvent} */ { data }) => {
-  if (data === 'closed' && yielded) connect();
-  if (data !== 'following' || !document.hidden) return;
-  yielded = true;
+  clearTimeout(takeOver);
+  if (data === 'closed' && state.yielded) takeOver = setTimeout(connect, 1000 * Math.random());
+  if (data === 'closed' || data < claim || !document.hidden) return;
+  state.yielded = true;
   unfollow();
+  showCount();
 };
 
 /** @param {API.Now} now */
@@ -125,7 +127,7 @@ addEventListener('hashchange', open);
 addEventListener('scroll', () => noteEnds() && state.redraw(), { capture: true, passive: true });
 addEventListener('resize', state.redraw);
 for (const type of ['online', 'offline']) addEventListener(type, connect);
-addEventListener('pagehide', () => yielded || otherTabs.postMessage('closed'));
+addEventListener('pagehide', () => state.yielded || otherTabs.postMessage('closed'));
 addEventListener('storage', event => event.key === kept.key('token') && restart());
 addEventListener('focus', () => {
   sleep();

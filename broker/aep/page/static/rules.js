@@ -76,8 +76,8 @@ export class NewRuleView extends View {
       el('div.pad.stack', {}, offer.note && el('p', {}, offer.note),
         waits && el('div', {}, el('small', {}, 'It also approves the request that waits:'), whole(request.command), endOf(request)),
         this.#commands(offer, chosen), this.#scopes(request, offer, chosen), this.#ends(chosen)),
-      el('p.notice', {}, `In the last 24 hours it would have answered ${chosen.would} of ${count(offer.total, 'request')}.`),
-      bar(hint && el('p', { id: 'hint' }, hint), button('button', 'Cancel', () => go(this.back.href)),
+      bar(el('p.notice.preview', {}, `In the last 24 hours it would have answered ${chosen.would} of ${count(offer.total, 'request')}.`),
+        hint && el('p', { id: 'hint' }, hint), button('button', 'Cancel', () => go(this.back.href)),
         button('button.main', 'Make the rule', make, { off: Boolean(state.lost || this.busy || unseen), about: 'hint' })));
   }
 

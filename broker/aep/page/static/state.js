@@ -7,6 +7,8 @@ export const state = {
   signIn: undefined,
   /** Since when there is no connection, or 0. */
   lost: 0,
+  /** Another tab follows the feed. */
+  yielded: false,
   /** How far the server's clock is ahead of this one. */
   skew: 0,
   /** Draws the page soon. main.js sets it. */

@@ -121,7 +121,7 @@ async function hostile(s) {
   await shows(page, 'Hidden text can only be denied.');
   await awake(page);
   await shot(page, '7-hidden-text');
-  assert.deepEqual(await page.locator('.band mark').allTextContents(), ['Cyrillic o', '412 spaces', 'right-to-left override']);
+  assert.deepEqual(await page.locator('.band mark').allTextContents(), ['Cyrillic o', '412 spaces', 'right-to-left mark']);
   assert.ok(await button(page, 'Approve once').isDisabled());
   assert.equal(await page.locator('img, .band b').count(), 0);
   const places = await page.evaluate(() => [...document.querySelectorAll('*')].flatMap(element => [...element.childNodes])
@@ -185,9 +185,9 @@ async function ends(s) {
   assert.equal((await stopped.answer).hookSpecificOutput.decision.interrupt, true);
 
   await page.goBack();
-  const { body } = s.ask('make migrate');
+  const { body } = s.ask('make migrate', {}, { limit: 66 });
   await row(page, 'make migrate').tap();
-  await heading(page, 'Run this command?').waitFor();
+  await spoken(page, 'seconds left');
   await s.hook({ ...body, hook_event_name: 'SessionEnd' });
   await heading(page, 'The agent is gone').waitFor();
 
@@ -205,8 +205,9 @@ async function haste(s) {
   await heading(page, '6 waiting').waitFor();
   const keys = (await api('now')).single.map(({ key }) => key);
   assert.equal(await page.getByText('Look at them again').count(), 0);
-  for (const key of keys) {
-    await api(`requests/${key}/answer`, JSON.stringify({ id: `tap-${key}`, option: 'allow', seen: (await api(`requests/${key}`)).seen }));
+  for (const [i, key] of keys.entries()) {
+    const { seen } = await api(`requests/${key}`);
+    assert.equal((await api(`requests/${key}/answer`, JSON.stringify({ id: `fast-tap-${i}`, option: 'allow', seen }))).error, undefined);
   }
   await shows(page, /You approved [56] requests in under 2 seconds each/);
   await page.goto(`${FIRST}/#request=${keys[5]}`);

@@ -20,7 +20,7 @@ const WORK = {
 async function busyDay(s) {
   for (const [i, [prompt, commands]] of Object.entries(WORK).entries()) {
     const session = { ...fixture('request'), session_id: `session-${i}`, cwd: '/home/agent/shop/api', permission_suggestions: undefined };
-    const options = { host: ['build-7', 'ops-1', 'build-7', 'build-7', 'build-9'][i], limit: [200, 440, 190][i] };
+    const options = { host: ['build-7', 'ops-1', 'build-7', 'build-7', 'build-9'][i], limit: [280, 440, 260][i] };
     await s.hook({ ...session, hook_event_name: 'UserPromptSubmit', prompt }, options);
     for (const [tool_name, tool_input] of [['Read', { file_path: 'migrations/0041_price.sql' }],
       ['Write', { file_path: 'migrations/0042_price.sql', content: 'alter table price add column net numeric;\n' }]]) {
@@ -78,6 +78,7 @@ async function everyView(s) {
   await button(page, 'Deny').click();
   await visit('outcome', undefined, 'You denied this');
   await visit('1-request', page.goBack().then(() => row(page, 'psql').click()), 'Run this command?');
+  await visit('file', button(page, 'Show it').click(), 'What the agent wrote');
   await visit('7-alike', page.goBack().then(() => row(page, 'times go test').click()), /requests are alike/);
   await visit('7-new-rule', button(page, 'Approve for longer').click(), 'Approve for longer');
   await page.getByLabel('All sessions in').check();

@@ -1,11 +1,11 @@
 // Emitters that are not the hook receiver, and clients on a page of another origin.
 import assert from 'node:assert/strict';
-import { FIRST, RIG, button, heading, row, scene, shot, shows } from './rig.js';
+import { FIRST, RIG, button, desk, heading, row, scene, shot, shows } from './rig.js';
 
 export function others() {
   scene('another origin gets in with a token, and not without', otherOrigin);
   scene('other options, a text and a form; an answer that is not confirmed is sent again', otherRequests);
-  scene('a notification has no text of an agent', notification);
+  scene('a request sounds after a tap, and its notification has no text of an agent', notification);
 }
 
 /** Runs in a page. `connect` gives the socket after the endpoint's hello, or "refused". */
@@ -82,13 +82,17 @@ async function otherRequests(s) {
 }
 
 async function notification(s) {
-  const page = await s.person();
-  // A headless browser shows no notification, so the test notes what the page asks for.
+  const page = await s.person({ viewport: desk });
+  await heading(page, 'Nothing waits').tap();
+  await shows(page, 'Live, sound on');
+  // A headless browser has no speaker and shows no notification, so the test notes what the page asks for.
   await page.evaluate(() => {
+    OscillatorNode.prototype.start = OscillatorNode.prototype.stop = () => window.sounded = true;
     document.hasFocus = () => false;
     Object.defineProperty(Notification, 'permission', { value: 'granted' });
     ServiceWorkerRegistration.prototype.showNotification = async (title, { body }) => window.shown = `${title}\n${body}`;
   });
   s.ask('make migrate');
   assert.match(await (await page.waitForFunction(() => window.shown)).jsonValue(), /^1 waiting\nteam\d+: 1 request, \d+:\d\d left$/);
+  assert.ok(await page.evaluate(() => window.sounded));
 }

@@ -93,7 +93,7 @@ class Scene {
 
 /** Every such test also fails on a request to another host, a dialog, or an error in the page or its console. */
 export function scene(title, body, party = `team${++scenes}`) {
-  test(title, { skip: !new RegExp(ONLY).test(title), timeout: 180_000 }, async t => {
+  test(title, { skip: !new RegExp(ONLY).test(title), timeout: 300_000 }, async t => {
     const s = new Scene();
     let failed = true;
     try {
