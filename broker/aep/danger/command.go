@@ -1,14 +1,13 @@
 package danger
 
 import (
-	"path"
 	"slices"
 	"strings"
 )
 
 // program returns the name by which the tables know a program: no folder, no version, lower case.
 func program(name string) string {
-	name = strings.TrimSuffix(strings.ToLower(path.Base(name)), ".exe")
+	name = strings.TrimSuffix(strings.ToLower(name[strings.LastIndex(name, "/")+1:]), ".exe")
 	if base, _, _ := strings.Cut(name, "."); base == "mkfs" {
 		return base
 	}
@@ -36,6 +35,9 @@ func (j *judge) command(words, input []word) {
 	j.call(words, input)
 	if wraps(words) {
 		j.inner(words[1:], input)
+		if !t.evaluators[name] && !t.wrappers[name] { // as git rebase --exec 'a command'
+			j.evaluate(words[1:], nil)
+		}
 	}
 }
 
@@ -74,6 +76,9 @@ func (j *judge) call(words, input []word) {
 		j.shell(words, input)
 	case t.interpreters[name]:
 		j.interpreter(words)
+	case name == "eval" || name == "source" || name == ".":
+		j.runs = append(j.runs, words[0])
+		j.evaluate(args, input)
 	case t.evaluators[name]:
 		j.evaluate(args, input)
 	case name == "git":

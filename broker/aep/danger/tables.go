@@ -57,7 +57,7 @@ var signs = []sign{
 
 	{Rights, "sudo sudoedit doas su pkexec runuser chroot nsenter setcap setfacl chown chgrp chattr visudo passwd chpasswd useradd " +
 		"usermod adduser gpasswd mount insmod modprobe iptables nft ufw setenforce ssh-copy-id crontab launchctl", "", ""},
-	{Rights, "chmod", "", "-R --recursive *77 *66 *76 *67 *s* *o+w* *a+w* *a+rw* *o+rw* *ugo+* 47* 27* 67* 45* 65*"},
+	{Rights, "chmod", "", "-R --recursive *77 *66 *76 *67 *+s* *+xs* *+rws* *+rwxs* *=s* *=rws* *=rwxs* *o+w* *a+w* *a+rw* *o+rw* *ugo+* 47* 27* 67* 45* 65*"},
 	{Rights, "docker podman", "", "--privileged --cap-add --pid --device /:* --volume=/:* *docker.sock*"},
 	{Rights, "kubectl oc", "", "clusterrolebinding rolebinding --as"},
 	{Rights, "aws gcloud az", "", "attach-* put-*-policy put-user-policy put-role-policy create-access-key assume-role *iam-policy* assignment"},

@@ -204,7 +204,7 @@ func (r *request) state(now time.Time) State {
 		return Waiting
 	case end == nil || end.Type == "attention.timeout":
 		return Expired
-	case end.Type == "session.ended" || end.data.Resolution == "dismissed":
+	case end.Type == "session.ended" || end.data.Resolution == "dismissed" && !r.atTerminal():
 		return Gone
 	}
 	switch r.option() {
@@ -214,6 +214,15 @@ func (r *request) state(now time.Time) State {
 		return Denied
 	}
 	return Answered
+}
+
+// atTerminal reports whether a closed request was answered in the agent's own window. The hook receiver does not learn that answer
+// if the agent only hangs up or goes on; it then dismisses the request.
+func (r *request) atTerminal() bool {
+	end := r.closing()
+	why := end.Extensions["cotalctlwhy"]
+	return end.data.Via == "oob" || (why == "hook-closed" || why == "next-event") && slices.Contains(r.data.RespondVia, "oob") &&
+		r.find(func(n *note) bool { return n.Type == "session.ended" }) == nil
 }
 
 // option is what was chosen for a closed request, as far as the log says.

@@ -49,7 +49,7 @@ type session struct {
 	lastAt             time.Time
 	tools              [16]uint64 // where the last tool events are stored, oldest first
 	calls              [minutes]struct{ minute, requested, completed int }
-	open               map[*request]bool
+	open               map[*request]bool // what the session's end may close
 }
 
 func digest(parts ...string) string {

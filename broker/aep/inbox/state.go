@@ -93,7 +93,7 @@ func (s *state) apply(e *eventlog.Entry) bool {
 		return s.addNote(s.tapped[refOf(e, e.Cause)], e) || changed
 	case "session.ended":
 		for r := range session.open {
-			if r.Stored < e.Stored {
+			if end := r.closing(); r.Stored < e.Stored && (end == nil || e.At.Sub(end.At) < lapse) {
 				s.addNote(r, e)
 			}
 		}
@@ -118,7 +118,8 @@ func (s *state) addNote(r *request, e *eventlog.Entry) bool {
 	if e.Type == respond && s.tapped[refOf(e, e.ID)] == nil {
 		s.tapped[refOf(e, e.ID)] = r
 	}
-	if r.closing() != nil {
+	// A session's end first dismisses its requests (AEP-0002 §7 item 2), and only the next event shows that this was the reason.
+	if end := r.closing(); end != nil && (end.data.Resolution != "dismissed" || e.Type == "session.ended") {
 		delete(r.session.open, r)
 	}
 	r.bytes += size(e)

@@ -124,7 +124,7 @@ func (v *view) outcome(r *request) *Outcome {
 		if o.Via = "rule"; v.knows(rule.Entry) {
 			o.By = rule.By
 		}
-	} else if end.data.Via == "oob" {
+	} else if r.atTerminal() {
 		o.Via = "terminal"
 	}
 	return o

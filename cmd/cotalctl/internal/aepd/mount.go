@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
 // parts are what is mounted on the log and the logins.
@@ -78,7 +79,8 @@ func (i *Instance) mountHooks(ctx context.Context, mux *http.ServeMux) error {
 
 // mountInbox also starts the calls.
 func (i *Instance) mountInbox(mux *http.ServeMux) {
-	i.Inbox = inbox.New(inbox.Config{Stopping: i.stopping, Log: i.Log, Logins: i.Logins, Router: i.Router, Rules: i.Book, Logger: i.log})
+	i.Inbox = inbox.New(inbox.Config{Stopping: i.stopping, Log: i.Log, Logins: i.Logins, Router: i.Router, Rules: i.Book, Logger: i.log,
+		Redactor: aep.Redactor{Secrets: i.config.Hooks.Secrets, KeepPII: i.config.Hooks.KeepPII}})
 	i.onStop(i.Inbox.Close)
 	i.onStop(calls.Start(i.config.Calls, i.Log, i.Inbox, i.log).Close)
 	mux.Handle("/inbox/", i.Inbox)

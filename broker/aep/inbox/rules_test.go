@@ -1,0 +1,81 @@
+package inbox_test
+
+import (
+	"crypto/rand"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/aep/inbox"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/wire/aep"
+)
+
+func rulesFromThePage(t rig) {
+	builder, onCall := t.as("builder", t.a), t.as("on-call", t.b)
+	decision := builder.ask("ruled", bash("go vet ./a"))
+	r := onCall.waiting("ruled")
+	path := "/inbox/requests/" + r.Key + "/rule"
+	offer := get[inbox.Offer](onCall, "requests/"+r.Key+"/rule")
+	want(t.T, "first choice", inbox.Choice{Command: "go vet", More: true, Scope: "session", Would: 1}, offer.Choices[0])
+
+	rule, sent := inbox.NewRule{ID: rand.Text(), Seen: r.Seen, More: true, Scope: "folder", Seconds: 8 * 86400}, inbox.Sent{}
+	want(t.T, "8 days", "invalid", onCall.do("POST", path, rule, nil))
+	rule.Seconds = 7 * 86400
+	want(t.T, "without seeing the command", "no-rule", t.as("blind", t.b).do("POST", path, rule, nil))
+	want(t.T, "anonymous", "no-rule", user{t: t.T, at: t.b}.do("POST", path, rule, nil))
+	want(t.T, "7 days", "", onCall.do("POST", path, rule, &sent))
+	want(t.T, "its own request, and the next", "allow allow", <-decision+" "+<-builder.ask("ruled", bash("go vet ./b")))
+	want(t.T, "sent again", "", t.as("on-call", t.a).do("POST", path, rule, nil))
+
+	late := t.space.Serve()
+	defer late.Stop()
+	for _, at := range []*aeptest.Instance{t.b, late} {
+		u := t.as("db-owner", at)
+		want(t.T, "outcome", "approved rule on-call", outcome(get[inbox.History](u, "history?session="+r.Session).Rows[0]))
+		list := slices.DeleteFunc(get[inbox.Rules](u, "rules").List, func(r inbox.Rule) bool { return r.Party != "builder" })
+		want(t.T, "rules", []inbox.Rule{{Key: sent.Rule, Command: "go vet", More: true, Scope: "folder", Party: "builder", Cwd: "/srv/ruled",
+			Host: "build-7", By: "on-call", Ends: list[0].Ends, Used: 1, Remove: true}}, list)
+	}
+
+	want(t.T, "a reader takes it back", "forbidden", t.as("reader", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	want(t.T, "anonymous takes it back", "forbidden", user{t: t.T, at: t.b}.do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	want(t.T, "taken back", "", t.as("db-owner", t.b).do("DELETE", "/inbox/rules/"+sent.Rule, nil, nil))
+	want(t.T, "sent again after that", "no-rule", onCall.do("POST", path, rule, nil))
+	decision = builder.ask("ruled", bash("go vet ./c"))
+	want(t.T, "the next waits", "", onCall.answer(onCall.waiting("ruled"), deny))
+	want(t.T, "decision", "deny", <-decision)
+}
+
+// nativeRules publishes at one instance, and asks the book of the other at once.
+func nativeRules(t rig) {
+	onCall, ends := t.as("on-call", t.a), time.Now().Add(time.Hour)
+	add := func(session string, terms object) string {
+		return onCall.emit("deployer", aep.Event{Type: rules.Add, Session: session}, terms)
+	}
+	answers := func(at *aeptest.Instance, session string) bool {
+		_, ok := at.Book.Match(t.Context(), rules.Request{Owner: "deployer", Session: session, Command: "npm ci", Shell: true, Whole: true})
+		return ok
+	}
+	terms := object{"command": "npm ci", "scope": "session", "ends": ends}
+	for range 20 {
+		id := add("native", terms)
+		want(t.T, "added", true, answers(t.b, "native"))
+		onCall.emit("deployer", aep.Event{Type: rules.Remove, Session: "native", Subject: id}, object{})
+		want(t.T, "taken back", false, answers(t.b, "native"))
+	}
+	add("narrowed", object{"command": "npm ci", "scope": "session", "ends": ends, "branch": "main"})
+	add("endless", object{"command": "npm ci", "scope": "session"})
+	add("over", terms)
+	add("lasting", terms)
+	t.as("deployer", t.a).emit("", aep.Event{Type: "session.ended", Session: "over"}, object{})
+	t.as("coder", t.a).emit("", aep.Event{Type: "session.ended", Session: "lasting"}, object{})
+	late := t.space.Serve()
+	for _, at := range []*aeptest.Instance{t.b, late} {
+		for _, session := range []string{"native", "narrowed", "endless", "over", "lasting"} {
+			want(t.T, session, session == "lasting", answers(at, session))
+		}
+	}
+	late.Stop()
+	want(t.T, "without the log", false, answers(late, "lasting"))
+}
