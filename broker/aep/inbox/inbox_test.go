@@ -13,7 +13,6 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
-	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -26,7 +25,9 @@ type rig struct {
 	a, b  *aeptest.Instance
 }
 
-func (r rig) as(name string, at *aeptest.Instance) user { return user{r.T, at, name, r.space.Token(name)} }
+func (r rig) as(name string, at *aeptest.Instance) user {
+	return user{r.T, at, name, r.space.Token(name)}
+}
 
 func TestInbox(t *testing.T) {
 	space := aeptest.New(t, aeptest.Options{})
@@ -34,7 +35,7 @@ func TestInbox(t *testing.T) {
 	space.Add("other", "controller", "views: [{party: deployer, capture: redacted}], commands: [{party: deployer, verbs: [any]}]")
 	space.Add("leaving", "consumer", "views: [{capture: metadata}]")
 	space.Add("builder", "emitter", "emits: [{capture: full}]")
-	edit := func(c *aepd.Config) { c.Anonymous, c.Dangerous = "on-call", []string{"db-prod"} }
+	edit := func(c *aeptest.Config) { c.Anonymous, c.Dangerous = "on-call", []string{"db-prod"} }
 	a, b := space.Serve(edit), space.Serve(edit)
 	for name, test := range map[string]func(rig){
 		"one of two answers counts": twoAnswers, "the server refuses": refusals, "a login sees its cut": cuts, "a group": group,

@@ -158,7 +158,9 @@ func (u user) hook(ctx context.Context, session, event string, more object) stri
 	return answer.HookSpecificOutput.Decision.Behavior
 }
 
-func bash(command string) object { return object{"tool_name": "Bash", "tool_input": object{"command": command}} }
+func bash(command string) object {
+	return object{"tool_name": "Bash", "tool_input": object{"command": command}}
+}
 
 // ask starts a permission request, which ends with the test at the latest.
 func (u user) ask(session string, call object) <-chan string {
