@@ -11,6 +11,7 @@ import (
 const (
 	MaxText     = 64 << 10 // bytes that are read and shown
 	maxFindings = 16       // of one kind
+	maxWords    = 100      // of a command that a group or a rule may approve
 	maxNames    = 20
 	maxDepth    = 8       // of scripts inside commands
 	maxSteps    = 1 << 16 // words that are looked at; a wrapper has its words looked at again

@@ -208,7 +208,7 @@ func (j *judge) plain(file *syntax.File) {
 		return
 	}
 	words := source{word: word{text: j.text}}.words(call)
-	if len(words) == 0 || slices.ContainsFunc(words, func(w word) bool { return w.computed || w.expands }) {
+	if len(words) == 0 || len(words) > maxWords || slices.ContainsFunc(words, func(w word) bool { return w.computed || w.expands }) {
 		return
 	}
 	for _, w := range words {

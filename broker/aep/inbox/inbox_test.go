@@ -29,14 +29,17 @@ func (r rig) as(name string, at *aeptest.Instance) user {
 	return user{r.T, at, name, r.space.Token(name)}
 }
 
+func configure(c *aeptest.Config) {
+	c.Anonymous, c.Dangerous, c.Hooks.Ceilings = "on-call", []string{"db-prod"}, map[string]aep.Capture{"": aep.Redacted}
+}
+
 func TestInbox(t *testing.T) {
 	space := aeptest.New(t, aeptest.Options{})
 	space.Add("blind", "controller", "views: [{capture: metadata}], commands: [{verbs: [respond, rules]}]")
 	space.Add("other", "controller", "views: [{party: deployer, capture: redacted}], commands: [{party: deployer, verbs: [any]}]")
 	space.Add("leaving", "consumer", "views: [{capture: metadata}]")
 	space.Add("builder", "emitter", "emits: [{capture: full}]")
-	edit := func(c *aeptest.Config) { c.Anonymous, c.Dangerous = "on-call", []string{"db-prod"} }
-	a, b := space.Serve(edit), space.Serve(edit)
+	a, b := space.Serve(configure), space.Serve(configure)
 	for name, test := range map[string]func(rig){
 		"one of two answers counts": twoAnswers, "the server refuses": refusals, "a login sees its cut": cuts, "a group": group,
 		"the terminal": terminal, "steps": steps, "stop": stop, "other emitters": otherEmitters, "forgeries": forgeries,

@@ -19,8 +19,8 @@ const (
 	minutes     = 30 // that the list of sessions looks back
 	silence     = 5 * time.Minute
 	shownOfList = 100
-	lineBytes   = 200 // of an agent's string
-	maxID       = 256 // bytes of an id that a session remembers
+	lineBytes   = 200  // of an agent's string
+	maxID       = 1024 // bytes of an id that is kept; a session with a longer one is not shown
 )
 
 // about is what a session is for.

@@ -15,7 +15,7 @@ func TestALateInstanceFindsWhatLiesBehindManyEvents(t *testing.T) {
 		t.Skip("stores 21,000 events")
 	}
 	space := aeptest.New(t, aeptest.Options{})
-	r := rig{T: t, space: space, a: space.Serve()}
+	r := rig{T: t, space: space, a: space.Serve(configure)}
 	coder, onCall := r.as("coder", r.a), r.as("on-call", r.a)
 	coder.hook(t.Context(), "old", "UserPromptSubmit", object{"prompt": "Fix it"})
 	decision := coder.ask("old", bash("ls"))

@@ -76,7 +76,7 @@ func (h *Inbox) apply(batch []*eventlog.Entry) {
 
 // apply reports whether the event changes what the page must show at once.
 func (s *state) apply(e *eventlog.Entry) bool {
-	if e.Session == "" {
+	if e.Session == "" || len(e.Session) > maxID {
 		return false
 	}
 	session := s.sessions[refOf(e, "")]
