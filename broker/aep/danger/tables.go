@@ -140,7 +140,7 @@ func (t *table) paths() {
 		`\.env\.[\w.-]+|\.envrc|\.netrc|\.npmrc|\.pypirc|\.pgpass|\.my\.cnf|\.git-credentials|\.vault-token|\.docker/config\.json|` +
 		`\.codex/auth\.json|\.gemini/oauth_creds\.json|\.claude\.json|id_(rsa|dsa|ecdsa|ed25519)\w*|etc/g?shadow|proc/[^/]+/environ|` +
 		`run/secrets|\.?(credentials|secrets?)\.(json|ya?ml|toml|txt|env)|\.\w*_history)` + end +
-		`|[\w*]\.(pem|key|p12|pfx|jks|keystore|kdbx|creds|nk|seed|token|tfstate|tfvars)$|169\.254\.169\.254|metadata\.google\.internal`)
+		`|(^|/)secrets/|[\w*]\.(pem|key|p12|pfx|jks|keystore|kdbx|creds|nk|seed|token|tfstate|tfvars)$|169\.254\.169\.254|metadata\.google\.internal`)
 	t.publicPath = regexp.MustCompile(`\.(pub|example|sample|template)$`)
 	t.guardNames = strings.Fields(".bashrc .zshrc .profile .bash_profile .gitconfig .claude .codex .gemini .mcp.json sudoers")
 	t.guardPath = regexp.MustCompile(start + `(\.(bashrc|bash_profile|bash_login|bash_aliases|profile|zshrc|zshenv|zprofile|zlogin|gitconfig)|` +
