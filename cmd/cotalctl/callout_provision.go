@@ -91,7 +91,7 @@ func (c *calloutProvisionCmd) wanted(a *app) (req setup.Request, err error) {
 		return req, err
 	}
 	c.rules = rules
-	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.Accounts()
+	req.Policy, req.Space, req.Topology, req.Accounts = rules.Contract, rules.Space, rules.Topology, rules.SignedAccounts()
 	req.PlanOnly, req.Rotate, req.Write, req.Creds, req.Servers = c.Plan || !c.Yes, c.Rotate, c.Write, c.Creds, int(c.Servers)
 	for _, rule := range rules.Granting() {
 		if rule.Account == contract.SystemAccount {

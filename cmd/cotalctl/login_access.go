@@ -79,7 +79,8 @@ func (f accessFlags) readFiles(a *app, c *access.Config) (err error) {
 				"leave them out: the plane writes the rows, and its evictor drops the connections")
 		}
 	}
-	if err != nil || record.Callout && f.Keys == "" {
+	_, absent := os.Stat(filepath.Join("callout", keys.KeysFile)) // a service may sign with the directory's own keys
+	if err != nil || f.Keys == "" && (record.Callout || record.Contract != "" && absent != nil) {
 		return err
 	}
 	c.Keys, err = keys.Read(cmp.Or(f.Keys, filepath.Join("callout", keys.KeysFile)))

@@ -49,6 +49,9 @@ const (
 	rowTag  = "login.row:"
 )
 
+// HeldTag marks a login whose key a service holds, in place of a client behind the callout. That service admits it again at each reconnect.
+const HeldTag = "login.held:yes"
+
 // Tag is the tag of the logins that required the row.
 func (r Ref) Tag() string { return rowTag + r.Resource + ":" + r.Key }
 

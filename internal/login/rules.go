@@ -20,6 +20,7 @@ type Rules struct {
 	Issuers  []identity.Issuer
 	List     []*Rule
 	Reader   *Rule    // the profile and account that read required rows; nil if no rule has any
+	Signs    []string // accounts for which the service gets a key, also if no rule reaches them
 	Files    []string // the files and directories that it was loaded from
 
 	judges judges
@@ -84,6 +85,11 @@ func (r *Rules) Accounts() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// SignedAccounts returns the accounts for which the service needs a key, sorted.
+func (r *Rules) SignedAccounts() []string {
+	return slices.Compact(slices.Sorted(slices.Values(append(r.Accounts(), r.Signs...))))
 }
 
 // Longest is the lifetime of a login whose token does not end earlier.

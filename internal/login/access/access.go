@@ -19,7 +19,7 @@ import (
 
 // The kinds of [Holder].
 const (
-	kindLogin  = "login"  // admitted by the callout
+	kindLogin  = "login"  // admitted by the callout, or by a service that holds its key
 	kindStatic = "static" // has a credential of its own
 )
 
@@ -130,7 +130,8 @@ func (s *Site) holderOf(c evict.Conn) Holder {
 		h.Name = c.User // without JWTs, the server has verified it
 	}
 	h.Name = cmp.Or(h.Name, c.UserKey, "(unnamed)")
-	if c.UserKey == "" && h.Profile != "" && !nkeys.IsValidPublicUserKey(c.User) { // a bearer JWT shows its key as the user
+	byCallout := c.UserKey == "" && !nkeys.IsValidPublicUserKey(c.User) // a bearer JWT shows its key as the user
+	if h.Profile != "" && (byCallout || slices.Contains(c.Tags, login.HeldTag)) {
 		h.Kind = kindLogin
 		h.Rule, h.Rows = login.ParseTags(c.Tags)
 	} else if s.Plane != nil && c.UserKey != "" && !s.isService(h) {

@@ -70,7 +70,7 @@ func (l *loader) file(n source.Node) []byte {
 
 func bearers(n source.Node) (out []identity.Bearer) {
 	const howToHash = "write the hash of the secret under sha256: printf %s SECRET | sha256sum"
-	for _, item := range n.Items() {
+	for _, item := range n.Elements() {
 		m := item.MapRefusing(map[string]string{"token": howToHash, "secret": howToHash}, "name", "sha256", "claims")
 		b := identity.Bearer{Name: m.Need("name").Text()}
 		text := m.Need("sha256").Text()

@@ -43,7 +43,7 @@ func Load(path string, o Options) (*login.Rules, error) {
 // Parse is [Load] for a file that was read already.
 func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 	l := &loader{dir: filepath.Dir(path), rules: &login.Rules{Files: []string{path}}}
-	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "rules")
+	m := source.Parse(&l.report, show.Path(path), data).Map("logins", "contract", "space", "issuers", "connection", "reader", "signs", "rules")
 	l.rules.Name = m.Need("logins").Text()
 	named := m.Get("contract").Text()
 	if named != "" && !slices.Contains(matrix.EmbeddedNames(), named) {
@@ -61,10 +61,13 @@ func Parse(path string, data []byte, o Options) (*login.Rules, error) {
 		l.rules.Issuers = append(l.rules.Issuers, l.issuer(f))
 	}
 	l.connection(m.Get("connection"))
-	for _, n := range m.Need("rules").Items() {
+	for _, n := range m.Need("rules").Elements() { // none refuses everybody, as after the last login was removed
 		l.rules.List = append(l.rules.List, l.rule(n))
 	}
 	l.reader(m.Get("reader"))
+	for _, n := range m.Get("signs").Items() {
+		l.rules.Signs = append(l.rules.Signs, n.OneOf(l.rules.Topology.Accounts...))
+	}
 	if err := l.report.Err(); err != nil {
 		return nil, err
 	}
