@@ -63,6 +63,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl up", "cotalctl services serve", "cotalctl services secret", "cotalctl endpoint add", "cotalctl endpoint show",
 			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and up_test.go run them
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // they need an endpoint; aep_terminal.txtar runs them
+		case "cotalctl aep serve", "cotalctl aep login add", "cotalctl aep login remove", "cotalctl aep login list": // aep_serve.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo": // testdata/script/demo.txtar runs it
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

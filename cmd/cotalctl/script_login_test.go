@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/rand"
 	"errors"
 	"os/exec"
@@ -62,9 +63,10 @@ func staticUser(ts *testscript.TestScript, path string) nats.Option {
 	return option
 }
 
-// putrow FILE KEY VALUE: store a row in the bucket logins at $URL, as the profile login-writer.
+// putrow FILE KEY VALUE: store a row in the bucket logins at $URL, as the profile login-writer. $WRITER is its inbox id.
 func putRow(ts *testscript.TestScript, _ bool, args []string) {
-	nc, err := nats.Connect(ts.Getenv("URL"), staticUser(ts, args[0]), nats.CustomInboxPrefix("_INBOX_login-writer"), nats.Timeout(patience))
+	inbox := "_INBOX_" + cmp.Or(ts.Getenv("WRITER"), "login-writer")
+	nc, err := nats.Connect(ts.Getenv("URL"), staticUser(ts, args[0]), nats.CustomInboxPrefix(inbox), nats.Timeout(patience))
 	ts.Check(err)
 	defer nc.Close()
 	_, err = nc.Request("$KV.logins."+args[1], []byte(args[2]), patience)

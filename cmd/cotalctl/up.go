@@ -105,8 +105,15 @@ func (s *stack) provision() error {
 	if err != nil || record.Plane {
 		return err
 	}
-	request, env := s.request(), s.app.env()
-	request.Choice, env.Applied = space.Choice{Default: defaultContract}, nil
+	request := s.request()
+	request.Choice = space.Choice{Default: defaultContract}
+	return provisionQuietly(s.app, request)
+}
+
+// provisionQuietly makes or completes a space without a plan or a question.
+func provisionQuietly(a *app, request space.Request) error {
+	env := a.env()
+	env.Applied = nil
 	prepared, err := space.Prepare(env, request)
 	if err != nil {
 		return err
@@ -120,28 +127,37 @@ func (s *stack) provision() error {
 }
 
 func (s *stack) startBroker() error {
-	d, hosted, options, err := brokerFlags{dirFlag: s.dirFlag, Listen: s.Listen}.open(s.app, true)
-	if err != nil {
-		return err
+	broker, err := hostBroker(s.life, s.end, s.app, brokerFlags{dirFlag: s.dirFlag, Listen: s.Listen})
+	if err == nil {
+		s.url, s.stops = broker.ClientURL(), append(s.stops, broker.Shutdown)
 	}
-	broker, err := embedded.Start(s.life, embedded.Options{Dir: d, Config: options})
-	if err != nil {
-		return err
-	}
-	s.url, s.stops = broker.ClientURL(), append(s.stops, broker.Shutdown)
-	go s.watch(broker)
-	hosted.Restore(s.app.env(), broker)
-	return broker.Announce()
+	return err
 }
 
-// watch ends the process with a store of the broker. Else it would look well, and every write would time out.
-func (s *stack) watch(broker *embedded.Server) {
-	select {
-	case err := <-broker.Broken():
-		s.end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
-			"free some space or mend the disk, and run it again: it goes on from what is stored"))
-	case <-s.life.Done():
+// hostBroker runs and announces the broker of a directory in this process. A store that breaks ends life: else the process would
+// look well, and every write would time out.
+func hostBroker(life context.Context, end context.CancelCauseFunc, a *app, flags brokerFlags) (*embedded.Server, error) {
+	d, hosted, options, err := flags.open(a, true)
+	if err != nil {
+		return nil, err
 	}
+	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options})
+	if err != nil {
+		return nil, err
+	}
+	go func() {
+		select {
+		case err := <-broker.Broken():
+			end(exit.Failed(fmt.Errorf("the broker can store no more: %w", err),
+				"free some space or mend the disk, and run it again: it goes on from what is stored"))
+		case <-life.Done():
+		}
+	}()
+	hosted.Restore(a.env(), broker)
+	if err := broker.Announce(); err != nil {
+		return nil, errors.Join(err, broker.Shutdown())
+	}
+	return broker, nil
 }
 
 // run runs a part until its turn to stop has come, and returns when it is ready.

@@ -471,7 +471,7 @@ var table = map[string]rule{
 	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
 	"broker/aep/hooks": {may: []string{"broker/aep/control", "broker/aep/eventlog", "broker/aep/login", "broker/aep/rules", "wire/aep",
 		"github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
-	"broker/aep/client":   {may: []string{"wire/aep"}},
+	"broker/aep/client": {may: []string{"wire/aep"}},
 
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},

@@ -69,7 +69,9 @@ func (l *Login) options(key nkeys.KeyPair) []nats.Option {
 		}),
 		nats.ClosedHandler(func(*nats.Conn) { l.wake() }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			if !errors.Is(err, errStale) {
+			if errors.Is(err, nats.ErrAuthRevoked) && l.opened.Load() && !l.own {
+				l.end(err)
+			} else if !errors.Is(err, errStale) {
 				l.logins.log.write(slog.LevelWarn, "connection error", "name", l.Name, "error", err)
 			}
 		}),

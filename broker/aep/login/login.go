@@ -111,8 +111,8 @@ func (l *Login) open(ctx context.Context, logins *Logins) error {
 	if l.conn, err = logins.config.Dial(ctx, l.options(key)...); err != nil {
 		return err
 	}
-	l.opened.Store(true)
 	l.life, l.end = context.WithCancelCause(logins.life)
+	l.opened.Store(true)
 	return nil
 }
 

@@ -43,14 +43,18 @@ type Grant struct {
 // They are logged, so they must not quote a token.
 type Decide func(ctx context.Context, userKey string) (Grant, error)
 
-// Config describes the logins of an instance. A zero field has the default in parentheses.
+// Config describes the logins of an instance.
 type Config struct {
 	Bearer    func(token string) Decide
 	Anonymous Decide // for local requests without a token; nil refuses them
 	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
-	Log       *slog.Logger        // (none)
+	Log       *slog.Logger        // may be nil
 	Count     func(result string) // is told of each admission: "admitted", "refused" or "undecided"
+	Limits
+}
 
+// Limits bound the logins of an instance. A zero field has the default in parentheses.
+type Limits struct {
 	Max        int           // logins at once (4096)
 	Admissions int           // that are decided at once (64)
 	Timeout    time.Duration // of an admission, with the wait for its turn (5s)

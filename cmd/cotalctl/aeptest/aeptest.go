@@ -58,10 +58,11 @@ type Space struct {
 	port     int
 	cluster  *embedded.Cluster
 
-	mu        sync.Mutex
-	logins    []entry
-	tokens    map[string]string
-	instances []*Instance
+	mu             sync.Mutex
+	logins         []entry
+	issuers, rules string // further lines of the logins file
+	tokens         map[string]string
+	instances      []*Instance
 }
 
 // Instance is a running endpoint of the space.

@@ -70,6 +70,15 @@ func (s *Space) Revoke(name string) {
 	s.change(func() { s.remove(name) })
 }
 
+// AddIssuer adds an issuer and a rule for it, each as one line of YAML in flow style.
+func (s *Space) AddIssuer(name, issuer, rule string) {
+	s.t.Helper()
+	s.change(func() {
+		s.issuers += "  " + name + ": " + issuer + "\n"
+		s.rules += "- " + rule + "\n"
+	})
+}
+
 func (s *Space) remove(name string) {
 	s.logins = slices.DeleteFunc(s.logins, func(e entry) bool { return e.name == name })
 }
@@ -85,10 +94,15 @@ func (s *Space) change(edit func()) {
 			s.tokens[e.name] = rand.Text()
 		}
 		fmt.Fprintf(&bearers, "    - {name: %q, sha256: \"%x\"}\n", e.name, sha256.Sum256([]byte(s.tokens[e.name])))
-		fmt.Fprintf(&rules, "- {id: R%d, issuer: site, when: {sub: %q}, profile: %s, params: {party: \"{sub}\", %s}, %s}\n",
-			n, e.name, e.profile, e.params, e.more)
+		party := e.name
+		if strings.Contains(e.more, "must:") {
+			party = "{sub}" // cotalctl login revoke finds the row of a name only if one claim gives both
+		}
+		fmt.Fprintf(&rules, "- {id: R%d, issuer: site, when: {sub: %q}, profile: %s, params: {party: %q, %s}, %s}\n",
+			n, e.name, e.profile, party, e.params, e.more)
 	}
-	text := fmt.Sprintf("logins: aep-0.1\nspace: %s\nreader: login-reader\nissuers:\n  site:\n    bearers:\n%srules:\n%s", Name, &bearers, &rules)
+	text := fmt.Sprintf("logins: aep-0.1\nspace: %s\nreader: login-reader\nissuers:\n%s  site:\n    bearers:\n%srules:\n%s%s",
+		Name, s.issuers, &bearers, s.rules, &rules)
 	s.ok(trust.ReplaceFile(s.LoginsFile, []byte(text)))
 	for _, i := range s.instances {
 		s.ok(i.Reload())

@@ -57,6 +57,8 @@ type Config struct {
 	Dangerous []string     // the operator's own dangerous names (none)
 	Calls     calls.Config // who is called when a request waits (nobody)
 
+	LoginLimits aeplogin.Limits
+
 	Reload <-chan os.Signal // reloads the logins file at once
 	Log    *slog.Logger     // (none)
 	Buffer *service.LogBuffer

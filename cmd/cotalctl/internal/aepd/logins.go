@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -23,7 +25,7 @@ func (i *Instance) openLogins() (err error) {
 	}
 	i.onStop(i.rules.Close)
 	i.Space = aep.Space(i.rules.Current().Space)
-	c := aeplogin.Config{Bearer: i.bearer, Dial: i.dial, Log: i.log,
+	c := aeplogin.Config{Bearer: i.bearer, Dial: i.dial, Log: i.log, Limits: i.config.LoginLimits,
 		Count: func(result string) { i.metrics.admissions.WithLabelValues(result).Inc() }}
 	if i.config.Anonymous != "" {
 		c.Anonymous = i.anonymous
@@ -35,16 +37,16 @@ func (i *Instance) openLogins() (err error) {
 
 // check refuses rules that the instance could not follow. It needs no broker, so a revocation in the file never waits for one.
 func (i *Instance) check(old, next *login.Rules) error {
-	if next.Contract.Profiles["relay"] == nil {
-		return exit.Failed(fmt.Errorf("the logins are for %s, which has no profile relay", next.Contract.Name), "want the contract "+Contract)
+	if err := CheckContract(next.Contract); err != nil {
+		return err
 	}
 	if old != nil && old.Space != next.Space {
 		return fmt.Errorf("the logins are now for space %s, and the instance serves %s", next.Space, old.Space)
 	}
 	for _, rule := range next.Granting() {
-		if rule.Params["party"] == nil || rule.ClientID {
-			return exit.Failed(fmt.Errorf("%s: rule %s gives no login that a token alone can use here", rule.Pos, rule.ID),
-				"choose the profile emitter, consumer or controller, and leave connection out of the file")
+		if rule.Params["party"] == nil {
+			return exit.Failed(fmt.Errorf("%s: rule %s gives no party", rule.Pos, rule.ID),
+				"choose the profile emitter, consumer or controller")
 		}
 	}
 	for _, account := range append(next.Accounts(), "main", "ledger") {
@@ -58,15 +60,28 @@ func (i *Instance) check(old, next *login.Rules) error {
 	return nil
 }
 
+// CheckContract refuses a contract that is neither [Contract] nor made from it.
+func CheckContract(c *contract.Contract) error {
+	if c.Profiles["relay"] == nil || c.Profiles[readerProfile] == nil || c.Grammars["party"] == nil {
+		return exit.Refused(fmt.Errorf("the logins are for %s, want %s", c.Name, Contract), "name another logins file, or run it in another folder")
+	}
+	return nil
+}
+
 func (i *Instance) reloaded(err error) {
 	if i.metrics.stale.Set(number(err != nil)); err == nil {
 		i.Logins.Review()
 	}
 }
 
+// connection stands in for a native client, which may choose the id of its inbox: the same file can then serve an auth callout.
+func connection(userKey string) login.Connection {
+	return login.Connection{UserKey: userKey, User: strings.ToLower(userKey)}
+}
+
 func (i *Instance) bearer(token string) aeplogin.Decide {
 	return func(ctx context.Context, userKey string) (aeplogin.Grant, error) {
-		d, err := i.rules.Decide(ctx, identity.Presented{Token: token}, login.Connection{UserKey: userKey})
+		d, err := i.rules.Decide(ctx, identity.Presented{Token: token}, connection(userKey))
 		if err != nil {
 			return aeplogin.Grant{}, classified(err, token)
 		}
@@ -83,7 +98,7 @@ func (i *Instance) anonymous(_ context.Context, userKey string) (aeplogin.Grant,
 	if !ok {
 		return aeplogin.Grant{}, fmt.Errorf("%w: the logins file has no bearer %s any more", aeplogin.ErrRefused, i.config.Anonymous)
 	}
-	d, err := inforce.DecideFor(rules, who, login.Connection{UserKey: userKey})
+	d, err := inforce.DecideFor(rules, who, connection(userKey))
 	if err != nil {
 		return aeplogin.Grant{}, classified(err)
 	}
@@ -127,6 +142,9 @@ func (i *Instance) own(profile, account string) aeplogin.Decide {
 
 func (i *Instance) grant(d inforce.Decision) aeplogin.Grant {
 	party, _ := d.Params["party"].(string)
+	if party != "" {
+		d.Tags = append(slices.Clip(d.Tags), login.HeldTag)
+	}
 	sign := func(ctx context.Context) (string, time.Time, error) {
 		signer, err := i.config.Signers(i.rules.Current(), d.Account)
 		if err != nil {

@@ -1,0 +1,177 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/internal/show"
+)
+
+const (
+	aepLoginsFile = "logins.yaml"
+	aepPort       = 8787
+	mostReplay    = 1_000_000
+)
+
+type aepServeCmd struct {
+	Logins string `arg:"" optional:"" help:"Logins file. Default: logins.yaml, which is written if there is none." placeholder:"FILE"`
+
+	Listen      string `default:"127.0.0.1:8787" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
+	Cert        string `name:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
+	Key         string `name:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
+	BehindProxy bool   `xor:"local" help:"A proxy in front ends TLS, so plain HTTP may listen on any address."`
+	Anonymous   string `xor:"local" help:"Give local requests without a token this login, without its commands." placeholder:"LOGIN"`
+	Replay      int    `default:"10000" help:"Positions of a session that are replayed. Default: ${default}." placeholder:"N"`
+	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
+
+	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
+	dirFlag
+	Broker string `xor:"broker" help:"Address of the broker in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Server string `xor:"broker" help:"Server URLs. Default: the broker that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
+	Keys   string `help:"Sign with the keys from callout provision, and need no directory." placeholder:"FILE"`
+	tlsFlags
+}
+
+func (c *aepServeCmd) Help() string {
+	return "In an empty folder it makes a space, a broker and two logins. Several instances on one broker behave as one. " +
+		"It follows changes of the logins file, and serves until SIGTERM. See cotalctl explain aep/serve.\n\n" +
+		examples("cotalctl aep serve", "cotalctl aep serve logins.yaml --keys callout/keys.json --server tls://nats.example.com \\\n"+
+			"  --listen 0.0.0.0:8787 --tls-cert site.pem --tls-key site.key")
+}
+
+func (c *aepServeCmd) Validate() error {
+	if c.Replay < 1 || c.Replay > mostReplay {
+		return fmt.Errorf("--replay, got %d, want 1 to %d", c.Replay, mostReplay)
+	}
+	if c.Keys != "" && c.Server == "" {
+		return errors.New("--keys needs --server")
+	}
+	return nil
+}
+
+func (c *aepServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
+
+func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
+	config, err := c.config(a, buffer)
+	if err != nil {
+		return err
+	}
+	config.Reload = hangups
+	life, end := context.WithCancelCause(a.ctx)
+	defer end(nil)
+	site := &aepSite{aepServeCmd: c, app: a, life: life, end: end}
+	defer func() { err = errors.Join(err, site.close()) }()
+	if err = site.open(&config); err == nil {
+		err = c.run(life, a, config)
+	}
+	if a.ctx.Err() != nil {
+		return nil
+	}
+	return cmp.Or(context.Cause(life), err)
+}
+
+// config reads the flags. It makes nothing, so a wrong flag leaves an empty folder empty.
+func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Config, err error) {
+	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
+	config = aepd.Config{Server: c.Server, Anonymous: c.Anonymous, Replay: c.Replay, Buffer: buffer,
+		Log:  slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level})),
+		Load: func() (*login.Rules, error) { return c.file().load(a) }}
+	if config.Listen, err = c.address(); err != nil {
+		return config, err
+	}
+	if c.Broker != "" {
+		if _, _, err := listenAddress("broker", c.Broker, 4222); err != nil {
+			return config, err
+		}
+	}
+	if c.Cert != "" {
+		if config.TLS, err = aepd.ServerTLS(c.Cert, c.Key, config.Log); err != nil {
+			return config, err
+		}
+	}
+	if c.Keys != "" {
+		k, err := keys.Read(c.Keys)
+		if err != nil {
+			return config, err
+		}
+		config.Signers = aepd.KeySigners(k)
+	}
+	config.Options, err = c.tlsFlags.options()
+	return config, err
+}
+
+func (c *aepServeCmd) file() loginsFlags {
+	return loginsFlags{Logins: cmp.Or(c.Logins, aepLoginsFile), Space: c.Space, dirFlag: c.dirFlag}
+}
+
+// address holds --listen to §8.1: "any off-host binding: TLS REQUIRED + bearer token".
+func (c *aepServeCmd) address() (string, error) {
+	if host, anyPort := strings.CutSuffix(c.Listen, ":0"); anyPort {
+		c.Listen = host + ":-1"
+	}
+	host, port, err := listenAddress("listen", c.Listen, aepPort)
+	switch {
+	case err != nil:
+		return "", err
+	case aeplogin.Loopback(host):
+	case c.Anonymous != "":
+		return "", exit.Usage(fmt.Errorf("--anonymous on %s, which other machines reach", host), "listen on 127.0.0.1, or leave it out")
+	case c.Cert == "" && !c.BehindProxy:
+		return "", exit.Usage(fmt.Errorf("--listen %s would take tokens from other machines without TLS", c.Listen),
+			"give --tls-cert and --tls-key, or --behind-proxy if a proxy ends TLS")
+	}
+	return net.JoinHostPort(host, strconv.Itoa(max(port, 0))), nil
+}
+
+func (c *aepServeCmd) run(life context.Context, a *app, config aepd.Config) error {
+	instance, err := aepd.Start(life, config)
+	if err != nil {
+		return err
+	}
+	defer instance.Stop()
+	attrs, stop, err := listenForProbes(c.Metrics, instance.Probes(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	config.Log.Info("ready", append([]any{"url", instance.URL, "space", instance.Space}, attrs...)...)
+	fmt.Fprintf(a.stdout, "space %s is ready on %s\n", instance.Space, instance.URL)
+	c.suggest(a, instance.URL)
+	return instance.Wait(life)
+}
+
+// suggest names the next commands, if the first logins are at hand.
+func (c *aepServeCmd) suggest(a *app, url string) {
+	admin, agent := tokenFileOf(c.file().Logins, "admin"), tokenFileOf(c.file().Logins, "agent")
+	for _, path := range []string{admin, agent} {
+		if _, err := os.Stat(path); err != nil {
+			return
+		}
+	}
+	at := ""
+	if a.given["listen"] || c.Cert != "" {
+		at = " --url " + url
+	}
+	fmt.Fprintf(a.stderr, "Next:\n  cotalctl aep emit%[1]s --token-file %[3]s --type session.started --session s1\n"+
+		"  cotalctl aep tail%[1]s --token-file %[2]s --all\n"+
+		"The page at %[4]s asks for the token in %[2]s.\n", at, show.Path(admin), show.Path(agent), url)
+}

@@ -1,0 +1,175 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// aepSite makes what aep serve needs and does not find: the space, its broker and the logins file.
+type aepSite struct {
+	*aepServeCmd
+	app    *app
+	life   context.Context
+	end    context.CancelCauseFunc
+	name   string           // of the space
+	broker *embedded.Server // if it runs in this process
+}
+
+// open completes the configuration with the broker and the directory's keys. It waits for another process that is doing the same.
+func (s *aepSite) open(config *aepd.Config) error {
+	if s.Keys != "" {
+		return nil
+	}
+	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+		err := s.attempt(config)
+		_, runs := errors.AsType[*embedded.RunningError](err)
+		if !runs && !errors.Is(err, trust.ErrLocked) || time.Since(began) > upWait || s.life.Err() != nil {
+			return err
+		}
+	}
+}
+
+func (s *aepSite) attempt(config *aepd.Config) error {
+	if err := s.findSpace(); err != nil {
+		return err
+	}
+	dir, err := trust.Open(s.Dir)
+	if err != nil {
+		return err
+	}
+	config.Signers = aepd.DirSigners(dir)
+	if s.Server == "" {
+		if config.Server, err = s.findBroker(dir); err != nil {
+			return err
+		}
+		if err := s.provision(config.Server); err != nil { // the first run may have been interrupted
+			return err
+		}
+	}
+	return s.writeFirstLogins(dir)
+}
+
+func (s *aepSite) close() error {
+	if s.broker == nil {
+		return nil
+	}
+	return s.broker.Shutdown()
+}
+
+func (s *aepSite) lacksLogins() bool {
+	_, err := os.Lstat(aepLoginsFile)
+	return s.Logins == "" && errors.Is(err, fs.ErrNotExist)
+}
+
+// findSpace names the space, and provisions it if the directory has no record of it.
+func (s *aepSite) findSpace() error {
+	names, err := space.SpacesIn(s.Dir)
+	if err != nil {
+		return err
+	}
+	if s.name = cmp.Or(s.Space, "main"); !s.lacksLogins() {
+		rules, err := s.file().load(s.app)
+		if err != nil {
+			return err
+		}
+		if err := aepd.CheckContract(rules.Contract); err != nil {
+			return err
+		}
+		s.name = rules.Space
+	} else if s.Space == "" && len(names) == 1 {
+		s.name = names[0]
+	}
+	switch record, err := space.Recorded(s.Dir, s.name); {
+	case err != nil:
+		return err
+	case record.Contract == "" && s.Server != "":
+		return exit.Failed(fmt.Errorf("%s has no space %s", show.Path(s.Dir), s.name),
+			"name the directory that the servers trust with --dir, or give --keys; see cotalctl explain aep/serve")
+	case record.Contract == "":
+		return s.provision("")
+	case record.Contract != aepd.Contract && s.lacksLogins():
+		return exit.Refused(fmt.Errorf("space %s of %s has the contract %s", s.name, show.Path(s.Dir), record.Contract),
+			"run it in another folder, or name a new space with --space")
+	}
+	return nil
+}
+
+func (s *aepSite) provision(server string) error {
+	return provisionQuietly(s.app, space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: upWait,
+		Choice: space.Choice{Default: aepd.Contract}})
+}
+
+// findBroker joins the directory's broker, or runs it.
+func (s *aepSite) findBroker(dir *trust.Dir) (url string, err error) {
+	if s.broker != nil {
+		return s.broker.ClientURL(), nil
+	}
+	if running := dir.Announced(s.life); running != nil {
+		return running.URL, nil
+	}
+	if s.broker, err = hostBroker(s.life, s.end, s.app, brokerFlags{dirFlag: s.dirFlag, Listen: s.brokerAddress()}); err != nil {
+		return "", err
+	}
+	return s.broker.ClientURL(), nil
+}
+
+// brokerAddress prefers the usual port, where native clients and other instances find the broker again after a restart.
+func (s *aepSite) brokerAddress() string {
+	const usual, free = "127.0.0.1:4222", "127.0.0.1:-1"
+	if s.Broker != "" || strings.HasSuffix(s.Listen, ":-1") {
+		return cmp.Or(s.Broker, free)
+	}
+	listener, err := net.Listen("tcp", usual)
+	if err != nil {
+		return free
+	}
+	listener.Close()
+	return usual
+}
+
+// writeFirstLogins writes the file last: after an interruption the next run makes new tokens.
+func (s *aepSite) writeFirstLogins(dir *trust.Dir) error {
+	if !s.lacksLogins() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(s.life, upWait)
+	defer cancel()
+	unlock, err := dir.Lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	if !s.lacksLogins() {
+		return nil
+	}
+	text := aepd.EmptyLogins(s.name)
+	for _, l := range aepd.FirstLogins() {
+		var token string
+		if text, token, err = l.AddTo(text); err != nil {
+			return err
+		}
+		if err := writeToken(tokenFileOf(aepLoginsFile, l.Name), token, nil); err != nil {
+			return err
+		}
+	}
+	if err := yamledit.Save(aepLoginsFile, nil, text); err != nil {
+		return err
+	}
+	fmt.Fprintf(s.app.stderr, "cotalctl: wrote %s; agent.token may send events, admin.token may do everything\n", aepLoginsFile)
+	return nil
+}

@@ -1,0 +1,37 @@
+package aepd
+
+import (
+	"crypto/tls"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+// certificateAge is how long a certificate is served before its files are read again.
+const certificateAge = 10 * time.Second
+
+// ServerTLS serves the certificate in a pair of files, and takes up a renewed one without a restart.
+func ServerTLS(certFile, keyFile string, log *slog.Logger) (*tls.Config, error) {
+	first, err := tls.LoadX509KeyPair(certFile, keyFile)
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("the listener's certificate: %w", err), "give --tls-cert and --tls-key a matching pair of PEM files")
+	}
+	var mu sync.Mutex
+	current, read := &first, time.Now()
+	return &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(read) > certificateAge {
+			read = time.Now()
+			if next, err := tls.LoadX509KeyPair(certFile, keyFile); err == nil {
+				current = &next
+			} else {
+				log.Error("the certificate cannot be read again", "error", err, "hint", "the old one stays in use")
+			}
+		}
+		return current, nil
+	}}, nil
+}
