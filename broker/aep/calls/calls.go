@@ -113,7 +113,8 @@ func byParty(waiting []Request) map[string][]Request {
 // the second when half the time is over, the third when half of the rest is, and so on.
 func (c *Caller) due(p Person, rank int, waiting []Request) (due []Request, urgent bool) {
 	for _, r := range waiting {
-		if len(due) == maxRouted || slices.Contains(r.Called, p.Name) || rank > 0 && (r.Expires.IsZero() || time.Until(r.Expires) > r.Expires.Sub(r.At)>>rank) {
+		early := rank > 0 && (r.Expires.IsZero() || time.Until(r.Expires) > r.Expires.Sub(r.At)>>rank)
+		if early || len(due) == maxRouted || slices.Contains(r.Called, p.Name) {
 			continue
 		}
 		if dangerous := r.Dangerous(); dangerous || time.Since(r.At) >= c.After {

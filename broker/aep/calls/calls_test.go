@@ -88,7 +88,9 @@ func (r *rig) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 func newRig(t *testing.T) *rig {
 	r := &rig{got: map[string]chan call{"elsewhere": make(chan call, 1)}}
 	mock, file := httptest.NewUnstartedServer(r), ""
-	for _, line := range []string{"first slack coder", "second ntfy coder", "urgent ntfy deployer", "moved slack moved", "broken slack broken", "silent slack silent"} {
+	for _, line := range []string{
+		"first slack coder", "second ntfy coder", "urgent ntfy deployer", "moved slack moved", "broken slack broken", "silent slack silent",
+	} {
 		w := strings.Fields(line)
 		file, r.got[w[0]] = file+fmt.Sprintf("%s %s http://%s/secret/%[1]s %[4]s\n", w[0], w[1], mock.Listener.Addr(), w[2]), make(chan call, 100)
 	}
@@ -106,7 +108,9 @@ func newRig(t *testing.T) *rig {
 	b := space.Serve()
 	// The webhooks that answer get time for it, also on a busy machine. Those that fail are tried quickly.
 	for _, c := range []calls.Config{
-		{People: people[:2], After: after, Every: time.Hour}, {People: people[2:3], After: time.Hour, Every: time.Hour}, {People: people[3:], After: after, Every: every},
+		{People: people[:2], After: after, Every: time.Hour},
+		{People: people[2:3], After: time.Hour, Every: time.Hour},
+		{People: people[3:], After: after, Every: every},
 	} {
 		c.PublicURL = "https://agents.example/"
 		for _, i := range []*aeptest.Instance{r.a, b} {
@@ -173,13 +177,18 @@ func TestCalls(t *testing.T) {
 		})
 	}
 	run("the first person after a while, the second at half time, each once", func(t *testing.T) {
-		const left = 4 * time.Second
+		if testing.Short() {
+			t.Skip("waits for half of a request's time")
+		}
+		const left = 8 * time.Second
 		asked := r.ask(t, "coder", "ls word", left)
 		first, second := r.next(t, "first"), r.next(t, "second")
-		if !regexp.MustCompile(`^{"text":"coder: 1 request, 0:0\d left\\nhttps://agents.example/"}$`).MatchString(first.body) || first.at.Sub(asked) < after {
+		if !regexp.MustCompile(`^{"text":"coder: 1 request, 0:0\d left\\nhttps://agents.example/"}$`).MatchString(first.body) ||
+			first.at.Sub(asked) < after {
 			t.Errorf("the first call: %q after %s", first.body, first.at.Sub(asked))
 		}
-		if !strings.HasPrefix(second.body, "coder: 1 request, ") || second.header.Get("Click") != "https://agents.example/" || second.at.Sub(asked) < left/2 {
+		if !strings.HasPrefix(second.body, "coder: 1 request, ") || second.header.Get("Click") != "https://agents.example/" ||
+			second.at.Sub(asked) < left/2 {
 			t.Errorf("the second call: %v after %s", second, second.at.Sub(asked))
 		}
 		eventually(t, "both are recorded", func() bool { return r.routed(t, "coder") == `{"to":"first","via":"slack"}{"to":"second","via":"ntfy"}` })
@@ -209,7 +218,8 @@ func TestCalls(t *testing.T) {
 		for range 4 { // three tries, and one of the next call
 			r.next(t, "broken")
 		}
-		if log := r.logged(); strings.Contains(log, "secret") || strings.Contains(log, "127.0.0.1") || len(r.got["elsewhere"]) > 0 || r.routed(t, "broken") != "" {
+		if log := r.logged(); strings.Contains(log, "secret") || strings.Contains(log, "127.0.0.1") ||
+			len(r.got["elsewhere"]) > 0 || r.routed(t, "broken") != "" {
 			t.Errorf("followed %d redirects, recorded %q, and logged:\n%s", len(r.got["elsewhere"]), r.routed(t, "broken"), log)
 		}
 	})

@@ -111,7 +111,8 @@ func TestHostileText(t *testing.T) {
 		text, want string
 		marks      bool
 	}{
-		{"cat sh\u043ep" + strings.Repeat(" ", 412) + "; rm -rf ~/shop \u202e# a", "cat sh[Cyrillic o]p[412 spaces]; «rm -rf ~/shop »[right-to-left mark]«# a»", true},
+		{"cat sh\u043ep" + strings.Repeat(" ", 412) + "; rm -rf ~/shop \u202e# a",
+			"cat sh[Cyrillic o]p[412 spaces]; «rm -rf ~/shop »[right-to-left mark]«# a»", true},
 		{"ls\n\n\n\n\n pwd", "ls[5 line breaks, 1 space]pwd", false},
 		{"ls\ta\nls b", "ls\ta\nls b", false},
 		{"ls a\rb\x1b[2K", "ls a[carriage return]b[escape][2K", true},

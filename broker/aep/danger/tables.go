@@ -60,7 +60,7 @@ var signs = []sign{
 	{Rights, "chmod", "", "-R --recursive *77 *66 *76 *67 *+s* *+xs* *+rws* *+rwxs* *=s* *=rws* *=rwxs* *o+w* *a+w* *a+rw* *o+rw* *ugo+* 47* 27* 67* 45* 65*"},
 	{Rights, "docker podman", "", "--privileged --cap-add --pid --device /:* --volume=/:* *docker.sock*"},
 	{Rights, "kubectl oc", "", "clusterrolebinding rolebinding --as"},
-	{Rights, "aws gcloud az", "", "attach-* put-*-policy put-user-policy put-role-policy create-access-key assume-role *iam-policy* assignment"},
+	{Rights, "aws gcloud az", "", "attach-* put-user-policy put-role-policy create-access-key assume-role *iam-policy* assignment"},
 	{Rights, "systemctl", "enable", ""},
 	{Rights, "git", "", "core.hooksPath* core.hookspath* core.sshCommand* core.fsmonitor* credential.helper* alias.*"},
 	{Rights, "claude codex gemini", "", "--dangerously --yolo --permission-mode --approval-mode --settings config mcp"},

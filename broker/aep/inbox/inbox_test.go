@@ -265,7 +265,8 @@ func history(t rig) {
 	}
 	later := fmt.Sprint(time.Now().Add(time.Hour).UnixMilli())
 	for query, rows := range map[string]string{
-		"": "43 21 0", "answer=expired": "42 0", "by=_terminal": "31", "by=on-call": "", "within=2000": "", "since=" + later: "", "until=" + later: "43 21 0",
+		"": "43 21 0", "answer=expired": "42 0", "by=_terminal": "31", "by=on-call": "", "within=2000": "",
+		"since=" + later: "", "until=" + later: "43 21 0",
 	} {
 		var pages []string
 		for h := (inbox.History{}); pages == nil || h.Next != ""; {
