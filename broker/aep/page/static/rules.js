@@ -75,8 +75,9 @@ export class NewRuleView extends View {
         el('small', {}, chosen.more ? 'Any plain words after it, but no second command, pipe or redirect' : 'Exactly this command')),
       el('div.pad.stack', {}, offer.note && el('p', {}, offer.note),
         waits && el('div', {}, el('small', {}, 'It also approves the request that waits:'), whole(request.command), endOf(request)),
-        this.#commands(offer, chosen), this.#scopes(request, offer, chosen), this.#ends(chosen)),
-      bar(el('p.notice.preview', {}, `In the last 24 hours it would have answered ${chosen.would} of ${count(offer.total, 'request')}.`),
+        this.#exact(offer, chosen), this.#scopes(request, offer, chosen), this.#ends(chosen)),
+      bar(el('p.notice.preview', {}, `In the last 24 hours it would have answered ${chosen.would} of ${count(offer.total, 'request')}. `,
+        `It ends within ${span(this.lasts)}.`),
         hint && el('p', { id: 'hint' }, hint), button('button', 'Cancel', () => go(this.back.href)),
         button('button.main', 'Make the rule', make, { off: Boolean(state.lost || this.busy || unseen), about: 'hint' })));
   }
@@ -94,10 +95,9 @@ export class NewRuleView extends View {
   }
 
   /** @param {API.Offer} offer @param {API.Choice} chosen */
-  #commands(offer, chosen) {
-    const all = offer.choices.filter(({ scope }) => scope === chosen.scope);
-    return all.length > 1 && fieldset('Which commands', all.map(one =>
-      choice('radio', 'more', one === chosen, () => this.chosen = one, one.more ? 'All that begin like this' : 'Exactly this one')));
+  #exact(offer, chosen) {
+    const other = offer.choices.find(one => one.scope === chosen.scope && one !== chosen);
+    return other && choice('checkbox', 'exact', !chosen.more, () => this.chosen = other, 'Only exactly this command');
   }
 
   /** @param {API.Choice} chosen */

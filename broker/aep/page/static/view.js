@@ -9,6 +9,8 @@ import { clock } from './words.js';
 /** @typedef {import('./dom.js').Piece} Piece */
 /** @typedef {import('./api.js').Failure} Failure */
 
+const ORDERS = { stop: 'Stop this run', pause: 'Pause the agent', resume: 'Let it go on' };
+
 /** A view lives as long as its address is shown. This one reads nothing and draws nothing. */
 export class View {
   /** The tab that it belongs to. */
@@ -62,9 +64,9 @@ export class View {
 
   /** @param {string} look @param {string} session @param {keyof typeof ORDERS} verb */
   order(look, session, verb) {
-    const [label, sent] = ORDERS[verb];
+    const sent = `The order to ${verb} is sent. The agent may refuse it.`;
     const send = () => call('POST', `${pathOf('sessions', session)}/${verb}`, { id: newID() }).then(() => sent);
-    return button(look, label, () => this.act(send), { off: Boolean(state.lost) });
+    return button(look, ORDERS[verb], () => this.act(send), { off: Boolean(state.lost) });
   }
 
   /** Stands for the view until it is read. @param {string} unknown the heading if the server does not know the key */
@@ -74,12 +76,6 @@ export class View {
     return pane('failed', '', head(heading, this.failure.message), bar(toList()));
   }
 }
-
-const ORDERS = {
-  stop: ['Stop this run', 'The order to stop is sent.'],
-  pause: ['Pause the agent', 'The order to pause is sent.'],
-  resume: ['Let it go on', 'The order to go on is sent.'],
-};
 
 /** A pane with another key is drawn anew, from its top. @param {string} key @param {string} look @param {(Piece | Piece[])[]} children */
 export const pane = (key, look, ...children) => el('section', { 'data-key': key, class: `pane ${look}` }, ...children);
@@ -126,7 +122,7 @@ export function choice(type, name, checked, set, ...label) {
 export function hasty(...offers) {
   const { hasty: n = 0, party = '' } = state.now?.me ?? {};
   return n >= 5 && notice('', 'clock', el('b', {}, `You approved ${n} requests in under 2 seconds each`),
-    el('p', {}, 'Look at them again, or make a rule for them.'),
+    el('p', {}, 'Check what you let through, or make a rule for such commands.'),
     links(link('Look at them again', { history: '', when: 'hour', answer: 'approved', by: party }), ...offers));
 }
 

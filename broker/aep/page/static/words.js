@@ -19,9 +19,9 @@ export function clock(time, seconds = false) {
 
 /** As "41 s", "3 min", "6 days". @param {number} ms */
 export function span(ms) {
-  if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / 1000))} s`;
-  if (ms < HOUR) return `${Math.floor(ms / MINUTE)} min`;
-  return ms < 2 * DAY ? `${Math.round(ms / HOUR)} h` : count(Math.round(ms / DAY), 'day');
+  if (ms < MINUTE) return `${Math.max(0, Math.floor(ms / 1000))}\u00a0s`;
+  if (ms < HOUR) return `${Math.floor(ms / MINUTE)}\u00a0min`;
+  return ms < 2 * DAY ? `${Math.round(ms / HOUR)}\u00a0h` : count(Math.round(ms / DAY), 'day');
 }
 
 /** As 3:42. @param {number} ms */

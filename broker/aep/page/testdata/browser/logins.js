@@ -5,6 +5,7 @@ export function logins() {
   scene('below a proxy, a link opens its request after sign-in, until the login is revoked', signIn);
   scene('a login sees and does what its grants allow', grants);
   scene('without a connection the buttons are off', silence);
+  scene('a hidden tab leaves the feed to a newer one, and takes it back', tabs);
 }
 
 async function signIn(s) {
@@ -67,4 +68,17 @@ async function silence(s) {
   await page.unroute('**/inbox/feed');
   await button(page, 'Deny').tap();
   assert.equal(await behavior(asked), 'deny');
+}
+
+async function tabs(s) {
+  s.ask('make migrate');
+  const older = await s.person(), titled = title => older.waitForFunction(title => document.title === title, title, { polling: 50 });
+  await titled('(1) Agents at work');
+  await older.evaluate(() => Object.defineProperty(document, 'hidden', { value: true }));
+  const newer = await older.context().newPage();
+  await newer.goto(FIRST);
+  await heading(newer, '1 waiting').waitFor();
+  await titled('Agents at work');
+  await newer.goto('about:blank');
+  await titled('(1) Agents at work');
 }

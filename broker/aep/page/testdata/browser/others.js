@@ -77,7 +77,10 @@ async function otherRequests(s) {
   await button(page, 'Send').tap();
   assert.equal((await command(1)).data.answer.text, 'Spring');
   await shows(page, 'Sent. The agent has not confirmed.');
-  while (ids.length < 2) await page.clock.fastForward(11_000).then(() => button(page, 'Send again').tap({ timeout: 2000 })).catch(() => {});
+  while (ids.length < 2) { // each line of the feed sets the page's clock right again
+    await page.clock.fastForward(11_000);
+    await button(page, 'Send again').tap({ timeout: 3000 }).catch(() => {});
+  }
   assert.equal(ids[1], ids[0]);
 }
 

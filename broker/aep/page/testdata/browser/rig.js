@@ -8,7 +8,7 @@ import { launch } from '../../../../../internal/report/testdata/browser/browser.
 
 export const { FIRST, SECOND, RIG, SHOTS, ONLY } = process.env;
 export const phone = { width: 390, height: 844 }, narrow = { width: 320, height: 568 }, desk = { width: 1440, height: 900 };
-export const fixture = name => JSON.parse(readFileSync(`claude-code-${name}.json`, 'utf8'));
+export const fixture = name => JSON.parse(readFileSync(`../../../hooks/testdata/claude-code-${name}.json`, 'utf8'));
 
 const browser = await launch();
 after(() => browser.close());
