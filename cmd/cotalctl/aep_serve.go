@@ -39,6 +39,7 @@ type aepServeCmd struct {
 	Replay      int    `default:"10000" help:"Positions of a session that are replayed. Default: ${default}." placeholder:"N"`
 	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
+	aepInboxFlags
 
 	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
 	dirFlag
@@ -96,6 +97,9 @@ func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Con
 		Log:  slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level})),
 		Load: func() (*login.Rules, error) { return c.file().load(a) }}
 	if config.Listen, err = c.address(); err != nil {
+		return config, err
+	}
+	if err := c.aepInboxFlags.configure(&config); err != nil {
 		return config, err
 	}
 	if c.Broker != "" {

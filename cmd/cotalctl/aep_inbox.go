@@ -1,0 +1,39 @@
+package main
+
+import (
+	"errors"
+	"net/url"
+	"os"
+
+	"github.com/cotalctl/cotalctl/broker/aep/calls"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+)
+
+// aepInboxFlags are the flags of aep serve for dangers and calls.
+type aepInboxFlags struct {
+	Dangerous []string `help:"A request that has one of these names is dangerous." placeholder:"NAME"`
+	Calls     string   `type:"path" help:"Call the people in this file by webhooks when a request waits." placeholder:"FILE"`
+	PublicURL string   `name:"public-url" help:"Address of the page, for the link in a call." placeholder:"URL"`
+}
+
+func (f aepInboxFlags) configure(config *aepd.Config) error {
+	config.Dangerous, config.Calls.PublicURL = f.Dangerous, f.PublicURL
+	if u, err := url.Parse(f.PublicURL); f.PublicURL != "" &&
+		(err != nil || u.Host == "" || u.Scheme != "https" && u.Scheme != "http" || u.User != nil || u.RawQuery != "" || u.Fragment != "") {
+		return exit.Usage(errors.New("--public-url must be an http or https URL without user, query or fragment"),
+			"every call shows it, so it must hold no token")
+	}
+	if f.Calls == "" {
+		return nil
+	}
+	text, err := os.ReadFile(f.Calls)
+	if err != nil {
+		return err
+	}
+	if config.Calls.People, err = calls.ParsePeople(show.Path(f.Calls), text); err != nil {
+		return exit.Usage(err, "see cotalctl explain aep/calls")
+	}
+	return nil
+}
