@@ -13,7 +13,7 @@ import (
 // aepSelectFlags say which events tail and replay read, and where.
 type aepSelectFlags struct {
 	aepClientFlags
-	File     []string     `help:"Read this JSONL file to its end, in place of an endpoint; repeatable; - is standard input." placeholder:"FILE" sep:"none"`
+	File     []string     `help:"Read JSONL in place of an endpoint; repeatable; - is standard input." placeholder:"FILE" sep:"none"`
 	Type     []string     `help:"Only these types, or patterns such as 'attention.*'." placeholder:"TYPE"`
 	Agent    []string     `help:"Only this agent; repeatable." placeholder:"NAME" sep:"none"`
 	Session  []string     `help:"Only this session; repeatable." placeholder:"ID" sep:"none"`
