@@ -183,11 +183,11 @@ func TestCalls(t *testing.T) {
 		const left = 8 * time.Second
 		asked := r.ask(t, "coder", "ls word", left)
 		first, second := r.next(t, "first"), r.next(t, "second")
-		if !regexp.MustCompile(`^{"text":"coder: 1 request, 0:0\d left\\nhttps://agents.example/"}$`).MatchString(first.body) ||
+		if !regexp.MustCompile(`^{"text":"coder: 1 request, 0:0\d left\\nhttps://agents.example/#request=\d+"}$`).MatchString(first.body) ||
 			first.at.Sub(asked) < after {
 			t.Errorf("the first call: %q after %s", first.body, first.at.Sub(asked))
 		}
-		if !strings.HasPrefix(second.body, "coder: 1 request, ") || second.header.Get("Click") != "https://agents.example/" ||
+		if !strings.HasPrefix(second.body, "coder: 1 request, ") || !strings.HasPrefix(second.header.Get("Click"), "https://agents.example/#request=") ||
 			second.at.Sub(asked) < left/2 {
 			t.Errorf("the second call: %v after %s", second, second.at.Sub(asked))
 		}
