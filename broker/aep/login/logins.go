@@ -35,6 +35,8 @@ type Grant struct {
 	Permissions jwt.Permissions
 	Inbox       string // the prefix of the connection's replies
 
+	// Holds, if it is not nil, is the part of the decision that costs little. With it a refusal waits for no other login's permissions.
+	Holds func(context.Context) error
 	// Sign checks what only the broker knows, such as required rows, and then mints the user.
 	Sign func(context.Context) (userJWT string, expires time.Time, err error)
 }
@@ -222,6 +224,11 @@ func (l *Logins) Review() {
 	l.reviews++
 	logins := slices.Collect(maps.Values(l.byHash))
 	l.mu.Unlock()
+	for _, login := range logins {
+		if holds := login.grant.Holds; holds != nil {
+			_ = login.endIfRefused(holds(login.life))
+		}
+	}
 	for _, login := range logins {
 		_, _ = login.review(login.life) // what is undecided is tried again by the keeper
 	}

@@ -106,6 +106,16 @@ func (r *Rules) Decide(ctx context.Context, p identity.Presented, conn login.Con
 	return DecideFor(set.rules, who, conn)
 }
 
+// Match is the first part of [Rules.Decide]: it fails if the identity is not proven, or if no rule gives it a profile.
+func (r *Rules) Match(ctx context.Context, p identity.Presented) error {
+	set := r.current.Load()
+	who, err := set.verifier.Verify(ctx, p, time.Now())
+	if err == nil {
+		_, err = set.rules.Match(&who)
+	}
+	return err
+}
+
 // DecideFor is [Rules.Decide] for an identity that needs no proof.
 func DecideFor(rules *login.Rules, who identity.Identity, conn login.Connection) (d Decision, err error) {
 	d = Decision{Who: who, UserKey: conn.UserKey, At: time.Now()}

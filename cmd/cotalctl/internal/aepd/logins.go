@@ -80,12 +80,15 @@ func connection(userKey string) login.Connection {
 }
 
 func (i *Instance) bearer(token string) aeplogin.Decide {
+	presented := identity.Presented{Token: token}
 	return func(ctx context.Context, userKey string) (aeplogin.Grant, error) {
-		d, err := i.rules.Decide(ctx, identity.Presented{Token: token}, connection(userKey))
+		d, err := i.rules.Decide(ctx, presented, connection(userKey))
 		if err != nil {
 			return aeplogin.Grant{}, classified(err, token)
 		}
-		return i.grant(d), nil
+		g := i.grant(d)
+		g.Holds = func(ctx context.Context) error { return classified(i.rules.Match(ctx, presented), token) }
+		return g, nil
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -39,11 +40,15 @@ func putRow(t *testing.T, s *aeptest.Space, name, state string) {
 	ok(t, err)
 }
 
-// wantPrompt holds a time to the promise of 1 s. A busy machine cannot keep that, so without a long test it wants only a few seconds.
+// wantPrompt holds a time to the promised second only in a long test: a busy machine cannot keep it.
 func wantPrompt(t *testing.T, what string, took time.Duration) {
 	t.Helper()
 	t.Logf("%s after %s", what, took.Round(time.Millisecond))
-	if limit := map[bool]time.Duration{true: time.Second, false: 10 * time.Second}[t.Name()[:8] == "TestLong"]; took > limit {
+	limit := 10 * time.Second
+	if strings.HasPrefix(t.Name(), "TestLong") {
+		limit = time.Second
+	}
+	if took > limit {
 		t.Errorf("want at most %s", limit)
 	}
 }
@@ -186,6 +191,9 @@ func TestRestartOfBrokerRefusesNobody(t *testing.T) {
 		open.delivers(t, i, token)
 	}
 
+	if testing.Short() {
+		return
+	}
 	// A row that changes by hand drops no connection, but counts at the next reconnect.
 	putRow(t, s, "known", "revoked")
 	s.RestartServer(0)
