@@ -101,7 +101,7 @@ func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 	}
 	resp, err := client.HTTP.Do(req)
 	if err != nil {
-		return nil, aepClientError(err)
+		return nil, aepClientError(fmt.Errorf("%s: %w", client.URL, cmp.Or(errors.Unwrap(err), err)))
 	}
 	defer resp.Body.Close()
 	reply, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
@@ -123,9 +123,10 @@ func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 
 func (c *aepHookCmd) address(endpoint string) string {
 	o := hooks.Options{Limit: cmp.Or(c.Limit.duration(), c.Agent.Limit()), Deny: c.Else == "deny"}
-	host, _ := os.Hostname() // the receiver has a default for either
-	o.Home, _ = os.UserHomeDir()
-	o.Host = cmp.Or(c.Host, host)
+	host, _ := os.Hostname()                    // the receiver has a default for either
+	if o.Host = cmp.Or(c.Host, host); !c.HTTP { // settings may be shared with other users
+		o.Home, _ = os.UserHomeDir()
+	}
 	return endpoint + "/hooks/" + string(c.Agent) + "?" + o.Query().Encode()
 }
 

@@ -40,6 +40,7 @@ type aepServeCmd struct {
 	Metrics     string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
 	aepInboxFlags
+	aepHookFlags
 
 	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
 	dirFlag
@@ -100,6 +101,9 @@ func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Con
 		return config, err
 	}
 	if err := c.aepInboxFlags.configure(&config); err != nil {
+		return config, err
+	}
+	if config.Hooks, err = c.hookPolicy(); err != nil {
 		return config, err
 	}
 	if c.Broker != "" {

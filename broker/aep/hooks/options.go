@@ -67,7 +67,8 @@ func (o Options) silence() string {
 	return "ask"
 }
 
-var homePrefix = lazy(`^(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)([/\\]|$)`)
+// homePrefix is a usual home directory, or the one that has the agent's own folder.
+var homePrefix = lazy(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|(.+?)[/\\]\.(?:claude.projects|codex.sessions|gemini.tmp))`)
 
 // homes returns the one home directory of the agent, if it is known. With two, ~ would stand for either.
 func (o Options) homes(paths ...string) []string {
@@ -76,7 +77,7 @@ func (o Options) homes(paths ...string) []string {
 	}
 	for _, path := range paths {
 		if m := homePrefix().FindStringSubmatch(path); m != nil {
-			return m[1:2]
+			return []string{m[1] + m[2]}
 		}
 	}
 	return nil

@@ -272,3 +272,28 @@ func ownLogin(t *testing.T, r rig) {
 	must(t, r.b.Log.Append(t.Context(), r.b.Login("coder"), []*aep.Event{e}))
 	equal(t, "answer", terminal, <-p.done)
 }
+
+// TestLongCluster has the instances race on three servers, and fills a party's quota.
+func TestLongCluster(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts three servers")
+	}
+	space := aeptest.New(t, aeptest.Options{Servers: 3})
+	r := rig{space, space.Serve(), space.Serve()}
+	for _, test := range []func(*testing.T, rig){twoAnswers, parallel, firstHooks, atTheTerminal, cancelRun} {
+		test(t, r)
+	}
+	began, waiting := time.Now(), map[*session]*pending{}
+	for range 256 {
+		s := r.session(t, "codex")
+		waiting[s] = s.start(r.a, bash("PermissionRequest", "make"))
+	}
+	for s, p := range waiting {
+		p.Entry = s.next("attention.requested")
+	}
+	for s, p := range waiting {
+		s.answer(p, "allow")
+		equal(t, "one of many", allowed, <-p.done)
+	}
+	t.Logf("%d requests at once, asked and answered in %v", len(waiting), time.Since(began))
+}

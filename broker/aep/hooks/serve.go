@@ -157,7 +157,7 @@ func (a adapter) recordHook(ctx context.Context, h *hook) (*session, error) {
 // raiseRequest stores a permission request. If it returns a waiter, the caller must call done after the wait.
 func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Options, expires time.Time) (_ *waiter, done func(), err error) {
 	shown := a.capture(s.name, "attention.requested").show(h)
-	// These tools of Claude Code take the user's choice from their own dialog, and ignore a bare allow.
+	// These tools of Claude Code ask for more than yes or no, in a dialog of their own.
 	if a.login.Anonymous || h.Tool == "AskUserQuestion" || h.Tool == "ExitPlanMode" {
 		return nil, nil, a.update(ctx, s, func(w *writer) { w.ask(h, shown, nil, o) })
 	}

@@ -85,3 +85,14 @@ func FuzzHook(f *testing.F) {
 		}
 	})
 }
+
+func TestHomes(t *testing.T) {
+	for path, want := range map[string]string{
+		"/home/ann/shop": "/home/ann", `C:\Users\ann`: `C:\Users\ann`, "/root": "/root", "/var/ci/.claude/projects/a.jsonl": "/var/ci",
+		"/rooted": "", "/srv/shop/.claude/worktrees/a": "",
+	} {
+		if got := strings.Join(Options{}.homes("", path), ","); got != want {
+			t.Errorf("%s: got %q, want %q", path, got, want)
+		}
+	}
+}
