@@ -39,7 +39,8 @@ func (*aepHookCmd) Help() string {
 	return "A coding agent runs it for each hook: it posts standard input, and prints the answer. A permission request waits for a person. " +
 		"After any failure the agent asks at its terminal. Agents take the exit code 2 for a denial, so as a hook it exits with 1 in its " +
 		"place, and for gemini-cli always with 0. See cotalctl explain aep/hooks.\n\n" +
-		examples("cotalctl aep hook claude-code --settings --token-file agent.token", "cotalctl aep hook gemini-cli --settings --limit 5m --else deny")
+		examples("cotalctl aep hook claude-code --settings --token-file agent.token",
+			"cotalctl aep hook gemini-cli --settings --limit 5m --else deny")
 }
 
 func (c *aepHookCmd) Validate() error {
@@ -210,7 +211,7 @@ func (c *aepHookCmd) commandLine(endpoint string) (string, error) {
 
 // aepHookFlags are those of aep serve for the receiver of hooks.
 type aepHookFlags struct {
-	HookCapture []string `help:"Capture ceilings for hooks: LEVEL, or CATEGORY=LEVEL. Default: metadata, and requests at redacted." placeholder:"LEVEL"`
+	HookCapture []string `help:"Ceiling for hooks: LEVEL or CATEGORY=LEVEL. Default: metadata; requests at redacted." placeholder:"LEVEL"`
 	HookSecret  []string `help:"Redact the value of this environment variable in hooks." placeholder:"NAME"`
 	HookKeepPII bool     `name:"hook-keep-pii" help:"Leave e-mail addresses and phone numbers in hooks."`
 }

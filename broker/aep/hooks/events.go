@@ -37,7 +37,8 @@ func (w *writer) record(h *hook) {
 		w.emit(w.event(eventType, h.subagent(), h), object{"child": object{"agent": h.subagent()}, "agent_type": identifier(h.AgentType)})
 	case "TaskCreated", "TaskCompleted":
 		eventType := map[string]string{"TaskCreated": "progress.task.planned", "TaskCompleted": "progress.task.completed"}[h.Event]
-		w.emit(w.event(eventType, identifier(h.TaskID), h), object{"task": object{"id": identifier(h.TaskID), "title": w.at(eventType).text(h.Task)}})
+		id := identifier(h.TaskID)
+		w.emit(w.event(eventType, id, h), object{"task": object{"id": id, "title": w.at(eventType).text(h.Task)}})
 	case "PostCompact":
 		w.emit(w.event("session.compacted", "", h), object{"trigger": identifier(h.Trigger)})
 	}

@@ -44,8 +44,9 @@ func (c capture) fields(schema formSchema) (fields []object) {
 	for i, name := range names[:min(len(names), maxFields)] {
 		property := schema.Properties[name]
 		field := object{
-			"id": cmp.Or(identifier(name), "unnamed"), "label": c.label(cmp.Or(property.Title, text(name)), i), "required": slices.Contains(schema.Required, name),
-			"type": cmp.Or(map[text]string{"number": "number", "integer": "number", "boolean": "boolean"}[property.Type], "string"),
+			"id": cmp.Or(identifier(name), "unnamed"), "label": c.label(cmp.Or(property.Title, text(name)), i),
+			"required": slices.Contains(schema.Required, name),
+			"type":     cmp.Or(map[text]string{"number": "number", "integer": "number", "boolean": "boolean"}[property.Type], "string"),
 		}
 		if property.Items != nil && len(property.Items.Enum) > 0 {
 			property, field["multi"] = *property.Items, true

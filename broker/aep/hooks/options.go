@@ -68,7 +68,8 @@ func (o Options) silence() string {
 }
 
 // homePrefix is a usual home directory, or the one that has the agent's own folder.
-var homePrefix = lazy(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|(.+?)[/\\]\.(?:claude.projects|codex.sessions|gemini.tmp))`)
+var homePrefix = lazy(`^(?:(/home/[^/]+|/Users/[^/]+|/root|[A-Za-z]:\\Users\\[^\\]+)(?:[/\\]|$)|` +
+	`(.+?)[/\\]\.(?:claude.projects|codex.sessions|gemini.tmp))`)
 
 // homes returns the one home directory of the agent, if it is known. With two, ~ would stand for either.
 func (o Options) homes(paths ...string) []string {

@@ -172,7 +172,8 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 		giveBack()
 	}
 	if waiter.denyOnly == "" && !shown.widens {
-		asked := rules.Request{Owner: s.party, Session: s.name, Host: a.host, Cwd: shown.cwd, Command: shown.prompt, Shell: shown.shell, Whole: true}
+		asked := rules.Request{Owner: s.party, Session: s.name, Host: a.host, Cwd: shown.cwd,
+			Command: shown.prompt, Shell: shown.shell, Whole: true}
 		if rule, ok := a.config.Rules.Match(ctx, asked); ok {
 			waiter.rule = &rule
 		}

@@ -233,7 +233,8 @@ func readCommand(e *eventlog.Entry) *command {
 		c.seen = "malformed"
 	}
 	if json.Unmarshal(e.Data, &data) == nil {
-		c.option, c.scope, c.text = clip(data.Answer.Option, maxName), clip(data.Scope, maxName), clip(cmp.Or(data.Answer.Text, data.Reason), maxText)
+		c.option, c.scope = clip(data.Answer.Option, maxName), clip(data.Scope, maxName)
+		c.text = clip(cmp.Or(data.Answer.Text, data.Reason), maxText)
 	}
 	return c
 }
