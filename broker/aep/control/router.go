@@ -148,3 +148,6 @@ func (r *Router) onWho(m *nats.Msg) {
 		}
 	}
 }
+
+// Instance returns a random name that tells this process from the other instances.
+func (r *Router) Instance() string { return r.id }

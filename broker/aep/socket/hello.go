@@ -77,13 +77,14 @@ func (c *conn) hello(m message) {
 	c.writing.Lock()
 	defer c.writing.Unlock()
 	c.greeted.Store(true)
+	identity := map[string]string{"agent": "cotalctl", "instance": c.config.Router.Instance()}
 	c.writeLocked(encode(struct {
 		Type         string            `json:"type"`
 		Versions     []string          `json:"versions"`
 		Role         string            `json:"role"`
 		Identity     map[string]string `json:"identity"`
 		Capabilities map[string]any    `json:"capabilities"`
-	}{"hello", []string{aep.Version}, both, map[string]string{"agent": "cotalctl"}, endpoint.Capabilities(c.config.Source.Buffer)}))
+	}{"hello", []string{aep.Version}, both, identity, endpoint.Capabilities(c.config.Source.Buffer)}))
 	if c.link != nil && g.declared.Control != nil {
 		c.senders.Go(c.sendCommands)
 	}

@@ -72,7 +72,8 @@ func (r rig) hello(t *testing.T) {
 	c := dial(t, r.a, r.Token("all"))
 	c.sendAndWant(`{"type":"hello","versions":["2.0","0.1"],"role":"both","identity":{"agent":"a","card":null},"new":1,
 		"capabilities":{"telepathy":{"x":1},"control":7,"emits":null}}`,
-		`{"type":"hello","versions":["0.1"],"role":"both","capabilities":`+string(capabilities)+`}`)
+		`{"type":"hello","versions":["0.1"],"role":"both","capabilities":`+string(capabilities)+
+			`,"identity":{"agent":"cotalctl","instance":"`+r.a.Router.Instance()+`"}}`)
 	c.sync()
 }
 
