@@ -27,6 +27,7 @@ var (
 	heading  = regexp.MustCompile(`^(?:Appendix ([A-Z]): |(\d+(?:\.\d+)?)\.? )([A-Z].*)$`)
 	breaks   = regexp.MustCompile(`[.;!?](?:\*\*|["”)\]])*\s+|\t|\n`)
 	keywords = regexp.MustCompile(`\bMUST NOT\b|\bMUST\b|\bREQUIRED\b|\bSHALL(?: NOT)?\b|\b[Oo]nly\b|\bONLY\b|\b[Nn]ever\b|\bNEVER\b`)
+	advice   = regexp.MustCompile(keywords.String() + `|\bSHOULD(?: NOT)?\b|\bRECOMMENDED\b|\bMAY\b|\bOPTIONAL\b`)
 	spaces   = regexp.MustCompile(`[\s*_` + "`" + `]+`)
 )
 
@@ -34,7 +35,24 @@ var (
 // and table cells, and keeps the sentences with a key word: MUST, MUST NOT, REQUIRED, SHALL, "only", "never". wanted names the
 // sections in the order in which they stand; each must be there, with its heading on a line of its own. The first heading of a
 // name counts: a table of contents behind the text repeats them.
-func Extract(text string, wanted []string) ([]Section, error) {
+func Extract(text string, wanted []string) ([]Section, error) { return extract(text, wanted, keywords) }
+
+// Extract is [Extract] for the format and the key words that the outline states.
+func (o *Outline) Extract(text string, wanted []string) ([]Section, error) {
+	if o.Markdown {
+		text = unwrap(text)
+	}
+	return extract(text, wanted, o.keywords())
+}
+
+func (o *Outline) keywords() *regexp.Regexp {
+	if o.Advice {
+		return advice
+	}
+	return keywords
+}
+
+func extract(text string, wanted []string, words *regexp.Regexp) ([]Section, error) {
 	found := map[string]*Section{}
 	var current *Section
 	for line := range strings.Lines(text) {
@@ -45,7 +63,7 @@ func Extract(text string, wanted []string) ([]Section, error) {
 			continue
 		}
 		if current != nil {
-			current.add(line)
+			current.add(line, words)
 		}
 	}
 	var out []Section
@@ -59,16 +77,16 @@ func Extract(text string, wanted []string) ([]Section, error) {
 	return out, nil
 }
 
-func (s *Section) add(line string) {
+func (s *Section) add(line string, words *regexp.Regexp) {
 	start := 0
 	for _, end := range append(breaks.FindAllStringIndex(line, -1), []int{len(line), len(line)}) {
-		s.sentence(strings.TrimSpace(line[start:end[1]]))
+		s.sentence(strings.TrimSpace(line[start:end[1]]), words)
 		start = end[1]
 	}
 }
 
-func (s *Section) sentence(text string) {
-	must := keywords.FindString(text)
+func (s *Section) sentence(text string, words *regexp.Regexp) {
+	must := words.FindString(text)
 	if must == "" {
 		return
 	}

@@ -15,6 +15,9 @@ type Outline struct {
 	Document, Version string
 	Sections          []Heading
 	Decisions         map[string]string // decisions where the text is open, by label: what is decided
+	Companions        []string          // other documents that a citation may begin with; their sections are not checked
+	Markdown          bool              // the text is Markdown, not plain
+	Advice            bool              // SHOULD, RECOMMENDED, MAY and OPTIONAL are key words too
 }
 
 // Heading is one section of the outline.
@@ -29,8 +32,12 @@ var (
 )
 
 func parseOutline(r *source.Report, file string, data []byte) *Outline {
-	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions")
+	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions", "companions", "markdown", "advice")
 	o := &Outline{Document: m.Need("document").Text(), Version: m.Need("version").Text(), Decisions: map[string]string{}}
+	o.Markdown, o.Advice = m.Get("markdown").Bool(), m.Get("advice").Bool()
+	for _, n := range m.Get("companions").Items() {
+		o.Companions = append(o.Companions, n.Text())
+	}
 	for _, n := range m.Need("sections").Items() {
 		f := n.Map("id", "title", "accounted")
 		h := Heading{ID: f.Need("id").Text(), Title: f.Need("title").Text(), Accounted: f.Get("accounted").Bool()}
@@ -56,13 +63,14 @@ func (o *Outline) heading(id string) *Heading {
 }
 
 // Cited checks the citations of a declaration: parts separated by ';', each of which begins with a section ("§13.9 Events"), an
-// appendix ("App. B") or a decision ("D6") of the outline.
+// appendix ("App. B") or a decision ("D6") of the outline, or with a companion.
 func (o *Outline) Cited(pos contract.Pos, id, cite string) contract.Problems {
 	var out contract.Problems
 	for part := range strings.SplitSeq(cite, ";") {
 		part = strings.TrimSpace(part)
 		m := citation.FindStringSubmatch(part)
-		switch {
+		switch document, _, _ := strings.Cut(part, " "); {
+		case slices.Contains(o.Companions, document):
 		case m == nil:
 			out = append(out, &contract.Problem{Pos: pos, Row: id, What: fmt.Sprintf("citation %q names no section", part),
 				Want: `"§…", "App. …" or "D…"`, Hint: "separate several citations by ';'"})

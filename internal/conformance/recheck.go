@@ -39,7 +39,7 @@ func (b *Book) extract(text string) ([]Section, error) {
 	for _, s := range b.Sheets {
 		wanted = append(wanted, s.Section)
 	}
-	return Extract(text, wanted)
+	return b.Outline.Extract(text, wanted)
 }
 
 func recheck(had []Entry, has []Sentence) []Difference {

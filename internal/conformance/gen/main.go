@@ -27,15 +27,16 @@ func run(args []string, stdout, stderr io.Writer) int {
 	lock := f.Bool("lock", false, "add new sentences to the locks and lower their open numbers")
 	text := f.String("text", "", "compare with the plain text of the specification in `FILE` and write nothing")
 	duties := f.Bool("duties", false, "list the duties that have neither a test nor stranger, with -text their sentences too, and write nothing")
+	book := f.String("book", "*", "with -text or -duties, only the book of the contract `NAME`")
 	if err := f.Parse(args); err != nil || f.NArg() > 0 {
 		return 2
 	}
 	var err error
 	switch {
 	case *duties:
-		err = unshown(*root, *text, stdout)
+		err = unshown(*root, *book, *text, stdout)
 	case *text != "":
-		err = recheck(*root, *text, stdout)
+		err = recheck(*root, *book, *text, stdout)
 	default:
 		err = write(*root, *lock)
 	}
@@ -56,14 +57,15 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// books loads every directory below docs/conformance; its name is that of an embedded contract.
-func books(tree fs.FS) ([]*conformance.Book, error) {
-	dirs, err := fs.Glob(tree, "docs/conformance/*/sections.yaml")
+// books loads the directories below docs/conformance that match a pattern; each has the name of an embedded contract.
+func books(tree fs.FS, pattern string) ([]*conformance.Book, error) {
+	pattern = "docs/conformance/" + pattern + "/sections.yaml"
+	dirs, err := fs.Glob(tree, pattern)
 	if err != nil {
 		return nil, err
 	}
 	if len(dirs) == 0 {
-		return nil, errors.New("no docs/conformance/*/sections.yaml here: name the tree with -root")
+		return nil, fmt.Errorf("no %s here: name the tree with -root", pattern)
 	}
 	var out []*conformance.Book
 	for _, file := range dirs {
@@ -78,7 +80,7 @@ func books(tree fs.FS) ([]*conformance.Book, error) {
 
 func write(root string, relock bool) error {
 	tree := os.DirFS(root)
-	all, err := books(tree)
+	all, err := books(tree, "*")
 	if err != nil {
 		return err
 	}
@@ -110,9 +112,9 @@ func verify(tree fs.FS, b *conformance.Book) (*conformance.Known, error) {
 }
 
 // unshown lists the duties that nothing shows. file may be "".
-func unshown(root, file string, stdout io.Writer) error {
+func unshown(root, book, file string, stdout io.Writer) error {
 	tree := os.DirFS(root)
-	all, err := books(tree)
+	all, err := books(tree, book)
 	if err != nil {
 		return err
 	}
@@ -152,9 +154,9 @@ func renew(root string, b *conformance.Book) error {
 	return os.WriteFile(path.Join(root, file), conformance.FormatLock(b), 0o644)
 }
 
-// recheck compares every book with a text.
-func recheck(root, file string, stdout io.Writer) error {
-	all, err := books(os.DirFS(root))
+// recheck compares books with a text.
+func recheck(root, book, file string, stdout io.Writer) error {
+	all, err := books(os.DirFS(root), book)
 	if err != nil {
 		return err
 	}
