@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -31,7 +32,8 @@ func (s *Space) startProcesses(n int, folder string) {
 		urls = append(urls, s.Processes[i].URL())
 	}
 	s.URL = strings.Join(urls, ",")
-	s.request.Server, s.request.Replicas = s.URL, n
+	s.request.Server, s.request.Replicas, s.request.Timeout = s.URL, n, 4*time.Second
+	defer func() { s.request.Timeout = patience }()
 	natstest.Await(s.t, func() string { // until the cluster has a leader that knows all servers
 		if err := s.provision(true); err != nil {
 			return err.Error()
