@@ -50,17 +50,13 @@ type Router struct {
 	groups map[*login.Login]*group
 }
 
-// New starts a router and asks the other instances for their claims. ctx bounds the start only.
-func New(ctx context.Context, cfg Config) (*Router, error) {
+// New starts a router and asks the other instances for their claims.
+func New(cfg Config) (*Router, error) {
 	cfg.Beat = cmp.Or(cfg.Beat, time.Second)
 	cfg.Grace = cmp.Or(cfg.Grace, 250*time.Millisecond)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	head, err := cfg.Log.Head(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("follow commands: %w", err)
-	}
 	r := &Router{cfg: cfg, id: rand.Text()[:16], claims: newTable(), groups: map[*login.Login]*group{}}
-	r.ctx, r.stop = context.WithCancel(context.WithoutCancel(ctx))
+	r.ctx, r.stop = context.WithCancel(context.Background())
 	for subject, handle := range map[string]nats.MsgHandler{cfg.Space.Claim("*", "*"): r.onClaim, cfg.Space.Who(): r.onWho} {
 		sub, err := cfg.Conn.Subscribe(subject, handle)
 		if err != nil {
@@ -70,7 +66,7 @@ func New(ctx context.Context, cfg Config) (*Router, error) {
 		context.AfterFunc(r.ctx, func() { _ = sub.Unsubscribe() })
 	}
 	r.askAll()
-	cursor := cfg.Log.Follow(head)
+	cursor := cfg.Log.FollowNew()
 	r.running.Go(func() { r.deliver(cursor) })
 	r.running.Go(r.watch)
 	return r, nil

@@ -67,7 +67,7 @@ func link(t *testing.T, at *aeptest.Instance, login string, sessions ...string) 
 // router starts a further router beside the instance's own.
 func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Router {
 	c.Space, c.Conn, c.Log = at.Space, cmp.Or(c.Conn, at.Relay), at.Log
-	r, err := control.New(t.Context(), c)
+	r, err := control.New(c)
 	ok(t, err)
 	t.Cleanup(r.Close)
 	return r

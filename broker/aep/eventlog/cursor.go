@@ -19,7 +19,7 @@ type Cursor struct {
 // Follow returns a cursor for the events stored after a sequence.
 func (l *Log) Follow(after uint64) *Cursor { return &Cursor{log: l, after: after} }
 
-// FollowNew returns a cursor for the events that this instance has not read yet.
+// FollowNew returns a cursor for the events that this instance has not read yet. It does not ask the broker.
 func (l *Log) FollowNew() *Cursor { return l.Follow(l.recent.position()) }
 
 // Position is the sequence up to which Next has returned every event.

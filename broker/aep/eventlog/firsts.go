@@ -11,8 +11,6 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
-
-	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
 const (
@@ -30,10 +28,8 @@ type firsts struct {
 	since   time.Time
 }
 
-func openFirsts(ctx context.Context, space aep.Space, conn *nats.Conn) (*firsts, error) {
-	f := &firsts{conn: conn, stream: "AEP_FIRSTS_" + string(space), prefix: "aep." + string(space) + ".first."}
-	_, err := getMessage(ctx, conn, f.stream, map[string]any{"last_by_subj": f.prefix + "none"})
-	return f, err
+func (f *firsts) get(ctx context.Context, subject string) (message, error) {
+	return getMessage(ctx, f.conn, f.stream, map[string]any{"last_by_subj": subject})
 }
 
 // First records a short value for a key unless the key has one, and returns the value that counts on every instance.
@@ -50,7 +46,7 @@ func (f *firsts) first(ctx context.Context, key [sha256.Size]byte, value string)
 		} else if !isBehind(err) {
 			return "", fmt.Errorf("stream %s: %w", f.stream, err)
 		}
-		m, err := getMessage(ctx, f.conn, f.stream, map[string]any{"last_by_subj": subject})
+		m, err := f.get(ctx, subject)
 		if err != nil || m.stored > 0 {
 			return string(m.body), err
 		}

@@ -63,21 +63,35 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 		return nil, err
 	}
 	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Log, scans: make(chan struct{}, mostScans)}
-	if l.firsts, err = openFirsts(ctx, c.Space, c.Ledger); err != nil {
-		return nil, err
-	}
-	info, err := l.info(ctx)
-	if err != nil {
-		return nil, err
-	}
-	l.recent.startAt(info.State.LastSeq)
+	l.firsts = &firsts{conn: c.Ledger, stream: "AEP_FIRSTS_" + string(c.Space), prefix: "aep." + string(c.Space) + ".first."}
 	l.life, l.end = context.WithCancelCause(context.Background())
+	head, err := l.awaitStreams(ctx)
+	if err != nil {
+		l.end(err)
+		return nil, err
+	}
+	l.recent.startAt(head)
 	l.ready.Store(true)
 	l.running.Go(l.tail)
 	for _, level := range []string{"redacted", "full"} {
 		l.running.Go(func() { l.writeCopies(level) })
 	}
 	return l, nil
+}
+
+// awaitStreams waits while a cluster elects leaders, but not for a stream that does not exist.
+func (l *Log) awaitStreams(ctx context.Context) (head uint64, err error) {
+	for first := true; ; first = false {
+		if _, err = l.firsts.get(ctx, l.firsts.prefix+"none"); err == nil {
+			head, err = l.Head(ctx)
+		}
+		if err == nil || errors.Is(err, jetstream.ErrStreamNotFound) || l.pause(ctx) != nil {
+			return head, err
+		}
+		if first {
+			l.log.Warn("waiting for JetStream", "error", err)
+		}
+	}
 }
 
 // Close ends all reading. It leaves the connections open.

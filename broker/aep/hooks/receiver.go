@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -61,22 +60,19 @@ type Receiver struct {
 	running  sync.WaitGroup
 }
 
-// New starts a receiver. ctx bounds the start only.
-func New(ctx context.Context, config Config) (*Receiver, error) {
+// New starts a receiver.
+func New(config Config) *Receiver {
 	config.Logger = cmp.Or(config.Logger, slog.New(slog.DiscardHandler))
 	config.Linger = cmp.Or(config.Linger, time.Minute)
 	each, all := cmp.Or(config.MaxWaitingEach, 256), cmp.Or(config.MaxWaiting, 4096)
-	head, err := config.Log.Head(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("follow the sessions of hooks: %w", err)
-	}
 	r := &Receiver{
 		config: config, id: "hooks-" + rand.Text()[:16], sessions: sessions{byKey: map[sessionKey]*session{}},
 		reading: newQuota(8*MaxBody, 32*MaxBody), waiting: newQuota(each, all), lingering: newQuota(2*each, 2*all),
 	}
 	r.stopping, r.stop = context.WithCancel(config.Context)
-	r.running.Go(func() { r.follow(head) })
-	return r, nil
+	cursor := config.Log.FollowNew()
+	r.running.Go(func() { r.follow(cursor) })
+	return r
 }
 
 // Close hands the waiting requests back to their terminals, and waits until that is stored.
@@ -97,14 +93,12 @@ func (r *Receiver) enter() bool {
 	return r.stopping.Err() == nil
 }
 
-func (r *Receiver) follow(after uint64) {
-	cursor := r.config.Log.Follow(after)
+func (r *Receiver) follow(cursor *eventlog.Cursor) {
 	defer func() { cursor.Close() }()
 	for {
 		entries, err := cursor.Next(r.stopping)
 		if errors.Is(err, eventlog.ErrEvicted) {
-			head, _ := r.config.Log.Head(r.stopping) // from 0 it is evicted again, and tries again
-			cursor = r.config.Log.Follow(head)
+			cursor = r.config.Log.FollowNew()
 		} else if err != nil { // the receiver or the log is closed
 			return
 		}

@@ -120,7 +120,7 @@ func (i *Instance) start(ctx context.Context) error {
 	mux := http.NewServeMux()
 	mux.Handle("GET /healthz", i.Probes())
 	mux.Handle("GET /readyz", i.Probes())
-	if err := i.mount(ctx, mux); err != nil {
+	if err := i.mount(mux); err != nil {
 		return err
 	}
 	i.serve(listener, mux)

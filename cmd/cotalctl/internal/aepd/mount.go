@@ -1,7 +1,6 @@
 package aepd
 
 import (
-	"context"
 	"net/http"
 
 	"github.com/cotalctl/cotalctl/broker/aep/calls"
@@ -25,17 +24,15 @@ type parts struct {
 	Inbox   *inbox.Inbox
 }
 
-// mount starts the parts and gives them their paths. ctx bounds the start; i.stopping ends when the instance begins to stop, and
+// mount starts the parts and gives them their paths. i.stopping ends when the instance begins to stop, and
 // i.onStop closes a part after the last request.
-func (i *Instance) mount(ctx context.Context, mux *http.ServeMux) error {
+func (i *Instance) mount(mux *http.ServeMux) error {
 	mux.Handle("/", page.Handler())
 	i.mountHTTP(mux)
-	if err := i.mountSocket(ctx, mux); err != nil {
+	if err := i.mountSocket(mux); err != nil {
 		return err
 	}
-	if err := i.mountHooks(ctx, mux); err != nil {
-		return err
-	}
+	i.mountHooks(mux)
 	i.mountInbox(mux)
 	return nil
 }
@@ -49,8 +46,8 @@ func (i *Instance) mountHTTP(mux *http.ServeMux) {
 }
 
 // mountSocket also starts the router, which the other parts use.
-func (i *Instance) mountSocket(ctx context.Context, mux *http.ServeMux) (err error) {
-	i.Router, err = control.New(ctx, control.Config{Space: i.Space, Conn: i.Relay, Log: i.Log, Logger: i.log})
+func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
+	i.Router, err = control.New(control.Config{Space: i.Space, Conn: i.Relay, Log: i.Log, Logger: i.log})
 	if err != nil {
 		return err
 	}
@@ -64,17 +61,13 @@ func (i *Instance) mountSocket(ctx context.Context, mux *http.ServeMux) (err err
 }
 
 // mountHooks also opens the book of rules.
-func (i *Instance) mountHooks(ctx context.Context, mux *http.ServeMux) error {
+func (i *Instance) mountHooks(mux *http.ServeMux) {
 	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Logger: i.log})
 	i.onStop(i.Book.Close)
-	receiver, err := hooks.New(ctx, hooks.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Log: i.Log, Router: i.Router,
+	receiver := hooks.New(hooks.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Log: i.Log, Router: i.Router,
 		Rules: i.Book, Logger: i.log, Policy: i.config.Hooks})
-	if err != nil {
-		return err
-	}
 	i.onStop(receiver.Close)
 	mux.Handle("/hooks/", receiver)
-	return nil
 }
 
 // mountInbox also starts the calls.
