@@ -395,10 +395,11 @@ var table = map[string]rule{
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
-	"broker/aep/bench":        {},
-	"broker/aep/eventlog":     {may: []string{"internal/subject", "wire/aep", natsGo}},
-	"broker/aep/subscription": {may: []string{"broker/aep/eventlog", "wire/aep"}},
-	"broker/aep/control":      {may: []string{"broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
+	"broker/aep/internal/quota": {},
+	"broker/aep/bench":          {},
+	"broker/aep/eventlog":       {may: []string{"internal/subject", "wire/aep", natsGo}},
+	"broker/aep/subscription":   {may: []string{"broker/aep/eventlog", "wire/aep"}},
+	"broker/aep/control":        {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
 	"broker/aep/socket": {may: []string{"broker/aep/control", "broker/aep/endpoint", "broker/aep/eventlog", "broker/aep/login",
 		"broker/aep/subscription", "wire/aep", "github.com/coder/websocket", "github.com/go-json-experiment/json"}},
 	"broker/aep/login": {
@@ -468,8 +469,8 @@ var table = map[string]rule{
 	"broker/services/delivery": {may: []string{"broker/services/duty", "cotal/backlog", "cotal/rail", "cotal/store", "wire", "wire/ep", natsGo}},
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
-	"broker/aep/endpoint": {may: []string{"broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
-	"broker/aep/hooks": {may: []string{"broker/aep/control", "broker/aep/eventlog", "broker/aep/login", "broker/aep/rules", "wire/aep",
+	"broker/aep/endpoint": {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
+	"broker/aep/hooks": {may: []string{"broker/aep/internal/quota", "broker/aep/control", "broker/aep/eventlog", "broker/aep/login", "broker/aep/rules", "wire/aep",
 		"github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
@@ -477,7 +478,7 @@ var table = map[string]rule{
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
-	"broker/aep/inbox": {may: []string{"broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
+	"broker/aep/inbox": {may: []string{"broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
 		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "golang.org/x/sync/errgroup"}},
 
 	"broker/services/manager": {

@@ -23,7 +23,7 @@ func TestTimingEndpoint(t *testing.T) {
 	space := aeptest.New(t, aeptest.Options{})
 	instance, memory := space.Serve(), newHandOver()
 	bare := httptest.NewServer(endpoint.New(endpoint.Config{Context: t.Context(), Space: aeptest.Name, Logins: instance.Logins,
-		Store: memory, Subscribe: memory.subscribe, Log: slog.New(slog.DiscardHandler)}))
+		Store: memory, Subscribe: memory.subscribe, Logger: slog.New(slog.DiscardHandler)}))
 	defer bare.Close()
 	stored, without := newCaller(t, space, instance.URL), newCaller(t, space, bare.URL)
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/aep/internal/quota"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -52,13 +53,12 @@ type table struct {
 	mu       sync.Mutex
 	sessions map[string]map[claimant]*Claim
 	peers    map[peerKey]*peer
-	used     map[string]int // bytes by party
-	total    int
+	bytes    *quota.Quota
 	added    chan struct{} // closed by the next new claim; nil if no caller waits
 }
 
 func newTable() *table {
-	return &table{sessions: map[string]map[claimant]*Claim{}, peers: map[peerKey]*peer{}, used: map[string]int{}}
+	return &table{sessions: map[string]map[claimant]*Claim{}, peers: map[peerKey]*peer{}, bytes: quota.New(maxPartyBytes, maxBytes)}
 }
 
 // of returns the claims on a session. If there are none, the channel closes when there may be one.
@@ -107,7 +107,7 @@ func (t *table) hear(party, link string, m aep.Claim, now time.Time) (incomplete
 	}
 	p := t.peers[key]
 	if p == nil {
-		if !t.charge(party, overhead) {
+		if !t.bytes.Take(party, overhead) {
 			return false
 		}
 		p = &peer{links: map[string]map[string]*Claim{}, first: m.N}
@@ -164,7 +164,7 @@ func (t *table) lapse(before time.Time) {
 func (t *table) forget(key peerKey) {
 	if p := t.peers[key]; p != nil {
 		t.dropIf(p, func(*Claim) bool { return true })
-		t.charge(key.party, -overhead)
+		t.bytes.Give(key.party, overhead)
 		delete(t.peers, key)
 	}
 }
@@ -202,7 +202,7 @@ func (t *table) dropIf(p *peer, stale func(*Claim) bool) {
 
 // add refuses a pair that another peer holds, so that no message replaces a local claim.
 func (t *table) add(c *Claim) bool {
-	if t.sessions[c.Session][c.claimant()] != nil || !t.charge(c.Party, c.size()) {
+	if t.sessions[c.Session][c.claimant()] != nil || !t.bytes.Take(c.Party, c.size()) {
 		return false
 	}
 	if t.sessions[c.Session] == nil {
@@ -217,20 +217,8 @@ func (t *table) add(c *Claim) bool {
 }
 
 func (t *table) remove(c *Claim) {
-	t.charge(c.Party, -c.size())
+	t.bytes.Give(c.Party, c.size())
 	if delete(t.sessions[c.Session], c.claimant()); len(t.sessions[c.Session]) == 0 {
 		delete(t.sessions, c.Session)
 	}
-}
-
-// charge counts bytes for a party, unless they exceed a limit.
-func (t *table) charge(party string, bytes int) bool {
-	if t.used[party]+bytes > maxPartyBytes || t.total+bytes > maxBytes {
-		return false
-	}
-	t.total += bytes
-	if t.used[party] += bytes; t.used[party] == 0 {
-		delete(t.used, party)
-	}
-	return true
 }

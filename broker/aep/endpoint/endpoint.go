@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/quota"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -45,7 +46,7 @@ type Config struct {
 	Store     Store
 	Subscribe Subscribe
 	Buffer    int // what Subscribe replays of a session; subscription.DefaultBuffer if 0
-	Log       *slog.Logger
+	Logger    *slog.Logger
 	Limits
 }
 
@@ -73,14 +74,14 @@ func (l Limits) withDefaults() Limits {
 // Endpoint is the handler of /events, /stream and /.well-known/aep.
 type Endpoint struct {
 	config        Config
-	held, streams *quota
+	held, streams *quota.Quota
 }
 
 // New returns an endpoint.
 func New(c Config) *Endpoint {
 	c.Limits, c.Buffer = c.Limits.withDefaults(), cmp.Or(c.Buffer, subscription.DefaultBuffer)
-	c.Context, c.Log = cmp.Or(c.Context, context.Background()), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
-	return &Endpoint{config: c, held: newQuota(c.Held, c.PartyHeld), streams: newQuota(c.Streams, c.PartyStreams)}
+	c.Context, c.Logger = cmp.Or(c.Context, context.Background()), cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+	return &Endpoint{config: c, held: quota.New(c.PartyHeld, c.Held), streams: quota.New(c.PartyStreams, c.Streams)}
 }
 
 // ServeHTTP lets a page of any origin read every answer: a browser adds no token by itself, and without one a foreign page is refused.
@@ -133,7 +134,7 @@ type refusal struct {
 // unavailable keeps the cause in the log: it may name servers and streams.
 func (e *Endpoint) unavailable(ctx context.Context, cause error) refusal {
 	if ctx.Err() == nil {
-		e.config.Log.Warn("the event log failed a request", "error", cause)
+		e.config.Logger.Warn("the event log failed a request", "error", cause)
 	}
 	return refusal{Status: http.StatusServiceUnavailable, Code: "unavailable", Detail: "the event log does not answer; try again"}
 }

@@ -43,11 +43,11 @@ func (e *Endpoint) post(w http.ResponseWriter, r *http.Request) {
 	}
 	body, refused := e.read(r, l.Party())
 	if refused != nil {
-		e.held.give(l.Party(), cap(body))
+		e.held.Give(l.Party(), cap(body))
 		refuseUnread(w, r, *refused)
 		return
 	}
-	defer e.held.give(l.Party(), cap(body))
+	defer e.held.Give(l.Party(), cap(body))
 	if refused := e.store(r.Context(), l, body, batch); refused != nil {
 		refuse(w, *refused)
 		return
@@ -79,7 +79,11 @@ func (e *Endpoint) read(r *http.Request, party string) (body []byte, _ *refusal)
 	for r.ContentLength <= int64(e.config.Body) && len(body) < most {
 		if len(body) == cap(body) {
 			size := min(max(8*len(body), firstRead), most)
-			if !e.held.take(party, size-cap(body), size > largeBody) {
+			take := e.held.Take
+			if size > largeBody {
+				take = e.held.TakeMuch
+			}
+			if !take(party, size-cap(body)) {
 				return body, &refusal{Status: http.StatusServiceUnavailable, Code: "limit-exceeded",
 					Detail: "the requests in progress hold too many bytes; try again"}
 			}

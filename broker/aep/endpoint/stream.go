@@ -32,12 +32,12 @@ func (e *Endpoint) stream(w http.ResponseWriter, r *http.Request) {
 		refuse(w, refusal{Status: http.StatusBadRequest, Code: "invalid-filter", Detail: err.Error()})
 		return
 	}
-	if !e.streams.take(l.Party(), 1, false) {
+	if !e.streams.Take(l.Party(), 1) {
 		refuse(w, refusal{Status: http.StatusTooManyRequests, Code: "limit-exceeded",
 			Detail: fmt.Sprintf("an instance serves %d streams, and %d of one party", e.config.Streams, e.config.PartyStreams)})
 		return
 	}
-	defer e.streams.give(l.Party(), 1)
+	defer e.streams.Give(l.Party(), 1)
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	defer context.AfterFunc(l.Context(), cancel)()
@@ -78,7 +78,7 @@ func (e *Endpoint) deliver(ctx context.Context, w http.ResponseWriter, sub Subsc
 	if _, live := sub.Cursor(); withCursor && live && errors.Is(err, eventlog.ErrEvicted) {
 		_ = out.send(nil, []byte(": cursor-exhausted\n\n")) // the stream ends in any case
 	} else if err != io.EOF && ctx.Err() == nil {
-		e.config.Log.Warn("the event log failed a stream", "error", err)
+		e.config.Logger.Warn("the event log failed a stream", "error", err)
 	}
 	return err
 }

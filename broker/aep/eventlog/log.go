@@ -31,7 +31,7 @@ type Config struct {
 	Space  aep.Space
 	Conn   *nats.Conn // in the account of the events
 	Ledger *nats.Conn // in the account ledger
-	Log    *slog.Logger
+	Logger *slog.Logger
 }
 
 // Log is one instance's access to the stream. It is safe for concurrent use.
@@ -62,7 +62,7 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Log, scans: make(chan struct{}, mostScans)}
+	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Logger, scans: make(chan struct{}, mostScans)}
 	l.firsts = &firsts{conn: c.Ledger, stream: "AEP_FIRSTS_" + string(c.Space), prefix: "aep." + string(c.Space) + ".first."}
 	l.life, l.end = context.WithCancelCause(context.Background())
 	head, err := l.awaitStreams(ctx)

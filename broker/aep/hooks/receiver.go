@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/quota"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -52,7 +53,7 @@ type Receiver struct {
 	id       string // names this instance as a holder
 	sessions sessions
 
-	reading, waiting, lingering *quota
+	reading, waiting, lingering *quota.Quota
 
 	mu       sync.Mutex // orders the start of a hook and Close
 	stopping context.Context
@@ -67,7 +68,7 @@ func New(config Config) *Receiver {
 	each, all := cmp.Or(config.MaxWaitingEach, 256), cmp.Or(config.MaxWaiting, 4096)
 	r := &Receiver{
 		config: config, id: "hooks-" + rand.Text()[:16], sessions: sessions{byKey: map[sessionKey]*session{}},
-		reading: newQuota(8*MaxBody, 32*MaxBody), waiting: newQuota(each, all), lingering: newQuota(2*each, 2*all),
+		reading: quota.New(8*MaxBody, 32*MaxBody), waiting: quota.New(each, all), lingering: quota.New(2*each, 2*all),
 	}
 	r.stopping, r.stop = context.WithCancel(config.Context)
 	cursor := config.Log.FollowNew()

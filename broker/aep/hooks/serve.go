@@ -107,8 +107,9 @@ func (a adapter) readHook(w http.ResponseWriter, req *http.Request) (h *hook, gi
 		size = MaxBody
 	}
 	const overhead = 32 << 10
-	if giveBack, err = a.reading.take(a.login.Party(), int(size)+overhead); err != nil {
-		return nil, nil, err
+	giveBack, ok := a.reading.Hold(a.login.Party(), int(size)+overhead)
+	if !ok {
+		return nil, nil, errBusy
 	}
 	// A deadline that stayed would end a waiting request as if the agent had closed it.
 	deadlines := http.NewResponseController(w)
@@ -161,9 +162,9 @@ func (a adapter) raiseRequest(ctx context.Context, s *session, h *hook, o Option
 	if a.login.Anonymous || h.Tool == "AskUserQuestion" || h.Tool == "ExitPlanMode" {
 		return nil, nil, a.update(ctx, s, func(w *writer) { w.ask(h, shown, nil, o) })
 	}
-	giveBack, err := a.waiting.take(s.party, 1)
-	if err != nil {
-		return nil, nil, err
+	giveBack, ok := a.waiting.Hold(s.party, 1)
+	if !ok {
+		return nil, nil, errBusy
 	}
 	unwatch, waiter := a.watch(s), newWaiter(shown, expires)
 	done = func() {

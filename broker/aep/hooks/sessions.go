@@ -80,34 +80,4 @@ func (all *sessions) wake(entries []*eventlog.Entry) {
 	}
 }
 
-// quota bounds an amount for each party and for all.
-type quota struct {
-	each, all int
-
-	mu    sync.Mutex
-	used  map[string]int
-	total int
-}
-
-func newQuota(each, all int) *quota { return &quota{each: each, all: all, used: map[string]int{}} }
-
-// take returns the function that gives the amount back, or errBusy.
-func (q *quota) take(party string, amount int) (giveBack func(), err error) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if q.used[party]+amount > q.each || q.total+amount > q.all {
-		return nil, errBusy
-	}
-	q.used[party] += amount
-	q.total += amount
-	return sync.OnceFunc(func() {
-		q.mu.Lock()
-		defer q.mu.Unlock()
-		q.total -= amount
-		if q.used[party] -= amount; q.used[party] == 0 {
-			delete(q.used, party)
-		}
-	}), nil
-}
-
 func since(t time.Time) int64 { return max(time.Since(t).Milliseconds(), 0) }

@@ -145,8 +145,8 @@ func (a adapter) runWatcher(s *session, w *watcher) {
 	defer link.Close()
 	link.Claim(s.name)
 	close(w.claimed)
-	giveBack, err := a.lingering.take(s.party, 1)
-	if err == nil {
+	giveBack, mayLinger := a.lingering.Hold(s.party, 1)
+	if mayLinger {
 		defer giveBack()
 	}
 	tick := time.NewTicker(time.Second)
@@ -170,7 +170,7 @@ func (a adapter) runWatcher(s *session, w *watcher) {
 			due = a.update(ctx, s, nil) != nil
 			cancel()
 		}
-		if a.retire(s, w, over || giveBack == nil) {
+		if a.retire(s, w, over || !mayLinger) {
 			return
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/internal/quota"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -44,6 +45,7 @@ type Config struct {
 // Inbox serves /inbox/.
 type Inbox struct {
 	c       Config
+	feeds   *quota.Quota
 	list    danger.List
 	mux     *http.ServeMux
 	mirror  *eventlog.Mirror
@@ -51,12 +53,11 @@ type Inbox struct {
 
 	mu    sync.RWMutex
 	state *state
-	feeds map[string]int // by party; "" counts all
 }
 
 // New reads the log in the background, and follows it until Close.
 func New(c Config) *Inbox {
-	h := &Inbox{c: c, list: c.Rules.List(), mux: http.NewServeMux(), state: newState(c.Rules.List()), feeds: map[string]int{}}
+	h := &Inbox{c: c, list: c.Rules.List(), mux: http.NewServeMux(), state: newState(c.Rules.List()), feeds: quota.New(partyFeeds, maxFeeds)}
 	h.mirror = c.Log.Mirror(h.load, h.apply)
 	h.handle("GET /inbox/feed", h.feed)
 	h.handle("/", func(http.ResponseWriter, *http.Request, *login.Login) error { return errUnknown })

@@ -146,10 +146,10 @@ func (v *view) hasty(recent []*request) (run int) {
 
 // feed writes a Now whenever it differs from the last one. It sends states, not changes, so a slow reader needs no queue.
 func (h *Inbox) feed(w http.ResponseWriter, r *http.Request, l *login.Login) error {
-	if !h.countFeed(l.Party(), 1) {
+	if !h.feeds.Take(l.Party(), 1) {
 		return &Problem{"busy", "Too many pages are open."}
 	}
-	defer h.countFeed(l.Party(), -1)
+	defer h.feeds.Give(l.Party(), 1)
 	if err := h.CatchUp(r.Context()); err != nil {
 		return err
 	}
@@ -207,20 +207,6 @@ func (f *feeder) next(h *Inbox, l *login.Login) (Now, bool) {
 	}
 	f.lists, f.sessionList, f.sent, now.Time = lists, sessionList, v.now, time.Now().UnixMilli()
 	return now, true
-}
-
-// countFeed reports whether there was room.
-func (h *Inbox) countFeed(party string, n int) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if n > 0 && (h.feeds[""] >= maxFeeds || h.feeds[party] >= partyFeeds) {
-		return false
-	}
-	h.feeds[""] += n
-	if h.feeds[party] += n; h.feeds[party] == 0 {
-		delete(h.feeds, party)
-	}
-	return true
 }
 
 func encode(value any) []byte {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"reflect"
 	"time"
 
@@ -72,7 +71,7 @@ func (l *Login) options(key nkeys.KeyPair) []nats.Option {
 			if errors.Is(err, nats.ErrAuthRevoked) && l.opened.Load() && !l.own {
 				l.end(err)
 			} else if !errors.Is(err, errStale) {
-				l.logins.log.write(slog.LevelWarn, "connection error", "name", l.Name, "error", err)
+				l.logins.log.Warn("connection error", "name", l.Name, "error", err)
 			}
 		}),
 	}
@@ -193,6 +192,6 @@ func (l *Login) forget() {
 	l.logins.mu.Unlock()
 	l.conn.Close()
 	if cause := context.Cause(l.life); cause != errIdle && cause != errClosed {
-		l.logins.log.write(slog.LevelWarn, "login ended", "name", l.Name, "reason", cause)
+		l.logins.log.Warn("login ended", "name", l.Name, "reason", cause)
 	}
 }

@@ -50,7 +50,7 @@ type Config struct {
 	Bearer    func(token string) Decide
 	Anonymous Decide // for local requests without a token; nil refuses them
 	Dial      func(context.Context, ...nats.Option) (*nats.Conn, error)
-	Log       *slog.Logger        // may be nil
+	Logger    *slog.Logger        // may be nil
 	Count     func(result string) // is told of each admission: "admitted", "refused" or "undecided"
 	Limits
 }
@@ -66,7 +66,7 @@ type Limits struct {
 // Logins are the logins of an instance.
 type Logins struct {
 	config     Config
-	log        *throttle
+	log        *slog.Logger
 	life       context.Context
 	end        context.CancelCauseFunc
 	turns      chan struct{} // bounds the admissions
@@ -93,7 +93,7 @@ func New(c Config) *Logins {
 	if c.Count == nil {
 		c.Count = func(string) {}
 	}
-	l := &Logins{config: c, log: &throttle{log: cmp.Or(c.Log, slog.New(slog.DiscardHandler))},
+	l := &Logins{config: c, log: cmp.Or(c.Logger, slog.New(slog.DiscardHandler)),
 		turns: make(chan struct{}, c.Admissions), byHash: map[tokenHash]*Login{}}
 	l.life, l.end = context.WithCancelCause(context.Background())
 	return l
@@ -176,7 +176,7 @@ func (l *Logins) admit(hash tokenHash, token string) error {
 		return l.failed(err)
 	}
 	l.config.Count("admitted")
-	l.log.write(slog.LevelInfo, "admitted", "name", login.Name)
+	l.log.Info("admitted", "name", login.Name)
 	return nil
 }
 
@@ -213,7 +213,7 @@ func (l *Logins) failed(err error) error {
 		result = "refused"
 	}
 	l.config.Count(result)
-	l.log.write(slog.LevelWarn, result, "reason", err)
+	l.log.Warn(result, "reason", err)
 	return err
 }
 

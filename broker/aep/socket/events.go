@@ -53,7 +53,7 @@ func (c *conn) settle(err error, events ...*aep.Event) {
 	}
 	code, detail := refusal(err)
 	if code == unavailable { // the client may be gone, and the cause may name servers
-		c.config.Log.Warn("events of a socket were not stored", "party", c.login.Party(), "events", len(events), "error", err)
+		c.config.Logger.Warn("events of a socket were not stored", "party", c.login.Party(), "events", len(events), "error", err)
 	}
 	frames := make([][]byte, len(events))
 	for i, e := range events {

@@ -23,7 +23,7 @@ type Config struct {
 	Logins  *login.Logins
 	Source  subscription.Source
 	Router  *control.Router
-	Log     *slog.Logger
+	Logger  *slog.Logger
 	Limits
 }
 
@@ -60,7 +60,7 @@ type Handler struct {
 
 // New returns the binding.
 func New(c Config) *Handler {
-	c.Limits, c.Log = c.Limits.withDefaults(), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	c.Limits, c.Logger = c.Limits.withDefaults(), cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.Source.Buffer = cmp.Or(c.Source.Buffer, subscription.DefaultBuffer)
 	h := &Handler{config: c, all: newQuota(c.Sockets, allLarge, allReplays), parties: map[string]*quota{}}
 	h.ctx, h.stop = context.WithCancel(cmp.Or(c.Context, context.Background()))

@@ -79,7 +79,7 @@ func (c *conn) subscribe(m message) {
 		defer c.quota.subscriptions.give()
 		defer sub.Close()
 		if err := c.follow(ctx, s, sub); err != nil && ctx.Err() == nil {
-			c.config.Log.Warn("the event log failed a subscription", "error", err)
+			c.config.Logger.Warn("the event log failed a subscription", "error", err)
 			c.end(unreadable)
 		}
 	})

@@ -88,7 +88,10 @@ type Instance struct {
 // Start serves until Stop. It waits for a broker that is away, for as long as ctx lasts.
 func Start(ctx context.Context, c Config) (*Instance, error) {
 	c.Listen, c.Connections, c.Replay = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Connections, 20_000), cmp.Or(c.Replay, 10_000)
-	i := &Instance{config: c, log: cmp.Or(c.Log, slog.New(slog.DiscardHandler))}
+	i := &Instance{config: c, log: slog.New(slog.DiscardHandler)}
+	if c.Log != nil {
+		i.log = slog.New(&throttle{Handler: c.Log.Handler(), counts: map[string]lineCount{}})
+	}
 	i.stopping, i.stop = context.WithCancel(context.Background())
 	if err := i.start(ctx); err != nil {
 		i.Stop()
@@ -134,7 +137,7 @@ func (i *Instance) openLog(ctx context.Context) (err error) {
 	if i.ledger, err = i.connect(ctx, "relay", "ledger"); err != nil {
 		return err
 	}
-	if i.Log, err = eventlog.Open(ctx, eventlog.Config{Space: i.Space, Conn: i.Relay, Ledger: i.ledger, Log: i.log}); err != nil {
+	if i.Log, err = eventlog.Open(ctx, eventlog.Config{Space: i.Space, Conn: i.Relay, Ledger: i.ledger, Logger: i.log}); err != nil {
 		return exit.Failed(err, "the broker needs the streams of the space: run cotalctl provision space with the same --server")
 	}
 	i.onStop(i.Log.Close)

@@ -39,7 +39,7 @@ func (i *Instance) mount(mux *http.ServeMux) error {
 
 func (i *Instance) mountHTTP(mux *http.ServeMux) {
 	handler := endpoint.New(endpoint.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Store: i.Log, Buffer: i.config.Replay,
-		Subscribe: endpoint.SubscribeTo(subscription.Source{Log: i.Log, Buffer: i.config.Replay}), Log: i.log, Limits: i.config.HTTPLimits})
+		Subscribe: endpoint.SubscribeTo(subscription.Source{Log: i.Log, Buffer: i.config.Replay}), Logger: i.log, Limits: i.config.HTTPLimits})
 	for _, path := range []string{"/events", "/stream", "/.well-known/aep"} {
 		mux.Handle(path, handler)
 	}
@@ -52,7 +52,7 @@ func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
 		return err
 	}
 	i.onStop(i.Router.Close)
-	i.Sockets = socket.New(socket.Config{Context: i.stopping, Logins: i.Logins, Router: i.Router, Log: i.log,
+	i.Sockets = socket.New(socket.Config{Context: i.stopping, Logins: i.Logins, Router: i.Router, Logger: i.log,
 		Source: subscription.Source{Log: i.Log, Buffer: i.config.Replay}, Limits: i.config.SocketLimits})
 	i.onStop(i.Sockets.Close)
 	i.metrics.gauge("sockets_open", "Open WebSocket connections.", func() float64 { return float64(i.Sockets.Open()) })

@@ -1,0 +1,41 @@
+package aepd
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+)
+
+const linesPerSecond = 5
+
+// throttle bounds the lines with the same message, since clients can cause most of them. The next one counts those left out.
+type throttle struct {
+	slog.Handler
+
+	mu     sync.Mutex
+	counts map[string]lineCount
+}
+
+type lineCount struct {
+	second           int64
+	written, dropped int
+}
+
+func (t *throttle) Handle(ctx context.Context, line slog.Record) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	count := t.counts[line.Message]
+	defer func() { t.counts[line.Message] = count }()
+	if second := line.Time.Unix(); second != count.second {
+		count.second, count.written = second, 0
+	}
+	if count.written++; count.written > linesPerSecond {
+		count.dropped++
+		return nil
+	}
+	if count.dropped > 0 {
+		line.Add("lines_left_out", count.dropped)
+		count.dropped = 0
+	}
+	return t.Handler.Handle(ctx, line)
+}
