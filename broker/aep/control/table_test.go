@@ -48,8 +48,8 @@ func TestTableHears(t *testing.T) {
 		if diff := cmp.Diff(c.want, got); diff != "" || asks != c.asks {
 			t.Errorf("%s: asks %t, claims (-want +got):\n%s", name, asks, diff)
 		}
-		if claims.lapse(now.Add(1)); claims.total != 0 || len(claims.sessions)+len(claims.peers)+len(claims.used) != 0 {
-			t.Errorf("%s: %d bytes are left after the lapse", name, claims.total)
+		if claims.lapse(now.Add(1)); !claims.bytes.Take("coder", maxPartyBytes) || len(claims.sessions)+len(claims.peers) != 0 {
+			t.Errorf("%s: something is left after the lapse", name)
 		}
 	}
 }
@@ -64,7 +64,7 @@ func TestTableBoundsEachParty(t *testing.T) {
 	for i := range maxPartyBytes / len(agent) {
 		hear("greedy", fmt.Sprint(i))
 	}
-	if hear("greedy", "more") != 0 || hear("modest", "more") != 1 || claims.used["greedy"] > maxPartyBytes {
-		t.Errorf("bytes by party: %v", claims.used)
+	if hear("greedy", "more") != 0 || hear("modest", "more") != 1 {
+		t.Error("the limit must hold for the greedy party, and for it alone")
 	}
 }
