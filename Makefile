@@ -40,7 +40,8 @@ test-services:
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite)$$' ./cmd/cotalctl/internal/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestScripts/^($(SCRIPTS))'
+	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(ManySockets|Sleeping)' ./broker/aep/...
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestScripts/^($(SCRIPTS))'
 
 test-long:
 	$(GO) test -timeout 180m ./...
@@ -70,6 +71,7 @@ bench: $(PAGE)/node_modules
 	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
 	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
