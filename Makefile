@@ -91,6 +91,7 @@ demo: build
 	./$(BIN) demo --contract cotal-v0.3
 	./$(BIN) demo --login
 	./$(BIN) demo --plane
+	./$(BIN) aep demo
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop: build

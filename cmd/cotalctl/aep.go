@@ -8,4 +8,5 @@ type aepCmd struct {
 	Tail   aepTailCmd   `cmd:"" help:"Print events as they come."`
 	Replay aepReplayCmd `cmd:"" help:"Write the events of sessions as JSONL."`
 	Check  aepCheckCmd  `cmd:"" help:"Check the events of JSONL files against the protocol."`
+	Demo   aepDemoCmd   `cmd:"" help:"Show it all at work, in a temporary folder."`
 }

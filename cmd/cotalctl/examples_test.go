@@ -65,7 +65,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // they need an endpoint; aep_terminal.txtar runs them
 		case "cotalctl aep serve", "cotalctl aep login add", "cotalctl aep login remove", "cotalctl aep login list": // aep_serve.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
-		case "cotalctl demo": // testdata/script/demo.txtar runs it
+		case "cotalctl demo", "cotalctl aep demo": // testdata/script/demo.txtar and aep_demo.txtar run them
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it

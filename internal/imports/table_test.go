@@ -353,7 +353,8 @@ var table = map[string]rule{
 		may: []string{"compile", "internal/connect", "internal/embedded", "internal/space", "internal/trust", "wire", natsGo,
 			"internal/apply/target", "internal/identity", "internal/identity/local", "internal/login", "internal/login/keys",
 			"internal/login/loader", "internal/login/service", "internal/login/setup", "matrix",
-			"cmd/cotalctl/internal/evictord", "cmd/cotalctl/internal/plane", "cmd/cotalctl/internal/plane/api", nkeys},
+			"cmd/cotalctl/internal/evictord", "cmd/cotalctl/internal/plane", "cmd/cotalctl/internal/plane/api", nkeys,
+			"broker/aep/client", "broker/aep/inbox", "cmd/cotalctl/internal/aepd", "wire/aep", "golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {

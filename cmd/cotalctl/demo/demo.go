@@ -62,7 +62,10 @@ func play(env *space.Env, text io.Writer, scenario func(*demo) error) (*Document
 		return nil, err
 	}
 	d.summary()
-	return &d.doc, nil
+	if d.after != nil {
+		err = d.after()
+	}
+	return &d.doc, err
 }
 
 // demo is one run: a space in a directory of its own, its broker, and the clients that take part.
@@ -81,7 +84,8 @@ type demo struct {
 	version  version
 	enrolled map[string]principal // by name
 
-	cleanups []func() // run in reverse, after the clients close and before the broker stops
+	after    func() error // runs after the summary, if it is set
+	cleanups []func()     // run in reverse, after the clients close and before the broker stops
 }
 
 func (d *demo) close() {

@@ -1,0 +1,62 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/demo"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+)
+
+type aepDemoCmd struct {
+	Page bool `help:"Then stay until Ctrl-C, with made-up agents whose requests you answer in the page."`
+}
+
+func (aepDemoCmd) Help() string {
+	return "It runs a broker and two instances on free loopback ports, and checks events, refusals, a restart and an approval. " +
+		"No command of an agent is executed, and nothing is kept. Exit 3 if a step fails.\n\n" +
+		examples("cotalctl aep demo", "cotalctl aep demo --page")
+}
+
+func (c *aepDemoCmd) Run(a *app) error {
+	log := service.NewLogBuffer(io.Discard) // its warnings would be about what the demo does on purpose
+	defer log.Close(upWait)
+	serve := func(logins, dir, broker string) (demo.Instance, error) {
+		cmd := &aepServeCmd{Logins: logins, dirFlag: dirFlag{Dir: dir}, Listen: "127.0.0.1:-1", Broker: broker}
+		cmd.HookCapture = []string{"redacted"}
+		return cmd.start(a, log)
+	}
+	doc, err := demo.RunAEP(a.env(), a.stdout, serve, c.Page)
+	if err == nil && doc.Failed > 0 {
+		err = exit.ErrFindings
+	}
+	return err
+}
+
+// start is serve without its signals, its output and its wait.
+func (c *aepServeCmd) start(a *app, log *service.LogBuffer) (demo.Instance, error) {
+	config, err := c.config(a, log)
+	if err != nil {
+		return demo.Instance{}, err
+	}
+	life, end := context.WithCancelCause(a.ctx)
+	site := &aepSite{aepServeCmd: c, app: a, life: life, end: end}
+	var instance *aepd.Instance
+	if err = site.open(&config); err == nil {
+		instance, err = aepd.Start(life, config)
+	}
+	if err != nil {
+		end(nil)
+		return demo.Instance{}, errors.Join(err, site.close())
+	}
+	return demo.Instance{URL: instance.URL, Broker: strings.TrimPrefix(config.Server, "nats://"), Stop: sync.OnceValue(func() error {
+		defer end(nil)
+		instance.Stop()
+		return site.close()
+	})}, nil
+}
