@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// MaxLine is the size of the longest line that is read, of a stream or a file.
+// MaxLine is the size of the longest line of a stream that is read.
 const MaxLine = 16 << 20
 
 // message is the data of a server-sent event, or a comment. The other fields repeat what the event says.

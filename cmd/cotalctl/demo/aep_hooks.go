@@ -180,7 +180,7 @@ func (a madeUpAgent) work(ctx context.Context, c *client.Client, answered func(s
 		return err
 	}
 	for n := 0; ; n++ {
-		read := map[string]any{"tool_name": "Read", "tool_use_id": fmt.Sprint("read-", n), "tool_input": map[string]string{"file_path": "README.md"}}
+		read := map[string]any{"tool_name": "Read", "tool_use_id": fmt.Sprint("read-", n), "tool_input": map[string]string{"file_path": "main.go"}}
 		for _, event := range []string{"PreToolUse", "PostToolUse"} {
 			if _, err := a.hook(ctx, c, event, read); err != nil {
 				return err
