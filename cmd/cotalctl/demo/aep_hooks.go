@@ -115,8 +115,8 @@ func (d *aepDemo) approve(ctx context.Context) error {
 	}
 	d.refusedWith(http.StatusNotFound, "deployer approves its own request, with the right key and digest", answer(d.as("deployer", d.a), "allow"))
 	var people errgroup.Group
-	people.Go(func() error { return answer(onCall, "allow") })
 	people.Go(func() error { return answer(dbOwner, "deny") })
+	people.Go(func() error { return answer(onCall, "allow") })
 	if err = people.Wait(); err != nil && status(err) != http.StatusConflict { // the slower answer may find the request closed
 		return err
 	}
