@@ -111,13 +111,17 @@ func (d *aepDemo) approve(ctx context.Context) error {
 		check(err, shown.String() == "API_KEY=[REDACTED:secret] make deploy", "the command is not redacted as it must be"))
 
 	answer := func(c *client.Client, option string) error {
-		return call(ctx, c, path+"/answer", inbox.Answer{ID: "demo-" + option, Option: option, Seen: request.Seen, Ticked: true}, nil)
+		err := call(ctx, c, path+"/answer", inbox.Answer{ID: "demo-" + option, Option: option, Seen: request.Seen, Ticked: true}, nil)
+		if refusal, ok := errors.AsType[*client.Refusal](err); ok && refusal.Code == "closed" { // the other answer was faster
+			return nil
+		}
+		return err
 	}
 	d.refusedWith(http.StatusNotFound, "deployer approves its own request, with the right key and digest", answer(d.as("deployer", d.a), "allow"))
 	var people errgroup.Group
 	people.Go(func() error { return answer(dbOwner, "deny") })
 	people.Go(func() error { return answer(onCall, "allow") })
-	if err = people.Wait(); err != nil && status(err) != http.StatusConflict { // the slower answer may find the request closed
+	if err := people.Wait(); err != nil {
 		return err
 	}
 	err = hook.Wait()
