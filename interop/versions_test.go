@@ -44,7 +44,7 @@ func installed(t *testing.T, pkg, version string) string {
 	return programs[0]
 }
 
-// testVersions provisions a space on a stock server of each release, lets a user in, and takes the credential back.
+// testVersions provisions a space on a stock server of each release, lets a user in, takes the credential back, and serves AEP.
 func testVersions(t *testing.T, built programs) {
 	for _, version := range supported {
 		t.Run(version, func(t *testing.T) {
@@ -88,6 +88,7 @@ func testVersions(t *testing.T, built programs) {
 			if err == nil {
 				nc.Close()
 			}
+			checkAEP(t, p, url)
 		})
 	}
 }
