@@ -170,3 +170,25 @@ func TestSeen(t *testing.T) {
 		same(t, forgotten, first("a", "bc"))
 	}
 }
+
+func TestStreamGoesOnAfterAnEviction(t *testing.T) {
+	s := aeptest.New(t, aeptest.Options{})
+	s.KeepLast(2)
+	first := s.Serve()
+	emitter := &client.Client{URL: first.URL, Token: s.Token("coder")}
+	same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "a", 0)}))
+	for seq := range 4 {
+		same(t, nil, emitter.Post(t.Context(), []*aep.Event{event(t, "b", seq)}))
+	}
+	var calls atomic.Int32
+	front := proxy(t, s.Serve().URL, func(_ http.ResponseWriter, r *http.Request) bool {
+		if calls.Add(1) == 1 { // as a reader that has been away since the first event
+			r.URL.RawQuery = "cursor=1"
+		}
+		return false
+	})
+	var notes []string
+	next := follow(t, &client.Client{URL: front.URL, Token: s.Token("reader"), Note: func(err error) { notes = append(notes, err.Error()) }}, client.Request{})
+	same(t, []string{"b2", "b3"}, next(2))
+	same(t, true, strings.Contains(strings.Join(notes, " "), "has dropped events"))
+}

@@ -157,8 +157,8 @@ func (s *stream) take(m message) (Item, bool) {
 		if cursor, ok := strings.CutPrefix(string(m.text), "cursor "); ok && !s.request.ReplayOnly {
 			s.cursor = cursor
 		} else if string(m.text) == "cursor-exhausted" {
-			s.cursor = "0"
-			s.client.note(errors.New("the log has dropped events that were not read yet; going on with its oldest"))
+			s.cursor, s.request.All = "", true // all that the log still has is new
+			s.client.note(errors.New("the log has dropped events that were not read yet; going on with what it has"))
 		}
 		earliest, ok := exhausted(string(m.text))
 		return Item{Exhausted: &earliest}, ok

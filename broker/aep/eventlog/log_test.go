@@ -11,7 +11,6 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
@@ -220,16 +219,9 @@ func TestLog(t *testing.T) {
 	})
 
 	t.Run("a cursor says when its events are evicted", func(t *testing.T) {
-		js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))
-		ok(t, err)
-		stream, err := js.Stream(patient(t), aeptest.Name.Stream())
-		ok(t, err)
-		config := stream.CachedInfo().Config
-		config.MaxMsgs = 1
-		_, err = js.UpdateStream(patient(t), config)
-		ok(t, err)
+		s.KeepLast(1)
 		late := s.Serve()
-		_, err = late.Log.Follow(1).Next(patient(t))
+		_, err := late.Log.Follow(1).Next(patient(t))
 		same(t, "evicted", true, errors.Is(err, eventlog.ErrEvicted))
 		same(t, "the log knows", true, late.Log.Evicted())
 	})

@@ -85,6 +85,12 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 		sub.replays = resumed(request.From)
 		return sub, nil
 	}
+	if named, confined := request.Filter.Sessions(); confined && len(named) <= MaxFrom { // the others need not be read
+		for _, session := range named {
+			sub.replays = append(sub.replays, replay{query: eventlog.Query{Session: session}})
+		}
+		return sub, nil
+	}
 	sessions, err := s.Log.Sessions(ctx, r)
 	for _, query := range sessions {
 		sub.replays = append(sub.replays, replay{query: query})

@@ -117,6 +117,11 @@ func TestReplay(t *testing.T) {
 	if diff := cmp.Diff("5:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
 		t.Errorf("all sessions, without a notice (-want +got):\n%s", diff)
 	}
+	filter, err := aep.ParseFilter([]byte(`{"session": ["zz", "absent"]}`))
+	ok(t, err)
+	if diff := cmp.Diff("7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true, Filter: filter})); diff != "" {
+		t.Errorf("all sessions of a filter (-want +got):\n%s", diff)
+	}
 	for n, want := range map[int]error{subscription.MaxFrom: nil, subscription.MaxFrom + 1: subscription.ErrLimit} {
 		if _, err := source.Open(t.Context(), i.Login("reader"), subscription.Request{From: make([]aep.Position, n)}); !errors.Is(err, want) {
 			t.Errorf("%d positions: got %v, want %v", n, err, want)

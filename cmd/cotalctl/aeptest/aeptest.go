@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
@@ -225,6 +226,19 @@ func (i *Instance) Login(name string) *aeplogin.Login {
 	s.ok(err)
 	s.t.Cleanup(l.Release)
 	return l
+}
+
+// KeepLast has the stream drop all but its last n messages, from now on.
+func (s *Space) KeepLast(n int64) {
+	s.t.Helper()
+	js, err := jetstream.New(s.Dial("cotalctl-provisioner", "main", nil))
+	s.ok(err)
+	stream, err := js.Stream(s.env.Context, Name.Stream())
+	s.ok(err)
+	config := stream.CachedInfo().Config
+	config.MaxMsgs = n
+	_, err = js.UpdateStream(s.env.Context, config)
+	s.ok(err)
 }
 
 // Creds mints a native credential of a profile, and returns the text of its file. account is "main", "ledger", or "" for the
