@@ -46,8 +46,7 @@ var idSeed = maphash.MakeSeed()
 // collect reads a session from the stream. Parties may have sessions of the same name, and each has its own buffer.
 func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ error) {
 	buffers, kept := map[string]*buffer{}, 0
-	r.query.UpTo = s.head
-	for e, err := range s.log.Scan(ctx, r.query) {
+	for e, err := range s.entries(ctx, r) {
 		if err != nil {
 			return nil, err
 		}

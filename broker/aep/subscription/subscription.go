@@ -52,6 +52,7 @@ type Subscription struct {
 	head   uint64 // replay ends here, and the live events begin after it
 
 	replays []replay // that have not begun
+	small   bool     // they are of all sessions, and the log may fit in memory
 	held    []held   // of the replay that has
 	live    *eventlog.Cursor
 	items   []Item
@@ -61,6 +62,7 @@ type Subscription struct {
 type replay struct {
 	query eventlog.Query
 	from  *aep.Position
+	read  []*eventlog.Entry // its entries, if they came with those of all sessions
 }
 
 // Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one comes live.
@@ -92,6 +94,7 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 		return sub, nil
 	}
 	sessions, err := s.Log.Sessions(ctx, r)
+	sub.small = len(sessions) > 1 && head <= smallLog
 	for _, query := range sessions {
 		sub.replays = append(sub.replays, replay{query: query})
 	}
@@ -104,7 +107,7 @@ func resumed(from []aep.Position) (replays []replay) {
 	for _, p := range from {
 		if known := earliest[p.Session]; known == nil && p.Session != "" {
 			earliest[p.Session] = &p
-			replays = append(replays, replay{eventlog.Query{Session: p.Session}, &p})
+			replays = append(replays, replay{query: eventlog.Query{Session: p.Session}, from: &p})
 		} else if known != nil && p.Compare(*known) < 0 {
 			*known = p
 		}
@@ -119,9 +122,11 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 		switch {
 		case len(s.held) > 0:
 			err = s.nextHeld(ctx)
+		case s.small:
+			err = s.readSmallLog(ctx)
 		case len(s.replays) > 0:
 			if s.held, err = s.collect(ctx, s.replays[0]); err == nil {
-				s.replays = s.replays[1:]
+				s.replays[0], s.replays = replay{}, s.replays[1:]
 			}
 		case s.ReplayOnly:
 			err = io.EOF

@@ -76,6 +76,18 @@ func TestReplay(t *testing.T) {
 	s := aeptest.New(t, aeptest.Options{})
 	s.Add("narrow", "consumer", "views: [{party: deployer}]")
 	i := s.Serve()
+	t.Run("all of a small log", func(t *testing.T) {
+		write(t, i, "coder", "b", "1:1 pause 1:0 1:1", "")
+		write(t, i, "coder", "a", "2:0 2:1 2:2 2:3", "")
+		write(t, i, "deployer", "a", "3:0", "")
+		write(t, i, "deployer", "c", "4:0", "")
+		for login, want := range map[string]string{"reader": "2:1 2:2 2:3 3:0 1:0 1:1 pause 4:0", "narrow": "3:0 4:0"} {
+			got := replayed(t, subscription.Source{Log: i.Log, Buffer: 3}, i.Login(login), subscription.Request{All: true})
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("%s (-want +got):\n%s", login, diff)
+			}
+		}
+	})
 	for name, c := range map[string]struct {
 		stored, other string // of coder, and of deployer in a session of the same name
 		buffer        int
@@ -114,7 +126,7 @@ func TestReplay(t *testing.T) {
 
 	source := subscription.Source{Log: i.Log, Buffer: 1}
 	write(t, i, "deployer", "zz", "7:0 7:1", "")
-	if diff := cmp.Diff("5:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
+	if diff := cmp.Diff("3:0 5:0 4:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
 		t.Errorf("all sessions, without a notice (-want +got):\n%s", diff)
 	}
 	filter, err := aep.ParseFilter([]byte(`{"session": ["zz", "absent"]}`))
