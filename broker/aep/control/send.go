@@ -38,6 +38,12 @@ func IsRule(e *aep.Event) bool { return strings.HasPrefix(e.Type, "x.cotalctl.co
 // Send stores a command for the one link that claims its session. owner, if not empty, leaves out the claims of other parties.
 // The error is a *Refusal, or one of eventlog.Log.Send. A retry passes again, so that the target repeats its acknowledgement.
 func (r *Router) Send(ctx context.Context, l *login.Login, command *aep.Event, owner string) error {
+	return r.SendQueued(ctx, l, command, owner, time.Now())
+}
+
+// SendQueued is Send for a command that has waited since it arrived. That time counts as waiting for its claim, so that commands
+// without a route do not hold up those behind them.
+func (r *Router) SendQueued(ctx context.Context, l *login.Login, command *aep.Event, owner string, arrived time.Time) error {
 	switch {
 	case l.Anonymous:
 		return errAnonymous
@@ -46,7 +52,7 @@ func (r *Router) Send(ctx context.Context, l *login.Login, command *aep.Event, o
 	case owner != "" && !r.mayCommand(l, command, owner):
 		return errForbidden
 	}
-	claims, err := r.await(ctx, command.Session, owner)
+	claims, err := r.await(ctx, command.Session, owner, arrived)
 	switch {
 	case err != nil:
 		return err
@@ -80,8 +86,8 @@ func (r *Router) claimants(session, owner string) ([]*Claim, <-chan struct{}) {
 }
 
 // await returns the claims on a session, and allows for one that is still on its way.
-func (r *Router) await(ctx context.Context, session, owner string) ([]*Claim, error) {
-	grace := time.After(r.cfg.Grace)
+func (r *Router) await(ctx context.Context, session, owner string, since time.Time) ([]*Claim, error) {
+	grace := time.After(r.cfg.Grace - time.Since(since))
 	if err := r.Settle(ctx); err != nil {
 		return nil, err
 	}

@@ -3,9 +3,12 @@ package socket_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/coder/websocket"
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 )
 
 func (c *client) wantRefusal(kind, id, session, code string) {
@@ -78,6 +81,33 @@ func (r rig) twoClaimants(t *testing.T) {
 	atB.awaitClaims("twice", 1)
 	atB.sync(command("control.cancel", "c-twice", "twice"))
 	second.wantBytes(command("control.cancel", "c-twice", "twice"))
+}
+
+// haste asks before the claims that must count, as a client does whose sockets overtake each other.
+func (r rig) haste(t *testing.T) {
+	at := r.Serve(func(c *aeptest.Config) { c.SocketLimits.Lag = 1500 * time.Millisecond })
+	first, second := open(t, at, r.Token("coder"), "emitter", cancels), open(t, at, r.Token("coder"), "emitter", cancels)
+	watcher, sender := open(t, at, r.Token("viewer"), "consumer", ""), open(t, at, r.Token("on-call"), "consumer", "")
+	first.sync(event("hasty", 0))
+	watcher.send(`{"type":"roster","id":"r"}`)
+	sender.send(command("control.cancel", "c-hasty", "hasty"))
+	const lost = 200 // one wait for each would take 50 s
+	for range lost {
+		sender.send(command("control.cancel", "c-lost", "absent"))
+	}
+	start := time.Now()
+	second.send(event("hasty", 1))
+
+	if roster := watcher.next(); strings.Count(roster, `"hasty"`) != 2 {
+		t.Errorf("got %s, want two claims on hasty", roster)
+	}
+	sender.want(`{"cause":"c-hasty","code":"ambiguous"}`)
+	for range lost {
+		sender.want(`{"cause":"c-lost","code":"no-route"}`)
+	}
+	if took := time.Since(start); took > patience {
+		t.Errorf("%d commands without a route took %v", lost, took)
+	}
 }
 
 func (r rig) roster(t *testing.T) {

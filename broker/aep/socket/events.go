@@ -3,6 +3,7 @@ package socket
 import (
 	"errors"
 	"strings"
+	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
@@ -41,8 +42,17 @@ func (c *conn) append(events []*aep.Event) {
 	}
 }
 
-func (c *conn) route(command *aep.Event) {
-	c.settle(c.persist(c.work, func() error { return c.config.Router.Send(c.work, c.login, command, "") }), command)
+func (c *conn) route(command *aep.Event, m message) {
+	c.awaitOthers(m)
+	c.settle(c.persist(c.work, func() error { return c.config.Router.SendQueued(c.work, c.login, command, "", m.arrived) }), command)
+}
+
+// awaitOthers lets a claim come first that another socket sent just before m. Its sender gets no answer that it could wait for.
+func (c *conn) awaitOthers(m message) {
+	select {
+	case <-time.After(c.config.Lag - time.Since(m.arrived)):
+	case <-c.work.Done():
+	}
 }
 
 // settle answers events with an error frame each, unless they are stored.

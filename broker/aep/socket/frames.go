@@ -160,7 +160,7 @@ func (c *conn) handle(messages []message) {
 		}
 		c.store(events)
 		if events = nil; err == nil {
-			c.route(e)
+			c.route(e, m)
 		} else {
 			c.frame(m, err)
 		}
@@ -185,6 +185,7 @@ func (c *conn) frame(m message, noEvent error) {
 	case kind == "unsubscribe":
 		c.unsubscribe(requestID(m.text))
 	case kind == "roster":
+		c.awaitOthers(m)
 		c.roster(requestID(m.text))
 	case kind == "ping":
 		o, _ := parseObject(m.text)

@@ -21,8 +21,9 @@ const (
 
 // message is what a client has sent in one piece.
 type message struct {
-	text  []byte // cut off if it is too large; nil for a binary frame
-	large bool   // it holds a slot
+	text    []byte // cut off if it is too large; nil for a binary frame
+	large   bool   // it holds a slot
+	arrived time.Time
 }
 
 func (m message) tooLarge() bool { return len(m.text) > maxMessage }
@@ -85,6 +86,7 @@ type queue struct {
 
 // add waits for room. It reports false if the queue is closed.
 func (q *queue) add(m message) bool {
+	m.arrived = time.Now()
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	for q.bytes > queueBytes && !q.closed {

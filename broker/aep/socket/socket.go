@@ -36,13 +36,14 @@ type Limits struct {
 	Ping          time.Duration // between pings; a client that is silent for three of them is closed (30s)
 	Stall         time.Duration // for which a client may read nothing; closing then waits as long again (5m)
 	Patience      time.Duration // for which a request is tried again while the broker is away (15s)
+	Lag           time.Duration // for which a command or a request for the roster waits for claims of other sockets (20ms)
 }
 
 func (l Limits) withDefaults() Limits {
 	return Limits{
 		Sockets: cmp.Or(l.Sockets, 16384), PartySockets: cmp.Or(l.PartySockets, 4096), Subscriptions: cmp.Or(l.Subscriptions, 64),
 		Hello: cmp.Or(l.Hello, 10*time.Second), Ping: cmp.Or(l.Ping, 30*time.Second),
-		Stall: cmp.Or(l.Stall, 5*time.Minute), Patience: cmp.Or(l.Patience, 15*time.Second),
+		Stall: cmp.Or(l.Stall, 5*time.Minute), Patience: cmp.Or(l.Patience, 15*time.Second), Lag: cmp.Or(l.Lag, 20*time.Millisecond),
 	}
 }
 

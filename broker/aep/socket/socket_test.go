@@ -32,7 +32,7 @@ func TestSocket(t *testing.T) {
 		"refused subscriptions": r.refusedSubscriptions, "multiplexing": r.multiplexing, "ceiling": r.ceiling, "resume": r.resume,
 		"refused events": r.refusedEvents, "order": r.order, "sparse": r.sparse,
 		"round trip": r.roundTrip, "refused commands": r.refusedCommands, "two claimants": r.twoClaimants, "roster": r.roster,
-		"anonymous": r.anonymous, "routed": r.routed,
+		"anonymous": r.anonymous, "routed": r.routed, "haste": r.haste,
 		"revocation": r.revocation, "stop": r.stop, "limits": r.limits, "liveness": r.liveness, "stall": r.stall,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -140,6 +140,7 @@ func (r rig) refusedSubscriptions(t *testing.T) {
 		c.sendAndWant(`{"type":"subscribe","id":"s",`+rest+`}`, `{"type":"error","id":"s","code":"`+code+`"}`)
 	}
 	c.sendAndWant(`{"type":"subscribe"}`, `{"type":"error","id":null,"code":"invalid-filter"}`)
+	c.sendAndWant(`{"type":"roster"}`, `{"type":"error","id":null,"code":"invalid-filter"}`)
 	c.subscribe("second", "none", "")
 	c.sendAndWant(`{"type":"subscribe","id":"third"}`, `{"id":"third","code":"limit-exceeded","detail":"a socket may have 2 subscriptions"}`)
 	c.send(event("survivor", 0))
