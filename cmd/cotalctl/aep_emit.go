@@ -98,6 +98,7 @@ func (c *aepEmitCmd) emitOne(a *app) error {
 
 // build makes an event as an adapter does (AEP-0003 §9).
 func (c *aepEmitCmd) build(a *app) (*aep.Event, error) {
+	c.plainIdentifiers(a)
 	now := a.now()
 	id, err := ulid.New(ulid.Timestamp(now), a.rand)
 	if err != nil {
@@ -128,6 +129,16 @@ func (c *aepEmitCmd) build(a *app) (*aep.Event, error) {
 		a.aepNote(fmt.Errorf("the ceiling %s has changed the payload; --capture sets another", event.Capture))
 	}
 	return event, nil
+}
+
+// plainIdentifiers follows AEP-0003 §9 item 6, unless the event is about the session of another emitter.
+func (c *aepEmitCmd) plainIdentifiers(a *app) {
+	for _, id := range []*string{&c.Session, &c.RunID, &c.Step} {
+		if plain := aep.Identifier(*id); plain != *id && !(&aep.Event{Type: c.Type}).IsForeign() {
+			a.aepNote(fmt.Errorf("%q is no plain identifier, and becomes %s", *id, plain))
+			*id = plain
+		}
+	}
 }
 
 func (c *aepEmitCmd) source() string {

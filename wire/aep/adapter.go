@@ -1,5 +1,10 @@
 package aep
 
+import (
+	"crypto/sha256"
+	"fmt"
+)
+
 // Adapter enforces a capture ceiling where events are made (AEP-0003 §9). Unlike Event.Cut it can redact, and so it may
 // lower full to redacted. The zero Adapter has the ceiling metadata for every category.
 type Adapter struct {
@@ -22,4 +27,16 @@ func (a Adapter) ApplyAnswer(e *Event, form Form) *Event {
 		return gate{e, level, a.Redactor, form}.apply()
 	}
 	return e
+}
+
+var plainIdentifier = compile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
+
+// Identifier keeps a name that is empty, or that fits the grammar of AEP-0003 §9 item 6 and has at most 128 bytes.
+// Any other could be content, and becomes h- and its hash.
+func Identifier(name string) string {
+	if name == "" || plainIdentifier().MatchString(name) {
+		return name
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%d:%s", len(name), name))
+	return fmt.Sprintf("h-%x", sum[:16])
 }

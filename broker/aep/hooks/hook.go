@@ -128,12 +128,4 @@ func hash(parts ...string) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-var safe = lazy(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
-
-// identifier keeps a name that fits the grammar of AEP-0003 §9 item 6. Any other could be content, and becomes its hash.
-func identifier[T ~string](name T) string {
-	if name == "" || safe().MatchString(string(name)) {
-		return string(name)
-	}
-	return "h-" + hash(string(name))
-}
+func identifier[T ~string](name T) string { return aep.Identifier(string(name)) }

@@ -96,3 +96,5 @@ func TestHomes(t *testing.T) {
 		}
 	}
 }
+
+var safe = lazy(`^[A-Za-z0-9][A-Za-z0-9._-]{0,127}$`)
