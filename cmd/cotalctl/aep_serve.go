@@ -41,6 +41,7 @@ type aepServeCmd struct {
 	Verbose     bool   `short:"v" help:"Log all that happens, not only warnings."`
 	aepInboxFlags
 	aepHookFlags
+	limitFlags
 
 	Space string `help:"Space. Default: the logins file's, else the directory's only one, else main." placeholder:"NAME"`
 	dirFlag
@@ -63,6 +64,9 @@ func (c *aepServeCmd) Validate() error {
 	}
 	if c.Keys != "" && c.Server == "" {
 		return errors.New("--keys needs --server")
+	}
+	if c.Server != "" && c.limitFlags != (limitFlags{}) {
+		return errors.New("with --server, give --max-bytes and --max-age to cotalctl provision space")
 	}
 	return nil
 }

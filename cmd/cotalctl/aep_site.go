@@ -15,6 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
+	"github.com/cotalctl/cotalctl/internal/provision"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -109,9 +110,22 @@ func (s *aepSite) findSpace() error {
 	return nil
 }
 
+// provision takes a smaller log if the first start finds no room for the contract's. Later that could drop events.
 func (s *aepSite) provision(server string) error {
-	return provisionQuietly(s.app, space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: upWait,
-		Choice: space.Choice{Default: aepd.Contract}})
+	request := space.Request{Dir: s.Dir, Name: s.name, Server: server, Timeout: upWait, Limits: s.limits(),
+		Choice: space.Choice{Default: aepd.Contract}}
+	err := provisionQuietly(s.app, request)
+	for size := int64(2 << 30); provision.NoRoom(err) && s.MaxBytes == 0 && s.lacksLogins() && size >= 32<<20; size /= 4 {
+		request.Limits.MaxBytes = size
+		if err = provisionQuietly(s.app, request); err == nil {
+			fmt.Fprintf(s.app.stderr, "cotalctl: the disk is small, so the log keeps %dMiB of events; --max-bytes changes that\n", size>>20)
+		}
+	}
+	if provision.NoRoom(err) {
+		return exit.Failed(fmt.Errorf("the broker has no room for the log of space %s", s.name),
+			"free some space, or give a smaller --max-bytes: a broker takes at most 3/4 of the free disk")
+	}
+	return err
 }
 
 // findBroker joins the directory's broker, or runs it.

@@ -26,6 +26,7 @@ type provisionSpaceCmd struct {
 	Replicas   *int   `help:"Replicas of every stream and bucket, 1 to 5, also of those that a space has already. Default: what it has, or 1." placeholder:"N"`
 	Creds      string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
 	CutFrom    string `help:"Move the space from this contract to that of --contract, for good. See cotalctl cutover plan." placeholder:"CONTRACT"`
+	limitFlags
 	dirFlag
 	contractFlags
 	serverFlags
@@ -58,7 +59,7 @@ func (c *provisionSpaceCmd) Run(a *app) error {
 	}
 	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.choice(), settings, replicas, c.Creds, c.Plan
 	fit := c.fitFlags.before(a, "provision space", c.Timeout)
-	req.Fit, req.CutFrom = &fit, c.CutFrom
+	req.Fit, req.CutFrom, req.Limits = &fit, c.CutFrom, c.limits()
 	s, err := space.Prepare(a.env(), req)
 	if err != nil {
 		return err

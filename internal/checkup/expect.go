@@ -191,7 +191,7 @@ func (c *Case) know(env *space.Env, d *trust.Dir) error {
 		if err != nil {
 			return err
 		}
-		c.space = &Space{env: env, dir: d, contract: ct, topology: t, name: name, replicas: info.Replicas}
+		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info.Limits), topology: t, name: name, replicas: info.Replicas}
 		if err := c.space.lookAt(&c.look, e); err != nil {
 			return err
 		}

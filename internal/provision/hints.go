@@ -42,3 +42,6 @@ func (e *APIError) Hint() string {
 	}
 	return ""
 }
+
+// NoRoom reports whether a server has refused a stream because it cannot reserve its size.
+func NoRoom(err error) bool { return isCode(err, codeNoStorage) }

@@ -154,14 +154,15 @@ func (n Node) Duration() time.Duration {
 		n.Wrong(`a duration such as "60s", "24h" or "30d"`)
 		return 0
 	}
-	d, ok := parseDuration(n.y.Value)
+	d, ok := ParseDuration(n.y.Value)
 	if !ok {
 		n.Fail(n.label(), quote(n.y.Value), `a duration such as "60s", "24h" or "30d"`, "")
 	}
 	return d
 }
 
-func parseDuration(s string) (time.Duration, bool) {
+// ParseDuration reads a duration of Go, or whole days such as 30d.
+func ParseDuration(s string) (time.Duration, bool) {
 	if days, ok := strings.CutSuffix(s, "d"); ok {
 		n, err := strconv.ParseUint(days, 10, 16)
 		return time.Duration(n) * 24 * time.Hour, err == nil

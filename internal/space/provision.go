@@ -129,6 +129,9 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	if s.req.Replicas != 0 {
 		info.Replicas = s.req.Replicas
 	}
+	if info.Limits, err = s.limits(old); err != nil {
+		return info, err
+	}
 	if info.CutAt, err = s.cutAt(old); err != nil {
 		return info, err
 	}

@@ -26,6 +26,7 @@ type Request struct {
 	Choice
 	Settings map[string]string // choice → value, as given now
 	Replicas int               // 0: as recorded, else 1
+	Limits   trust.Limits      // a zero field: as recorded, else the contract's
 	Server   string            // URLs; "" is the broker that runs on the directory, else one in this process
 	Timeout  time.Duration     // longest wait for a server
 	Options  []nats.Option     // of every connection, beside its credential
@@ -244,7 +245,8 @@ func (s *Space) space() *provision.Space {
 			}
 		}
 	}
-	sp := &provision.Space{Contract: s.contract, Topology: s.topology, Name: s.name, Settings: settings, Replicas: s.info.Replicas}
+	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,
+		Replicas: s.info.Replicas}
 	if s.dialer != nil {
 		sp.Connect = s.dialer.connect
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"gopkg.in/yaml.v3"
 
@@ -30,6 +31,13 @@ type SpaceInfo struct {
 	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
 	Plane    bool              `yaml:"plane,omitempty"`    // only the authority plane issues to principals; stops older releases too
 	CutAt    int64             `yaml:"cut_at,omitempty"`   // Unix seconds at which it left an earlier contract
+	Limits   Limits            `yaml:"limits,omitempty"`
+}
+
+// Limits replace the size and age of the streams that a contract limits in both. A zero field leaves the contract's.
+type Limits struct {
+	MaxBytes int64         `yaml:"max_bytes,omitempty"`
+	MaxAge   time.Duration `yaml:"max_age,omitempty"`
 }
 
 func (s SpaceInfo) check() error {

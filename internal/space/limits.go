@@ -1,0 +1,50 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// adjustable reports whether a space may choose a stream's size and age: the contract limits both, and protects neither.
+func adjustable(r *contract.Resource) bool {
+	open := func(key string) bool {
+		limit, _ := r.Config[key].(int64)
+		return limit > 0 && !slices.Contains(r.Protect, key)
+	}
+	return r.Update && !r.Bucket && open("max_bytes") && open("max_age")
+}
+
+// Limited is the contract with the limits of a space.
+func Limited(c *contract.Contract, l trust.Limits) *contract.Contract {
+	if l == (trust.Limits{}) {
+		return c
+	}
+	out := *c
+	out.Resources = maps.Clone(c.Resources)
+	for id, r := range c.Resources {
+		if adjustable(r) {
+			own := *r
+			own.Config = maps.Clone(r.Config)
+			own.Config["max_bytes"] = cmp.Or(l.MaxBytes, r.Config["max_bytes"].(int64))
+			own.Config["max_age"] = cmp.Or(int64(l.MaxAge), r.Config["max_age"].(int64))
+			out.Resources[id] = &own
+		}
+	}
+	return &out
+}
+
+// limits joins the recorded limits with those that are asked for now.
+func (s *Space) limits(old Record) (trust.Limits, error) {
+	asked := s.req.Limits
+	if asked != (trust.Limits{}) && (old.applied() || !slices.ContainsFunc(contract.Sorted(s.contract.Resources), adjustable)) {
+		return asked, exit.Usage(fmt.Errorf("contract %s has no stream whose size and age a space may choose", s.contract.Name),
+			"leave out --max-bytes and --max-age")
+	}
+	return trust.Limits{MaxBytes: cmp.Or(asked.MaxBytes, old.Limits.MaxBytes), MaxAge: cmp.Or(asked.MaxAge, old.Limits.MaxAge)}, nil
+}
