@@ -3,12 +3,12 @@ package main
 import (
 	"errors"
 	"net/url"
-	"os"
 
 	"github.com/cotalctl/cotalctl/broker/aep/calls"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // aepInboxFlags are the flags of aep serve for dangers and calls.
@@ -28,7 +28,7 @@ func (f aepInboxFlags) configure(config *aepd.Config) error {
 	if f.Calls == "" {
 		return nil
 	}
-	text, err := os.ReadFile(f.Calls)
+	text, err := source.ReadFile(f.Calls)
 	if err != nil {
 		return err
 	}

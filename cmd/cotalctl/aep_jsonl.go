@@ -1,12 +1,14 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -54,7 +56,12 @@ func readAEPFile(name string, in io.Reader, send func(aepLine) bool) bool {
 		defer file.Close()
 		in = file
 	}
-	for reader := aep.NewReader(in); ; {
+	buffered := bufio.NewReader(in)
+	if mark, _ := buffered.Peek(2); string(mark) == "\xff\xfe" || string(mark) == "\xfe\xff" {
+		return send(aepLine{err: exit.Refused(fmt.Errorf("%s is UTF-16, and JSONL must be UTF-8", name),
+			"save it as UTF-8; the > of Windows PowerShell writes UTF-16")})
+	}
+	for reader := aep.NewReader(buffered); ; {
 		event, err := reader.Next()
 		line := aepLine{name, reader.Line(), event, nil}
 		if bad, ok := errors.AsType[*aep.LineError](err); ok {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -52,6 +54,11 @@ func (f aepLoginsFlags) parse(text []byte) (*login.Rules, error) {
 
 // save gives the instances of this folder the time to see the change, so that a script can go on with it.
 func (f aepLoginsFlags) save(a *app, old, text []byte) error {
+	if raw, err := os.ReadFile(f.Logins); err == nil { // old is decoded: it lacks a byte order mark, and is never UTF-16
+		if decoded, err := source.Text(f.Logins, raw); err == nil && bytes.Equal(decoded, old) {
+			old = raw
+		}
+	}
 	if err := yamledit.Save(f.Logins, old, text); err != nil {
 		return exit.Failed(fmt.Errorf("%s: %w", show.Path(f.Logins), err), "nothing has changed in it: run it again")
 	}

@@ -37,7 +37,20 @@ func (a *Archive) Add(e *aep.Event) error {
 	if !a.seen.First(e) {
 		return nil
 	}
-	return aep.NewWriter(a.file).Write(e)
+	return aep.NewWriter(whole{a.file}).Write(e)
+}
+
+// whole takes back the part of a line that a full disk has let through.
+type whole struct{ file *os.File }
+
+func (w whole) Write(line []byte) (int, error) {
+	n, err := w.file.Write(line)
+	if err != nil && n > 0 {
+		if end, failed := w.file.Seek(0, io.SeekCurrent); failed == nil && w.file.Truncate(end-int64(n)) == nil {
+			n = 0
+		}
+	}
+	return n, err
 }
 
 // Files returns, sorted, the files below Root that have the events.
