@@ -75,6 +75,12 @@ func (c *Cursor) step(ctx context.Context) ([]*Entry, error) {
 
 // readStream may return events beside an error.
 func (c *Cursor) readStream(ctx context.Context, upTo uint64) (batch []*Entry, err error) {
+	select {
+	case c.log.behind <- struct{}{}:
+		defer func() { <-c.log.behind }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 	if c.behind == nil {
 		info, err := c.log.info(ctx)
 		if err != nil {

@@ -21,6 +21,9 @@ const (
 	requestWait = 5 * time.Second // for one answer of the broker
 	retryWait   = 100 * time.Millisecond
 	mostScans   = 16 // that run at once; others wait
+
+	// mostBehind is how many cursors read the stream at once. Each asks for pullBytes, and a server drops a connection that has 64 MiB pending.
+	mostBehind = 8
 )
 
 // ErrClosed is the error of a log after Close.
@@ -46,6 +49,7 @@ type Log struct {
 	recent  recent
 	pending pending
 	scans   chan struct{}
+	behind  chan struct{}
 	ready   atomic.Bool
 	evicted atomic.Bool
 
@@ -62,7 +66,8 @@ func Open(ctx context.Context, c Config) (*Log, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Logger, scans: make(chan struct{}, mostScans)}
+	l := &Log{space: c.Space, stream: c.Space.Stream(), conn: c.Conn, js: js, log: c.Logger, scans: make(chan struct{}, mostScans),
+		behind: make(chan struct{}, mostBehind)}
 	l.firsts = &firsts{conn: c.Ledger, stream: "AEP_FIRSTS_" + string(c.Space), prefix: "aep." + string(c.Space) + ".first."}
 	l.life, l.end = context.WithCancelCause(context.Background())
 	head, err := l.awaitStreams(ctx)
