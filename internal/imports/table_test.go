@@ -477,7 +477,7 @@ var table = map[string]rule{
 
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
-	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "github.com/go-json-experiment/json"}},
+	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/inbox": {may: []string{"broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
 		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "golang.org/x/sync/errgroup"}},

@@ -44,6 +44,7 @@ func TestInbox(t *testing.T) {
 		"one of two answers counts": twoAnswers, "the server refuses": refusals, "a login sees its cut": cuts, "a group": group,
 		"the terminal": terminal, "steps": steps, "stop": stop, "other emitters": otherEmitters, "forgeries": forgeries,
 		"history": history, "the feed ends with its login": revoked, "rules": rulesFromThePage, "native rules": nativeRules,
+		"a rule ends with its maker": ruleOfALeaver,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

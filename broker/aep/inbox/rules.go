@@ -118,22 +118,27 @@ func (v *view) addRule(ctx context.Context, r *request, n NewRule) (key string, 
 		return "", &Problem{"closed", "The session has ended."}
 	}
 	terms := digest(r.key(), n.Scope, strconv.FormatBool(n.More))
-	command, err := v.command(n.ID, aep.Event{Type: rules.Add, ID: terms, Session: r.Session, Cause: r.ID}, draft.Terms)
+	e := aep.Event{Type: rules.Add, ID: terms, Session: r.Session, Cause: r.ID}
+	if mark := v.login.Mark(); mark != "" {
+		e.Extensions = map[string]any{rules.MakerExtension: mark}
+	}
+	command, err := v.command(n.ID, e, draft.Terms)
 	if err == nil {
 		err = v.store(ctx, command, r.Owner)
 	}
 	if err != nil {
 		return "", err
 	}
-	rule, ok := v.c.Rules.Get(r.Owner, command.ID)
-	if !ok || !rule.Ends.After(v.now) {
+	list := v.c.Rules.InForce(r.Owner)
+	i := slices.IndexFunc(list, func(r rules.Rule) bool { return r.ID == command.ID })
+	if i < 0 {
 		return "", &Problem{errNoRule.Code, "The rule is not in force: it was taken back, the party has too many, or the clocks differ."}
 	}
 	if err := v.answer(ctx, r, Answer{ID: n.ID, Option: allow, Seen: n.Seen}); err != nil && !errors.Is(err, errClosed) {
 		p := v.problem(err)
 		return "", &Problem{p.Code, "The rule is in force, but this request is not answered. " + p.Detail}
 	}
-	return ruleKey(rule), nil
+	return ruleKey(list[i]), nil
 }
 
 func (v *view) removeRule(ctx context.Context, key string) error {

@@ -3,6 +3,7 @@ package inbox_test
 import (
 	"crypto/rand"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
@@ -45,6 +46,35 @@ func rulesFromThePage(t rig) {
 	decision = builder.ask("ruled", bash("go vet ./c"))
 	want(t.T, "the next waits", "", onCall.answer(onCall.waiting("ruled"), deny))
 	want(t.T, "decision", "deny", <-decision)
+}
+
+func ruleOfALeaver(t rig) {
+	const may = "views: [{capture: redacted}], commands: [{verbs: [respond, rules]}]"
+	t.space.Add("tester", "emitter", "emits: [{capture: redacted}]")
+	t.space.Add("leaver", "controller", may)
+	decision, leaver := t.as("tester", t.a).ask("left", bash("go vet ./a")), t.as("leaver", t.a)
+	r := leaver.waiting("left")
+	rule := inbox.NewRule{ID: rand.Text(), Seen: r.Seen, Scope: "party", Seconds: 3600}
+	want(t.T, "made", " allow", leaver.do("POST", "/inbox/requests/"+r.Key+"/rule", rule, nil)+" "+<-decision)
+	stands := func(what string, stands bool) {
+		for _, at := range []*aeptest.Instance{t.a, t.b} {
+			asked := rules.Request{Owner: "tester", Host: "build-7", Command: "go vet ./a", Shell: true, Whole: true}
+			_, answers := at.Book.Match(t.Context(), asked)
+			listed := slices.ContainsFunc(get[inbox.Rules](t.as("on-call", at), "rules").List, func(r inbox.Rule) bool { return r.By == "leaver" })
+			want(t.T, what, []bool{stands, stands}, []bool{answers, listed})
+		}
+	}
+	for _, less := range [][2]string{{", rules", ""}, {"respond, ", ""}, {"redacted", "metadata"}, {"{verbs", "{party: coder, verbs"}} {
+		t.space.Add("leaver", "controller", strings.Replace(may, less[0], less[1], 1))
+		stands("without "+less[0], false)
+	}
+	t.space.Add("leaver", "controller", may)
+	stands("as it was", true)
+	t.space.Revoke("leaver")
+	stands("removed", false)
+	t.space.ForgetToken("leaver")
+	t.space.Add("leaver", "controller", may)
+	stands("a new token", false)
 }
 
 // nativeRules publishes at one instance, and asks the book of the other at once.

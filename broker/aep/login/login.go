@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
@@ -15,6 +16,7 @@ import (
 type Login struct {
 	Name      string // of the broker's user
 	Anonymous bool   // it has no token, and so must never control
+	*Rights
 
 	logins  *Logins
 	hash    tokenHash
@@ -22,7 +24,6 @@ type Login struct {
 	own     bool
 	userKey string
 	grant   Grant // the first; a login ends when it would get another
-	may     subject.Permissions
 	conn    *nats.Conn
 	life    context.Context
 	end     context.CancelCauseFunc
@@ -40,6 +41,9 @@ type Login struct {
 
 // Party is the login's name in subjects.
 func (l *Login) Party() string { return l.grant.Party }
+
+// Mark is that of the login's [Grant].
+func (l *Login) Mark() string { return l.grant.Mark }
 
 // Conn is the connection of the login's user. It buffers nothing while the broker is away, and is closed when the login ends.
 func (l *Login) Conn() *nats.Conn { return l.conn }
@@ -62,11 +66,20 @@ func (l *Login) Release() {
 	l.released = time.Now()
 }
 
+// Rights say what the broker lets a user do.
+type Rights struct{ may subject.Permissions }
+
+// RightsOf returns the rights of a user with these permissions.
+func RightsOf(p jwt.Permissions) *Rights {
+	may, _ := subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
+	return &Rights{may}
+}
+
 // MayPublish reports whether the broker lets the login publish on a subject without wildcards.
-func (l *Login) MayPublish(subject string) bool { return admits(&l.may.Pub, subject, true) }
+func (r *Rights) MayPublish(subject string) bool { return admits(&r.may.Pub, subject, true) }
 
 // MaySubscribe reports whether the broker lets the login subscribe to a subject without wildcards, outside any queue.
-func (l *Login) MaySubscribe(subject string) bool { return admits(&l.may.Sub, subject, false) }
+func (r *Rights) MaySubscribe(subject string) bool { return admits(&r.may.Sub, subject, false) }
 
 // admits is the decision of package subject without its reasons, which allocate. A deny with a queue holds for every publish.
 func admits(list *subject.List, text string, publish bool) bool {
@@ -102,8 +115,7 @@ func (l *Login) open(ctx context.Context, logins *Logins) error {
 	if l.grant, err = l.decide(ctx, l.userKey); err != nil {
 		return err
 	}
-	p := l.grant.Permissions
-	l.may, _ = subject.Read(subject.Texts{Allow: p.Pub.Allow, Deny: p.Pub.Deny}, subject.Texts{Allow: p.Sub.Allow, Deny: p.Sub.Deny})
+	l.Rights = RightsOf(l.grant.Permissions)
 	if err := l.sign(ctx, l.grant); err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ type Grant struct {
 	Party       string
 	Permissions jwt.Permissions
 	Inbox       string // the prefix of the connection's replies
+	Mark        string // names the token in the log, if it can be decided again without being presented
 
 	// Holds, if it is not nil, is the part of the decision that costs little. With it a refusal waits for no other login's permissions.
 	Holds func(context.Context) error

@@ -26,6 +26,7 @@ const matchWait = 2 * time.Second
 type Config struct {
 	Log    *eventlog.Log
 	List   danger.List
+	Maker  func(mark string) Maker // nil for a token that is gone
 	Logger *slog.Logger
 }
 
@@ -79,8 +80,11 @@ func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
 	if v.Alone != "" || b.CatchUp(ctx) != nil {
 		return Rule{}, false
 	}
-	for _, rule := range b.InForce(r.Owner) {
-		if rule.Covers(r, v) {
+	for _, rule := range b.running(r.Owner) {
+		if !rule.Covers(r, v) {
+			continue
+		}
+		if m, stands := b.maker(rule); stands && (m == nil || m.HasRows(ctx)) {
 			return rule, true
 		}
 	}
@@ -88,7 +92,14 @@ func (b *Book) Match(ctx context.Context, r Request) (Rule, bool) {
 }
 
 // InForce returns the rules for a party's requests, oldest first; for "" those of all parties.
-func (b *Book) InForce(owner string) (list []Rule) {
+func (b *Book) InForce(owner string) []Rule {
+	return slices.DeleteFunc(b.running(owner), func(r Rule) bool {
+		_, stands := b.maker(r)
+		return !stands
+	})
+}
+
+func (b *Book) running(owner string) (list []Rule) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	now := time.Now()

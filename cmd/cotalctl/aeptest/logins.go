@@ -70,6 +70,13 @@ func (s *Space) Revoke(name string) {
 	s.change(func() { s.remove(name) })
 }
 
+// ForgetToken has the next Add of a name make a new token.
+func (s *Space) ForgetToken(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.tokens, name)
+}
+
 // AddIssuer adds an issuer and a rule for it, each as one line of YAML in flow style.
 func (s *Space) AddIssuer(name, issuer, rule string) {
 	s.t.Helper()

@@ -78,6 +78,7 @@ type Instance struct {
 	metrics  *metrics
 	rules    *inforce.Rules
 	rows     *rows.Reader
+	makers   makers
 	ledger   *nats.Conn
 	stopping context.Context // ends first at a stop: it tells streams, sockets and waiting hooks
 	stop     context.CancelFunc

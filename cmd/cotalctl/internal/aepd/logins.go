@@ -2,6 +2,7 @@ package aepd
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -87,6 +88,9 @@ func (i *Instance) bearer(token string) aeplogin.Decide {
 			return aeplogin.Grant{}, classified(err, token)
 		}
 		g := i.grant(d)
+		if d.Rule.Kind == identity.Bearers {
+			g.Mark = markOf(sha256.Sum256([]byte(token)))
+		}
 		g.Holds = func(ctx context.Context) error { return classified(i.rules.Match(ctx, presented), token) }
 		return g, nil
 	}

@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/internal/identity/local"
@@ -18,6 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
 const (
@@ -115,6 +118,26 @@ func loginRevoke(t *testing.T, s *aeptest.Space, name string) time.Time {
 		t.Fatal("the revocation is not done")
 	}
 	return began
+}
+
+func TestRuleNeedsItsMakersRow(t *testing.T) {
+	s := aeptest.New(t, aeptest.Options{})
+	s.Add("guest", "controller", "views: [{capture: redacted}], commands: [{verbs: [respond, rules]}]", mustRow)
+	putRow(t, s, "guest", "active")
+	i := s.Serve()
+	guest, now := i.Login("guest"), time.Now()
+	e, err := aep.New(aep.Event{ID: "r", Type: rules.Add, Time: now.Format(time.RFC3339), Source: "aep://h/agent/a", Agent: "a", Session: "s",
+		Capture: aep.Redacted, Extensions: map[string]any{rules.MakerExtension: guest.Mark()},
+		Data: fmt.Appendf(nil, `{"command": "ls", "scope": "party", "ends": %q}`, now.Add(time.Hour).Format(time.RFC3339))})
+	ok(t, err)
+	_, err = i.Log.Send(t.Context(), guest, e, eventlog.Target{Owner: "coder"})
+	ok(t, err)
+	for _, state := range []string{"active", "revoked"} {
+		putRow(t, s, "guest", state)
+		if _, got := i.Book.Match(t.Context(), rules.Request{Owner: "coder", Command: "ls", Shell: true, Whole: true}); got != (state == "active") {
+			t.Errorf("the row is %s, and the rule answers: %t", state, got)
+		}
+	}
 }
 
 func TestReloadEndsOnlyWhatChanged(t *testing.T) {

@@ -62,7 +62,7 @@ func (i *Instance) mountSocket(mux *http.ServeMux) (err error) {
 
 // mountHooks also opens the book of rules.
 func (i *Instance) mountHooks(mux *http.ServeMux) {
-	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Logger: i.log})
+	i.Book = rules.Open(rules.Config{Log: i.Log, List: danger.NewList(i.config.Dangerous), Maker: i.maker, Logger: i.log})
 	i.onStop(i.Book.Close)
 	receiver := hooks.New(hooks.Config{Context: i.stopping, Space: i.Space, Logins: i.Logins, Log: i.Log, Router: i.Router,
 		Rules: i.Book, Logger: i.log, Policy: i.config.Hooks})

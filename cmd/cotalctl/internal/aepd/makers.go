@@ -1,0 +1,68 @@
+package aepd
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"sync"
+	"time"
+
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/aep/rules"
+	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/login/rows"
+)
+
+// markOf names a static bearer in the log. Neither the token nor its hash follows from it.
+func markOf(hash [sha256.Size]byte) string {
+	sum := sha256.Sum256(append([]byte("cotalctl aep mark "), hash[:]...))
+	return hex.EncodeToString(sum[:8])
+}
+
+// makers are the static bearers of one version of the logins file. Each is decided when a rule first names it.
+type makers struct {
+	mu     sync.Mutex
+	of     *login.Rules
+	byMark map[string]func() rules.Maker
+}
+
+type maker struct {
+	*aeplogin.Rights
+	needs []login.Need
+	rows  *rows.Reader
+}
+
+func (m maker) HasRows(ctx context.Context) bool {
+	_, err := m.rows.Check(ctx, m.needs, time.Now())
+	return err == nil
+}
+
+// maker returns nil if the logins file in force has no bearer with the mark, or refuses it.
+func (i *Instance) maker(mark string) rules.Maker {
+	i.makers.mu.Lock()
+	if file := i.rules.Current(); file != i.makers.of {
+		i.makers.of, i.makers.byMark = file, i.makersOf(file)
+	}
+	decide := i.makers.byMark[mark]
+	i.makers.mu.Unlock()
+	if decide == nil {
+		return nil
+	}
+	return decide()
+}
+
+func (i *Instance) makersOf(file *login.Rules) map[string]func() rules.Maker {
+	byMark := map[string]func() rules.Maker{}
+	for _, issuer := range file.Issuers {
+		for _, b := range issuer.Bearers {
+			byMark[markOf(b.SHA256)] = sync.OnceValue(func() rules.Maker {
+				g, err := DryRun(file, b.Identity(issuer.Name), time.Now())
+				if err != nil {
+					return nil
+				}
+				return maker{aeplogin.RightsOf(g.Set.JWT()), g.Needs, i.rows}
+			})
+		}
+	}
+	return byMark
+}
