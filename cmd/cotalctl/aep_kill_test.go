@@ -29,14 +29,43 @@ func TestLongAEPKilled(t *testing.T) {
 	}
 }
 
-// killAEP kills, in each round, a server and one of two instances at random moments. Emitters repeat a batch until it gets a 202,
-// and one subscriber resumes by positions.
+// TestLongAEPFrozen stops the server for less and for more time than it takes a client to give it up.
+func TestLongAEPFrozen(t *testing.T) {
+	underAEPLoad(t, 1, func(k *aepKills) {
+		for _, seconds := range []time.Duration{3, 8, 14, 25} {
+			k.awaitProgress()
+			k.space.Processes[0].Freeze()
+			time.Sleep(seconds * time.Second)
+			k.space.Processes[0].Thaw()
+		}
+	})
+}
+
+// killAEP kills, in each round, a server and one of two instances at random moments.
 func killAEP(t *testing.T, servers, rounds int) {
+	underAEPLoad(t, servers, func(k *aepKills) {
+		for range rounds {
+			k.awaitProgress()
+			server, i := k.space.Processes[rand.N(servers)], rand.N(2)
+			kills := []func(){server.Kill, func() { _, _ = k.instances[i].Process.Kill(), k.instances[i].Wait() }}
+			for _, n := range rand.Perm(2) {
+				time.Sleep(rand.N(200 * time.Millisecond))
+				kills[n]()
+			}
+			time.Sleep(rand.N(time.Duration(servers) * time.Second)) // sometimes long enough for an election
+			server.Restart()
+			k.instances[i] = k.serve(i)
+		}
+	})
+}
+
+// underAEPLoad runs harm while emitters repeat each batch until it gets a 202, and one subscriber resumes by positions.
+func underAEPLoad(t *testing.T, servers int, harm func(*aepKills)) {
 	if testing.Short() {
 		t.Skip("kills processes")
 	}
 	k := &aepKills{t: t, space: aeptest.New(t, aeptest.Options{Servers: servers, Processes: true}), ports: natstest.FreePorts(t, 2)}
-	instances := []*exec.Cmd{k.serve(0), k.serve(1)}
+	k.instances = []*exec.Cmd{k.serve(0), k.serve(1)}
 	ctx, stop := context.WithCancel(t.Context())
 	var emitting, reading sync.WaitGroup
 	var enough atomic.Bool
@@ -46,18 +75,7 @@ func killAEP(t *testing.T, servers, rounds int) {
 	}
 	reading.Go(func() { k.subscribe(ctx) })
 
-	for range rounds {
-		k.awaitProgress()
-		server, i := k.space.Processes[rand.N(servers)], rand.N(2)
-		kills := []func(){server.Kill, func() { _, _ = instances[i].Process.Kill(), instances[i].Wait() }}
-		for _, n := range rand.Perm(2) {
-			time.Sleep(rand.N(200 * time.Millisecond))
-			kills[n]()
-		}
-		time.Sleep(rand.N(time.Duration(servers) * time.Second)) // sometimes long enough for an election
-		server.Restart()
-		instances[i] = k.serve(i)
-	}
+	harm(k)
 	k.awaitProgress()
 	enough.Store(true)
 	emitting.Wait()
@@ -72,6 +90,7 @@ type aepKills struct {
 	t                     *testing.T
 	space                 *aeptest.Space
 	ports                 []int
+	instances             []*exec.Cmd
 	sessions              [4]killedSession
 	total, retries, again atomic.Int64
 }

@@ -13,7 +13,7 @@ import (
 
 const (
 	pullMessages = 2048
-	pullBytes    = 2 << 20 // more than the largest message
+	pullBytes    = 1<<20 + 64<<10 // more than the largest message
 	pullExpiry   = 5 * time.Second
 	heartbeat    = 500 * time.Millisecond
 	silence      = 4 * heartbeat // after which a consumer counts as lost

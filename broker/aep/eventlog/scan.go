@@ -7,9 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
 	"math"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -31,7 +30,7 @@ type Query struct {
 	After   uint64
 	UpTo    uint64 // the last sequence that counts; 0 is the stream's end when the scan starts
 
-	token string // of the session, where its name is not known
+	token string // of the session, in place of its name
 }
 
 func (l *Log) filter(q Query) (string, error) {
@@ -115,29 +114,9 @@ func (l *Log) scanOnce(ctx context.Context, filter string, q *Query, yield func(
 	return nil
 }
 
-// Sessions returns a query for each session of which r may see an event, sorted.
-func (l *Log) Sessions(ctx context.Context, r Reader) ([]Query, error) {
-	stream, err := l.js.Stream(ctx, l.stream)
-	if err != nil {
-		return nil, err
-	}
-	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(l.space.Events()))
-	if err != nil {
-		return nil, err
-	}
-	sessions := map[Query]bool{}
-	for topic := range info.State.Subjects {
-		a, ok := l.space.Address(topic)
-		if !ok || a.Copy() || a.Session == aep.SessionToken("") {
-			continue
-		}
-		if cut := l.space.CutSubject(topic); r.MaySubscribe(topic) || cut != "" && r.MaySubscribe(cut) {
-			sessions[Query{Owner: a.Owner, token: a.Session}] = true
-		}
-	}
-	return slices.SortedFunc(maps.Keys(sessions), func(a, b Query) int {
-		return cmp.Or(cmp.Compare(a.token, b.token), cmp.Compare(a.Owner, b.Owner))
-	}), nil
+// SessionQuery selects the entry's session. It holds no text of the event, and so is small enough to be kept as a key.
+func (e *Entry) SessionQuery() Query {
+	return Query{Owner: strings.Clone(e.Owner), token: strings.Clone(aep.SessionToken(e.Session))}
 }
 
 // Last returns where the last message is stored that the owner published in a session, or its cut copy. It is 0 if there is none.

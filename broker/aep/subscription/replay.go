@@ -46,7 +46,8 @@ var idSeed = maphash.MakeSeed()
 // collect reads a session from the stream. Parties may have sessions of the same name, and each has its own buffer.
 func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ error) {
 	buffers, kept := map[string]*buffer{}, 0
-	for e, err := range s.entries(ctx, r) {
+	r.query.UpTo = s.head
+	for e, err := range s.log.Scan(ctx, r.query) {
 		if err != nil {
 			return nil, err
 		}
@@ -83,7 +84,7 @@ func (s *Subscription) collect(ctx context.Context, r replay) (all []held, _ err
 
 // place returns false for a second delivery.
 func (b *buffer) place(e *eventlog.Entry) (held, bool) {
-	id := maphash.Comparable(idSeed, [2]string{e.Source, e.ID})
+	id := idOf(e)
 	if b.ids[id] {
 		return held{}, false
 	}

@@ -16,6 +16,8 @@ const (
 	DefaultBuffer = 10_000
 	// MaxFrom is how many resume positions a request may have.
 	MaxFrom = 1000
+
+	fewSessions = 16 // are read one by one rather than in two passes over the log
 )
 
 // ErrLimit refuses a request with too many resume positions.
@@ -51,8 +53,8 @@ type Subscription struct {
 	reader eventlog.Reader
 	head   uint64 // replay ends here, and the live events begin after it
 
+	sweep   *sweep   // while all sessions are read
 	replays []replay // that have not begun
-	small   bool     // they are of all sessions, and the log may fit in memory
 	held    []held   // of the replay that has
 	live    *eventlog.Cursor
 	items   []Item
@@ -62,7 +64,6 @@ type Subscription struct {
 type replay struct {
 	query eventlog.Query
 	from  *aep.Position
-	read  []*eventlog.Entry // its entries, if they came with those of all sessions
 }
 
 // Open fixes where the replay ends. Every event that was acknowledged before belongs to the replay, and every later one comes live.
@@ -87,18 +88,14 @@ func (s Source) Open(ctx context.Context, r eventlog.Reader, request Request) (*
 		sub.replays = resumed(request.From)
 		return sub, nil
 	}
-	if named, confined := request.Filter.Sessions(); confined && len(named) <= MaxFrom { // the others need not be read
+	if named, confined := request.Filter.Sessions(); confined && len(named) <= fewSessions { // the others need not be read
 		for _, session := range named {
 			sub.replays = append(sub.replays, replay{query: eventlog.Query{Session: session}})
 		}
 		return sub, nil
 	}
-	sessions, err := s.Log.Sessions(ctx, r)
-	sub.small = len(sessions) > 1 && head <= smallLog
-	for _, query := range sessions {
-		sub.replays = append(sub.replays, replay{query: query})
-	}
-	return sub, err
+	sub.sweep = &sweep{sessions: map[eventlog.Query]*tally{}}
+	return sub, nil
 }
 
 // resumed replays a session that is named twice once, from the earlier position.
@@ -122,8 +119,8 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 		switch {
 		case len(s.held) > 0:
 			err = s.nextHeld(ctx)
-		case s.small:
-			err = s.readSmallLog(ctx)
+		case s.sweep != nil:
+			err = s.sweepOn(ctx)
 		case len(s.replays) > 0:
 			if s.held, err = s.collect(ctx, s.replays[0]); err == nil {
 				s.replays[0], s.replays = replay{}, s.replays[1:]
@@ -142,7 +139,7 @@ func (s *Subscription) Next(ctx context.Context) (_ []Item, err error) {
 
 // Cursor is the sequence of the log up to which Next has returned everything. There is none until the replay is over.
 func (s *Subscription) Cursor() (stored uint64, ok bool) {
-	return s.live.Position(), len(s.replays) == 0 && len(s.held) == 0
+	return s.live.Position(), s.sweep == nil && len(s.replays) == 0 && len(s.held) == 0
 }
 
 // Close releases the subscription.

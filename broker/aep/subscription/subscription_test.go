@@ -76,12 +76,12 @@ func TestReplay(t *testing.T) {
 	s := aeptest.New(t, aeptest.Options{})
 	s.Add("narrow", "consumer", "views: [{party: deployer}]")
 	i := s.Serve()
-	t.Run("all of a small log", func(t *testing.T) {
+	t.Run("all sessions", func(t *testing.T) {
 		write(t, i, "coder", "b", "1:1 pause 1:0 1:1", "")
 		write(t, i, "coder", "a", "2:0 2:1 2:2 2:3", "")
 		write(t, i, "deployer", "a", "3:0", "")
 		write(t, i, "deployer", "c", "4:0", "")
-		for login, want := range map[string]string{"reader": "2:1 2:2 2:3 3:0 1:0 1:1 pause 4:0", "narrow": "3:0 4:0"} {
+		for login, want := range map[string]string{"reader": "3:0 4:0 1:0 1:1 pause 2:1 2:2 2:3", "narrow": "3:0 4:0"} {
 			got := replayed(t, subscription.Source{Log: i.Log, Buffer: 3}, i.Login(login), subscription.Request{All: true})
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", login, diff)
@@ -126,8 +126,17 @@ func TestReplay(t *testing.T) {
 
 	source := subscription.Source{Log: i.Log, Buffer: 1}
 	write(t, i, "deployer", "zz", "7:0 7:1", "")
-	if diff := cmp.Diff("3:0 5:0 4:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
+	if diff := cmp.Diff("3:0 4:0 5:0 5:0 7:1", replayed(t, source, i.Login("narrow"), subscription.Request{All: true})); diff != "" {
 		t.Errorf("all sessions, without a notice (-want +got):\n%s", diff)
+	}
+	for _, step := range [][2]string{{"plain", "8:0"}, {"late", "9:1 9:0"}, {"twice", "10:0 x x"}, {"plain", "y 8:1"}} {
+		write(t, i, "coder", step[0], step[1], "")
+	}
+	some, err := aep.ParseFilter([]byte(`{"source": ["aep://coder/plain", "aep://all/plain", "aep://coder/late", "aep://coder/twice", "aep://all/twice"]}`))
+	ok(t, err)
+	got := replayed(t, subscription.Source{Log: i.Log}, i.Login("reader"), subscription.Request{All: true, Filter: some})
+	if diff := cmp.Diff("8:0 y 8:1 9:0 9:1 10:0 x", got); diff != "" {
+		t.Errorf("all sessions, each in order and once (-want +got):\n%s", diff)
 	}
 	filter, err := aep.ParseFilter([]byte(`{"session": ["zz", "absent"]}`))
 	ok(t, err)
