@@ -113,9 +113,7 @@ func (c *aepHookCmd) post(a *app, body []byte, asks bool) ([]byte, error) {
 	isObject := json.Unmarshal(reply, &members) == nil && members != nil
 	switch {
 	case resp.StatusCode != http.StatusOK:
-		refusal := &aepclient.Refusal{Status: resp.StatusCode}
-		_ = json.Unmarshal(reply, refusal) // a proxy answers in its own form
-		return nil, fmt.Errorf("%s: %w", client.URL, refusal)
+		return nil, fmt.Errorf("%s: %w", client.URL, aepclient.ParseRefusal(resp.StatusCode, reply))
 	case len(reply) > 0 && !isObject || asks && c.Agent == hooks.GeminiCLI && members["decision"] == nil:
 		return nil, fmt.Errorf("%s gave no answer to a hook", client.URL)
 	}

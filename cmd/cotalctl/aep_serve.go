@@ -185,5 +185,5 @@ func (c *aepServeCmd) suggest(a *app, url string) {
 	}
 	fmt.Fprintf(a.stderr, "Next:\n  cotalctl aep emit%[1]s --token-file %[3]s --type session.started --session s1\n"+
 		"  cotalctl aep tail%[1]s --token-file %[2]s --all\n"+
-		"The page at %[4]s asks for the token in %[2]s.\n", at, show.Path(admin), show.Path(agent), url)
+		"The page at %[4]s asks for the token in %[2]s.\n", at, show.Path(admin), show.Path(agent), cmp.Or(c.PublicURL, url))
 }

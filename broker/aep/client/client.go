@@ -42,6 +42,15 @@ type Refusal struct {
 	retryAfter time.Duration
 }
 
+// ParseRefusal reads the body of an answer. A proxy answers in its own form, and so does a TLS listener that gets plain HTTP.
+func ParseRefusal(status int, body []byte) *Refusal {
+	r := &Refusal{Status: status}
+	if json.Unmarshal(body, r) != nil && status == http.StatusBadRequest && bytes.Contains(body, []byte("HTTPS")) {
+		r.Detail = "this port speaks TLS, so its URL begins with https://"
+	}
+	return r
+}
+
 // Error has the status and the endpoint's own words.
 func (r *Refusal) Error() string {
 	text := fmt.Sprintf("the endpoint answers %d %s", r.Status, cmp.Or(r.Code, http.StatusText(r.Status)))
@@ -110,8 +119,8 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, heade
 		return response, nil
 	}
 	defer response.Body.Close()
-	refusal := &Refusal{Status: response.StatusCode}
-	_ = json.NewDecoder(io.LimitReader(response.Body, maxAnswer)).Decode(refusal) // a proxy answers in its own form
+	answer, _ := io.ReadAll(io.LimitReader(response.Body, maxAnswer)) // the status says enough
+	refusal := ParseRefusal(response.StatusCode, answer)
 	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
 	refusal.retryAfter = time.Duration(min(seconds, 60)) * time.Second
 	return nil, refusal

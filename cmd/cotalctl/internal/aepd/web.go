@@ -2,14 +2,19 @@ package aepd
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
 	"golang.org/x/net/netutil"
 
+	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -27,10 +32,42 @@ func (i *Instance) listen() (net.Listener, error) {
 		return nil, exit.Failed(err, "give --listen a free address, such as 127.0.0.1:8788")
 	}
 	i.onStop(func() { listener.Close() })
-	if i.URL = "http://" + listener.Addr().String(); i.config.TLS != nil {
-		i.URL = "https://" + listener.Addr().String()
-	}
+	i.URL = urlOf(listener.Addr().String(), i.config.TLS)
 	return netutil.LimitListener(listener, i.config.Connections), nil
+}
+
+// urlOf returns a URL that a client can use: [::] is no host, and a certificate holds only for its names.
+func urlOf(address string, config *tls.Config) string {
+	host, port, _ := net.SplitHostPort(address)
+	ip := net.ParseIP(host)
+	if ip.IsUnspecified() {
+		host = "127.0.0.1"
+	}
+	if config == nil {
+		return "http://" + net.JoinHostPort(host, port)
+	}
+	if leaf := leafOf(config); leaf != nil && !ip.IsLoopback() && (ip.IsUnspecified() || leaf.VerifyHostname(host) != nil) {
+		names := slices.Clone(leaf.DNSNames)
+		for _, ip := range leaf.IPAddresses {
+			names = append(names, ip.String())
+		}
+		if n := slices.IndexFunc(names, func(name string) bool { return !strings.Contains(name, "*") && !aeplogin.Loopback(name) }); n >= 0 {
+			host = names[n]
+		} else if slices.Contains(names, "localhost") && ip.IsUnspecified() {
+			host = "localhost"
+		}
+	}
+	return "https://" + net.JoinHostPort(host, port)
+}
+
+func leafOf(config *tls.Config) *x509.Certificate {
+	if config.GetCertificate == nil {
+		return nil
+	}
+	if pair, err := config.GetCertificate(&tls.ClientHelloInfo{}); err == nil && pair != nil {
+		return pair.Leaf
+	}
+	return nil
 }
 
 // serve sets no timeout for writing: streams and sockets bound each of their writes.
