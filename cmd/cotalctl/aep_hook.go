@@ -165,7 +165,11 @@ func (c *aepHookCmd) printSettings(a *app) error {
 	}
 	if !c.HTTP {
 		c.localToken = "agent.token" // only here: a hook runs in the agent's folder, whose files are not ours
-		c.TokenFile = c.tokenFile(endpoint)
+		if c.TokenFile = c.tokenFile(endpoint); c.TokenFile == "" {
+			a.aepNote(errors.New("warning: the settings name no token file: give --token-file, or set AEP_TOKEN in the agent's environment"))
+		} else if _, err := os.Stat(c.TokenFile); errors.Is(err, os.ErrNotExist) {
+			a.aepNote(fmt.Errorf("warning: %s does not exist here: it must be there when the agent runs", c.TokenFile))
+		}
 		command, err := c.commandLine(endpoint)
 		if err != nil {
 			return err
