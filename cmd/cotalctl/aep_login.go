@@ -128,6 +128,11 @@ func (c *aepLoginAddCmd) Run(a *app) error {
 	} else {
 		fmt.Fprintf(a.stdout, "%s has the token of %s %s\n", show.Path(path), c.As, c.Name)
 	}
+	for _, party := range l.Parties {
+		if party != l.Name && !aepd.HasParty(rules, party, a.now()) {
+			a.aepNote(fmt.Errorf("warning: --party %s: no static login of the file has this party; see cotalctl aep login list", party))
+		}
+	}
 	fmt.Fprintf(a.stderr, "cotalctl: an instance that reads %s admits it within a second\n", show.Path(c.Logins))
 	return nil
 }

@@ -45,6 +45,16 @@ func ListLogins(rules *login.Rules, now time.Time) []Listed {
 	return list
 }
 
+// HasParty reports whether the rules give a static bearer this party.
+func HasParty(rules *login.Rules, party string, now time.Time) bool {
+	return slices.ContainsFunc(rules.Issuers, func(issuer identity.Issuer) bool {
+		return slices.ContainsFunc(issuer.Bearers, func(b identity.Bearer) bool {
+			g, err := DryRun(rules, b.Identity(issuer.Name), now)
+			return err == nil && g.Params["party"] == party
+		})
+	})
+}
+
 // DryRun returns what an instance would give an identity.
 func DryRun(rules *login.Rules, who identity.Identity, now time.Time) (*login.Grant, error) {
 	return rules.Decide(&who, connection(compile.PlaceholderKey), now)
