@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	aepclient "github.com/cotalctl/cotalctl/broker/aep/client"
+	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -143,6 +144,8 @@ func aepClientError(err error) error {
 		return exit.Failed(err, "the endpoint's log says why; --timeout waits longer")
 	case refusal.Status == http.StatusUnauthorized:
 		return exit.Refused(err, "give a valid token with --token-file or AEP_TOKEN")
+	case refusal.Status == http.StatusForbidden && strings.Contains(refusal.Detail, eventlog.ErrForeignSource.Error()):
+		return exit.Refused(err, "a source stays with the login that used it first")
 	case refusal.Status == http.StatusForbidden:
 		return exit.Refused(err, "the endpoint's logins file says what a login may emit and see")
 	case refusal.Status == http.StatusBadRequest || refusal.Status == http.StatusRequestEntityTooLarge:

@@ -140,7 +140,7 @@ func (l *Log) prepare(ctx context.Context, w Writer, events []*aep.Event, owners
 			continue
 		}
 		if err := l.firsts.bind(ctx, e.Source, w.Party()); errors.Is(err, ErrForeignSource) {
-			return nil, &Refusal{i, err}
+			return nil, &Refusal{i, fmt.Errorf("%w: %+.200q; use another source, host or session id", err, e.Source)}
 		} else if err != nil {
 			return nil, err
 		}
