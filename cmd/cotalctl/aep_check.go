@@ -11,7 +11,7 @@ import (
 
 type aepCheckCmd struct {
 	outputFlag
-	Files []string `arg:"" name:"file" help:"JSONL files; - is standard input."`
+	Files []string `arg:"" name:"file" help:"JSONL files, or folders with them; - is standard input."`
 }
 
 func (aepCheckCmd) Help() string {
@@ -30,8 +30,12 @@ type aepFinding struct {
 }
 
 func (c *aepCheckCmd) Run(a *app) error {
+	files, err := jsonlFiles(c.Files)
+	if err != nil {
+		return err
+	}
 	lines, findings := 0, 0
-	for _, file := range c.Files {
+	for _, file := range files {
 		var stream check.Stream
 		err := eachAEPLine(a, []string{file}, func(line aepLine) error {
 			if lines++; line.err == nil {

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
+	"path/filepath"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -36,6 +39,10 @@ func aepLines(ctx context.Context, stdin io.Reader, files []string) <-chan aepLi
 	}
 	go func() {
 		defer close(lines)
+		files, err := jsonlFiles(files)
+		if err != nil {
+			send(aepLine{err: err})
+		}
 		for _, file := range files {
 			if !readAEPFile(file, stdin, send) {
 				return
@@ -43,6 +50,29 @@ func aepLines(ctx context.Context, stdin io.Reader, files []string) <-chan aepLi
 		}
 	}()
 	return lines
+}
+
+// jsonlFiles replaces each folder by the .jsonl files below it, in the order of their names.
+func jsonlFiles(names []string) (files []string, _ error) {
+	for _, name := range names {
+		if info, err := os.Stat(name); name == source.StdinPath || err != nil || !info.IsDir() {
+			files = append(files, name)
+			continue
+		}
+		before := len(files)
+		err := filepath.WalkDir(name+string(filepath.Separator), func(path string, d fs.DirEntry, err error) error { // name may be a link
+			if err == nil && !d.IsDir() && filepath.Ext(path) == ".jsonl" {
+				files = append(files, path)
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		} else if len(files) == before {
+			return nil, fmt.Errorf("there is no .jsonl file below %s", show.Path(name))
+		}
+	}
+	return files, nil
 }
 
 func readAEPFile(name string, in io.Reader, send func(aepLine) bool) bool {
