@@ -26,6 +26,19 @@ func gravest(v *danger.Verdict) string {
 	return "none"
 }
 
+func TestARedactedPartIsNamed(t *testing.T) {
+	for command, want := range map[string]string{
+		`git commit -m "fix by [REDACTED:email]"`: "a part is redacted",
+		`git log --author [REDACTED:email]`:       "a part is redacted",
+		`$CMD "[REDACTED:email]"`:                 "cannot be read in advance",
+		`rm "[REDACTED:email]"`:                   "deletes",
+	} {
+		if w := shell(command).Warning(); w == nil || w.Sign != want {
+			t.Errorf("%s: got %+v, want %s", command, w, want)
+		}
+	}
+}
+
 // render writes «dangerous words», [labels] and … for a cut.
 func render(text danger.Text) string {
 	var b strings.Builder

@@ -1,6 +1,9 @@
 package danger
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Warning has the page's words for the gravest danger of a request.
 type Warning struct {
@@ -29,6 +32,9 @@ func (v *Verdict) Warning() *Warning {
 		return nil
 	}
 	w := warnings[v.Findings[0].Kind]
+	if v.Findings[0].Kind == Unclear && v.onlyRedacted() {
+		w = Warning{Sign: "a part is redacted", Question: "Run what is not shown whole?", Tick: "the redacted part could be anything"}
+	}
 	w.Kind = v.Findings[0].Kind
 	var branches []string
 	for _, n := range v.Names {
@@ -46,4 +52,12 @@ func (v *Verdict) Warning() *Warning {
 		}
 	}
 	return &w
+}
+
+// onlyRedacted reports whether all that is unclear is a placeholder.
+func (v *Verdict) onlyRedacted() bool {
+	placeholders := tables().redacted.FindAllStringIndex(v.text, maxFindings)
+	return !slices.ContainsFunc(v.Findings, func(f Finding) bool {
+		return f.Kind == Unclear && !slices.ContainsFunc(placeholders, func(at []int) bool { return at[0] == f.Start && at[1] == f.End })
+	})
 }
