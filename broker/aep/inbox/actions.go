@@ -130,24 +130,3 @@ func (v *view) answerGroup(ctx context.Context, g GroupAnswer) (GroupSent, error
 	}
 	return sent, nil
 }
-
-// order stops the run of a session, pauses it or resumes it.
-func (v *view) order(ctx context.Context, key, verb string, o Order) error {
-	found := v.sessions(func(s *session) bool { return s.key == key && v.seesSession(s) })
-	if len(found) == 0 {
-		return errUnknown
-	}
-	e, data := aep.Event{Type: "control." + verb, Session: found[0].session, ID: key}, map[string]string{}
-	switch verb {
-	case "stop":
-		e.Type, e.Run, data["scope"] = "control.cancel", found[0].run, "run"
-	case "pause", "resume":
-	default:
-		return errUnknown
-	}
-	command, err := v.command(o.ID, e, data)
-	if err != nil {
-		return err
-	}
-	return v.send(ctx, command, found[0].owner)
-}

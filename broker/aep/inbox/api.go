@@ -25,6 +25,7 @@ type Me struct {
 	Name      string `json:"name"`
 	Party     string `json:"party"`
 	Anonymous bool   `json:"anonymous,omitzero"`
+	NoEvents  bool   `json:"no_events,omitzero"` // it may see none, as an emitter's login
 	// Hasty counts the login's last approvals in a row, within an hour, that each came under 2 s after the request or the approval before.
 	Hasty int `json:"hasty,omitzero"`
 }
@@ -70,6 +71,7 @@ type Outcome struct {
 // Alike is the row of a group: the same program and subcommand, party, host and folder.
 type Alike struct {
 	Key      string `json:"key"`
+	Party    string `json:"party"`
 	Program  string `json:"program"` // agent's: "go test"
 	Count    int    `json:"count"`
 	Sessions int    `json:"sessions"`
@@ -200,6 +202,7 @@ type History struct {
 	Hasty    int      `json:"hasty"`              // approved by a person in under 2 s
 	Sessions []Option `json:"sessions,omitempty"` // for the filter: key and title
 	Parties  []string `json:"parties,omitempty"`  // for the filter: who answered
+	Owners   []string `json:"owners,omitempty"`   // for the filter: the parties that asked
 }
 
 // Rules lists the rules in force, newest first.
@@ -283,7 +286,14 @@ type Order struct {
 	ID string `json:"id"`
 }
 
-// Sent says that a command is in the log. Whether the agent took it shows in the request or the session.
+// Ack says what became of an Order that is in the log.
+type Ack struct {
+	State  string `json:"state"`            // accepted, rejected, sent (the login saw no answer of the agent in 10 s)
+	Why    string `json:"why,omitempty"`    // of rejected: unsupported, unauthorized, busy, refused, invalid
+	Detail string `json:"detail,omitempty"` // agent's
+}
+
+// Sent says that a command is in the log. Whether the agent took it shows in the request.
 type Sent struct {
 	Time int64  `json:"time"`
 	Rule string `json:"rule,omitempty"` // the key of a new rule

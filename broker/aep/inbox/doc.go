@@ -14,12 +14,12 @@
 //	POST   /inbox/requests/{key}/rule     [NewRule], gives 202 and [Sent]; it also approves the request, if that still waits
 //	GET    /inbox/groups/{key}            [Group]; it has no members when none waits any more
 //	POST   /inbox/answers                 [GroupAnswer], gives 200 and [GroupSent]
-//	POST   /inbox/sessions/{key}/{verb}   [Order], gives 202 and [Sent]; the verbs are stop, pause and resume
+//	POST   /inbox/sessions/{key}/{verb}   [Order], gives 202 and [Ack] within 10 s; the verbs are stop, pause and resume
 //	GET    /inbox/history                 [History]
 //	GET    /inbox/rules                   [Rules]
 //	DELETE /inbox/rules/{key}             204, when the rule answers on no instance any more
 //
-// The filters of the history are all optional: since and until (times), session (a key), answer (a [State]),
+// The filters of the history are all optional: since and until (times), party (that asked), session (a key), answer (a [State]),
 // by (a party, or "_rule", "_terminal", "_nobody"), within (a person answered in fewer milliseconds than this), has (text in the command),
 // dangerous=1, before (History.Next of the page before), limit (50, at most 200).
 package inbox

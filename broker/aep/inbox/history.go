@@ -17,12 +17,12 @@ const (
 // filter is the query of the history.
 type filter struct {
 	since, until, within, before, limit int64
-	session, answer, by, has            string
+	party, session, answer, by, has     string
 	dangerous                           bool
 }
 
 func parseFilter(q url.Values) (filter, error) {
-	f := filter{until: math.MaxInt64, before: math.MaxInt64, limit: pageRows,
+	f := filter{until: math.MaxInt64, before: math.MaxInt64, limit: pageRows, party: q.Get("party"),
 		session: q.Get("session"), answer: q.Get("answer"), by: q.Get("by"), has: strings.ToLower(q.Get("has")), dangerous: q.Get("dangerous") == "1"}
 	for i, into := range []*int64{&f.since, &f.until, &f.within, &f.before, &f.limit} {
 		if name := []string{"since", "until", "within", "before", "limit"}[i]; q.Get(name) != "" {
@@ -38,7 +38,8 @@ func parseFilter(q url.Values) (filter, error) {
 
 // pass searches only in what the login may read: else the count of hits would spell out a hidden command.
 func (f filter) pass(v *view, r *request, o *Outcome) bool {
-	return (f.session == "" || f.session == r.about.key) &&
+	return (f.party == "" || f.party == r.Owner) &&
+		(f.session == "" || f.session == r.about.key) &&
 		(f.answer == "" || State(f.answer) == v.stateOf(r)) &&
 		(f.by == "" || f.by == "_"+o.Via || f.by == o.By && o.Via == "person") &&
 		(f.within == 0 || o.Via == "person" && o.At-millis(r.At) < f.within) &&
@@ -58,6 +59,7 @@ func (v *view) history(f filter) History {
 			listed[r.about.key] = true
 			h.Sessions = append(h.Sessions, Option{r.about.key, v.title(refOf(r.Entry, ""), r.about)})
 		}
+		h.Owners = withChoice(h.Owners, r.Owner)
 		if !f.pass(v, r, o) {
 			continue
 		}
@@ -71,7 +73,6 @@ func (v *view) history(f filter) History {
 			h.Next = cmp.Or(h.Next, h.Rows[len(h.Rows)-1].Key)
 		}
 	}
-	slices.Sort(h.Parties)
 	return h
 }
 
@@ -91,7 +92,13 @@ func (h *History) count(state State, o *Outcome, took int64) {
 	if state == Approved && took < hasty.Milliseconds() {
 		h.Hasty++
 	}
-	if o.By != "" && len(h.Parties) < maxChoices && !slices.Contains(h.Parties, o.By) {
-		h.Parties = append(h.Parties, o.By)
+	h.Parties = withChoice(h.Parties, o.By)
+}
+
+// withChoice adds a party to the sorted list of a filter.
+func withChoice(list []string, party string) []string {
+	if i, found := slices.BinarySearch(list, party); !found && party != "" && len(list) < maxChoices {
+		return slices.Insert(list, i, party)
 	}
+	return list
 }

@@ -153,7 +153,7 @@ func (h *Inbox) actions() {
 	}))
 	h.route("POST /inbox/answers", http.StatusOK, withBody(func(c call, g GroupAnswer) (any, error) { return c.answerGroup(c.Context(), g) }))
 	h.route("POST /inbox/sessions/{key}/{verb}", http.StatusAccepted, withBody(func(c call, o Order) (any, error) {
-		return Sent{Time: millis(c.now)}, c.order(c.Context(), c.PathValue("key"), c.PathValue("verb"), o)
+		return c.order(c.Context(), c.PathValue("key"), c.PathValue("verb"), o)
 	}))
 	h.route("DELETE /inbox/rules/{key}", http.StatusNoContent, func(c call) (any, error) {
 		return nil, c.removeRule(c.Context(), c.PathValue("key"))

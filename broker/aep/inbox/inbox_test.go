@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -37,6 +38,7 @@ func TestInbox(t *testing.T) {
 	space := aeptest.New(t, aeptest.Options{})
 	space.Add("blind", "controller", "views: [{capture: metadata}], commands: [{verbs: [respond, rules]}]")
 	space.Add("other", "controller", "views: [{party: deployer, capture: redacted}], commands: [{party: deployer, verbs: [any]}]")
+	space.Add("stopper", "controller", "views: [{capture: metadata}], commands: [{verbs: [cancel]}]")
 	space.Add("leaving", "consumer", "views: [{capture: metadata}]")
 	space.Add("builder", "emitter", "emits: [{capture: full}]")
 	a, b := space.Serve(configure), space.Serve(configure)
@@ -122,6 +124,9 @@ func cuts(t rig) {
 	for _, name := range []string{"reader", "viewer"} {
 		leaks(name, "now", "requests/"+r.Key)
 	}
+	for name, none := range map[string]bool{"coder": true, "viewer": false, "all": false} {
+		want(t.T, name+" may see no events", none, get[inbox.Now](t.as(name, t.b), "now").Me.NoEvents)
+	}
 	cut := t.as("viewer", t.b).request(r.Key)
 	want(t.T, "hidden, dangerous, limit", []any{true, false, "look"}, []any{cut.Hidden, cut.Dangerous, cut.Limit})
 	onCall.answer(r, inbox.Answer{Option: "deny", Text: "private reason"})
@@ -200,11 +205,20 @@ func steps(t rig) {
 
 func stop(t rig) {
 	decision, onCall := t.as("coder", t.a).ask("stop", bash("ls")), t.as("on-call", t.a)
-	path, order := "/inbox/sessions/"+onCall.waiting("stop").Session, inbox.Order{ID: rand.Text()}
+	r := onCall.waiting("stop")
+	path, order := "/inbox/sessions/"+r.Session, inbox.Order{ID: rand.Text()}
 	want(t.T, "without the right", "forbidden", t.as("blind", t.b).do("POST", path+"/stop", order, nil))
 	want(t.T, "a hook cannot pause", "unsupported", t.as("all", t.b).do("POST", path+"/pause", order, nil))
-	want(t.T, "stop", "", onCall.do("POST", path+"/stop", order, nil))
+	want(t.T, "offered while it waits", true, r.May.Stop)
+	want(t.T, "stop", inbox.Ack{State: "accepted"}, onCall.stop(r.Session))
 	want(t.T, "decision", "deny", <-decision)
+
+	t.as("coder", t.a).hook(t.Context(), "stop", "UserPromptSubmit", object{"prompt": "go on"})
+	want(t.T, "offered while nothing waits", false, onCall.request(r.Key).May.Stop)
+	refused := inbox.Ack{State: "rejected", Why: "refused"}
+	want(t.T, "at metadata", refused, t.as("stopper", t.b).stop(r.Session))
+	refused.Detail = "a run can be stopped only while it waits for a permission"
+	want(t.T, "at redacted", refused, onCall.stop(r.Session))
 }
 
 func otherEmitters(t rig) {
@@ -267,7 +281,7 @@ func history(t rig) {
 	later := fmt.Sprint(time.Now().Add(time.Hour).UnixMilli())
 	for query, rows := range map[string]string{
 		"": "43 21 0", "answer=expired": "42 0", "by=_terminal": "31", "by=on-call": "", "within=2000": "",
-		"since=" + later: "", "until=" + later: "43 21 0",
+		"since=" + later: "", "until=" + later: "43 21 0", "party=deployer": "43 21 0", "party=coder": "",
 	} {
 		var pages []string
 		for h := (inbox.History{}); pages == nil || h.Next != ""; {
@@ -279,6 +293,7 @@ func history(t rig) {
 		}
 		want(t.T, query, rows, strings.Join(pages, " "))
 	}
+	want(t.T, "the parties of a login with one", []string{"deployer"}, get[inbox.History](t.as("other", t.b), "history").Owners)
 	want(t.T, "a bad filter", "invalid", onCall.do("GET", "/inbox/history?since=today", nil, nil))
 }
 
@@ -290,4 +305,20 @@ func revoked(t rig) {
 	for range lines {
 	}
 	want(t.T, "the feed has ended by itself", true, time.Since(began) < patience/2)
+}
+
+func TestLongAnOrderWithoutAnAnswer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits 10 s")
+	}
+	space := aeptest.New(t, aeptest.Options{})
+	r := rig{T: t, space: space, a: space.Serve()}
+	link := r.a.Router.Link(r.a.Login("deployer"), control.Declared{Agent: "tool", Control: []byte(`{"accepts":["control.cancel"]}`)})
+	defer link.Close()
+	link.Claim("silent")
+	r.as("deployer", r.a).emit("", aep.Event{Type: "run.started", Session: "silent", Run: "r1"}, object{})
+	onCall := r.as("on-call", r.a)
+	session := get[inbox.Now](onCall, "now").Sessions.List[0]
+	want(t, "offered, because it is no hook", true, session.May.Stop)
+	want(t, "ack", inbox.Ack{State: "sent"}, onCall.stop(session.Key))
 }

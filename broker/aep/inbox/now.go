@@ -62,7 +62,7 @@ func alike(key string, members []*request) Alike {
 		sessions[r.Session] = true
 	}
 	r := members[0]
-	return Alike{Key: key, Program: line(r.verdict().Alike()), Count: len(members), Sessions: len(sessions),
+	return Alike{Key: key, Party: r.Owner, Program: line(r.verdict().Alike()), Count: len(members), Sessions: len(sessions),
 		Cwd: danger.Line(r.wants.Cwd, maxText), Host: line(r.wants.Host), Expires: millis(r.expires)}
 }
 
@@ -82,6 +82,7 @@ func (v *view) group(key string) Group {
 // snapshot returns a Now without its time and its sessions.
 func (v *view) snapshot(recent []*request) Now {
 	now := Now{Me: Me{Name: v.login.Name, Party: v.login.Party(), Anonymous: v.login.Anonymous, Hasty: v.hasty(recent)}, ByRules: v.byRules(recent)}
+	now.Me.NoEvents = !v.login.MayConsume(v.c.Log.Space())
 	var shown []*request
 	shown, now.Count = v.waiting(recent)
 	groups, keys := map[string][]*request{}, make([]string, len(shown))

@@ -88,6 +88,12 @@ func (u user) answer(r inbox.Request, a inbox.Answer) string {
 	return u.do("POST", "/inbox/requests/"+r.Key+"/answer", a, nil)
 }
 
+func (u user) stop(session string) (ack inbox.Ack) {
+	u.t.Helper()
+	want(u.t, "problem", "", u.do("POST", "/inbox/sessions/"+session+"/stop", inbox.Order{ID: rand.Text()}, &ack))
+	return ack
+}
+
 // feed returns the lines of the feed. The channel closes with it.
 func (u user) feed() (lines <-chan inbox.Now, stop func()) {
 	ctx, stop := context.WithTimeout(u.t.Context(), patience)

@@ -43,6 +43,7 @@ type session struct {
 	about
 	agent, source, run string
 	phase              string // working, idle, paused, ended
+	hook               bool   // its last request came through the hook receiver
 	order              struct{ id, phase string }
 	stored             uint64 // of the last event
 	lastType           string

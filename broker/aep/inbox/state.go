@@ -107,6 +107,7 @@ func (s *state) addRequest(e *eventlog.Entry, session *session) bool {
 	}
 	r := &request{ask: newAsk(e, session.tools[0], s.list), session: session, bytes: 2 * size(e)} // its text is held once more, decoded
 	s.requests, s.asked[refOf(e, e.ID)], session.open[r] = append(s.requests, r), r, true
+	session.hook = r.data.Hook != nil
 	s.grow(r.bytes)
 	return true
 }

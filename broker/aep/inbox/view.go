@@ -70,7 +70,7 @@ func (v *view) orders(at ref) May {
 		}
 	}
 	may := func(typ string) bool { return v.maySend(at, typ) && v.claims[at].Accepts(typ) }
-	return May{Stop: may("control.cancel"), Pause: may("control.pause"), Resume: may("control.resume")}
+	return May{Stop: may("control.cancel") && v.reaches(at), Pause: may("control.pause"), Resume: may("control.resume")}
 }
 
 func millis(t time.Time) int64 {
@@ -245,8 +245,6 @@ func (r *request) why(ack *note) string {
 		return ""
 	case end != nil && end.Type == "attention.answered" && end.Stored < ack.Stored:
 		return "already answered"
-	case slices.Contains([]string{"unsupported", "unauthorized", "busy", "invalid"}, ack.data.Reason):
-		return ack.data.Reason
 	}
-	return "refused"
+	return knownReason(ack.data.Reason)
 }

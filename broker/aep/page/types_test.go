@@ -55,6 +55,7 @@ func TestTypesAreCurrent(t *testing.T) {
 	d := declarations{}
 	for _, body := range []any{
 		inbox.Now{}, inbox.Group{}, inbox.File{}, inbox.History{}, inbox.Rules{}, inbox.Offer{}, inbox.Answer{}, inbox.GroupSent{},
+		inbox.Ack{},
 	} {
 		d.of(reflect.TypeOf(body))
 	}

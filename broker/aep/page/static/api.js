@@ -23,10 +23,14 @@ async function send(method, path, body, signal) {
   throw new Failure(refused ? 'unauthorized' : problem.error ?? 'unavailable', problem.detail ?? `The server answered ${response.status}.`);
 }
 
-/** It fails with a Failure only. @param {string} method @param {string} path @param {object} [body] @returns {Promise<any>} */
-export async function call(method, path, body) {
+/**
+ * It fails with a Failure only.
+ * @param {string} method @param {string} path @param {object} [body] @param {number} held how long the server may wait on purpose
+ * @returns {Promise<any>}
+ */
+export async function call(method, path, body, held = 0) {
   try {
-    const response = await send(method, path, body, AbortSignal.timeout(PATIENCE));
+    const response = await send(method, path, body, AbortSignal.timeout(PATIENCE + held));
     const text = await response.text();
     return text ? JSON.parse(text) : {};
   } catch (error) {

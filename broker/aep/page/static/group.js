@@ -47,11 +47,11 @@ export class GroupView extends View {
 
   draw() {
     if (!this.group) return this.absent('These requests no longer wait');
-    const { members = [], program, cwd, host } = this.group;
+    const { members = [], program, cwd, host, party } = this.group;
     if (!members.length) return pane('none', '', head('These requests no longer wait'), bar(toList()));
     return pane(`group ${this.key}`, '',
       head(members.length === 1 ? '1 request is left' : `${members.length} requests are alike`,
-        'All run ', mono(program), cwd && ' in ', mono(cwd), host && ' on ', mono(host)),
+        'All run ', mono(program), cwd && ' in ', mono(cwd), host && ' on ', mono(host), `, for ${party}`),
       el('ul.rows', {}, members.map(member => this.#row(member))), this.#bar(members));
   }
 

@@ -4,16 +4,18 @@ import { el, icon } from './dom.js';
 import { STATES } from './outcome.js';
 import { address, desk, here, serverTime, state } from './state.js';
 import { View, choice, heading, links, pane } from './view.js';
-import { HOUR, clock, commandOf, count, mono, span } from './words.js';
+import { HOUR, clock, commandOf, count, manyParties, mono, partyOf, span } from './words.js';
 
 const HASTY = 2000;
 
 /** @typedef {{name: string, label: string, options: string[][]}} Menu  An option is a value and its label. */
 
 /** @param {API.History} page @returns {Menu[]} */
-function menus({ sessions = [], parties = [] }) {
+function menus({ sessions = [], parties = [], owners = [] }) {
+  const party = { name: 'party', label: 'Party', options: [['', 'All'], ...owners.map(owner => [owner, owner])] };
   return [
     { name: 'when', label: 'When', options: [['', 'Today'], ['hour', 'Last hour'], ['yesterday', 'Yesterday'], ['week', 'Last 7 days']] },
+    ...manyParties(owners) || here().has('party') ? [party] : [],
     { name: 'session', label: 'Session', options: [['', 'All'], ...sessions.map(({ id, label }) => [id, label])] },
     { name: 'answer', label: 'Answer', options: [['', 'All'], ...Object.entries(STATES).map(([id, [label]]) => [id, label])] },
     { name: 'by', label: 'Answered by', options: [['', 'Anybody'], ...parties.map(party => [party, party]),
@@ -68,17 +70,17 @@ export class HistoryView extends View {
   draw() {
     const { page } = this;
     if (!page) return this.absent('No history');
-    const rows = page.rows ?? [], failed = this.failure && el('p.pad.danger', {}, this.failure.message);
+    const rows = page.rows ?? [], many = manyParties(page.owners), failed = this.failure && el('p.pad.danger', {}, this.failure.message);
     const more = links(here().has('before') && el('a.link', { href: changed({}) }, 'Newest'),
       page.next && el('a.link', { href: changed({ before: page.next }) }, 'Older requests'));
     if (desk.matches) {
       return pane('table', '', el('div.unseen', {}, heading('History')), this.#filters(page), failed, summary(page),
-        el('div.table', {}, rows.length > 0 && table(rows), more));
+        el('div.table', {}, rows.length > 0 && table(rows, many), more));
     }
     return pane('history', 'list',
       el('div.head', {}, heading('History'), this.#chips(page), this.expanded && this.#filters(page),
         el('p', {}, page.matched < page.total && `${page.matched} of `, `${count(page.total, 'request')} ${period().words}`)),
-      failed, el('ul.rows', {}, rows.map(listRow)), el('div.pad', {}, more));
+      failed, el('ul.rows', {}, rows.map(row => listRow(row, many))), el('div.pad', {}, more));
   }
 
   /** @param {API.History} page */
@@ -139,19 +141,21 @@ function after({ outcome, asked, state: how }) {
 /** @param {API.Row} row */
 const timeOf = row => clock(row.outcome?.at ?? row.asked);
 
-/** @param {API.Row[]} rows */
-function table(rows) {
-  return el('table', {}, el('thead', {}, el('tr', {}, ['Time', 'Command', 'For', 'Answer', 'By', 'After'].map(name => el('th', {}, name)))),
+/** @param {API.Row[]} rows @param {boolean} many parties */
+function table(rows, many) {
+  const columns = ['Time', 'Command', ...many ? ['Party'] : [], 'For', 'Answer', 'By', 'After'];
+  return el('table', {}, el('thead', {}, el('tr', {}, columns.map(name => el('th', {}, name)))),
     el('tbody', {}, rows.map(row => el('tr', { 'data-key': row.key },
       el('td', { class: row.dangerous && 'striped' }, timeOf(row), row.dangerous && el('span.unseen', {}, ', dangerous')),
-      el('td', {}, el('a', { href: address({ request: row.key }) }, commandOf(row))), el('td', {}, mono(row.title)),
+      el('td', {}, el('a', { href: address({ request: row.key }) }, commandOf(row))),
+      many && el('td', {}, row.party), el('td', {}, mono(row.title)),
       el('td', {}, el('span.signed', {}, icon(STATES[row.state][1]), STATES[row.state][0])),
       el('td', {}, by(row)), el('td', {}, after(row))))));
 }
 
-/** @param {API.Row} row */
-function listRow(row) {
+/** @param {API.Row} row @param {boolean} many parties */
+function listRow(row, many) {
   return el('li', { 'data-key': row.key, class: row.dangerous && 'striped' }, el('a.row', { href: address({ request: row.key }) },
     el('span', {}, row.dangerous && el('span.unseen', {}, 'Dangerous: '), commandOf(row)), el('small', {}, timeOf(row)),
-    el('span.small', {}, `${STATES[row.state][0]}, ${by(row)}`), el('small', {}, after(row))));
+    el('span.small', {}, many && partyOf(row), `${STATES[row.state][0]}, ${by(row)}`), el('small', {}, after(row))));
 }

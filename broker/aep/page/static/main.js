@@ -77,6 +77,7 @@ otherTabs.onmessage = (/** @type {MessageEvent} */ { data }) => {
 
 /** @param {API.Now} now */
 function take(now) {
+  if (now.me.no_events) return signOut(`The login ${now.me.party} may see no events. Sign in with a consumer's or a controller's token.`);
   const { now: before, lost } = state;
   Object.assign(state, { now: { ...now, sessions: now.sessions ?? before?.sessions }, skew: now.time - Date.now(), lost: 0 });
   if (!before) return open();

@@ -87,11 +87,12 @@ export class NewRuleView extends View {
     /** @type {Record<string, import('./dom.js').Piece[]>} */
     const labels = {
       session: ['This session', el('small', {}, mono(title))],
-      folder: ['All sessions in ', mono(cwd), el('small', {}, `of ${party}`, host && ', on ', mono(host))],
+      folder: ['All sessions in ', mono(cwd), ` of ${party}`],
       party: [`All sessions of ${party}`],
     };
+    const where = () => host && el('small', {}, 'Only on the host ', mono(host));
     return fieldset('For whom', offer.choices.filter(({ more }) => more === chosen.more)
-      .map(one => choice('radio', 'scope', one === chosen, () => this.chosen = one, ...labels[one.scope])));
+      .map(one => choice('radio', 'scope', one === chosen, () => this.chosen = one, ...labels[one.scope], where())));
   }
 
   /** @param {API.Offer} offer @param {API.Choice} chosen */

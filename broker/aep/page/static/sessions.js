@@ -2,23 +2,25 @@
 import { el } from './dom.js';
 import { address, serverTime, state } from './state.js';
 import { View, bar, facts, head, link, links, pane, toList } from './view.js';
-import { count, mono, span, timer } from './words.js';
+import { count, manyParties, mono, partyOf, span, timer } from './words.js';
 
 /** @param {API.Working | undefined} working */
 export function sessionsPane({ count: n, list = [] } = { count: 0 }) {
+  const many = manyParties();
   return pane('sessions', 'list',
     head(n ? count(n, 'session') : 'No sessions', 'The last 30 minutes. Bars are tool calls, ',
       el('span.key', { role: 'img', 'aria-label': 'a full block' }), ' is waiting for a person.'),
-    el('ul.rows', {}, list.map(sessionRow)),
+    el('ul.rows', {}, list.map(one => sessionRow(one, many))),
     n > list.length && el('p.pad.quiet', {}, `${n - list.length} more are not shown.`));
 }
 
-/** @param {API.Session} session */
-function sessionRow(session) {
+/** @param {API.Session} session @param {boolean} many parties */
+function sessionRow(session, many) {
   const href = address(session.request ? { request: session.request } : { session: session.key });
   return el('li', { 'data-key': session.key }, el('a.session', { href },
     el('div', {}, el('span.line', {}, mono(session.title)), status(session)),
-    el('div', {}, el('small.line', {}, mono(session.agent), session.host && ' on ', mono(session.host)), bars(session.bars))));
+    el('div', {}, el('small.line', {}, many && partyOf(session), mono(session.agent), session.host && ' on ', mono(session.host)),
+      bars(session.bars))));
 }
 
 /** @param {API.Session} session */

@@ -4,12 +4,18 @@ import { say } from './calls.js';
 import { el, icon } from './dom.js';
 import { button } from './guard.js';
 import { address, state } from './state.js';
-import { clock } from './words.js';
+import { clock, mono } from './words.js';
 
 /** @typedef {import('./dom.js').Piece} Piece */
 /** @typedef {import('./api.js').Failure} Failure */
 
-const ORDERS = { stop: 'Stop this run', pause: 'Pause the agent', resume: 'Let it go on' };
+const ORDERS = { stop: 'Stop this run', pause: 'Pause the agent', resume: 'Let it go on' }, ACK_WAIT = 10_000;
+
+/** @type {Record<string, string>} */
+const REASONS = {
+  unsupported: 'it does not take this order', unauthorized: 'it takes no orders from your login', busy: 'it is busy',
+  invalid: 'the order does not fit the session',
+};
 
 /** A view lives as long as its address is shown. This one reads nothing and draws nothing. */
 export class View {
@@ -19,15 +25,21 @@ export class View {
   back;
   /** @type {Failure | undefined} Of the last reading. */
   failure;
-  /** What became of the last tap. */
-  note = '';
   busy = false;
+  #note = '';
+  /** The agent's words about the last tap. */
+  #detail = '';
   #reading = false;
   #again = false;
 
   /** @param {string} key */
   constructor(key) {
     this.key = key;
+  }
+
+  /** What became of the last tap. */
+  get note() {
+    return this.#note && el('span', {}, this.#note, this.#detail && ' It says: ', mono(this.#detail));
   }
 
   async read() {}
@@ -54,9 +66,10 @@ export class View {
   async act(change) {
     if (this.busy) return;
     this.busy = true;
+    this.#detail = '';
     state.redraw();
-    this.note = await change().catch(error => error.message) ?? '';
-    say(this.note);
+    this.#note = await change().catch(error => error.message) ?? '';
+    say(this.#note);
     this.busy = false;
     state.redraw();
     this.refresh();
@@ -64,9 +77,15 @@ export class View {
 
   /** @param {string} look @param {string} session @param {keyof typeof ORDERS} verb */
   order(look, session, verb) {
-    const sent = `The order to ${verb} is sent. The agent may refuse it.`;
-    const send = () => call('POST', `${pathOf('sessions', session)}/${verb}`, { id: newID() }).then(() => sent);
-    return button(look, ORDERS[verb], () => this.act(send), { off: Boolean(state.lost) });
+    const send = async () => {
+      this.#note = `Waiting for the agent to answer the order to ${verb}…`;
+      /** @type {API.Ack} */
+      const { state: how, why = '', detail = '' } = await call('POST', `${pathOf('sessions', session)}/${verb}`, { id: newID() }, ACK_WAIT);
+      this.#detail = detail;
+      if (how === 'sent') return `No answer in 10 s to the order to ${verb}. The agent may still follow it.`;
+      return `The agent ${how === 'accepted' ? how : 'refused'} the order to ${verb}${why in REASONS ? `: ${REASONS[why]}` : ''}.`;
+    };
+    return button(look, ORDERS[verb], () => this.act(send), { off: Boolean(state.lost || this.busy) });
   }
 
   /** Stands for the view until it is read. @param {string} unknown the heading if the server does not know the key */

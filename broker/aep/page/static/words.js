@@ -40,6 +40,16 @@ export function left(expires) {
 /** @param {string | undefined} text an agent's */
 export const mono = text => text ? el('samp', {}, text) : undefined;
 
+/** Whether the login sees more than one party, at work or among these. @param {string[]} more */
+export function manyParties(more = []) {
+  const { sessions, dangerous = [], single = [], alike = [] } = state.now ?? {};
+  const parties = [...more, ...[...sessions?.list ?? [], ...dangerous, ...single, ...alike].map(({ party }) => party)];
+  return parties.some(party => party !== parties[0]);
+}
+
+/** It starts a line of a row. A party comes from a login, so it is in the page's type. @param {{party: string}} row */
+export const partyOf = ({ party }) => el('span.party', {}, `${party} `);
+
 /** A browser would break "-rf" after the hyphen, so such a word is a box of its own. @param {string} text */
 function words(text) {
   return text.split(/([ \t]+|\n)/).flatMap(word => {

@@ -183,6 +183,7 @@ async function ends(s) {
   await row(page, 'rm -rf').tap();
   await button(page, 'Stop this run').tap();
   assert.equal((await stopped.answer).hookSpecificOutput.decision.interrupt, true);
+  await shows(page, 'The agent accepted the order to stop.');
 
   await page.goBack();
   const { body } = s.ask('make migrate', {}, { limit: 66 });

@@ -1,7 +1,13 @@
 // Code generated from package inbox by go test -update. DO NOT EDIT.
 declare namespace API {
+  interface Ack {
+    state: string
+    why?: string
+    detail?: string
+  }
   interface Alike {
     key: string
+    party: string
     program: string
     count: number
     sessions: number
@@ -28,6 +34,7 @@ declare namespace API {
   }
   interface Group {
     key: string
+    party: string
     program: string
     count: number
     sessions: number
@@ -52,6 +59,7 @@ declare namespace API {
     hasty: number
     sessions?: Option[]
     parties?: string[]
+    owners?: string[]
   }
   interface May {
     allow?: boolean
@@ -67,6 +75,7 @@ declare namespace API {
     name: string
     party: string
     anonymous?: boolean
+    no_events?: boolean
     hasty?: number
   }
   interface Moment {

@@ -81,6 +81,7 @@ async function everyView(s) {
   await visit('file', button(page, 'Show it').click(), 'What the agent wrote');
   await visit('7-alike', page.goBack().then(() => row(page, 'times go test').click()), /requests are alike/);
   await visit('7-new-rule', button(page, 'Approve for longer').click(), 'Approve for longer');
+  assert.equal(await page.getByLabel('Only on the host build-7').count(), 3);
   await page.getByLabel('All sessions in').check();
   await page.getByText('It also approves').scrollIntoViewIfNeeded();
   await visit('7-rules', button(page, 'Make the rule').click(), '1 rule');

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { FIRST, RIG, awake, behavior, button, heading, rig, row, scene, shot, shows } from './rig.js';
+import { FIRST, RIG, awake, behavior, button, heading, narrow, rig, row, scene, shot, shows } from './rig.js';
 
 export function logins() {
   scene('below a proxy, a link opens its request after sign-in, until the login is revoked', signIn);
@@ -25,6 +25,10 @@ async function signIn(s) {
   await page.keyboard.press('Enter');
   await shows(page, 'This token was refused.');
   await shot(page, 'sign-in');
+  await page.getByLabel('Token').fill(s.token);
+  await page.keyboard.press('Enter');
+  await shows(page, `The login ${s.party} may see no events.`);
+  await shot(page, 'no-events');
   await page.getByLabel('Token').fill(token);
   await page.keyboard.press('Enter');
   await heading(page, 'Run this command?').waitFor();
@@ -51,6 +55,28 @@ async function grants(s) {
   await button(blind, 'Deny').tap();
   assert.equal(await behavior(asked), 'deny');
   await heading(looks, 'blind denied this').waitFor();
+  await parties(s, looks);
+}
+
+/** A login that sees two parties gets their names, and `one`, which sees one, does not. */
+async function parties(s, one) {
+  const token = await rig('add', { name: 'payments', profile: 'emitter', params: 'emits: [{capture: full}]' });
+  const params = `views: [${[s.party, 'payments'].map(party => `{party: ${party}, capture: redacted, history: true}`)}]`;
+  const page = await s.open(`${FIRST}/#token=${await rig('add', { name: 'lead', profile: 'consumer', params })}`, narrow);
+  await s.ask('make migrate', {}, { token, limit: 0.5 }).answer;
+  for (const options of [{}, { token }]) s.ask('make release', {}, options);
+  for (const party of [s.party, 'payments']) await page.locator('a.row .party', { hasText: party }).waitFor();
+  await shot(page, 'parties-waiting');
+  await page.goto(`${FIRST}/#history`);
+  await row(page, `${s.party} Denied`).waitFor();
+  await shot(page, 'parties-history');
+  await button(page, 'More filters').tap();
+  await page.getByLabel('Party').selectOption('payments');
+  await shows(page, '1 of 2 requests');
+  assert.match(page.url(), /#history&party=payments$/);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), narrow.width);
+  await one.goto(`${FIRST}/#waiting`);
+  assert.doesNotMatch(await row(one, 'make release').locator('small').first().innerHTML(), /class="party"/);
 }
 
 async function silence(s) {

@@ -18,7 +18,7 @@ function client([base, agent]) {
   });
   window.connect = query => new Promise(done => {
     const socket = window.socket = new WebSocket(`${base.replace('http', 'ws')}/socket${query}`);
-    const capabilities = { control: { accepts: ['control.attention.respond'] } };
+    const capabilities = { control: { accepts: ['control.attention.respond', 'control.pause'] } };
     const hello = { type: 'hello', versions: ['0.1'], role: 'emitter', identity: { agent }, capabilities };
     socket.onopen = () => socket.send(JSON.stringify(hello));
     socket.onmessage = ({ data }) => done(window.received[window.received.push(JSON.parse(data)) - 1].type);
@@ -44,7 +44,7 @@ async function otherOrigin(s) {
 }
 
 async function otherRequests(s) {
-  const agent = await s.open(`${RIG}/elsewhere`), page = await s.open(`${RIG}/elsewhere`);
+  const agent = await s.open(`${RIG}/elsewhere`), page = await s.open(`${RIG}/elsewhere`), token = await s.login('chooser');
   await agent.evaluate(client, [FIRST, s.party]);
   await agent.evaluate(token => window.connect(`?access_token=${token}`), s.token);
   const emit = (type, more) => agent.evaluate(([type, more]) => window.socket.send(window.encode(type, more)), [type, more]);
@@ -54,7 +54,7 @@ async function otherRequests(s) {
   await ask({ kind: 'input', prompt: 'Name the release' });
   await ask({ kind: 'form', prompt: 'Fill this in', fields: [{ id: 'n', type: 'number', label: 'How many' }] });
   await page.clock.install();
-  await page.goto(`${FIRST}/#token=${await s.login('chooser')}`);
+  await page.goto(`${FIRST}/#token=${token}`);
 
   await row(page, 'Which region?').tap();
   await page.getByLabel('Europe').check();
@@ -72,6 +72,11 @@ async function otherRequests(s) {
   await page.goBack();
   await row(page, 'Name the release').tap();
   await page.getByLabel('Your answer').fill('Spring');
+  await sentAgain(page, command);
+  await refusedOrder(page, token, agent, emit);
+}
+
+async function sentAgain(page, command) {
   const ids = [];
   page.on('request', request => request.method() === 'POST' && ids.push(request.postDataJSON().id));
   await button(page, 'Send').tap();
@@ -82,6 +87,16 @@ async function otherRequests(s) {
     await button(page, 'Send again').tap({ timeout: 3000 }).catch(() => {});
   }
   assert.equal(ids[1], ids[0]);
+}
+
+async function refusedOrder(page, token, agent, emit) {
+  const { sessions } = await (await fetch(`${FIRST}/inbox/now?access_token=${token}`)).json();
+  await page.goto(`${FIRST}/#session=${sessions.list[0].key}`);
+  await button(page, 'Pause the agent').tap();
+  const pause = await (await agent.waitForFunction(() => window.received.find(({ type }) => type === 'control.pause'))).jsonValue();
+  await emit('control.rejected', { cause: pause.id, data: { reason: 'busy', detail: 'a migration is under way' } });
+  await shows(page, 'The agent refused the order to pause: it is busy. It says: a migration is under way');
+  await shot(page, 'order-refused');
 }
 
 async function notification(s) {

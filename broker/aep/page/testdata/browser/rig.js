@@ -63,10 +63,10 @@ class Scene {
   }
 
   /** Calls the hook as Claude Code does, and gives its answer. */
-  async hook(body, { signal = this.#over.signal, host = 'build-7', limit = 300 } = {}) {
+  async hook(body, { signal = this.#over.signal, host = 'build-7', limit = 300, token = this.token } = {}) {
     const response = await fetch(`${FIRST}/hooks/claude-code?${new URLSearchParams({ host, limit, else: 'deny' })}`, {
       method: 'POST', signal, body: JSON.stringify({ ...body, session_id: `${this.party}-${body.session_id}` }),
-      headers: { Authorization: `Bearer ${this.token}`, 'Content-Type': 'application/json' },
+      headers: { Authorization: `Bearer ${token}`, 'Content-Type': 'application/json' },
     });
     const text = await response.text();
     assert.ok(response.ok, `the hook answered ${response.status} ${text}`);
