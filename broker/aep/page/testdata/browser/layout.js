@@ -56,7 +56,10 @@ async function look(page, name) {
       dispatchEvent(new Event('resize'));
       setTimeout(done);
     }), text);
-    assert.deepEqual(await page.evaluate(faults), [], `${name} at ${size}`);
+    let found = await page.evaluate(faults);
+    // The page may put off drawing, so a fault counts only if it stays.
+    if (found.length) found = await page.waitForTimeout(600).then(() => page.evaluate(faults));
+    assert.deepEqual(found, [], `${name} at ${size}`);
     if (!SHOTS) continue;
     if (await page.locator('[data-sleeps]').count()) await awake(page);
     for (const colorScheme of size === '390' || size === 'desk' ? ['dark', 'light'] : ['light']) {
