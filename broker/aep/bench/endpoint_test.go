@@ -29,14 +29,16 @@ func TestTimingEndpoint(t *testing.T) {
 
 	one := timing.Medians(timing.P50(t, 2000, stored.posting(1)), timing.P50(t, 2000, without.posting(1)))
 	batches := timing.Medians(timing.Rate(t, 4, 200, stored.posting(100)), timing.Rate(t, 4, 200, without.posting(100)))
-	fanOut := timing.Medians(stored.fanOut, without.fanOut)
+	fanOut := timing.Medians(stored.fanningOut(1), without.fanningOut(1), stored.fanningOut(4), without.fanningOut(4))
 	timing.Report(t, "AEP endpoint", `
 Events of 380 bytes over HTTP, with a token. Clients, endpoint and one server share a process. The baseline is the same handler with the same
-logins and permissions, which hands events to its subscribers and keeps nothing. For fan-out one emitter posts 100 events at a time.
+logins and permissions, which hands events to its subscribers and keeps nothing. For fan-out, emitters post 100 events at a time;
+a single one waits for the store while the subscribers have nothing to do.
 `, "without a store",
 		timing.Figure{What: "one event in a POST, p50, µs", Got: one[0], Beside: one[1], AtMostMore: 250},
 		timing.Figure{What: "100 in a POST, 4 connections, events/s", Got: 100 * batches[0], Beside: 100 * batches[1], AtLeast: 0.5},
-		timing.Figure{What: "100 subscribers by SSE, deliveries/s", Got: fanOut[0], Beside: fanOut[1], AtLeast: 0.8})
+		timing.Figure{What: "100 subscribers by SSE, 1 emitter, deliveries/s", Got: fanOut[0], Beside: fanOut[1], AtLeast: 0.8},
+		timing.Figure{What: "100 subscribers by SSE, 4 emitters, deliveries/s", Got: fanOut[2], Beside: fanOut[3], AtLeast: 0.8})
 }
 
 type caller struct {
@@ -85,8 +87,12 @@ func (c *caller) posting(n int) func() error {
 	}
 }
 
+func (c *caller) fanningOut(emitters int) func() float64 {
+	return func() float64 { return c.fanOut(emitters) }
+}
+
 // fanOut gives the deliveries in a second, from the first POST until every subscriber has the last event.
-func (c *caller) fanOut() float64 {
+func (c *caller) fanOut(emitters int) float64 {
 	const subscribers, posts, batch = 100, 100, 100
 	var reading sync.WaitGroup
 	for range subscribers {
@@ -108,12 +114,8 @@ func (c *caller) fanOut() float64 {
 			}
 		})
 	}
-	began, post := time.Now(), c.posting(batch)
-	for range posts {
-		if err := post(); err != nil {
-			c.t.Fatal(err)
-		}
-	}
+	began := time.Now()
+	timing.Rate(c.t, emitters, posts/emitters, c.posting(batch))()
 	reading.Wait()
 	return subscribers * posts * batch / time.Since(began).Seconds()
 }

@@ -53,7 +53,7 @@ func (c *Cursor) step(ctx context.Context) ([]*Entry, error) {
 	if err := c.log.await(ctx, c.after+1); err != nil {
 		return nil, err
 	}
-	batch, upTo, inMemory := c.log.recent.after(c.after, nil)
+	batch, upTo, inMemory := c.log.recent.after(c.after)
 	if inMemory {
 		c.Close()
 		c.after = upTo

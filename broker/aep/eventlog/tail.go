@@ -3,6 +3,7 @@ package eventlog
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -153,19 +154,19 @@ func (l *Log) await(ctx context.Context, stored uint64) error {
 	}
 }
 
-// after appends the next entries to batch, and says up to where they reach. If memory no longer has them, it returns false and
-// where memory starts.
-func (r *recent) after(stored uint64, batch []*Entry) (_ []*Entry, upTo uint64, ok bool) {
+// after returns the next entries, and says up to where they reach. If memory no longer has them, it returns false and where memory starts.
+func (r *recent) after(stored uint64) (batch []*Entry, upTo uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if stored < r.start {
-		return batch, r.start, false
+		return nil, r.start, false
 	}
+	batch = r.entries[sort.Search(len(r.entries), func(i int) bool { return r.entries[i].Stored > stored }):]
 	bytes := 0
-	for _, e := range r.entries[sort.Search(len(r.entries), func(i int) bool { return r.entries[i].Stored > stored }):] {
-		if batch, bytes = append(batch, e), bytes+size(e); bytes >= batchBytes {
-			return batch, e.Stored, true
+	for i, e := range batch {
+		if bytes += size(e); bytes >= batchBytes {
+			return slices.Clone(batch[:i+1]), e.Stored, true
 		}
 	}
-	return batch, r.end, true
+	return slices.Clone(batch), r.end, true
 }
