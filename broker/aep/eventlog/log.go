@@ -114,7 +114,7 @@ func (l *Log) Space() aep.Space { return l.space }
 // Ready reports whether the instance follows the stream.
 func (l *Log) Ready() bool { return l.ready.Load() && l.life.Err() == nil && l.conn.IsConnected() }
 
-// Head returns the stream's last sequence. Whatever any instance has acknowledged is stored at or before it.
+// Head returns the stream's last sequence. Whatever any instance has acknowledged, or this one has read, is stored at or before it.
 func (l *Log) Head(ctx context.Context) (uint64, error) {
 	info, err := l.info(ctx)
 	if err != nil {
@@ -126,7 +126,24 @@ func (l *Log) Head(ctx context.Context) (uint64, error) {
 // Evicted reports whether, at the last Head, the stream had dropped messages for their age or its size.
 func (l *Log) Evicted() bool { return l.evicted.Load() }
 
+// info waits until the leader has all that this instance has read: the tail may stand on a replica that has stored a message first.
 func (l *Log) info(ctx context.Context) (*jetstream.StreamInfo, error) {
+	read := l.recent.position()
+	for wait, began := time.Millisecond, time.Now(); ; wait = min(2*wait, retryWait) {
+		info, err := l.askLeader(ctx)
+		switch {
+		case err != nil || info.State.LastSeq >= read:
+			return info, err
+		case time.Since(began) > requestWait:
+			return nil, fmt.Errorf("stream %s ends at %d, and this instance has read to %d: %w", l.stream, info.State.LastSeq, read, errRewound)
+		}
+		time.Sleep(wait)
+	}
+}
+
+var errRewound = errors.New("it was replaced or has lost messages")
+
+func (l *Log) askLeader(ctx context.Context) (*jetstream.StreamInfo, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
 	stream, err := l.js.Stream(ctx, l.stream)

@@ -2,7 +2,7 @@ package eventlog
 
 import (
 	"context"
-	"fmt"
+	"errors"
 	"slices"
 	"sort"
 	"sync"
@@ -33,15 +33,13 @@ func (l *Log) tail() {
 
 func (l *Log) tailOnce() error {
 	info, err := l.info(l.life)
+	if errors.Is(err, errRewound) { // going on would skip the new events that get these sequences
+		l.end(err)
+	}
 	if err != nil {
 		return err
 	}
 	position := l.recent.position()
-	if info.State.LastSeq < position { // going on would skip the new events that get these sequences
-		l.end(fmt.Errorf("stream %s ends at %d, and this instance has read to %d: it was replaced or has lost messages",
-			l.stream, info.State.LastSeq, position))
-		return nil
-	}
 	p, err := l.ownPull(l.life, l.space.Events(), position, time.Time{})
 	if err != nil {
 		return err
