@@ -26,7 +26,7 @@ SLOW    := $(SLOW)|SettingsOfRealServers|DigestsOfProcesses|Measure(Mint|Callout
 SLOW    := $(SLOW)|Processes(FormOneCluster|OfSuperclusterWithLeaf)|WhatServersSay|BlastRadius|Redirects|DoctorChangesNothing
 SLOW_IN  = $(sort $(dir $(shell grep -rlE '^func Test($(SLOW))[^[:alnum:]_]' --include='*_test.go' --exclude-dir=interop .)))
 # The scripts that skip under -short, and that test-services runs.
-SCRIPTS := login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
+SCRIPTS := aep_demo_page|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
 
 # The tests of every push. The long differential runs skip themselves under -short and belong to test-long.
 # Vet is left to lint, which vets more. GOGC trades memory for time: a fifth of what the tests work is collecting garbage.
@@ -38,9 +38,8 @@ test:
 test-services:
 	GOGC=400 $(GO) test -short -vet=off -parallel 3 -run '^Test($(SLOW))$$' $(SLOW_IN)
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite)$$' ./cmd/cotalctl/internal/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(ManySockets|Sleeping)' ./broker/aep/...
+	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./cmd/cotalctl/internal/...
+	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestScripts/^($(SCRIPTS))'
 
 test-long:
