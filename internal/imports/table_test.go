@@ -425,6 +425,12 @@ var table = map[string]rule{
 		mayNotName: pureIO,
 	},
 	"wire/aep/check": {may: []string{"wire/aep", "wire/aep/internal/schemas", "github.com/go-json-experiment/json", jsonschema}, mayNotName: pureIO},
+	"wire/cbqs": {
+		may:        []string{"filippo.io/edwards25519", "github.com/go-json-experiment/json", "golang.org/x/crypto/sha3"},
+		never:      map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML},
+		mayNotName: pureIO,
+	},
+	"wire/cbqs/dial": {may: []string{"wire/cbqs"}},
 	"wire/ep": {
 		may:        []string{"wire", "github.com/go-json-experiment/json", jsonschema, nkeys},
 		never:      map[string]string{natsGo: "a client brings its own connection", jwt: "reading a message needs no credential", yaml: whyNoYAML},

@@ -1,0 +1,171 @@
+package cbqs
+
+import (
+	"encoding/binary"
+	"slices"
+)
+
+// Structure is a pointer to a value of this package that has a canonical encoding.
+type Structure interface{ code(*coder) }
+
+// Encode returns the canonical bytes of s. It refuses what Decode would refuse. For frames use EncodeClient and EncodeServer.
+func Encode(s Structure) ([]byte, error) { return encode(s.code) }
+
+// Decode reads all of data into s, which shares no memory with data afterwards. After an error, an *Error, s must not be used.
+func Decode(data []byte, s Structure) error { return decode(data, s.code) }
+
+func encode(code func(*coder)) ([]byte, error) {
+	c := coder{buf: make([]byte, 0, 256)}
+	if code(&c); c.err != nil {
+		return nil, c.err
+	}
+	return c.buf, nil
+}
+
+func decode(data []byte, code func(*coder)) error {
+	c := coder{buf: data, reading: true}
+	if code(&c); len(c.buf) > 0 {
+		c.fail(MalformedFrame, "%d bytes after the end", len(c.buf))
+	}
+	return c.err
+}
+
+// coder reads or writes, so that each structure lists its fields once. While it writes, it changes no field. The first error stays.
+type coder struct {
+	buf     []byte // what is written, or what is left to read
+	reading bool
+	err     error
+}
+
+func (c *coder) fail(code Code, format string, args ...any) {
+	if c.err == nil {
+		c.err = Errorf(code, format, args...)
+	}
+}
+
+// fixed codes bytes without a length.
+func (c *coder) fixed(b []byte) {
+	switch {
+	case !c.reading:
+		c.buf = append(c.buf, b...)
+	case c.err != nil:
+	case len(c.buf) < len(b):
+		c.fail(MalformedFrame, "the data ends inside a field")
+	default:
+		c.buf = c.buf[copy(b, c.buf):]
+	}
+}
+
+// number codes the low size bytes of v, big-endian.
+func number[T ~uint8 | ~uint16 | ~uint32 | ~uint64](c *coder, v *T, size int) {
+	var b [8]byte
+	binary.BigEndian.PutUint64(b[:], uint64(*v))
+	if c.fixed(b[8-size:]); c.reading {
+		*v = T(binary.BigEndian.Uint64(b[:]))
+	}
+}
+
+func (c *coder) u16(v *uint16) { number(c, v, 2) }
+func (c *coder) u32(v *uint32) { number(c, v, 4) }
+func (c *coder) u64(v *uint64) { number(c, v, 8) }
+func (c *coder) id(v *ID)      { c.fixed(v[:]) }
+
+func (c *coder) amount(v *Amount) {
+	c.u64(&v.Hi)
+	c.u64(&v.Lo)
+}
+
+// tag codes one byte between low and high: it writes v, or returns what it read.
+func (c *coder) tag(what string, v, low, high uint8) uint8 {
+	if number(c, &v, 1); v < low || v > high {
+		c.fail(MalformedFrame, "unknown %s %d", what, v)
+	}
+	return v
+}
+
+// either codes the tag first for false and the next one for true.
+func (c *coder) either(what string, v *bool, first uint8) {
+	tag := first
+	if *v {
+		tag++
+	}
+	if tag = c.tag(what, tag, first, first+1); c.reading {
+		*v = tag != first
+	}
+}
+
+func (c *coder) bool(v *bool) { c.either("bool", v, 0) }
+
+func (c *coder) version() {
+	v := uint8(Version)
+	if number(c, &v, 1); v != Version {
+		c.fail(UnsupportedVersion, "got version %d, want %d", v, Version)
+	}
+}
+
+func (c *coder) key(k *Key) {
+	c.tag("key algorithm", algEd25519, algEd25519, algEd25519)
+	c.fixed(k[:])
+}
+
+// bound limits a field of variable length.
+type bound struct {
+	what     string
+	max      int
+	itemSize int  // the least that one item takes
+	over     Code // the answer to more than max items
+}
+
+// length codes a count. Before anything is allocated, it holds the count to its bound and to the bytes that are left.
+func (c *coder) length(n int, b bound) int {
+	count := uint64(n)
+	number(c, &count, 4)
+	switch {
+	case c.reading && count*uint64(b.itemSize) > uint64(len(c.buf)):
+		c.fail(MalformedFrame, "the data ends inside the %s", b.what)
+	case count > uint64(b.max):
+		c.fail(b.over, "%s: got a length of %d, want at most %d", b.what, count, b.max)
+	}
+	if c.err != nil {
+		return 0
+	}
+	return int(count)
+}
+
+// resize gives a slice that is read its n items; without any it is nil.
+func resize[T any](c *coder, v *[]T, n int) {
+	if c.reading {
+		*v = slices.Grow([]T(nil), n)[:n]
+	}
+}
+
+func (c *coder) bytes(v *[]byte, b bound) {
+	resize(c, v, c.length(len(*v), b))
+	c.fixed(*v)
+}
+
+func (c *coder) text(v *string, b bound) {
+	text := []byte(*v)
+	if c.bytes(&text, b); c.reading {
+		*v = string(text)
+	}
+}
+
+func vector[T any](c *coder, v *[]T, b bound, item func(*T)) {
+	resize(c, v, c.length(len(*v), b))
+	for i := range *v {
+		item(&(*v)[i])
+	}
+}
+
+func option[T any](c *coder, v **T, item func(*T)) {
+	present := *v != nil
+	if c.either("option tag", &present, 0); c.reading {
+		if *v = nil; present {
+			*v = new(T)
+		}
+	}
+	if present {
+		item(*v)
+	}
+}
