@@ -2,6 +2,7 @@ package cbqs
 
 import (
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
@@ -71,6 +72,8 @@ var codes = map[Code]struct {
 	VerbDenied:                   {"VerbDenied", 4},
 	GroupScopeDenied:             {"GroupScopeDenied", 5},
 	LaneScopeDenied:              {"LaneScopeDenied", 5},
+	LaneScopeTooNarrow:           {"LaneScopeTooNarrow", 5},  // open: the text does not rank it
+	GroupScopeTooNarrow:          {"GroupScopeTooNarrow", 5}, // open, too
 	LeaseNotYours:                {"LeaseNotYours", 6},
 	LeaseStale:                   {"LeaseStale", 7},
 	DeliveryTerminal:             {"DeliveryTerminal", 8},
@@ -98,12 +101,10 @@ var codes = map[Code]struct {
 	FrameTooLarge:                {"FrameTooLarge", 0},
 	GroupLimitExceeded:           {"GroupLimitExceeded", 0},
 	DelayTooLarge:                {"DelayTooLarge", 0},
-	LaneScopeTooNarrow:           {"LaneScopeTooNarrow", 0},
 	UnsupportedVersion:           {"UnsupportedVersion", 0},
 	ChainInstanceMismatch:        {"ChainInstanceMismatch", 0},
 	GroupConfigInvalid:           {"GroupConfigInvalid", 0},
 	Internal:                     {"Internal", 0},
-	GroupScopeTooNarrow:          {"GroupScopeTooNarrow", 0},
 	SlowConsumer:                 {"SlowConsumer", 0},
 	SettingsRejected:             {"SettingsRejected", 0},
 	StreamUnknownToBroker:        {"StreamUnknownToBroker", 0},
@@ -149,6 +150,21 @@ func (e *Error) Error() string {
 
 // Unwrap returns the code.
 func (e *Error) Unwrap() error { return e.Code }
+
+// TooOld returns CursorTooOld with the stream's first retained sequence.
+func TooOld(floor uint64) *Error {
+	err := Errorf(CursorTooOld, "the first retained sequence is %d", floor)
+	err.Details = binary.BigEndian.AppendUint64(nil, floor)
+	return err
+}
+
+// Floor returns the first retained sequence if e is a CursorTooOld that has it.
+func (e *Error) Floor() (uint64, bool) {
+	if e.Code != CursorTooOld || len(e.Details) != 8 {
+		return 0, false
+	}
+	return binary.BigEndian.Uint64(e.Details), true
+}
 
 // CodeOf returns the code in err: 0 for nil, and Internal for an error without one.
 func CodeOf(err error) Code {

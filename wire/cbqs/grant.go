@@ -1,0 +1,205 @@
+package cbqs
+
+import (
+	"cmp"
+	"crypto/ed25519"
+)
+
+// Grant is a StreamGrantV2 (§7): what a stream's admin key allows the holder of another key.
+type Grant struct {
+	ChainInstanceID         ID
+	StreamID                ID
+	AuthorizationGeneration uint64
+	Nonce                   ID
+	HolderKey               Key
+	Verbs                   Verbs
+	Lanes                   Scope
+	Groups                  Scope
+	NotBeforeMS             uint64
+	ExpiresAtMS             uint64
+	MaxMessageBytes         uint32
+	MaxAppendBytesPerSec    uint64
+	Signature               Signature
+}
+
+func (g *Grant) code(c *coder) {
+	c.version()
+	c.id(&g.ChainInstanceID)
+	c.id(&g.StreamID)
+	c.u64(&g.AuthorizationGeneration)
+	c.id(&g.Nonce)
+	c.key(&g.HolderKey)
+	number(c, &g.Verbs, 2)
+	c.scope(&g.Lanes, Set)
+	c.scope(&g.Groups, Exact)
+	c.u64(&g.NotBeforeMS)
+	c.u64(&g.ExpiresAtMS)
+	c.u32(&g.MaxMessageBytes)
+	c.u64(&g.MaxAppendBytesPerSec)
+	c.fixed(g.Signature[:])
+}
+
+// signingBytes returns the domain and the encoding of s without its last field, the signature.
+func signingBytes(domain string, s Structure) ([]byte, error) {
+	b, err := encode(func(c *coder) {
+		c.fixed([]byte(domain))
+		s.code(c)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return b[:len(b)-len(Signature{})], nil
+}
+
+// SigningBytes returns the preimage of the grant's id. It fails if a scope has no encoding.
+func (g *Grant) SigningBytes() ([]byte, error) { return signingBytes(DomainGrant, g) }
+
+// ID returns the grant_id, which is also what the admin key signs.
+func (g *Grant) ID() (ID, error) {
+	b, err := g.SigningBytes()
+	if err != nil {
+		return ID{}, err
+	}
+	return Hash(b), nil
+}
+
+// Sign sets the signature.
+func (g *Grant) Sign(admin ed25519.PrivateKey) error {
+	id, err := g.ID()
+	if err == nil {
+		g.Signature = Sign(admin, id)
+	}
+	return err
+}
+
+// Check makes all seven checks of §7 for one request, and returns the first failure. A broker makes them in parts:
+// Verify once for a session, then Authorize and CheckSize for each request.
+func (g *Grant) Check(s *Snapshot, nowMS uint64, settings StreamSettings, request RequestBody) error {
+	if err := g.Verify(s, nowMS); err != nil {
+		return err
+	}
+	return cmp.Or(g.Authorize(request), g.CheckSize(settings, request))
+}
+
+// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6.
+func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
+	if err := g.checkContext(s); err != nil {
+		return err
+	}
+	id, err := g.ID()
+	switch {
+	case err != nil || !s.Stream.AdminKey.Verify(id, g.Signature):
+		return Errorf(InvalidGrant, "check 3: the stream's admin key did not sign the grant")
+	case g.NotBeforeMS > nowMS && g.NotBeforeMS-nowMS > s.Params.MaxClockSkewMS:
+		return Errorf(GrantExpired, "check 4: the grant begins in %d ms", g.NotBeforeMS-nowMS)
+	case nowMS > g.ExpiresAtMS:
+		return g.expired(nowMS)
+	case g.NotBeforeMS >= g.ExpiresAtMS:
+		return Errorf(InvalidGrant, "check 5: the grant does not begin before it expires")
+	case g.ExpiresAtMS-g.NotBeforeMS > s.Params.MaxGrantTTLMS:
+		return Errorf(InvalidGrant, "check 5: the grant lasts %d ms, want at most %d", g.ExpiresAtMS-g.NotBeforeMS, s.Params.MaxGrantTTLMS)
+	case !g.Lanes.canonical():
+		return Errorf(InvalidGrant, "check 5: a set of lanes needs two or more ids, sorted and unique")
+	case g.Verbs > 0xff:
+		return Errorf(InvalidGrant, "check 6: the verbs have a bit above 7")
+	}
+	return nil
+}
+
+func (g *Grant) expired(nowMS uint64) error {
+	return Errorf(GrantExpired, "check 4: the grant expired %d ms ago", nowMS-g.ExpiresAtMS)
+}
+
+// checkContext makes checks 1 and 2.
+func (g *Grant) checkContext(s *Snapshot) error {
+	switch {
+	case g.ChainInstanceID != s.ChainInstanceID:
+		return Errorf(ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", g.ChainInstanceID, s.ChainInstanceID)
+	case g.StreamID != s.Stream.StreamID:
+		return Errorf(InvalidGrant, "check 1: the grant is for the stream %s, want %s", g.StreamID, s.Stream.StreamID)
+	case s.Stream.Status != Active:
+		return Errorf(StreamNotActive, "check 1: the stream is closed")
+	case g.AuthorizationGeneration != s.Stream.AuthorizationGeneration:
+		return Errorf(AuthorizationGenerationStale, "check 2: the grant has the generation %d, want %d",
+			g.AuthorizationGeneration, s.Stream.AuthorizationGeneration)
+	}
+	return nil
+}
+
+// Authorize makes check 6 for a verified grant: the verb, then the lanes, then the group. The request for a lease action names no
+// lane and no group, so the broker also calls CheckGroup with those of the lease.
+func (g *Grant) Authorize(request RequestBody) error {
+	method, ok := MethodOf(request)
+	if !ok {
+		return Errorf(UnknownMethod, "the request has no body")
+	}
+	verbs := method.Verbs
+	if r, ok := request.(*OpenSubscription); ok {
+		verbs = r.verbs()
+	}
+	if verbs != 0 && g.Verbs&verbs == 0 {
+		return Errorf(VerbDenied, "check 6: the grant has no verb for this %s", method.Name)
+	}
+	return g.checkScopes(request)
+}
+
+func (g *Grant) checkScopes(request RequestBody) error {
+	switch r := request.(type) {
+	case *Append:
+		return g.checkLane(r.LaneID)
+	case *CloseLane:
+		return g.checkLane(r.LaneID)
+	case *CreateLane:
+		if g.Lanes.Kind != Any {
+			return Errorf(LaneScopeTooNarrow, "check 6: only a grant for all lanes may create one")
+		}
+	case *CreateGroup:
+		if g.Groups.Kind != Any {
+			return cmp.Or[error](g.checkLane(r.Config.LaneID), Errorf(GroupScopeTooNarrow, "check 6: only a grant for all groups may create one"))
+		}
+		return g.checkLane(r.Config.LaneID)
+	case *UpdateGroup:
+		return g.CheckGroup(r.Config.LaneID, r.Config.GroupID)
+	case *DeleteGroup:
+		return g.CheckGroup(r.LaneID, r.GroupID)
+	case *GetGroup:
+		return g.CheckGroup(r.LaneID, r.GroupID)
+	case *OpenSubscription:
+		if r.Group != nil {
+			return g.CheckGroup(r.Group.LaneID, r.Group.GroupID)
+		}
+		if r.Cursor == nil || !g.Lanes.Covers(r.Cursor.Lanes) {
+			return Errorf(LaneScopeDenied, "check 6: the cursor asks for a lane outside the grant")
+		}
+	}
+	return nil
+}
+
+func (g *Grant) checkLane(lane uint64) error {
+	if !g.Lanes.Has(lane) {
+		return Errorf(LaneScopeDenied, "check 6: lane %d is outside the grant", lane)
+	}
+	return nil
+}
+
+// CheckGroup refuses a group unless both scopes admit it: a group scope never widens a lane scope.
+func (g *Grant) CheckGroup(lane, group uint64) error {
+	if err := g.checkLane(lane); err != nil || g.Groups.Has(group) {
+		return err
+	}
+	return Errorf(GroupScopeDenied, "check 6: group %d is outside the grant", group)
+}
+
+// Limits returns the bounds of check 7, each the lower of the grant's and the stream's. Zero does not mean unlimited.
+func (g *Grant) Limits(s StreamSettings) (messageBytes uint32, appendBytesPerSec uint64) {
+	return min(g.MaxMessageBytes, s.MaxMessageBytes), min(g.MaxAppendBytesPerSec, s.MaxAppendBytesPerSec)
+}
+
+// CheckSize makes check 7 for the payload of an Append. The broker meters the rate.
+func (g *Grant) CheckSize(s StreamSettings, request RequestBody) error {
+	limit, _ := g.Limits(s)
+	if r, ok := request.(*Append); ok && r != nil && uint64(len(r.Payload)) > uint64(limit) {
+		return Errorf(MessageTooLarge, "check 7: got a payload of %d bytes, want at most %d", len(r.Payload), limit)
+	}
+	return nil
+}

@@ -1,0 +1,109 @@
+package cbqs
+
+import "crypto/ed25519"
+
+// Proof is a SessionProofV2 (§7): the holder's signature of one challenge.
+type Proof struct {
+	ChainInstanceID ID
+	StreamID        ID
+	GrantID         ID
+	SessionID       ID
+	Challenge       ID
+	Signature       Signature
+}
+
+func (p *Proof) code(c *coder) {
+	c.version()
+	c.id(&p.ChainInstanceID)
+	c.id(&p.StreamID)
+	c.id(&p.GrantID)
+	c.id(&p.SessionID)
+	c.id(&p.Challenge)
+	c.fixed(p.Signature[:])
+}
+
+// SigningBytes returns the preimage of the digest that the holder signs.
+func (p *Proof) SigningBytes() []byte {
+	b, _ := signingBytes(DomainProof, p) // every Proof has an encoding
+	return b
+}
+
+// Prove answers a broker's challenge with the holder's key.
+func (g *Grant) Prove(holder ed25519.PrivateKey, c *SessionChallenge) (Proof, error) {
+	id, err := g.ID()
+	if err != nil {
+		return Proof{}, err
+	}
+	if key := KeyOf(holder); key != g.HolderKey {
+		return Proof{}, Errorf(InvalidProofOfPossession, "the grant is for the key %s, not for %s", g.HolderKey, key)
+	}
+	p := Proof{ChainInstanceID: g.ChainInstanceID, StreamID: g.StreamID, GrantID: id, SessionID: c.SessionID, Challenge: c.Challenge}
+	p.Signature = Sign(holder, Hash(p.SigningBytes()))
+	return p, nil
+}
+
+// Handshake is a broker's state between OpenSession and CompleteSession. It belongs to one connection and one goroutine.
+type Handshake struct {
+	Challenge SessionChallenge // the frame that answers OpenSession
+
+	session *Session // nil after the first proof
+}
+
+// NewHandshake verifies the grant of an OpenSession, which must not change afterwards. The caller first asks Snapshot.CheckAge,
+// and draws sessionID and challenge at random.
+func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, challenge ID) (*Handshake, error) {
+	if err := open.Grant.Verify(s, nowMS); err != nil {
+		return nil, err
+	}
+	return &Handshake{
+		Challenge: SessionChallenge{open.RequestID, sessionID, challenge, nowMS + s.Params.SessionHandshakeTimeoutMS},
+		session:   &Session{ID: sessionID, Grant: open.Grant, adminKey: s.Stream.AdminKey},
+	}, nil
+}
+
+// Complete checks a proof, and that the grant still holds. The first proof uses the handshake up, whether it is good or bad.
+func (h *Handshake) Complete(p *Proof, s *Snapshot, nowMS uint64) (*Session, error) {
+	session := h.session
+	if h.session = nil; session == nil {
+		return nil, Errorf(InvalidProofOfPossession, "the challenge was already answered")
+	}
+	g := &session.Grant
+	id, err := g.ID()
+	switch {
+	case p.SessionID != h.Challenge.SessionID || p.Challenge != h.Challenge.Challenge:
+		return nil, Errorf(InvalidProofOfPossession, "the proof is for another challenge")
+	case nowMS >= h.Challenge.ExpiresAtMS:
+		return nil, Errorf(InvalidProofOfPossession, "the challenge has expired")
+	case err != nil || p.GrantID != id || p.StreamID != g.StreamID || p.ChainInstanceID != g.ChainInstanceID:
+		return nil, Errorf(InvalidProofOfPossession, "the proof is for another grant")
+	case !g.HolderKey.Verify(Hash(p.SigningBytes()), p.Signature):
+		return nil, Errorf(InvalidProofOfPossession, "the holder's key did not sign the proof")
+	}
+	if err := session.Check(s, nowMS); err != nil {
+		return nil, err
+	}
+	return session, nil
+}
+
+// Session is a verified grant whose holder has proved its key.
+type Session struct {
+	ID    ID
+	Grant Grant
+
+	adminKey Key // that signed the grant
+}
+
+// Check returns why the session must end: a closed stream, a new generation, a new admin key, or the grant's expiry.
+// It verifies no signature and ignores the snapshot's age, so a broker can call it for every request, also while the chain is silent.
+func (s *Session) Check(latest *Snapshot, nowMS uint64) error {
+	if err := s.Grant.checkContext(latest); err != nil {
+		return err
+	}
+	if latest.Stream.AdminKey != s.adminKey {
+		return Errorf(InvalidGrant, "check 3: the stream has a new admin key")
+	}
+	if nowMS > s.Grant.ExpiresAtMS {
+		return s.Grant.expired(nowMS)
+	}
+	return nil
+}
