@@ -481,6 +481,8 @@ var table = map[string]rule{
 		"github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
+	"broker/cbqs/refchain": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
+
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},

@@ -1,0 +1,156 @@
+package refchain
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Chain is the state machine. It is safe for concurrent use. The zero Chain has no genesis and rejects every instruction.
+type Chain struct {
+	mu    sync.Mutex
+	state State
+}
+
+// Genesis is the configuration of a new chain. It cannot seed a record, as §18 requires.
+type Genesis struct {
+	ChainInstanceID cbqs.ID
+	Params          map[string]uint64       // optional; names outside "cbqs." are ignored
+	Funds           map[cbqs.Address]uint64 // native balances in nano-CBY
+}
+
+// New activates a chain at height 0, with the singleton and all parameters at their defaults (§18 rule 1).
+func New(g Genesis) (*Chain, error) {
+	table := cbqs.ParamTable()
+	for _, name := range slices.Sorted(maps.Keys(g.Params)) {
+		i := slices.IndexFunc(table, func(p cbqs.Param) bool { return p.Name == name })
+		switch {
+		case i < 0 && strings.HasPrefix(name, "cbqs."):
+			return nil, fmt.Errorf("genesis: unknown parameter %q", name)
+		case i >= 0 && g.Params[name] != table[i].Default:
+			return nil, fmt.Errorf("genesis: %s: got %d, want the default %d", name, g.Params[name], table[i].Default)
+		}
+	}
+	if n := g.Funds[Registry]; n != 0 {
+		return nil, fmt.Errorf("genesis: native balance of the registry: got %d, want 0", n)
+	}
+	c := Restore(State{Params: cbqs.DefaultParams()})
+	c.state.Records[singletonKey] = append([]byte{cbqs.Version}, g.ChainInstanceID[:]...)
+	for address, n := range g.Funds {
+		if n != 0 {
+			c.state.Native[address] = Nano(n)
+		}
+	}
+	return c, nil
+}
+
+// Restore continues from a copy of a state. A record is checked when an instruction or a snapshot reads it.
+func Restore(s State) *Chain { return &Chain{state: s.clone()} }
+
+// State returns a copy of the state.
+func (c *Chain) State() State {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state.clone()
+}
+
+// Height returns the height of the last block.
+func (c *Chain) Height() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state.Height
+}
+
+// Transaction is an encoded instruction and the account that sends it.
+type Transaction struct {
+	Caller  cbqs.Address
+	Payload []byte
+}
+
+// Result is the outcome of one transaction.
+type Result struct {
+	Err   error  // nil if the instruction was admitted; otherwise it had no effect
+	Event *Event // nil after an error
+	Gas   Gas    // zero for ErrMalformed
+}
+
+// Event is what an admitted instruction emits (§16).
+type Event struct {
+	Emitter cbqs.Address
+	Topic   string
+	Payload []byte // the id of the stream, or the address of the provider or the owner
+}
+
+// Submit adds a block with one instruction.
+func (c *Chain) Submit(caller cbqs.Address, in Instruction) Result {
+	return c.Block(Transaction{caller, Encode(in)})[0]
+}
+
+// Block adds one block, and runs its transactions in order at the new height.
+func (c *Chain) Block(transactions ...Transaction) []Result {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.advance(1)
+	results := make([]Result, len(transactions))
+	for i, t := range transactions {
+		results[i] = c.apply(t)
+	}
+	return results
+}
+
+func (c *Chain) apply(t Transaction) Result {
+	in, err := Decode(t.Payload)
+	if err != nil {
+		return Result{Err: err}
+	}
+	k := kinds[t.Payload[1]-1]
+	e := begin(&c.state, t.Caller)
+	in.run(e)
+	r := Result{Err: e.err, Gas: e.gas(k, len(t.Payload))}
+	if e.err == nil {
+		e.commit()
+		r.Event = &Event{Registry, k.topic, e.subject}
+	}
+	return r
+}
+
+// Advance adds empty blocks. The height stops at the largest u64.
+func (c *Chain) Advance(blocks uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.advance(blocks)
+}
+
+func (c *Chain) advance(blocks uint64) { c.state.Height += min(blocks, math.MaxUint64-c.state.Height) }
+
+// SetParam adds a block with one governance write (§15). A refused write changes nothing.
+func (c *Chain) SetParam(name string, value uint64) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.state.Params.Set(name, value); err != nil {
+		return err
+	}
+	c.advance(1)
+	return nil
+}
+
+// Snapshot returns what a broker reads about one stream at the last block (§3), or ErrNoStream.
+func (c *Chain) Snapshot(id cbqs.ID) (*cbqs.Snapshot, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := begin(&c.state, cbqs.Address{})
+	s := &cbqs.Snapshot{Height: c.state.Height, ChainInstanceID: e.instance, Stream: *e.stream(id), Params: c.state.Params}
+	s.Provider = *e.provider(s.Stream.Provider)
+	if a := new(cbqs.Account); e.load(accountKey(s.Stream.Owner, s.Stream.Provider), a) {
+		s.Account = a
+	}
+	if e.err != nil {
+		return nil, e.err
+	}
+	return s, nil
+}

@@ -1,0 +1,16 @@
+// Package refchain is a small reference chain for tests and the demo. It is no part of the product.
+//
+// It runs the eight instructions of CIP-39 version 2 as a pure state machine: the same calls give the same state, gas and
+// events. It has no consensus and no signatures, so it believes the caller that a transaction names. Its state is in memory
+// and grows with every provider and stream. Section numbers are those of CIP-39.
+//
+// The text leaves these things open, and ADR 91 gives the reasons for each choice:
+//
+//   - Rejections have no numbers, because §14 is for brokers alone. Each is a sentinel error here.
+//   - Admission checks run in the order of the text, as far as a check has the record that it needs.
+//   - Genesis is height 0. Every change is a new block that is final at once, so one height has one state.
+//   - A native balance has 128 bits. Gas is reported and not debited.
+//   - The singleton is the version byte and the chain instance id.
+//   - Genesis refuses a parameter that is not at its default. [Chain.SetParam] changes it afterwards.
+//   - An UpdateProvider without any field is admitted.
+package refchain

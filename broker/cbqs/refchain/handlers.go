@@ -1,0 +1,166 @@
+package refchain
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+func (in RegisterProvider) run(e *execution) {
+	e.require(!reserved(e.caller), ErrReserved)
+	e.require(!e.load(providerKey(e.caller), new(cbqs.Provider)), ErrProviderExists)
+	e.checkEndpoints(&in.Endpoints)
+	e.transfer(e.caller, Burn, Nano(RegistrationCharge))
+	e.store(providerKey(e.caller), &cbqs.Provider{
+		ChainInstanceID: e.instance, Provider: e.caller, SigningKey: in.SigningKey, SigningKeySince: e.state.Height,
+		Endpoints: in.Endpoints, AcceptsNew: in.AcceptsNew, MaxStreams: in.MaxStreams, MetadataHash: in.MetadataHash,
+	})
+	e.subject = e.caller[:]
+}
+
+func (in UpdateProvider) run(e *execution) {
+	p := e.provider(e.caller)
+	e.checkEndpoints(in.Endpoints)
+	e.require(in.MaxStreams == nil || *in.MaxStreams >= p.AssignedStreams, ErrBelowAssigned)
+	if in.SigningKey != nil {
+		e.require(p.SigningKeySince != e.state.Height, ErrRotatedTwice)
+		p.PreviousSigningKey, p.PreviousSigningKeySince = new(p.SigningKey), p.SigningKeySince
+		p.SigningKey, p.SigningKeySince = *in.SigningKey, e.state.Height
+	}
+	update(&p.Endpoints, in.Endpoints)
+	update(&p.MaxStreams, in.MaxStreams)
+	update(&p.AcceptsNew, in.AcceptsNew)
+	update(&p.MetadataHash, in.MetadataHash)
+	e.store(providerKey(e.caller), p)
+	e.subject = e.caller[:]
+}
+
+func (in CreateStream) run(e *execution) {
+	id := cbqs.StreamID(e.instance, e.caller, in.OwnerNonce)
+	e.hashed = append(e.hashed, uint64(len(cbqs.DomainStreamID)+len(e.instance)+len(e.caller)+8))
+	e.require(e.caller != in.Provider, ErrCallerProvides)
+	e.require(!reserved(e.caller), ErrReserved)
+	p := e.provider(in.Provider)
+	e.require(p.AcceptsNew, ErrNotAccepting)
+	e.require(p.AssignedStreams < p.MaxStreams, ErrProviderFull)
+	e.require(!e.load(streamKey(id), new(cbqs.Stream)), ErrNonceUsed)
+	a := e.account(e.caller, in.Provider)
+	e.require(a.ActiveStreams < e.param(&e.state.Params.MaxStreamsPerAccount), ErrAccountFull)
+
+	e.settle(a)
+	// The first stream fixes the rate, and the guard must see that rate (§4.3).
+	if rate := e.param(&e.state.Params.StreamRatePerBlock); a.ActiveStreams == 0 {
+		a.RatePerBlock = Nano(rate)
+	}
+	a.ActiveStreams++
+	p.AssignedStreams++
+	e.require(e.coversBlock(a), ErrUnderfunded)
+	e.transfer(e.caller, Burn, Nano(CreationCharge))
+	e.store(providerKey(in.Provider), p)
+	e.store(streamKey(id), &cbqs.Stream{
+		ChainInstanceID: e.instance, StreamID: id, Owner: e.caller, OwnerNonce: in.OwnerNonce,
+		AdminKey: in.AdminKey, Provider: in.Provider, Status: cbqs.Active,
+	})
+	e.finalize(a)
+	e.subject = id[:]
+}
+
+func (in UpdateStream) run(e *execution) {
+	s := e.stream(in.StreamID)
+	e.require(e.caller == s.Owner, ErrNotOwner)
+	e.require(in.AdminKey != nil || in.BumpAuthorizationGeneration, ErrNoChange)
+	e.require(s.Status == cbqs.Active, ErrStreamClosed)
+	e.require(s.AuthorizationGeneration < math.MaxUint64, ErrOverflow)
+	update(&s.AdminKey, in.AdminKey)
+	s.AuthorizationGeneration++ // by one, also for a key and a bump together (§5)
+	e.store(streamKey(in.StreamID), s)
+	e.subject = in.StreamID[:]
+}
+
+func (in CloseStream) run(e *execution) {
+	s := e.stream(in.StreamID)
+	e.require(e.caller == s.Owner || e.caller == s.Provider, ErrNotOwner)
+	e.require(s.Status == cbqs.Active, ErrStreamClosed)
+	a, p := e.account(s.Owner, s.Provider), e.provider(s.Provider)
+	e.require(a.ActiveStreams > 0 && p.AssignedStreams > 0, ErrRecord)
+
+	e.settle(a)
+	e.require(e.caller == s.Owner || !e.coversBlock(a), ErrSolvent)
+	s.Status = cbqs.Closed
+	a.ActiveStreams--
+	p.AssignedStreams--
+	e.store(streamKey(in.StreamID), s)
+	e.store(providerKey(s.Provider), p)
+	e.finalize(a)
+	e.subject = in.StreamID[:]
+}
+
+func (in TopUpAccount) run(e *execution) {
+	e.require(e.caller != in.Provider, ErrCallerProvides)
+	e.require(!reserved(e.caller) && !reserved(in.Owner), ErrReserved)
+	a := &cbqs.Account{Owner: in.Owner, Provider: in.Provider, LastSettledBlock: e.state.Height}
+	if !e.load(accountKey(in.Owner, in.Provider), a) {
+		e.require(e.caller == in.Owner, ErrNoAccount)
+		e.require(!less(in.Amount, Nano(MinTopUp)), ErrBelowMinimum)
+	}
+	e.provider(in.Provider)
+	e.require(!isZero(in.Amount), ErrZeroAmount)
+
+	e.settle(a)
+	e.transfer(e.caller, Registry, in.Amount)
+	a.Balance = e.add(a.Balance, in.Amount)
+	e.finalize(a)
+	e.subject = in.Owner[:]
+}
+
+func (in SettleAccount) run(e *execution) {
+	a := e.account(in.Owner, in.Provider)
+	e.settle(a)
+	e.finalize(a)
+	e.subject = in.Owner[:]
+}
+
+func (in WithdrawAccount) run(e *execution) {
+	a := e.account(e.caller, in.Provider)
+	e.settle(a)
+	amount := a.Balance
+	update(&amount, in.Amount)
+	e.require(in.Amount == nil || !isZero(amount), ErrZeroAmount)
+	a.Balance = e.subtract(a.Balance, amount, ErrAboveBalance)
+	e.require(a.ActiveStreams == 0, ErrStreamsActive)
+	e.require(isZero(a.Balance) || !less(a.Balance, Nano(MinTopUp)), ErrBelowMinimum)
+	e.transfer(Registry, e.caller, amount)
+	e.finalize(a)
+	e.subject = e.caller[:]
+}
+
+func update[T any](field, option *T) {
+	if option != nil {
+		*field = *option
+	}
+}
+
+func (e *execution) provider(address cbqs.Address) *cbqs.Provider {
+	p := new(cbqs.Provider)
+	e.require(e.load(providerKey(address), p), ErrNoProvider)
+	return p
+}
+
+func (e *execution) stream(id cbqs.ID) *cbqs.Stream {
+	s := new(cbqs.Stream)
+	e.require(e.load(streamKey(id), s), ErrNoStream)
+	return s
+}
+
+// checkEndpoints reads both parameters even if there is no list, so that all branches meter alike (§15.1).
+func (e *execution) checkEndpoints(uris *[]string) {
+	limit := e.param(&e.state.Params.MaxProviderEndpoints)
+	e.param(&e.state.Params.MaxProviderEndpointURIBytes) // always the bound that Decode has applied
+	if uris == nil {
+		return
+	}
+	if err := cbqs.CheckEndpoints(*uris, limit); err != nil {
+		e.require(false, fmt.Errorf("%w: %w", ErrEndpoints, err))
+	}
+}
