@@ -75,7 +75,7 @@ func pick[T any](random *rand.Rand, from ...T) T { return from[random.IntN(len(f
 
 func randomTransaction(random *rand.Rand, step int) Transaction {
 	o, p := pick(random, owner, payer), pick(random, provider, provider, payer) // the payer has both roles
-	nonce := uint64(step/30 + random.IntN(3)) // each nonce is tried for a while
+	nonce := uint64(step/30 + random.IntN(3))                                   // each nonce is tried for a while
 	stream := cbqs.StreamID(instance, o, random.Uint64N(nonce+1))
 	amount := Nano(pick[uint64](random, 0, 1, rate, rate+7, MinTopUp, MinTopUp+3, 2*MinTopUp, 9*MinTopUp))
 	caller := pick(random, o, o, o, o, o, o, o, p, poor, Registry)
