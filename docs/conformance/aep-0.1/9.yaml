@@ -56,5 +56,5 @@ sentences:
     must: SHOULD
     words: "plain identifiers"
     answers:
-      - {client: "the hook receiver and aep emit hash any other id", of: endpoint}
+      - {client: "hashes any other id", of: endpoint}
       - {test: broker/aep/hooks.FuzzHook}
