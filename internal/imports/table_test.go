@@ -477,8 +477,8 @@ var table = map[string]rule{
 	"broker/services/feed":     {may: []string{"broker/cotal/evictor", "broker/services/duty", "cotal/store", "wire", "wire/ep", natsGo}},
 
 	"broker/aep/endpoint": {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "broker/aep/subscription", "wire/aep"}},
-	"broker/aep/hooks": {may: []string{"broker/aep/internal/quota", "broker/aep/control", "broker/aep/eventlog", "broker/aep/login", "broker/aep/rules", "wire/aep",
-		"github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
+	"broker/aep/hooks": {may: []string{"broker/aep/internal/quota", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog",
+		"broker/aep/login", "broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
 	"broker/cbqs/refchain": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
@@ -487,7 +487,8 @@ var table = map[string]rule{
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
 	"broker/aep/calls":  {may: []string{"broker/aep/eventlog", "wire/aep"}},
-	"broker/aep/inbox": {may: []string{"broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger", "broker/aep/eventlog", "broker/aep/login",
+	"broker/aep/inbox": {may: []string{"broker/aep/internal/quota", "broker/aep/calls", "broker/aep/control", "broker/aep/danger",
+		"broker/aep/eventlog", "broker/aep/hooks", "broker/aep/login",
 		"broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "golang.org/x/sync/errgroup"}},
 
 	"broker/services/manager": {

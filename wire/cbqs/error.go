@@ -61,7 +61,8 @@ const (
 	PageLimitInvalid             Code = 3954
 )
 
-// codes has each code's name and its rank in the precedence of denials. The lowest rank answers; the text does not order rank 0.
+// codes has each code's name and rank. Of several failed checks, the one with the lowest rank is reported.
+// Rank 0 is for codes that CIP-39 does not rank; they come last.
 var codes = map[Code]struct {
 	name string
 	rank int

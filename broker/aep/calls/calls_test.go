@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/calls"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -150,11 +151,12 @@ func (r *rig) next(t *testing.T, name string) call {
 
 func eventually(t *testing.T, what string, holds func() bool) {
 	t.Helper()
-	for began := time.Now(); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Since(began) > 30*time.Second {
-			t.Fatal("never: " + what)
+	natstest.Await(t, func() string {
+		if holds() {
+			return ""
 		}
-	}
+		return what
+	})
 }
 
 // routed returns the data of the attention.routed in a party's sessions.

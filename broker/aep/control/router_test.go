@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -76,17 +77,18 @@ func router(t *testing.T, at *aeptest.Instance, c control.Config) *control.Route
 func (r rig) awaitClaims(t *testing.T, at *control.Router, prefix string, want int) {
 	t.Helper()
 	viewer := r.a.Login("viewer")
-	for start, got := time.Now(), -1; got != want; time.Sleep(5 * time.Millisecond) {
-		if time.Since(start) > patience {
-			t.Fatalf("%d claims on %s, want %d", got, prefix, want)
-		}
-		got = 0
+	natstest.Await(t, func() string {
+		got := 0
 		for _, c := range at.Roster(viewer) {
 			if strings.HasPrefix(c.Session, prefix) {
 				got++
 			}
 		}
-	}
+		if got == want {
+			return ""
+		}
+		return fmt.Sprintf("%d claims on %s, want %d", got, prefix, want)
+	})
 }
 
 func wantCommand(t *testing.T, l *control.Link, id string) {

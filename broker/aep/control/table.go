@@ -200,7 +200,7 @@ func (t *table) dropIf(p *peer, stale func(*Claim) bool) {
 	}
 }
 
-// add refuses a pair that another peer holds, so that no message replaces a local claim.
+// add refuses a second claim of the same link on a session, so that a claim message from the broker cannot replace one made here.
 func (t *table) add(c *Claim) bool {
 	if t.sessions[c.Session][c.claimant()] != nil || !t.bytes.Take(c.Party, c.size()) {
 		return false

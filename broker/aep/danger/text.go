@@ -170,6 +170,9 @@ func run(text string, in func(rune) bool) int { return len(text) - len(strings.T
 
 func isSpace(r rune) bool { return r == ' ' || r == '\t' || r == '\n' }
 
+// HasMarks reports whether a text has control or direction marks, with which it can look like another.
+func HasMarks(text string) bool { return strings.ContainsFunc(text, isMark) }
+
 func isMark(r rune) bool {
 	return (r < ' ' || r > '~') && !isSpace(r) && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
 }

@@ -41,7 +41,7 @@ func (c *Cursor) Next(ctx context.Context) (batch []*Entry, err error) {
 	return batch, err
 }
 
-// NextUpTo is Next for who has to catch up with a Head: it returns no events once the cursor has passed that sequence.
+// NextUpTo is like Next, but once the cursor has reached the sequence head it returns no events and does not wait.
 func (c *Cursor) NextUpTo(ctx context.Context, head uint64) (batch []*Entry, err error) {
 	for len(batch) == 0 && err == nil && c.after < head {
 		batch, err = c.step(ctx)

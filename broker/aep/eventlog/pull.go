@@ -75,7 +75,7 @@ func (p *pull) close() {
 // waiting reports whether something has arrived that next has not returned.
 func (p *pull) waiting() bool { return len(p.inbox) > 0 }
 
-// next waits for a message. It returns false if a request has ended without one.
+// next waits for a stored message. It returns false if a status came instead: a heartbeat, or the end of a pull request.
 func (p *pull) next(ctx context.Context) (message, bool, error) {
 	if p.messages <= 0 || p.bytes <= 0 {
 		p.messages, p.bytes = pullMessages, pullBytes

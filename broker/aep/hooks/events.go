@@ -168,7 +168,7 @@ func (w *writer) closeRequests(h *hook) {
 	for _, r := range slices.Clone(w.requests) {
 		notified := r.what == "" && moment != "Notification" // a request that only a notification told of
 		if moment == "SessionEnd" || r.subagent == h.subagent() && (turnOver || notified) {
-			w.dismiss(r, whyNextEvent, r.id)
+			w.dismiss(r, WhyNextEvent, r.id)
 		}
 	}
 }
@@ -181,7 +181,7 @@ func (w *writer) closeCall(h *hook) {
 	switch r := find(w.requests, func(r *request) bool { return sameCall(r.what, r.callID, what, id) }); {
 	case r == nil || h.closedOne || h.agent == GeminiCLI && r.holder != "": // Gemini CLI cannot run a call whose hook waits: this is its twin
 	case h.Event == "PermissionDenied":
-		w.dismiss(r, whyNextEvent, r.id)
+		w.dismiss(r, WhyNextEvent, r.id)
 		h.closedOne = w.err == nil
 	default:
 		w.emit(r.event("attention.answered", r.id), object{"answer": object{"option": option}, "via": "oob"})
@@ -223,7 +223,7 @@ func (w *writer) ask(h *hook, s shown, waiter *waiter, o Options) {
 		"cotalctl": object{"shell": s.shell, "whole": s.whole, "cwd": s.cwd, "says": s.says},
 	}
 	if waiter != nil {
-		e.ID, e.Extensions[extHolder], e.Extensions[extElse] = waiter.id, w.id, o.silence()
+		e.ID, e.Extensions[extHolder], e.Extensions[ExtElse] = waiter.id, w.id, o.silence()
 		data["options"] = []object{{"id": allow, "label": "Allow"}, {"id": deny, "label": "Deny"}}
 		data["expires_at"], data["respond_via"] = timestamp(waiter.expires), []string{"control"}
 		if h.agent == ClaudeCode && h.subagent() == "" { // the others show their prompt only after the hook
@@ -242,7 +242,7 @@ func (w *writer) raise(e aep.Event, data object) {
 			w.err = errBusy
 			return
 		}
-		w.dismiss(oldest, whyNextEvent, oldest.id)
+		w.dismiss(oldest, WhyNextEvent, oldest.id)
 	}
 	e.Severity = max(e.Severity, severity(e.Type))
 	w.emit(e, data)

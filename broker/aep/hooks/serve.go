@@ -3,7 +3,6 @@ package hooks
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -202,7 +201,5 @@ func (r *Receiver) refuse(w http.ResponseWriter, err error) {
 		r.config.Logger.Warn("a hook was not stored", "error", err)
 		p = problem{http.StatusServiceUnavailable, "unavailable", errors.New("the hook cannot be stored now")}
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.WriteHeader(p.status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"error": p.code, "detail": p.Error()}) // the agent may be gone
+	login.WriteError(w, p.status, p.code, p.Error())
 }

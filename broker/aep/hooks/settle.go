@@ -82,7 +82,7 @@ func (r *request) event(eventType, cause string) aep.Event {
 
 func (w *writer) dismiss(r *request, why, cause string) {
 	e := r.event("attention.resolved", cause)
-	e.Extensions[extWhy] = why
+	e.Extensions[ExtWhy] = why
 	w.emit(e, object{"resolution": "dismissed", "latency_ms": since(r.asked)})
 }
 
@@ -103,7 +103,7 @@ func (w *writer) answer(r *request, v verdict, by, cause string) {
 	v.reason = cmp.Or(v.reason, "Denied by "+by+".")
 	e.ID, waiter.offered = waiter.answerID, v
 	if waiter.rule != nil {
-		e.Extensions[extRule] = waiter.rule.ID
+		e.Extensions[ExtRule] = waiter.rule.ID
 	}
 	w.emit(e, object{"answer": answer, "by": by, "via": "control"})
 	w.resolve(r)

@@ -5,7 +5,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -111,11 +110,4 @@ func isPlaceholder(r aep.Replacement) bool { return r.With != "~" }
 
 func hidesCode(r aep.Replacement) bool {
 	return isPlaceholder(r) && !phone().MatchString(r.Text) && (!plain().MatchString(r.Text) || strings.Contains(r.Text, ".."))
-}
-
-// hasMarks reports whether a text has control or direction marks, with which it can look like another.
-func hasMarks(s string) bool {
-	return strings.ContainsFunc(s, func(r rune) bool {
-		return r != '\t' && r != '\n' && unicode.In(r, unicode.Cc, unicode.Cf, unicode.Zl, unicode.Zp)
-	})
 }

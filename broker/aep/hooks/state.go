@@ -12,23 +12,23 @@ import (
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
-// The extension attributes. With them any instance knows a session from its events, at any capture level.
+// The extension attributes. With them any instance knows a session from its events, at any capture level. The inbox reads the exported ones.
 const (
-	extElse     = "cotalctlelse"     // on a request: what follows silence
+	ExtElse     = "cotalctlelse"     // on a request: what follows silence
 	extHolder   = "cotalctlholder"   // on a request: the instance at which it waits
 	extCall     = "cotalctlcall"     // on a request and a tool event: hook.call
 	extCallID   = "cotalctlcallid"   // on the same: the agent's id of the call
 	extSubagent = "cotalctlsubagent" // on the events of a subagent: its id
-	extSeen     = "cotalctlseen"     // on an answer: the digest of the prompt that was shown
-	extRule     = "cotalctlrule"     // on attention.answered: the rule
-	extWhy      = "cotalctlwhy"      // on a dismissal: one of the reasons below
+	ExtSeen     = "cotalctlseen"     // on an answer: the digest of the prompt that was shown
+	ExtRule     = "cotalctlrule"     // on attention.answered: the rule
+	ExtWhy      = "cotalctlwhy"      // on a dismissal: one of the reasons below
 	extCommand  = "cotalctlcommand"  // on an acknowledgement: command.key
 )
 
 // Why a request ended without an answer.
 const (
-	whyClosed    = "hook-closed"
-	whyNextEvent = "next-event"
+	WhyClosed    = "hook-closed"
+	WhyNextEvent = "next-event"
 	whyStopping  = "receiver-stopped"
 	whyLost      = "receiver-lost"
 	whyCancelled = "cancelled"
@@ -118,7 +118,7 @@ func (s *state) apply(e *eventlog.Entry) {
 	case !e.Sequenced || e.By != e.Owner:
 		return
 	}
-	isNew := !s.begun || cmp.Or(cmp.Compare(e.Epoch, s.epoch), cmp.Compare(e.Seq, s.seq)) > 0
+	isNew := !s.begun || e.Position().Compare(aep.Position{Epoch: s.epoch, Seq: s.seq}) > 0
 	if e.Category() == "control" {
 		s.acknowledged(e, isNew)
 	}
@@ -192,7 +192,7 @@ func (s *state) applyAttention(e *eventlog.Entry) {
 		}
 	case r == nil:
 	case e.Type == "attention.answered":
-		r.answered, r.byRule = clip(e.ID, maxName), extension(e.Event, extRule) != ""
+		r.answered, r.byRule = clip(e.ID, maxName), extension(e.Event, ExtRule) != ""
 	case e.Type == "attention.resolved" || e.Type == "attention.timeout":
 		s.requests = slices.DeleteFunc(s.requests, func(other *request) bool { return other == r })
 	}
@@ -227,9 +227,9 @@ func readCommand(e *eventlog.Entry) *command {
 	}
 	c := &command{
 		key: hash(e.By, e.Source, e.ID), id: clip(e.ID, maxName), by: clip(e.By, maxName), kind: clip(e.Type, maxName), stored: e.Stored,
-		request: clip(e.Subject, maxName), run: clip(e.Run, maxName), seen: extension(e.Event, extSeen),
+		request: clip(e.Subject, maxName), run: clip(e.Run, maxName), seen: extension(e.Event, ExtSeen),
 	}
-	if seen, ok := e.Extensions[extSeen]; ok && (c.seen == "" || c.seen != seen) {
+	if seen, ok := e.Extensions[ExtSeen]; ok && (c.seen == "" || c.seen != seen) {
 		c.seen = "malformed"
 	}
 	if json.Unmarshal(e.Data, &data) == nil {

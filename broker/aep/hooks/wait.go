@@ -9,6 +9,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
+	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -28,13 +29,18 @@ type waiter struct {
 	closed  chan struct{}           // when the request has its terminal event
 }
 
+// Seen returns the value of ExtSeen for an answer to a prompt.
+func Seen(prompt string) string {
+	quoted, _ := json.Marshal(prompt) // a string
+	return digest(quoted)
+}
+
 func newWaiter(s shown, expires time.Time) *waiter {
-	prompt, _ := json.Marshal(s.prompt) // a string
-	w := &waiter{id: ulid.Make().String(), answerID: ulid.Make().String(), seen: digest(prompt), expires: expires, closed: make(chan struct{})}
+	w := &waiter{id: ulid.Make().String(), answerID: ulid.Make().String(), seen: Seen(s.prompt), expires: expires, closed: make(chan struct{})}
 	switch {
 	case !s.whole:
 		w.denyOnly = "the request does not show the whole command, so it can only be denied"
-	case hasMarks(s.prompt):
+	case danger.HasMarks(s.prompt):
 		w.denyOnly = "the command has control or direction marks, so it can only be denied"
 	}
 	return w
@@ -59,7 +65,7 @@ func (w *waiter) learn(e *aep.Event) (closed bool) {
 			w.verdict.CompareAndSwap(nil, new(w.offered))
 		}
 	case "attention.resolved", "attention.timeout":
-		if e.Extensions[extWhy] == whyCancelled {
+		if e.Extensions[ExtWhy] == whyCancelled {
 			w.verdict.CompareAndSwap(nil, &verdict{option: deny, reason: "The run was stopped by a controller.", stop: true})
 		}
 		close(w.closed)
@@ -77,7 +83,7 @@ func (a adapter) await(ctx context.Context, s *session, w *waiter, o Options) ve
 	case <-expiry.C:
 		w.leave(whyExpired)
 	case <-ctx.Done():
-		w.leave(whyClosed)
+		w.leave(WhyClosed)
 	case <-a.stopping.Done():
 		w.leave(whyStopping)
 	case <-a.login.Context().Done():

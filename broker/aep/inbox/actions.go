@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 
@@ -60,7 +61,7 @@ func (v *view) reply(r *request, a Answer) (*aep.Event, error) {
 	}
 	e := aep.Event{Type: respond, ID: r.key() + "/" + a.Option, Session: r.Session, Subject: r.ID, Cause: r.ID}
 	if v.shows(r) { // the digest would let a login check its guess of a command that it may not see
-		e.Extensions = map[string]any{"cotalctlseen": r.seen()}
+		e.Extensions = map[string]any{hooks.ExtSeen: r.seen()}
 	}
 	var data struct {
 		Answer struct {

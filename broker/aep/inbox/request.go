@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
@@ -87,11 +88,7 @@ func (a *ask) deadline() time.Time {
 }
 
 // seen is the digest of the prompt, which an answer carries.
-func (a *ask) seen() string {
-	quoted, _ := json.Marshal(a.data.Prompt)
-	digest, _ := aep.Digest(quoted)
-	return digest
-}
+func (a *ask) seen() string { return hooks.Seen(a.data.Prompt) }
 
 // request is an ask and what followed it. In the state it has its session; a copy has what the session was about.
 type request struct {
@@ -175,7 +172,7 @@ func (r *request) ack(tap *note) *note {
 // must be in the log before the closing, must not have been rejected, and must have chosen what the agent says was chosen.
 func (r *request) used() *note {
 	end := r.closing()
-	if end == nil || end.data.Via == "oob" || end.Extensions["cotalctlrule"] != nil ||
+	if end == nil || end.data.Via == "oob" || end.Extensions[hooks.ExtRule] != nil ||
 		end.Type != "attention.answered" && end.data.Resolution != "answered" {
 		return nil
 	}
@@ -220,8 +217,8 @@ func (r *request) state(now time.Time) State {
 // if the agent only hangs up or goes on; it then dismisses the request.
 func (r *request) atTerminal() bool {
 	end := r.closing()
-	why := end.Extensions["cotalctlwhy"]
-	return end.data.Via == "oob" || (why == "hook-closed" || why == "next-event") && slices.Contains(r.data.RespondVia, "oob") &&
+	why := end.Extensions[hooks.ExtWhy]
+	return end.data.Via == "oob" || (why == hooks.WhyClosed || why == hooks.WhyNextEvent) && slices.Contains(r.data.RespondVia, "oob") &&
 		r.find(func(n *note) bool { return n.Type == "session.ended" }) == nil
 }
 

@@ -5,9 +5,9 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
 )
@@ -98,7 +98,7 @@ func (s *state) apply(e *eventlog.Entry) bool {
 			}
 		}
 	}
-	return changed || strings.HasPrefix(e.Type, "x.cotalctl.control.rule.")
+	return changed || control.IsRule(e.Event)
 }
 
 func (s *state) addRequest(e *eventlog.Entry, session *session) bool {

@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/danger"
 	"github.com/cotalctl/cotalctl/broker/aep/eventlog"
+	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/rules"
 	"github.com/cotalctl/cotalctl/wire/aep"
@@ -136,7 +137,7 @@ func (h *Inbox) ruleOf(r *request) (rules.Rule, bool) {
 	if end == nil || end.data.Answer.Option != allow {
 		return rules.Rule{}, false
 	}
-	id, _ := end.Extensions["cotalctlrule"].(string)
+	id, _ := end.Extensions[hooks.ExtRule].(string)
 	rule, ok := h.c.Rules.Get(r.Owner, id)
 	return rule, ok && rule.Stored < end.Stored && r.At.Before(rule.Ends.Add(lapse)) && rule.Covers(r.wants, r.verdict())
 }
@@ -170,7 +171,7 @@ func (v *view) request(r *request) Request {
 	if slices.Contains([]string{"permission", "input", "auth", "review", "form"}, r.data.Kind) {
 		out.Kind = r.data.Kind
 	}
-	if then := r.Extensions["cotalctlelse"]; then == deny || then == "ask" {
+	if then := r.Extensions[hooks.ExtElse]; then == deny || then == "ask" {
 		out.Else = then.(string)
 	}
 	if out.Hidden {

@@ -69,6 +69,11 @@ func Refuse(w http.ResponseWriter, err error) {
 	default:
 		w.Header().Set("Retry-After", "1")
 	}
+	WriteError(w, status, code, detail)
+}
+
+// WriteError answers a request with a status and the body {error, detail}.
+func WriteError(w http.ResponseWriter, status int, code, detail string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	_ = json.NewEncoder(w).Encode(map[string]string{"error": code, "detail": detail}) // the client may be gone

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
+	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
 const (
@@ -182,9 +183,10 @@ func (c *client) awaitClaims(session string, n int) {
 
 func eventually(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for start := time.Now(); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Since(start) > patience {
-			t.Fatal("waited in vain for " + what)
+	natstest.Await(t, func() string {
+		if done() {
+			return ""
 		}
-	}
+		return what
+	})
 }

@@ -3,7 +3,6 @@ package socket
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -115,11 +114,9 @@ func (h *Handler) refuse(w http.ResponseWriter) {
 	if h.ctx.Err() != nil {
 		status, code, detail = http.StatusServiceUnavailable, unavailable, stopping.reason
 	}
-	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Retry-After", "1")
 	w.Header().Set("Connection", "close")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(map[string]string{"error": code, "detail": detail}) // the client may be gone
+	login.WriteError(w, status, code, detail)
 }
 
 // admit counts a socket, and returns its party's quota.

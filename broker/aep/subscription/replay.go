@@ -110,7 +110,7 @@ func follows(h held, from *aep.Position) bool {
 // trim sorts the events, keeps the last n, and returns the bytes that it has freed.
 func (b *buffer) trim(n int) (freed int) {
 	slices.SortFunc(b.events, func(x, y held) int {
-		return cmp.Or(cmp.Compare(x.epoch, y.epoch), cmp.Compare(x.seq, y.seq), cmp.Compare(x.stored, y.stored))
+		return cmp.Or(x.position(b.session).Compare(y.position(b.session)), cmp.Compare(x.stored, y.stored))
 	})
 	over := max(len(b.events)-n, 0)
 	for _, h := range b.events[:over] {
