@@ -483,6 +483,9 @@ var table = map[string]rule{
 
 	"broker/cbqs/refchain": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 
+	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
+	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs"}},
+
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},
 	"broker/aep/rules":  {may: []string{"broker/aep/danger", "broker/aep/eventlog", "wire/aep", "github.com/go-json-experiment/json"}},
