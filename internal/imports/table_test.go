@@ -481,6 +481,7 @@ var table = map[string]rule{
 		"broker/aep/login", "broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
+	"broker/cbqs/client":   {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
 	"broker/cbqs/refchain": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},

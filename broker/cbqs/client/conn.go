@@ -1,0 +1,235 @@
+package client
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// The errors that are no refusals.
+var (
+	ErrUnanswered = errors.New("no answer, so the request may or may not have taken effect")
+	ErrClosed     = errors.New("closed by the caller")
+	ErrLost       = errors.New("the connection is lost")
+	ErrProtocol   = errors.New("the broker breaks the protocol")
+)
+
+// queuedFrames is how many frames may wait for the socket before senders block.
+const queuedFrames = 256
+
+// A Conn is one WebSocket, with any number of sessions. It is safe for concurrent use.
+type Conn struct {
+	ws        *websocket.Conn
+	tcp       *gatherer
+	out       chan []byte
+	prefix    cbqs.ID // of all request ids; their last bytes count
+	requests  atomic.Uint64
+	heard     atomic.Bool // a frame came since the last ping
+	throttled atomic.Uint64
+	life      context.Context
+	end       context.CancelCauseFunc
+
+	mu            sync.Mutex // also guards the state of subscriptions
+	handlers      map[cbqs.ID]handler
+	subscriptions map[subscriptionKey]*Subscription
+}
+
+// A handler takes the frames of one request id, under Conn.mu, as long as it returns true.
+type handler func(cbqs.ServerFrame) (more bool)
+
+func newConn(ws *websocket.Conn, tcp *gatherer, silence time.Duration) *Conn {
+	c := &Conn{
+		ws: ws, tcp: tcp, out: make(chan []byte, queuedFrames), prefix: randomID(),
+		handlers: map[cbqs.ID]handler{}, subscriptions: map[subscriptionKey]*Subscription{},
+	}
+	c.life, c.end = context.WithCancelCause(context.Background())
+	ws.SetReadLimit(cbqs.MaxFrameBytes)
+	go func() { c.fail(c.read()) }()
+	go func() { c.fail(c.write()) }()
+	go func() { c.fail(c.watch(silence)) }()
+	return c
+}
+
+// Close ends the connection at once, with its sessions and subscriptions.
+func (c *Conn) Close() { c.fail(ErrClosed) }
+
+// Done is closed when the connection has ended.
+func (c *Conn) Done() <-chan struct{} { return c.life.Done() }
+
+// Err says why the connection has ended, or is nil.
+func (c *Conn) Err() error { return context.Cause(c.life) }
+
+// Throttled counts how often the broker said that the stream's delivered budget
+// is exhausted (§13). That delays answers and refuses nothing.
+func (c *Conn) Throttled() uint64 { return c.throttled.Load() }
+
+func (c *Conn) fail(err error) {
+	c.end(err)
+	_ = c.tcp.Close() // first, since TLS would wait for a peer that does not read
+	_ = c.ws.CloseNow()
+}
+
+func lost(err error) error { return fmt.Errorf("%w: %v", ErrLost, err) }
+
+func randomID() (id cbqs.ID) {
+	rand.Read(id[:])
+	return id
+}
+
+func (c *Conn) newID() cbqs.ID {
+	id := c.prefix
+	binary.BigEndian.PutUint64(id[24:], c.requests.Add(1))
+	return id
+}
+
+// send queues a frame, and gives the answers to its id to h. After an error nothing was sent.
+func (c *Conn) send(ctx context.Context, id cbqs.ID, f cbqs.ClientFrame, h handler) error {
+	message, err := cbqs.EncodeClient(f)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(context.Cause(ctx), c.Err()); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	c.handlers[id] = h
+	c.mu.Unlock()
+	select {
+	case c.out <- message:
+		return nil
+	case <-ctx.Done():
+		err = context.Cause(ctx)
+	case <-c.Done():
+		err = c.Err()
+	}
+	c.forget(id)
+	return err
+}
+
+func (c *Conn) forget(id cbqs.ID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.handlers, id)
+}
+
+func (c *Conn) write() error {
+	for {
+		select {
+		case <-c.Done():
+			return nil
+		case message := <-c.out:
+			c.tcp.hold()
+			err := c.ws.Write(context.Background(), websocket.MessageBinary, message)
+			for n := len(c.out); n > 0 && err == nil; n-- {
+				err = c.ws.Write(context.Background(), websocket.MessageBinary, <-c.out)
+			}
+			if err := errors.Join(err, c.tcp.release()); err != nil {
+				// The broker's last frames may say why, so the reader gets time for them.
+				select {
+				case <-c.Done():
+				case <-time.After(time.Second):
+				}
+				return lost(err)
+			}
+		}
+	}
+}
+
+// watch ends a connection whose broker neither sends nor answers a ping, as a frozen process does.
+func (c *Conn) watch(silence time.Duration) error {
+	for {
+		select {
+		case <-c.Done():
+			return nil
+		case <-time.After(silence):
+		}
+		if c.heard.Swap(false) {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(c.life, silence)
+		err := c.ws.Ping(ctx)
+		cancel()
+		if err != nil && !c.heard.Load() {
+			return lost(errors.New("the broker answers no ping"))
+		}
+	}
+}
+
+func (c *Conn) read() error {
+	var message bytes.Buffer
+	for {
+		kind, r, err := c.ws.Reader(context.Background())
+		if err != nil {
+			return lost(err)
+		}
+		message.Reset()
+		if _, err := message.ReadFrom(r); err != nil {
+			return lost(err)
+		}
+		if kind != websocket.MessageBinary {
+			return fmt.Errorf("%w: a text message", ErrProtocol)
+		}
+		frame, err := cbqs.DecodeServer(message.Bytes())
+		if err != nil {
+			return fmt.Errorf("%w: %v", ErrProtocol, err) // its code is no refusal
+		}
+		c.heard.Store(true)
+		if err := c.route(frame, message.Len()); err != nil {
+			return err
+		}
+	}
+}
+
+// route drops what nobody waits for: its caller may have given up.
+func (c *Conn) route(frame cbqs.ServerFrame, size int) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var id cbqs.ID
+	switch f := frame.(type) {
+	case *cbqs.Delivery:
+		if s := c.subscriptions[subscriptionKey{f.SessionID, f.SubscriptionID}]; s != nil {
+			return s.deliver(f, size)
+		}
+		return nil
+	case *cbqs.DeliveryState:
+		if s := c.subscriptions[subscriptionKey{f.SessionID, f.SubscriptionID}]; s != nil {
+			return s.short(f.NeededBytes)
+		}
+		return nil
+	case *cbqs.SessionChallenge:
+		id = f.RequestID
+	case *cbqs.SessionOpened:
+		id = f.RequestID
+	case *cbqs.Response:
+		id = f.RequestID
+	case *cbqs.ErrorFrame:
+		if f.RequestID == nil {
+			return c.unaddressed(&f.Err)
+		}
+		id = *f.RequestID
+	}
+	if h := c.handlers[id]; h != nil && !h(frame) {
+		delete(c.handlers, id)
+	}
+	return nil
+}
+
+// unaddressed takes an error without a request id. Any but §13's notice may have ended
+// any session or subscription, so it ends them all: none waits for ever.
+func (c *Conn) unaddressed(err *cbqs.Error) error {
+	if err.Code != cbqs.RateLimited {
+		return err
+	}
+	c.throttled.Add(1)
+	return nil
+}

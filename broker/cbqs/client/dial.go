@@ -1,0 +1,90 @@
+// Package client speaks CBQS (CIP-39 §11) to any broker, and trusts none: what a
+// broker sends cannot make it grow, and an error keeps its code, known or not.
+//
+// A request ends in one of three ways. It has a response. It is refused, and the
+// error is a *cbqs.Error. Or the error has ErrUnanswered, and nobody knows whether
+// it took effect. The client repeats nothing: a repeated Append stores a second record.
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/netip"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
+)
+
+// ErrUnavailable is in the error for an endpoint that answers 503, as a standby does.
+var ErrUnavailable = errors.New("the endpoint does not serve now (HTTP 503)")
+
+// Options says how to connect. The zero value follows the text.
+type Options struct {
+	Policy dial.Policy
+	// Timeout bounds the dial of one endpoint, and the silence of a broker that is pinged. 0 is 15 s.
+	Timeout time.Duration
+}
+
+// Dial connects to a wss:// endpoint by the policy. The context bounds only the dial.
+func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
+	if _, err := dial.Parse(endpoint); err != nil {
+		return nil, err
+	}
+	if o.Timeout <= 0 {
+		o.Timeout = 15 * time.Second
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+
+	var tcp atomic.Pointer[gatherer]
+	connect := o.Policy.Dial
+	if connect == nil {
+		connect = dialTCP
+	}
+	o.Policy.Dial = func(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+		conn, err := connect(ctx, to)
+		if err != nil {
+			return nil, err
+		}
+		g := &gatherer{Conn: conn}
+		tcp.Store(g)
+		return g, nil
+	}
+	web := o.Policy.Client()
+	defer web.CloseIdleConnections()
+	ws, response, err := websocket.Dial(ctx, endpoint, &websocket.DialOptions{HTTPClient: web})
+	if err != nil {
+		if response != nil && response.StatusCode == http.StatusServiceUnavailable {
+			err = ErrUnavailable
+		}
+		return nil, fmt.Errorf("%s: %w", endpoint, err)
+	}
+	return newConn(ws, tcp.Load(), o.Timeout), nil
+}
+
+// DialAny tries a provider's endpoints in turn, and returns the first connection.
+// If there is none, the error has the reason of each.
+func DialAny(ctx context.Context, endpoints []string, o Options) (*Conn, error) {
+	if len(endpoints) == 0 {
+		return nil, errors.New("the provider has no endpoint")
+	}
+	var reasons []error
+	for _, endpoint := range endpoints {
+		c, err := Dial(ctx, endpoint, o)
+		if err == nil {
+			return c, nil
+		}
+		reasons = append(reasons, err)
+	}
+	return nil, errors.Join(reasons...)
+}
+
+func dialTCP(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "tcp", to.String())
+}
