@@ -189,16 +189,21 @@ func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile
 	if len(m.profile.Inbox.Parts) == 0 {
 		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
 	}
-	in.UserKey = claims.Subject
-	bound, err := issue.NewScope(m.contract, m.topology, m.profile, in)
-	if err != nil {
-		return "", err
-	}
-	prefix, err := bound.Text(m.profile.Inbox)
+	prefix, err := statedInbox(m.contract, m.topology, m.profile, in, claims.Subject)
 	if prefix == connect.SharedInbox {
 		prefix = ""
 	}
 	return prefix, err
+}
+
+// statedInbox is the prefix that the profile's "inbox:" gives the user with a public key.
+func statedInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input, key string) (string, error) {
+	in.UserKey = key
+	bound, err := issue.NewScope(c, t, p, in)
+	if err != nil {
+		return "", err
+	}
+	return bound.Text(p.Inbox)
 }
 
 // inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.

@@ -171,8 +171,14 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 	if err != nil {
 		return nil, err
 	}
+	p, inbox := r.Contract.Profiles[d.Profile], connect.OwnInbox(public)
+	if p != nil && !p.Inbox.IsZero() {
+		if inbox, err = statedInbox(r.Contract, r.Topology, p, r.input(d.Values), public); err != nil {
+			return nil, err
+		}
+	}
 	fresh := func() (string, error) {
-		if p := r.Contract.Profiles[d.Profile]; p != nil && p.Trust == contract.TrustSealed {
+		if p != nil && p.Trust == contract.TrustSealed {
 			return r.signSealed(context.WithoutCancel(ctx), p, public)
 		}
 		cred, _, err := r.sign(context.WithoutCancel(ctx), d, public)
@@ -181,7 +187,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 		}
 		return cred.JWT, nil
 	}
-	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(connect.OwnInbox(public)),
+	options := slices.Concat([]nats.Option{nats.UserJWT(firstTwice(fresh), key.Sign), nats.CustomInboxPrefix(inbox),
 		nats.Name(clientName + " " + d.Profile), nats.Timeout(r.req.Timeout), connect.Reach(r.req.Timeout), connect.Quiet(),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 	}, r.req.Options, more)
