@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net/http"
@@ -16,7 +15,6 @@ import (
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // aepDefaultURL is where aep serve listens unless it is told otherwise.
@@ -108,16 +106,11 @@ func (f aepEndpointFlags) tls() (*tls.Config, error) {
 	if (f.TLSCert == "") != (f.TLSKey == "") {
 		return nil, exit.Usage(errors.New("--tlscert and --tlskey, got one of them, want both or neither"), "")
 	}
-	config := &tls.Config{}
-	if f.TLSCA != "" {
-		pem, err := source.ReadFileUpTo(f.TLSCA, source.MaxBytes)
-		if err != nil {
-			return nil, err
-		}
-		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, exit.Failed(fmt.Errorf("%s holds no certificate", f.TLSCA), "--tlsca takes a PEM file")
-		}
+	roots, err := readCAs(f.TLSCA, "--tlsca")
+	if err != nil {
+		return nil, err
 	}
+	config := &tls.Config{RootCAs: roots}
 	if f.TLSCert != "" {
 		pair, err := tls.LoadX509KeyPair(f.TLSCert, f.TLSKey)
 		if err != nil {

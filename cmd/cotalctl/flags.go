@@ -1,6 +1,7 @@
 package main
 
 import (
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -98,6 +99,22 @@ func (f tlsFlags) tls() connect.TLS {
 }
 
 func (f tlsFlags) options() ([]nats.Option, error) { return f.tls().Options() }
+
+// readCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
+func readCAs(file, flag string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	pem, err := source.ReadFileUpTo(file, source.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, exit.Failed(fmt.Errorf("%s holds no certificate", file), flag+" takes a PEM file")
+	}
+	return roots, nil
+}
 
 // serverFlags reach a broker that is not the directory's own.
 type serverFlags struct {

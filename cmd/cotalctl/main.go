@@ -108,6 +108,7 @@ type cli struct {
 	Services    servicesCmd    `cmd:"" help:"Run the trusted services of a Cotal space."`
 	Up          upCmd          `cmd:"" help:"Run a whole Cotal space in one process, to try things."`
 	AEP         aepCmd         `cmd:"" help:"Keep the events of agents, and answer their prompts from a page (AEP 0.1)."`
+	CBQS        cbqsCmd        `cmd:"" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`

@@ -482,7 +482,8 @@ var table = map[string]rule{
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
 	"broker/cbqs/client":   {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
-	"broker/cbqs/refchain": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
+	"broker/cbqs/keyfile":  {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
+	"broker/cbqs/refchain": {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
 
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs"}},

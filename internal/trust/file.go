@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -74,6 +75,25 @@ func ReplaceFile(path string, data []byte) error {
 	if err != nil {
 		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
 		return withHint(fmt.Errorf("write %s: %w", path, bare(err)), "the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// CreateFile is ReplaceFile for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
+// that create one path, one succeeds.
+func CreateFile(path string, data []byte) error {
+	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
+	_ = os.Remove(tmp) // of a killed process with the same id
+	defer os.Remove(tmp)
+	err := writeSynced(tmp, data)
+	if err == nil {
+		err = os.Link(tmp, path) // a rename would replace
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("%s: %w", path, fs.ErrExist)
+	case err != nil:
+		return withHint(fmt.Errorf("write %s: %w", path, bare(err)), "check the folder, its permissions and its free space")
 	}
 	return SyncDir(filepath.Dir(path))
 }

@@ -15,6 +15,7 @@ import (
 type Chain struct {
 	mu    sync.Mutex
 	state State
+	save  func(State) error // nil for a chain in memory
 }
 
 // Genesis is the configuration of a new chain. It cannot seed a record, as §18 requires.
@@ -95,12 +96,32 @@ func (c *Chain) Submit(caller cbqs.Address, in Instruction) Result {
 func (c *Chain) Block(transactions ...Transaction) []Result {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.advance(1)
 	results := make([]Result, len(transactions))
-	for i, t := range transactions {
-		results[i] = c.apply(t)
+	err := c.change(func() {
+		c.advance(1)
+		for i, t := range transactions {
+			results[i] = c.apply(t)
+		}
+	})
+	if err != nil {
+		return slices.Repeat([]Result{{Err: err}}, len(results))
 	}
 	return results
+}
+
+// change undoes a change that cannot be saved: after a restart the chain would contradict what it had shown.
+func (c *Chain) change(edit func()) error {
+	if c.save == nil {
+		edit()
+		return nil
+	}
+	before := c.state.clone()
+	edit()
+	if err := c.save(c.state); err != nil {
+		c.state = before
+		return fmt.Errorf("%w: %w", ErrNotSaved, err)
+	}
+	return nil
 }
 
 func (c *Chain) apply(t Transaction) Result {
@@ -123,20 +144,32 @@ func (c *Chain) apply(t Transaction) Result {
 func (c *Chain) Advance(blocks uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.advance(blocks)
+	_ = c.change(func() { c.advance(blocks) }) // a chain that cannot save stands still
 }
 
 func (c *Chain) advance(blocks uint64) { c.state.Height += min(blocks, math.MaxUint64-c.state.Height) }
+
+// Fund raises the native balance of an address to at least an amount of nano-CBY. The system's addresses get nothing.
+func (c *Chain) Fund(address cbqs.Address, amount uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !reserved(address) && less(c.state.Native[address], Nano(amount)) {
+		c.state.Native[address] = Nano(amount)
+	}
+}
 
 // SetParam adds a block with one governance write (§15). A refused write changes nothing.
 func (c *Chain) SetParam(name string, value uint64) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.state.Params.Set(name, value); err != nil {
+	params := c.state.Params
+	if err := params.Set(name, value); err != nil {
 		return err
 	}
-	c.advance(1)
-	return nil
+	return c.change(func() {
+		c.state.Params = params
+		c.advance(1)
+	})
 }
 
 // Snapshot returns what a broker reads about one stream at the last block (§3), or ErrNoStream.

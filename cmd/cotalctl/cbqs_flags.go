@@ -1,0 +1,137 @@
+package main
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
+)
+
+// cbqsDefaultsFile is in the working directory.
+const cbqsDefaultsFile = "cbqs.json"
+
+// cbqsDefaults is what the commands of one folder share. All of it is about the one chain that it names.
+type cbqsDefaults struct {
+	Chain         string  `json:"chain"`
+	CA            string  `json:"ca,omitzero"`
+	AllowLoopback bool    `json:"allow_loopback,omitzero"`
+	Stream        cbqs.ID `json:"stream,omitzero"` // the last that was created here
+}
+
+// readCBQSDefaults returns the zero value if there is no file.
+func readCBQSDefaults() (d cbqsDefaults, err error) {
+	text, err := source.ReadFile(cbqsDefaultsFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return d, nil
+	} else if err != nil {
+		return d, err
+	}
+	if err := json.Unmarshal(text, &d, json.RejectUnknownMembers(true)); err != nil {
+		return d, exit.Failed(fmt.Errorf("%s: %w", cbqsDefaultsFile, err), "its members are chain, ca, allow_loopback and stream")
+	}
+	return d, nil
+}
+
+// updateCBQSDefaults writes the file anew, and keeps what edit does not change.
+func updateCBQSDefaults(edit func(*cbqsDefaults)) error {
+	d, err := readCBQSDefaults()
+	if err != nil {
+		return err
+	}
+	edit(&d)
+	text, err := json.Marshal(d, jsontext.WithIndent("  "))
+	if err != nil {
+		return err
+	}
+	return trust.ReplaceFile(cbqsDefaultsFile, append(text, '\n'))
+}
+
+// cbqsChainFlag names where snapshots come from.
+type cbqsChainFlag struct {
+	Chain string `help:"The chain: a node's URL, or a file or folder of snapshots. Default: COTALCTL_CBQS_CHAIN, else that of cbqs.json." placeholder:"URL|FILE"`
+}
+
+// named is the chain of the flag or the environment, or "".
+func (f cbqsChainFlag) named() string { return cmp.Or(f.Chain, os.Getenv("COTALCTL_CBQS_CHAIN")) }
+
+// defaults leaves the file out if another chain is named: a trial's certificate and loopback must not hold for a real provider.
+func (f cbqsChainFlag) defaults() (cbqsDefaults, error) {
+	d, err := readCBQSDefaults()
+	if named := f.named(); named != "" && named != d.Chain {
+		d = cbqsDefaults{Chain: named}
+	}
+	return d, err
+}
+
+// location fails if nothing names a chain.
+func (f cbqsChainFlag) location() (string, error) {
+	d, err := f.defaults()
+	if err == nil && d.Chain == "" {
+		err = exit.Usage(errors.New("no chain is named"), "give --chain, or try things with cotalctl cbqs serve in this folder")
+	}
+	return d.Chain, err
+}
+
+// cbqsDialFlags reach a stream's provider.
+type cbqsDialFlags struct {
+	cbqsChainFlag
+	Endpoint      string `help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
+	CA            string `name:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
+	AllowLoopback bool   `help:"Admit a provider on this machine. Default: as in cbqs.json."`
+}
+
+func (f cbqsDialFlags) policy() (dial.Policy, error) {
+	d, err := f.defaults()
+	if err != nil {
+		return dial.Policy{}, err
+	}
+	roots, err := readCAs(cmp.Or(f.CA, d.CA), "--ca")
+	return dial.Policy{AllowLoopback: f.AllowLoopback || d.AllowLoopback, TLS: &tls.Config{RootCAs: roots}}, err
+}
+
+// cbqsGrantFlag names a grant.
+type cbqsGrantFlag struct {
+	Grant string `default:"holder.grant" help:"The grant. Default: holder.grant." placeholder:"FILE"`
+}
+
+func (f cbqsGrantFlag) grant() (*cbqs.Grant, error) {
+	g, err := keyfile.ReadGrant(f.Grant)
+	if err != nil {
+		return nil, exit.Failed(err, "the stream's owner signs a grant with cotalctl cbqs grant")
+	}
+	return g, nil
+}
+
+// cbqsHolderFlags name a grant and the key of its holder.
+type cbqsHolderFlags struct {
+	cbqsGrantFlag
+	Key string `default:"holder.key" help:"The private key of the grant's holder. Default: holder.key." placeholder:"FILE"`
+}
+
+func (f cbqsHolderFlags) holder() (*cbqs.Grant, ed25519.PrivateKey, error) {
+	g, err := f.grant()
+	if err != nil {
+		return nil, nil, err
+	}
+	key, err := keyfile.ReadKey(f.Key)
+	if err == nil && cbqs.KeyOf(key) != g.HolderKey {
+		err = fmt.Errorf("%s is not the key of the grant's holder, got %s, want %s", f.Key, cbqs.KeyOf(key), g.HolderKey)
+	}
+	if err != nil {
+		return nil, nil, exit.Failed(err, "name the holder's key with --key")
+	}
+	return g, key, nil
+}
