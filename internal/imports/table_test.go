@@ -485,6 +485,8 @@ var table = map[string]rule{
 	"broker/cbqs/keyfile":  {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
 	"broker/cbqs/refchain": {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
 
+	"broker/cbqs/chain": {may: []string{"wire/cbqs", "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
+
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs"}},
 

@@ -1,0 +1,127 @@
+package chain
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Keeper stores the last snapshots, so that a broker that starts during an outage knows them and their age.
+// A name is the 64 hex digits of a stream, or "origin" for the pinned chain instance and provider.
+type Keeper interface {
+	// Load returns nil for a name that was never saved.
+	Load(ctx context.Context, name string) ([]byte, error)
+	Save(ctx context.Context, name string, data []byte) error
+}
+
+const originName = "origin"
+
+// Restore reads the chain instance and provider that the Keeper has pinned. It fails if the Config names others, because a store
+// holds the streams of one provider on one chain. Call it before the first Get.
+func (c *Cache) Restore(ctx context.Context) error {
+	var kept origin
+	if found, err := c.read(ctx, originName, &kept); !found {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if o := c.origin; o.ChainInstance != (cbqs.ID{}) && o.ChainInstance != kept.ChainInstance ||
+		o.Provider != (cbqs.Address{}) && o.Provider != kept.Provider {
+		return fmt.Errorf("%w: it holds the streams of provider %s on chain instance %s", ErrOtherOrigin, kept.Provider, kept.ChainInstance)
+	}
+	c.origin, c.originKept = kept, true
+	return nil
+}
+
+// ErrOtherOrigin is the error of Restore for a store that another provider or chain has used.
+var ErrOtherOrigin = errors.New("the store belongs to another provider or chain")
+
+func (c *Cache) load(stream cbqs.ID) (*view, error) {
+	v := new(view)
+	if found, err := c.read(c.ctx, hex.EncodeToString(stream[:]), v); !found {
+		return nil, err
+	}
+	if v.Snapshot == nil || v.Seen.IsZero() {
+		return nil, errors.New("it lacks the snapshot or its time")
+	}
+	// The clock of the broker that kept it may have been ahead.
+	if now := c.cfg.Now(); v.Seen.After(now) {
+		v.Seen = now
+	}
+	return v, nil
+}
+
+// keep saves a stream's snapshot if a restart would decide otherwise with the kept one, or if that has used a quarter of its
+// allowed age. In an outage it saves the last one, since no newer one will come.
+func (c *Cache) keep(ctx context.Context, e *entry, outage bool) error {
+	e.keeping.Lock()
+	defer e.keeping.Unlock()
+	v := e.view.Load()
+	s := v.Snapshot
+	if c.cfg.Keeper == nil || s == e.kept {
+		return nil
+	}
+	if e.kept != nil && !outage && s.Height-e.kept.Height <= max(s.Params.MaxSnapshotAgeBlocks/4, 10) && decidesAlike(*s, *e.kept) {
+		return nil
+	}
+	if err := c.keepOrigin(ctx); err != nil {
+		return err
+	}
+	if err := c.write(ctx, hex.EncodeToString(e.id[:]), v); err != nil {
+		return err
+	}
+	e.kept = s
+	return nil
+}
+
+// decidesAlike leaves out what changes with every block, settlement or new stream.
+func decidesAlike(a, b cbqs.Snapshot) bool {
+	served := (a.CheckAccount() == nil) == (b.CheckAccount() == nil)
+	a.Height, a.Account, a.Provider.AssignedStreams = b.Height, b.Account, b.Provider.AssignedStreams
+	return served && reflect.DeepEqual(a, b)
+}
+
+func (c *Cache) keepOrigin(ctx context.Context) error {
+	c.mu.Lock()
+	o, done := c.origin, c.originKept
+	c.mu.Unlock()
+	if done {
+		return nil
+	}
+	if err := c.write(ctx, originName, o); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.originKept = true
+	return nil
+}
+
+func (c *Cache) read(ctx context.Context, name string, into any) (found bool, err error) {
+	if c.cfg.Keeper == nil {
+		return false, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	data, err := c.cfg.Keeper.Load(ctx, name)
+	if err != nil || data == nil {
+		return false, err
+	}
+	err = json.Unmarshal(data, into)
+	return err == nil, err
+}
+
+func (c *Cache) write(ctx context.Context, name string, value any) error {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
+	defer cancel()
+	return c.cfg.Keeper.Save(ctx, name, data)
+}
