@@ -482,6 +482,7 @@ var table = map[string]rule{
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
 	"broker/cbqs/client":   {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
+	"broker/cbqs/evidence": {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
 	"broker/cbqs/keyfile":  {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
 	"broker/cbqs/refchain": {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
 

@@ -184,7 +184,7 @@ func (s *Subscription) deliver(d *cbqs.Delivery, size int) error {
 	switch {
 	case int64(size) > s.credit:
 		return fmt.Errorf("%w: a delivery of %d bytes on a credit of %d", ErrProtocol, size, s.credit)
-	case d.Header.StreamID != s.session.stream:
+	case d.Header.StreamID != s.session.grant.StreamID:
 		return fmt.Errorf("%w: a record of another stream", ErrProtocol)
 	case s.leased != (d.Lease != nil):
 		return fmt.Errorf("%w: a group's record has a lease, and a cursor's has none", ErrProtocol)
@@ -211,4 +211,13 @@ func (s *Subscription) wake() {
 	case s.news <- struct{}{}:
 	default:
 	}
+}
+
+// Floor returns the stream's first retained sequence if err is a CursorTooOld that has it.
+func Floor(err error) (uint64, bool) {
+	var refusal *cbqs.Error
+	if !errors.As(err, &refusal) {
+		return 0, false
+	}
+	return refusal.Floor()
 }

@@ -1,0 +1,59 @@
+package evidence
+
+import "github.com/cotalctl/cotalctl/wire/cbqs"
+
+// maxGaps bounds Result.Gaps. The counts stay whole.
+const maxGaps = 32
+
+// A Result is the judgement of one evidence file.
+type Result struct {
+	Verdict cbqs.Verdict `json:"verdict"`
+	Stream  cbqs.ID      `json:"stream"`
+	Height  uint64       `json:"snapshot_height"` // of the snapshot that gave the keys
+
+	// Reason says why the verdict is not valid. An invalid one has Blame, and mostly the Sequence where the fault is.
+	Reason   string     `json:"reason,omitzero"`
+	Blame    cbqs.Blame `json:"blame,omitzero"`
+	Sequence uint64     `json:"sequence,omitzero"`
+	Proof    []Receipt  `json:"proof,omitzero"` // the signed receipts that convict the provider
+
+	// What was taken, up to a fault.
+	First     uint64 `json:"first_sequence"`
+	Last      uint64 `json:"last_sequence"`
+	Receipts  uint64 `json:"receipts"`
+	Records   uint64 `json:"records"`           // that match their receipt
+	Unchecked uint64 `json:"unchecked_records"` // between First and Last
+	Gaps      []Gap  `json:"not_checked"`
+
+	Anchored bool     `json:"anchored"`        // the chain passes through Options.Anchor
+	Latest   *Receipt `json:"latest,omitzero"` // of a valid chain: the anchor for the next run
+}
+
+// A Gap is a range of records that were not checked.
+type Gap struct {
+	First uint64 `json:"first_sequence"`
+	Last  uint64 `json:"last_sequence"`
+	Cause Cause  `json:"cause"`
+}
+
+// A Cause says why records were not checked.
+type Cause string
+
+// The causes.
+const (
+	BeforeAnchor Cause = "before_anchor" // the run began after an anchor
+	NotRetained  Cause = "not_retained"  // the provider says that retention dropped them
+	SplitBatch   Cause = "split_batch"   // the floor is inside their batch, and a digest needs the whole batch
+	NotFetched   Cause = "not_fetched"   // the file has only their receipts
+)
+
+func (r *Result) gap(first, last uint64, cause Cause) {
+	n := len(r.Gaps)
+	switch {
+	case first > last:
+	case n > 0 && r.Gaps[n-1].Cause == cause && r.Gaps[n-1].Last+1 == first:
+		r.Gaps[n-1].Last = last
+	case n < maxGaps:
+		r.Gaps = append(r.Gaps, Gap{first, last, cause})
+	}
+}
