@@ -81,7 +81,8 @@ func (g *Grant) Check(s *Snapshot, nowMS uint64, settings StreamSettings, reques
 	return cmp.Or(g.Authorize(request), g.CheckSize(settings, request))
 }
 
-// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6.
+// Verify makes the checks that need no request, in order: 1 to 5, and the verb bits of check 6. Then it refuses a closed stream:
+// §7 lists what a peer may learn without the admin key's signature, and the status is not among it.
 func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	if err := g.checkContext(s); err != nil {
 		return err
@@ -103,7 +104,7 @@ func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	case g.Verbs > 0xff:
 		return Errorf(InvalidGrant, "check 6: the verbs have a bit above 7")
 	}
-	return nil
+	return s.checkActive()
 }
 
 func (g *Grant) expired(nowMS uint64) error {
@@ -117,11 +118,8 @@ func (g *Grant) checkContext(s *Snapshot) error {
 		return Errorf(ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", g.ChainInstanceID, s.ChainInstanceID)
 	case g.StreamID != s.Stream.StreamID:
 		return Errorf(InvalidGrant, "check 1: the grant is for the stream %s, want %s", g.StreamID, s.Stream.StreamID)
-	case s.Stream.Status != Active:
-		return Errorf(StreamNotActive, "check 1: the stream is closed")
 	case g.AuthorizationGeneration != s.Stream.AuthorizationGeneration:
-		return Errorf(AuthorizationGenerationStale, "check 2: the grant has the generation %d, want %d",
-			g.AuthorizationGeneration, s.Stream.AuthorizationGeneration)
+		return Errorf(AuthorizationGenerationStale, "check 2: the grant's generation %d is not the stream's", g.AuthorizationGeneration)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package cbqs_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -39,7 +40,6 @@ func TestSevenChecks(t *testing.T) {
 	}{
 		{1, cbqs.ChainInstanceMismatch, func(a *attempt) { a.ChainInstanceID[0]++ }},
 		{1, cbqs.InvalidGrant, func(a *attempt) { a.StreamID[0]++ }},
-		{1, cbqs.StreamNotActive, func(a *attempt) { a.snapshot.Stream.Status = cbqs.Closed }},
 		{2, cbqs.AuthorizationGenerationStale, func(a *attempt) { a.AuthorizationGeneration++ }},
 		{3, cbqs.InvalidGrant, func(a *attempt) { a.snapshot.Stream.AdminKey = cbqs.KeyOf(stranger) }},
 		{4, cbqs.GrantExpired, func(a *attempt) { a.ExpiresAtMS = now - 1 }},
@@ -58,6 +58,21 @@ func TestSevenChecks(t *testing.T) {
 				t.Errorf("failures %d and %d: got %v, want %v in check %d", i, i+j, err, first.want, first.check)
 			}
 		}
+	}
+}
+
+func TestOnlyASignedGrantLearnsTheState(t *testing.T) {
+	for want, edit := range map[cbqs.Code]func(*cbqs.Snapshot){
+		cbqs.StreamNotActive:  func(s *cbqs.Snapshot) { s.Stream.Status, s.Account = cbqs.Closed, nil },
+		cbqs.AccountSuspended: func(s *cbqs.Snapshot) { s.Account.Suspended = true },
+	} {
+		s, open := snapshot(), &cbqs.OpenSession{Grant: *grant()}
+		edit(s)
+		_, err := cbqs.NewHandshake(open, s, now, id(1), id(2))
+		hasCode(t, "signed", want, err)
+		open.Grant.Signature[0]++
+		_, err = cbqs.NewHandshake(open, s, now, id(1), id(2))
+		hasCode(t, "not signed", cbqs.InvalidGrant, err)
 	}
 }
 
@@ -203,6 +218,6 @@ func TestSessionEnds(t *testing.T) {
 		hasCode(t, "after a refresh", want, session.Check(s, now))
 		h, p := handshake(g)
 		_, err := h.Complete(&p, s, now)
-		hasCode(t, "during the handshake", want, err)
+		hasCode(t, "during the handshake", cmp.Or(want, cbqs.AccountSuspended), err)
 	}
 }

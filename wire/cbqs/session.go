@@ -1,6 +1,9 @@
 package cbqs
 
-import "crypto/ed25519"
+import (
+	"cmp"
+	"crypto/ed25519"
+)
 
 // Proof is a SessionProofV2 (§7): the holder's signature of one challenge.
 type Proof struct {
@@ -49,10 +52,10 @@ type Handshake struct {
 	session *Session // nil after the first proof
 }
 
-// NewHandshake verifies the grant of an OpenSession, which must not change afterwards. The caller first asks Snapshot.CheckAge,
-// and draws sessionID and challenge at random.
+// NewHandshake verifies the grant of an OpenSession, which must not change afterwards, and that the account is serviceable (§7).
+// The caller first asks Snapshot.CheckAge, and draws sessionID and challenge at random.
 func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, challenge ID) (*Handshake, error) {
-	if err := open.Grant.Verify(s, nowMS); err != nil {
+	if err := cmp.Or(open.Grant.Verify(s, nowMS), s.CheckAccount()); err != nil {
 		return nil, err
 	}
 	return &Handshake{
@@ -61,7 +64,7 @@ func NewHandshake(open *OpenSession, s *Snapshot, nowMS uint64, sessionID, chall
 	}, nil
 }
 
-// Complete checks a proof, and that the grant still holds. The first proof uses the handshake up, whether it is good or bad.
+// Complete checks a proof, and that the grant and the account still hold. The first proof, good or bad, uses the handshake up.
 func (h *Handshake) Complete(p *Proof, s *Snapshot, nowMS uint64) (*Session, error) {
 	session := h.session
 	if h.session = nil; session == nil {
@@ -79,7 +82,7 @@ func (h *Handshake) Complete(p *Proof, s *Snapshot, nowMS uint64) (*Session, err
 	case !g.HolderKey.Verify(Hash(p.SigningBytes()), p.Signature):
 		return nil, Errorf(InvalidProofOfPossession, "the holder's key did not sign the proof")
 	}
-	if err := session.Check(s, nowMS); err != nil {
+	if err := cmp.Or(session.Check(s, nowMS), s.CheckAccount()); err != nil {
 		return nil, err
 	}
 	return session, nil
@@ -96,7 +99,7 @@ type Session struct {
 // Check returns why the session must end: a closed stream, a new generation, a new admin key, or the grant's expiry.
 // It verifies no signature and ignores the snapshot's age, so a broker can call it for every request, also while the chain is silent.
 func (s *Session) Check(latest *Snapshot, nowMS uint64) error {
-	if err := s.Grant.checkContext(latest); err != nil {
+	if err := cmp.Or(s.Grant.checkContext(latest), latest.checkActive()); err != nil {
 		return err
 	}
 	if latest.Stream.AdminKey != s.adminKey {

@@ -93,6 +93,13 @@ func (s *Snapshot) CheckAge(chainHeight uint64) error {
 	return nil
 }
 
+func (s *Snapshot) checkActive() error {
+	if s.Stream.Status != Active {
+		return Errorf(StreamNotActive, "the stream is closed")
+	}
+	return nil
+}
+
 // CheckAccount returns AccountSuspended unless the stream's account is serviceable (§6.2).
 func (s *Snapshot) CheckAccount() error {
 	if !s.Account.Serviceable(s.Height) {
