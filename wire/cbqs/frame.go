@@ -164,7 +164,7 @@ func (f *ErrorFrame) codeServer(c *coder) {
 		c.fail(MalformedFrame, "unknown error code %d", uint16(f.Err.Code))
 	}
 	c.text(&f.Err.Message, bound{"error message", MaxErrorMessageBytes, 1, MalformedFrame})
-	c.bytes(&f.Err.Details, bound{"error details", maxDetailsBytes, 1, MalformedFrame})
+	c.bytes(&f.Err.Details, bound{"error details", MaxErrorMessageBytes, 1, MalformedFrame})
 }
 
 // Refuse returns the frame for an error. One without a known code becomes Internal, which tells the client nothing more.

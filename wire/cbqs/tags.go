@@ -52,8 +52,11 @@ var (
 	}
 )
 
-// maxDetailsBytes bounds the details of an error. It is open, too: no text gives it.
-const maxDetailsBytes = MaxErrorMessageBytes
+// The tags of §5.
+var instructions = []variant{
+	is[RegisterProvider](1), is[UpdateProvider](2), is[CreateStream](3), is[UpdateStream](4),
+	is[CloseStream](5), is[TopUpAccount](6), is[SettleAccount](7), is[WithdrawAccount](8),
+}
 
 // Method describes one request.
 type Method struct {
@@ -128,4 +131,9 @@ func (c *coder) clientFrame(f *ClientFrame) {
 func (c *coder) serverFrame(f *ServerFrame) {
 	c.version()
 	union(c, f, serverFrames, ServerFrame.codeServer, "frame", MalformedFrame)
+}
+
+func (c *coder) instruction(in *Instruction) {
+	c.version()
+	union(c, in, instructions, Instruction.codeInstruction, "instruction", MalformedFrame)
 }

@@ -11,17 +11,19 @@ import (
 type attempt struct {
 	given  step
 	caller cbqs.Address
-	in     Instruction
+	in     cbqs.Instruction
 }
 
 // Each row is a rejection and a control that differs from it as little as possible. A control's zero fields are the rejection's.
 func TestRejections(t *testing.T) {
 	endpoints := func(n int) []string { return slices.Repeat([]string{uri}, n) }
-	limit := func(n uint64) UpdateProvider { return UpdateProvider{MaxStreams: &n} }
-	gift := func(to cbqs.Address) TopUpAccount { return TopUpAccount{to, provider, Nano(MinTopUp)} }
+	limit := func(n uint64) *cbqs.UpdateProvider { return &cbqs.UpdateProvider{MaxStreams: &n} }
+	gift := func(to cbqs.Address) *cbqs.TopUpAccount {
+		return &cbqs.TopUpAccount{Owner: to, Provider: provider, Amount: Nano(MinTopUp)}
+	}
 	// leaving(n) lets the next block find n blocks of rent in the account.
 	leaving := func(n uint64) step { return all(active, wait(MinTopUp/rate-1-n)) }
-	closeIt, elsewhere := CloseStream{id(0)}, cbqs.Address{7}
+	closeIt, elsewhere := &cbqs.CloseStream{StreamID: id(0)}, cbqs.Address{7}
 	for name, c := range map[string]struct {
 		want              error
 		rejected, control attempt
@@ -36,18 +38,18 @@ func TestRejections(t *testing.T) {
 		"register 9 endpoints": {ErrMalformed, attempt{govern("cbqs.max_provider_endpoints", 8), provider, registerAt(endpoints(9)...)},
 			attempt{in: registerAt(endpoints(8)...)}},
 
-		"update no provider": {ErrNoProvider, attempt{registered, payer, UpdateProvider{}}, attempt{caller: provider}},
+		"update no provider": {ErrNoProvider, attempt{registered, payer, &cbqs.UpdateProvider{}}, attempt{caller: provider}},
 		"update below count": {ErrBelowAssigned, attempt{active, provider, limit(0)}, attempt{in: limit(1)}},
-		"update no endpoint": {ErrEndpoints, attempt{registered, provider, UpdateProvider{Endpoints: new(endpoints(0))}},
-			attempt{in: UpdateProvider{Endpoints: new(endpoints(1))}}},
+		"update no endpoint": {ErrEndpoints, attempt{registered, provider, &cbqs.UpdateProvider{Endpoints: new(endpoints(0))}},
+			attempt{in: &cbqs.UpdateProvider{Endpoints: new(endpoints(1))}}},
 
 		"create at oneself":  {ErrCallerProvides, attempt{funded, provider, create(0)}, attempt{caller: owner}},
 		"create reserved":    {ErrReserved, attempt{funded, lastReserved, create(0)}, attempt{caller: owner}},
-		"create no provider": {ErrNoProvider, attempt{funded, owner, CreateStream{Provider: elsewhere}}, attempt{in: create(0)}},
+		"create no provider": {ErrNoProvider, attempt{funded, owner, &cbqs.CreateStream{Provider: elsewhere}}, attempt{in: create(0)}},
 		"create no account":  {ErrNoAccount, attempt{registered, owner, create(0)}, attempt{given: funded}},
 		"create closed id":   {ErrNonceUsed, attempt{closed, owner, create(0)}, attempt{in: create(1)}},
 		"create underfunded": {ErrUnderfunded, attempt{leaving(1), owner, create(1)}, attempt{given: leaving(2)}},
-		"create not accepting": {ErrNotAccepting, attempt{all(funded, do(provider, UpdateProvider{AcceptsNew: new(false)})), owner, create(0)},
+		"create not accepting": {ErrNotAccepting, attempt{all(funded, do(provider, &cbqs.UpdateProvider{AcceptsNew: new(false)})), owner, create(0)},
 			attempt{given: funded}},
 		"create provider full": {ErrProviderFull, attempt{all(active, do(provider, limit(1))), owner, create(1)},
 			attempt{given: all(active, do(provider, limit(2)))}},
@@ -61,7 +63,7 @@ func TestRejections(t *testing.T) {
 
 		"bump no stream":    {ErrNoStream, attempt{funded, owner, bump}, attempt{given: active}},
 		"bump by provider":  {ErrNotOwner, attempt{active, provider, bump}, attempt{caller: owner}},
-		"bump nothing":      {ErrNoChange, attempt{active, owner, UpdateStream{StreamID: id(0)}}, attempt{in: bump}},
+		"bump nothing":      {ErrNoChange, attempt{active, owner, &cbqs.UpdateStream{StreamID: id(0)}}, attempt{in: bump}},
 		"bump closed":       {ErrStreamClosed, attempt{closed, owner, bump}, attempt{given: suspended}},
 		"close no stream":   {ErrNoStream, attempt{funded, owner, closeIt}, attempt{given: active}},
 		"close by stranger": {ErrNotOwner, attempt{suspended, payer, closeIt}, attempt{caller: provider}},
@@ -104,7 +106,7 @@ func TestRejections(t *testing.T) {
 func TestOneRotationInABlock(t *testing.T) {
 	r := start(t, active)
 	rotate := func(key byte) Transaction {
-		return Transaction{provider, Encode(UpdateProvider{SigningKey: &cbqs.Key{key}})}
+		return Transaction{provider, encoded(&cbqs.UpdateProvider{SigningKey: &cbqs.Key{key}})}
 	}
 	if got := r.Block(rotate(7), rotate(8)); got[0].Err != nil || got[1].Err != ErrRotatedTwice {
 		t.Fatalf("got %v and %v", got[0].Err, got[1].Err)
@@ -129,9 +131,9 @@ func TestDamagedStateFailsClosed(t *testing.T) {
 	version1 := func(key string) func(*testing.T, *State) {
 		return func(_ *testing.T, s *State) { s.Records[key][0] = 1 }
 	}
-	account, most, closeIt := accountKey(owner, provider), cbqs.Amount{Hi: math.MaxUint64, Lo: math.MaxUint64}, CloseStream{id(0)}
+	account, most, closeIt := accountKey(owner, provider), cbqs.Amount{Hi: math.MaxUint64, Lo: math.MaxUint64}, &cbqs.CloseStream{StreamID: id(0)}
 	for name, c := range map[string]struct {
-		in     Instruction
+		in     cbqs.Instruction
 		want   error
 		damage func(*testing.T, *State)
 	}{

@@ -88,8 +88,12 @@ type Event struct {
 }
 
 // Submit adds a block with one instruction.
-func (c *Chain) Submit(caller cbqs.Address, in Instruction) Result {
-	return c.Block(Transaction{caller, Encode(in)})[0]
+func (c *Chain) Submit(caller cbqs.Address, in cbqs.Instruction) Result {
+	payload, err := cbqs.EncodeInstruction(in)
+	if err != nil {
+		return malformed(err)
+	}
+	return c.Block(Transaction{caller, payload})[0]
 }
 
 // Block adds one block, and runs its transactions in order at the new height.
@@ -124,14 +128,15 @@ func (c *Chain) change(edit func()) error {
 	return nil
 }
 
+func malformed(err error) Result { return Result{Err: fmt.Errorf("%w: %w", ErrMalformed, err)} }
+
 func (c *Chain) apply(t Transaction) Result {
-	in, err := Decode(t.Payload)
+	in, err := cbqs.DecodeInstruction(t.Payload)
 	if err != nil {
-		return Result{Err: err}
+		return malformed(err)
 	}
-	k := kinds[t.Payload[1]-1]
 	e := begin(&c.state, t.Caller)
-	in.run(e)
+	k := e.run(in)
 	r := Result{Err: e.err, Gas: e.gas(k, len(t.Payload))}
 	if e.err == nil {
 		e.commit()

@@ -44,8 +44,10 @@ func TestNewRecords(t *testing.T) {
 func TestUpdates(t *testing.T) {
 	r := start(t, active)
 	want := r.snapshot()
-	all(do(owner, bump), do(owner, UpdateStream{id(0), &cbqs.Key{7}, false}), do(owner, UpdateStream{id(0), &cbqs.Key{8}, true}),
-		do(provider, UpdateProvider{nil, &[]string{"wss://b"}, new(uint64(5)), new(false), &cbqs.ID{6}}))(r)
+	all(do(owner, bump), do(owner, &cbqs.UpdateStream{StreamID: id(0), AdminKey: &cbqs.Key{7}}),
+		do(owner, &cbqs.UpdateStream{StreamID: id(0), AdminKey: &cbqs.Key{8}, BumpAuthorizationGeneration: true}),
+		do(provider, &cbqs.UpdateProvider{Endpoints: &[]string{"wss://b"}, MaxStreams: new(uint64(5)),
+			AcceptsNew: new(false), MetadataHash: &cbqs.ID{6}}))(r)
 	want.Height, want.Stream.AuthorizationGeneration, want.Stream.AdminKey = 7, 3, cbqs.Key{8}
 	p := &want.Provider
 	p.Endpoints, p.MaxStreams, p.AcceptsNew, p.MetadataHash = []string{"wss://b"}, 5, false, cbqs.ID{6}
@@ -56,18 +58,18 @@ func TestEvents(t *testing.T) {
 	r, stream := start(t), id(0)
 	for _, c := range []struct {
 		caller  cbqs.Address
-		in      Instruction
+		in      cbqs.Instruction
 		topic   string
 		payload []byte
 	}{
 		{provider, register, "cbqs.provider.registered", provider[:]},
-		{provider, UpdateProvider{}, "cbqs.provider.updated", provider[:]},
+		{provider, &cbqs.UpdateProvider{}, "cbqs.provider.updated", provider[:]},
 		{owner, topUp(MinTopUp), "cbqs.account.credited", owner[:]},
 		{payer, topUp(1), "cbqs.account.credited", owner[:]},
 		{owner, create(0), "cbqs.stream.created", stream[:]},
 		{owner, bump, "cbqs.stream.updated", stream[:]},
 		{payer, settle, "cbqs.account.settled", owner[:]},
-		{owner, CloseStream{stream}, "cbqs.stream.closed", stream[:]},
+		{owner, &cbqs.CloseStream{StreamID: stream}, "cbqs.stream.closed", stream[:]},
 		{owner, withdraw, "cbqs.account.debited", owner[:]},
 	} {
 		same(t, &Event{cbqs.Address{19: 0x17}, c.topic, c.payload}, r.expect(c.caller, c.in, nil).Event)
@@ -75,7 +77,7 @@ func TestEvents(t *testing.T) {
 }
 
 func TestBilling(t *testing.T) {
-	pay, closeIt, double := do(payer, settle), do(owner, CloseStream{id(0)}), govern("cbqs.stream_rate_per_block", 2*rate)
+	pay, closeIt, double := do(payer, settle), do(owner, &cbqs.CloseStream{StreamID: id(0)}), govern("cbqs.stream_rate_per_block", 2*rate)
 	for name, c := range map[string]struct {
 		given                       step
 		standing                    string
@@ -89,7 +91,7 @@ func TestBilling(t *testing.T) {
 		"a top-up pays no arrears": {all(lapsed, do(payer, topUp(rate))), "billed", rate, 900_000_000, 100_000_000},
 		"no rent while suspended":  {all(lapsed, do(payer, topUp(rate-1)), wait(99), pay), "suspended", rate - 1, 900_000_000, 100_000_000},
 		"the last stream closes":   {all(suspended, closeIt), "none", 0, 900_000_000, 100_000_000},
-		"the provider closes it":   {all(lapsed, do(provider, CloseStream{id(0)})), "none", 0, 900_000_000, 100_000_000},
+		"the provider closes it":   {all(lapsed, do(provider, &cbqs.CloseStream{StreamID: id(0)})), "none", 0, 900_000_000, 100_000_000},
 		"a residue stays":          {all(suspended, do(payer, topUp(1)), closeIt), "idle", 1, 900_000_000, 100_000_000},
 		"a run keeps its rate":     {all(active, double, do(owner, create(1)), pay), "billed", MinTopUp - 320_000, 288_000, 32_000},
 		"a new run, a new rate":    {all(closed, double, do(owner, create(1)), pay), "billed", MinTopUp - 240_000, 216_000, 24_000},

@@ -26,7 +26,7 @@ func readJSON(t *testing.T, name string, v any) {
 type path struct {
 	given         step
 	caller        cbqs.Address
-	in            Instruction
+	in            cbqs.Instruction
 	err           error
 	before, after string
 }
@@ -45,17 +45,17 @@ func standing(a *cbqs.Account) string {
 
 func paths() map[string]path {
 	longest := registerAt(slices.Repeat([]string{"wss://" + strings.Repeat("a", 2042)}, 4)...)
-	metadata, key, closeIt := UpdateProvider{MetadataHash: &cbqs.ID{9}}, &cbqs.Key{9}, CloseStream{id(0)}
+	metadata, key, closeIt := &cbqs.UpdateProvider{MetadataHash: &cbqs.ID{9}}, &cbqs.Key{9}, &cbqs.CloseStream{StreamID: id(0)}
 	paysForOne := all(twoLapsed, do(owner, topUp(rate)))
 	return map[string]path{
 		"RegisterProvider/canonical_success_1_endpoint":                         {empty, provider, register, nil, "none", "none"},
 		"RegisterProvider/maximum_size_success_4_endpoints_2048_uri_bytes_each": {empty, provider, longest, nil, "none", "none"},
 
 		"UpdateProvider/metadata_only_success":                     {registered, provider, metadata, nil, "none", "none"},
-		"UpdateProvider/rotate_signing_key_retains_previous":       {registered, provider, UpdateProvider{SigningKey: key}, nil, "none", "none"},
+		"UpdateProvider/rotate_signing_key_retains_previous":       {registered, provider, &cbqs.UpdateProvider{SigningKey: key}, nil, "none", "none"},
 		"CreateStream/canonical_success":                           {active, owner, create(1), nil, "billed", "billed"},
 		"CreateStream/first_stream_snapshots_rate":                 {funded, owner, create(0), nil, "idle", "billed"},
-		"UpdateStream/rotate_admin_key_success":                    {active, owner, UpdateStream{id(0), key, false}, nil, "billed", "billed"},
+		"UpdateStream/rotate_admin_key_success":                    {active, owner, &cbqs.UpdateStream{StreamID: id(0), AdminKey: key}, nil, "billed", "billed"},
 		"UpdateStream/bump_generation_only":                        {active, owner, bump, nil, "billed", "billed"},
 		"CloseStream/canonical_success":                            {active, owner, closeIt, nil, "billed", "idle"},
 		"CloseStream/last_stream_finalize_deletes_account":         {suspended, owner, closeIt, nil, "suspended", "none"},

@@ -7,7 +7,43 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-func (in RegisterProvider) run(e *execution) {
+// kind is what the text fixes for one instruction: its reservation (§15.1) and the topic of its event (§16).
+type kind struct {
+	reads, writes uint64
+	topic         string
+}
+
+func (e *execution) run(instruction cbqs.Instruction) (k kind) {
+	switch in := instruction.(type) {
+	case *cbqs.RegisterProvider:
+		k = kind{6, 3, "cbqs.provider.registered"}
+		e.registerProvider(in)
+	case *cbqs.UpdateProvider:
+		k = kind{4, 1, "cbqs.provider.updated"}
+		e.updateProvider(in)
+	case *cbqs.CreateStream:
+		k = kind{11, 8, "cbqs.stream.created"}
+		e.createStream(in)
+	case *cbqs.UpdateStream:
+		k = kind{2, 1, "cbqs.stream.updated"}
+		e.updateStream(in)
+	case *cbqs.CloseStream:
+		k = kind{7, 6, "cbqs.stream.closed"}
+		e.closeStream(in)
+	case *cbqs.TopUpAccount:
+		k = kind{7, 5, "cbqs.account.credited"}
+		e.topUpAccount(in)
+	case *cbqs.SettleAccount:
+		k = kind{5, 4, "cbqs.account.settled"}
+		e.settleAccount(in)
+	case *cbqs.WithdrawAccount:
+		k = kind{6, 5, "cbqs.account.debited"}
+		e.withdrawAccount(in)
+	}
+	return k
+}
+
+func (e *execution) registerProvider(in *cbqs.RegisterProvider) {
 	e.require(!reserved(e.caller), ErrReserved)
 	e.require(!e.load(providerKey(e.caller), new(cbqs.Provider)), ErrProviderExists)
 	e.checkEndpoints(&in.Endpoints)
@@ -19,7 +55,7 @@ func (in RegisterProvider) run(e *execution) {
 	e.subject = e.caller[:]
 }
 
-func (in UpdateProvider) run(e *execution) {
+func (e *execution) updateProvider(in *cbqs.UpdateProvider) {
 	p := e.provider(e.caller)
 	e.checkEndpoints(in.Endpoints)
 	e.require(in.MaxStreams == nil || *in.MaxStreams >= p.AssignedStreams, ErrBelowAssigned)
@@ -36,7 +72,7 @@ func (in UpdateProvider) run(e *execution) {
 	e.subject = e.caller[:]
 }
 
-func (in CreateStream) run(e *execution) {
+func (e *execution) createStream(in *cbqs.CreateStream) {
 	id := cbqs.StreamID(e.instance, e.caller, in.OwnerNonce)
 	e.hashed = append(e.hashed, uint64(len(cbqs.DomainStreamID)+len(e.instance)+len(e.caller)+8))
 	e.require(e.caller != in.Provider, ErrCallerProvides)
@@ -66,7 +102,7 @@ func (in CreateStream) run(e *execution) {
 	e.subject = id[:]
 }
 
-func (in UpdateStream) run(e *execution) {
+func (e *execution) updateStream(in *cbqs.UpdateStream) {
 	s := e.stream(in.StreamID)
 	e.require(e.caller == s.Owner, ErrNotOwner)
 	e.require(in.AdminKey != nil || in.BumpAuthorizationGeneration, ErrNoChange)
@@ -78,7 +114,7 @@ func (in UpdateStream) run(e *execution) {
 	e.subject = in.StreamID[:]
 }
 
-func (in CloseStream) run(e *execution) {
+func (e *execution) closeStream(in *cbqs.CloseStream) {
 	s := e.stream(in.StreamID)
 	e.require(e.caller == s.Owner || e.caller == s.Provider, ErrNotOwner)
 	e.require(s.Status == cbqs.Active, ErrStreamClosed)
@@ -96,7 +132,7 @@ func (in CloseStream) run(e *execution) {
 	e.subject = in.StreamID[:]
 }
 
-func (in TopUpAccount) run(e *execution) {
+func (e *execution) topUpAccount(in *cbqs.TopUpAccount) {
 	e.require(e.caller != in.Provider, ErrCallerProvides)
 	e.require(!reserved(e.caller) && !reserved(in.Owner), ErrReserved)
 	a := &cbqs.Account{Owner: in.Owner, Provider: in.Provider, LastSettledBlock: e.state.Height}
@@ -114,14 +150,14 @@ func (in TopUpAccount) run(e *execution) {
 	e.subject = in.Owner[:]
 }
 
-func (in SettleAccount) run(e *execution) {
+func (e *execution) settleAccount(in *cbqs.SettleAccount) {
 	a := e.account(in.Owner, in.Provider)
 	e.settle(a)
 	e.finalize(a)
 	e.subject = in.Owner[:]
 }
 
-func (in WithdrawAccount) run(e *execution) {
+func (e *execution) withdrawAccount(in *cbqs.WithdrawAccount) {
 	a := e.account(e.caller, in.Provider)
 	e.settle(a)
 	amount := a.Balance

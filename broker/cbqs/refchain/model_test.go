@@ -79,12 +79,14 @@ func randomTransaction(random *rand.Rand, step int) Transaction {
 	stream := cbqs.StreamID(instance, o, random.Uint64N(nonce+1))
 	amount := Nano(pick[uint64](random, 0, 1, rate, rate+7, MinTopUp, MinTopUp+3, 2*MinTopUp, 9*MinTopUp))
 	caller := pick(random, o, o, o, o, o, o, o, p, poor, Registry)
-	in := pick[Instruction](random, CreateStream{nonce, p, cbqs.Key{}}, UpdateStream{stream, nil, true}, CloseStream{stream},
-		CloseStream{stream}, TopUpAccount{o, p, amount}, SettleAccount{o, p}, WithdrawAccount{p, pick(random, nil, &amount)})
+	in := pick[cbqs.Instruction](random, &cbqs.CreateStream{OwnerNonce: nonce, Provider: p},
+		&cbqs.UpdateStream{StreamID: stream, BumpAuthorizationGeneration: true}, &cbqs.CloseStream{StreamID: stream},
+		&cbqs.CloseStream{StreamID: stream}, &cbqs.TopUpAccount{Owner: o, Provider: p, Amount: amount},
+		&cbqs.SettleAccount{Owner: o, Provider: p}, &cbqs.WithdrawAccount{Provider: p, Amount: pick(random, nil, &amount)})
 	if random.IntN(8) == 0 {
-		caller, in = p, pick[Instruction](random, register, UpdateProvider{SigningKey: &cbqs.Key{}, MaxStreams: new(random.Uint64N(20))})
+		caller, in = p, pick[cbqs.Instruction](random, register, &cbqs.UpdateProvider{SigningKey: &cbqs.Key{}, MaxStreams: new(random.Uint64N(20))})
 	}
-	return Transaction{caller, Encode(in)}
+	return Transaction{caller, encoded(in)}
 }
 
 func TestRandomModel(t *testing.T) {
@@ -108,6 +110,6 @@ func TestRandomModel(t *testing.T) {
 		}
 		same(t, r.State(), twin.State())
 	}
-	same(t, len(kinds)+4, len(seen)) // every instruction was admitted, and the account had each standing
+	same(t, 8+4, len(seen)) // every instruction was admitted, and the account had each standing
 	t.Log(seen)
 }

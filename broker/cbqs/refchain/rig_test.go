@@ -21,21 +21,35 @@ var (
 	owner, provider, payer, poor = cbqs.Address{0xc1}, cbqs.Address{0xb2}, cbqs.Address{0xd3}, cbqs.Address{0xe4}
 	lastReserved, firstFree      = cbqs.Address{19: 0xff}, cbqs.Address{18: 1}
 
-	register = RegisterProvider{cbqs.Key{1}, []string{uri}, 64, true, cbqs.ID{2}}
-	settle   = SettleAccount{owner, provider}
-	withdraw = WithdrawAccount{Provider: provider}
-	bump     = UpdateStream{StreamID: id(0), BumpAuthorizationGeneration: true}
+	register = &cbqs.RegisterProvider{SigningKey: cbqs.Key{1}, Endpoints: []string{uri}, MaxStreams: 64, AcceptsNew: true, MetadataHash: cbqs.ID{2}}
+	settle   = &cbqs.SettleAccount{Owner: owner, Provider: provider}
+	withdraw = &cbqs.WithdrawAccount{Provider: provider}
+	bump     = &cbqs.UpdateStream{StreamID: id(0), BumpAuthorizationGeneration: true}
 )
 
-func id(nonce uint64) cbqs.ID          { return cbqs.StreamID(instance, owner, nonce) }
-func create(nonce uint64) CreateStream { return CreateStream{nonce, provider, cbqs.Key{3}} }
-func topUp(n uint64) TopUpAccount      { return TopUpAccount{owner, provider, Nano(n)} }
-func take(n uint64) WithdrawAccount    { return WithdrawAccount{provider, new(Nano(n))} }
+func id(nonce uint64) cbqs.ID { return cbqs.StreamID(instance, owner, nonce) }
+func create(nonce uint64) *cbqs.CreateStream {
+	return &cbqs.CreateStream{OwnerNonce: nonce, Provider: provider, AdminKey: cbqs.Key{3}}
+}
+func topUp(n uint64) *cbqs.TopUpAccount {
+	return &cbqs.TopUpAccount{Owner: owner, Provider: provider, Amount: Nano(n)}
+}
+func take(n uint64) *cbqs.WithdrawAccount {
+	return &cbqs.WithdrawAccount{Provider: provider, Amount: new(Nano(n))}
+}
 
-func registerAt(uris ...string) RegisterProvider {
-	in := register
+func registerAt(uris ...string) *cbqs.RegisterProvider {
+	in := *register
 	in.Endpoints = uris
-	return in
+	return &in
+}
+
+func encoded(in cbqs.Instruction) []byte {
+	payload, err := cbqs.EncodeInstruction(in)
+	if err != nil {
+		panic(err)
+	}
+	return payload
 }
 
 type rig struct {
@@ -67,8 +81,10 @@ func all(steps ...step) step {
 	}
 }
 
-func do(caller cbqs.Address, in Instruction) step { return func(r rig) { r.expect(caller, in, nil) } }
-func wait(blocks uint64) step                     { return func(r rig) { r.Advance(blocks) } }
+func do(caller cbqs.Address, in cbqs.Instruction) step {
+	return func(r rig) { r.expect(caller, in, nil) }
+}
+func wait(blocks uint64) step { return func(r rig) { r.Advance(blocks) } }
 
 func govern(name string, value uint64) step {
 	return func(r rig) {
@@ -80,18 +96,18 @@ func govern(name string, value uint64) step {
 
 var (
 	empty      = all()
-	registered = do(provider, register)                          // height 1
-	funded     = all(registered, do(owner, topUp(MinTopUp)))     // height 2
-	active     = all(funded, do(owner, create(0)))               // height 3
-	closed     = all(active, do(owner, CloseStream{id(0)}))      // the balance is below MinTopUp
-	lapsed     = all(active, wait(MinTopUp/rate+1))              // in arrears, not yet settled
-	suspended  = all(lapsed, do(payer, settle))                  // the balance is 0
-	rich       = all(registered, do(owner, topUp(3*MinTopUp)))   // no stream
-	twoLapsed  = all(active, do(owner, create(1)), wait(10_000)) // in arrears, not yet settled
+	registered = do(provider, register)                                     // height 1
+	funded     = all(registered, do(owner, topUp(MinTopUp)))                // height 2
+	active     = all(funded, do(owner, create(0)))                          // height 3
+	closed     = all(active, do(owner, &cbqs.CloseStream{StreamID: id(0)})) // the balance is below MinTopUp
+	lapsed     = all(active, wait(MinTopUp/rate+1))                         // in arrears, not yet settled
+	suspended  = all(lapsed, do(payer, settle))                             // the balance is 0
+	rich       = all(registered, do(owner, topUp(3*MinTopUp)))              // no stream
+	twoLapsed  = all(active, do(owner, create(1)), wait(10_000))            // in arrears, not yet settled
 )
 
 // expect submits an instruction. A rejected one must leave all but the height as it was.
-func (r rig) expect(caller cbqs.Address, in Instruction, want error) Result {
+func (r rig) expect(caller cbqs.Address, in cbqs.Instruction, want error) Result {
 	r.t.Helper()
 	before := r.State()
 	got := r.Submit(caller, in)

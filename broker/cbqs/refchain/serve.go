@@ -124,15 +124,15 @@ func (c *Chain) Provide(provider cbqs.Address, key cbqs.Key, endpoints ...string
 	record, registered := c.State().Records[providerKey(provider)]
 	if !registered {
 		c.Fund(provider, TrialFunds)
-		return c.Submit(provider, RegisterProvider{SigningKey: key, Endpoints: endpoints, MaxStreams: math.MaxUint32, AcceptsNew: true}).Err
+		return c.Submit(provider, &cbqs.RegisterProvider{SigningKey: key, Endpoints: endpoints, MaxStreams: math.MaxUint32, AcceptsNew: true}).Err
 	}
 	switch err := cbqs.Decode(record, &p); {
 	case err != nil:
 		return err
 	case p.SigningKey != key:
-		return c.Submit(provider, UpdateProvider{SigningKey: &key, Endpoints: &endpoints}).Err
+		return c.Submit(provider, &cbqs.UpdateProvider{SigningKey: &key, Endpoints: &endpoints}).Err
 	case !slices.Equal(p.Endpoints, endpoints): // to name the same key again would push out the previous one
-		return c.Submit(provider, UpdateProvider{Endpoints: &endpoints}).Err
+		return c.Submit(provider, &cbqs.UpdateProvider{Endpoints: &endpoints}).Err
 	}
 	return nil
 }
