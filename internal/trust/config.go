@@ -29,7 +29,7 @@ type ServerOptions struct {
 	Port           int // -1: any free port
 	ServerName     string
 	MaxControlLine int  // bytes
-	MaxPayload     int  // bytes
+	MaxPayload     int  // bytes; 0 takes this and SyncAlways from the directory's server.conf
 	SyncAlways     bool // each message is synced to disk before it is acknowledged
 	// Store is the directory of what the server itself writes: the stores of JetStream and the resolver, its pid and ports files. "" is
 	// the space directory, where other commands find the server; each server of a cluster needs one of its own.
@@ -66,6 +66,10 @@ func (o ServerOptions) check() error {
 // give the same bytes; paths are absolute, for a server resolves others against the directory that it is started in. Whoever
 // runs it under a BrokerLock clears its PidFile and PortsFileDir.
 func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
+	if o.MaxPayload == 0 { // the caller has read no contract; provisioning wrote into server.conf what the contracts ask for
+		asked := d.ConfigOptions()
+		o.MaxPayload, o.SyncAlways = asked.MaxPayload, o.SyncAlways || asked.SyncAlways
+	}
 	o = o.withDefaults(d.OperatorKey())
 	if err := o.check(); err != nil {
 		return nil, err
