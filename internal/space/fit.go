@@ -43,7 +43,7 @@ type Fitness struct {
 
 // gateChecks are the checks of which each must pass: the answers are of every server, and each has what the contract needs. What else
 // the doctor finds is for the operator to weigh.
-var gateChecks = []string{"D001", "D002", "D003", "D004", "D005", "D006", syncCheck}
+var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
 
 // fit has the doctor look at every server and refuses those that are not fit. It writes nothing.
 func (d *dialer) fit(r FitRequest) (*Fitness, error) {
@@ -57,7 +57,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 	if f.floors, err = FloorsFor(d.dir.Path(), d.contract, d.topology); err != nil {
 		return nil, err
 	}
-	nc, err := d.doctor()
+	nc, err := d.doctor("; or go on without: --skip-doctor REASON")
 	if err != nil {
 		return nil, err
 	}
@@ -123,12 +123,12 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 	return func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }, nil
 }
 
-// doctor connects with the doctor's credential of the directory.
-func (d *dialer) doctor() (*nats.Conn, error) {
-	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + "; or go on without: --skip-doctor REASON"
+// doctor connects with the doctor's credential of the directory. otherwise ends each hint.
+func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
+	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
 	if d.contract.Roles[contract.RoleDoctor] == "" {
 		return nil, exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile, so that the servers cannot be checked",
-			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml; or go on without: --skip-doctor REASON")
+			d.contract.Name, contract.RoleDoctor), "name one under roles: in its contract.yaml"+otherwise)
 	}
 	path, err := SystemCreds(d.dir, d.contract, contract.RoleDoctor)
 	if errors.Is(err, trust.ErrNotFound) {

@@ -28,8 +28,11 @@ func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.
 		Payload: ct.Broker.MaxPayload, Sync: syncs(ct)}, nil
 }
 
-// syncCheck asks the servers what only some contracts ask for.
-const syncCheck = "D028"
+// These checks ask the servers what only some contracts ask for.
+const (
+	payloadCheck = "D005"
+	syncCheck    = "D028"
+)
 
 // askedOf are the checks of the gate that a contract needs.
 func askedOf(ct *contract.Contract) []string {

@@ -56,6 +56,11 @@ func (r *Resident) within(ctx context.Context) *Env {
 	return &env
 }
 
+func (r *Resident) dialer(ctx context.Context) *dialer {
+	return &dialer{env: r.within(ctx), dir: r.Dir, contract: r.Contract, topology: r.Topology, space: r.Name, url: r.req.Server,
+		opts: r.req.Options, timeout: r.req.Timeout}
+}
+
 func (r *Resident) input(values map[string]any) compile.Input {
 	in := compile.Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
 	maps.Copy(in.Values, values)
@@ -215,9 +220,7 @@ func (r *Resident) Holders(lifecycle string) provision.Holders {
 	s := &Space{name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
 	on := s.space()
 	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
-		d := &dialer{env: r.within(ctx), dir: r.Dir, contract: r.Contract, topology: r.Topology, space: r.Name, url: r.req.Server,
-			opts: r.req.Options, timeout: r.req.Timeout}
-		return d.connect(ctx, account, profile, in)
+		return r.dialer(ctx).connect(ctx, account, profile, in)
 	}
 	return provision.Holders{Space: on, Lifecycle: lifecycle, Mintable: func(in compile.Input) error { return s.mintable(lifecycle, in) }}
 }

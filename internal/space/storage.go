@@ -1,0 +1,65 @@
+package space
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+// CheckStorage refuses servers that do not sync or take messages as the contract asks. A service calls it before it acknowledges
+// anything. nc has the credential of the contract's role doctor, and its timeout bounds the wait for answers.
+//
+// Only servers that answer are judged, so that a service can start while one server of a cluster is down.
+func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
+	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: syncs(c)}
+	if floors == (doctor.Floors{}) {
+		return nil
+	}
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: nc.Opts.Timeout})
+	if err != nil {
+		return connect.Explained("ask the servers for their settings", err)
+	}
+	return judgeStorage(doctor.Judge(snapshot, floors, doctor.Expect{}).Checks, floors, c.Name)
+}
+
+func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName string) error {
+	unanswered := map[string]bool{payloadCheck: floors.Payload > 0, syncCheck: floors.Sync}
+	var faults, hints []string
+	for _, r := range results {
+		switch {
+		case r.ID != payloadCheck && r.ID != syncCheck || r.Server == nil:
+		case r.Status == doctor.Pass:
+			unanswered[r.ID] = false
+		case r.Status == doctor.Fail:
+			faults = append(faults, fmt.Sprintf("%s %s on %q: got %s, want %s", r.ID, r.Title, *r.Server, r.Got, r.Want))
+			hints = append(hints, r.Hint)
+		}
+	}
+	switch {
+	case len(faults) > 0:
+		return exit.Refused(fmt.Errorf("the servers are not fit for contract %s: %s", contractName, strings.Join(faults, "; ")),
+			strings.Join(slices.Compact(hints), "; "))
+	case unanswered[payloadCheck] || unanswered[syncCheck]:
+		return exit.Failed(errors.New("no server with JetStream told its settings"), "cotalctl doctor says why")
+	}
+	return nil
+}
+
+// CheckStorage is [CheckStorage] with the doctor's credential of the directory.
+func (r *Resident) CheckStorage(ctx context.Context) error {
+	nc, err := r.dialer(ctx).doctor("")
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return CheckStorage(ctx, nc, r.Contract)
+}
