@@ -485,6 +485,7 @@ var table = map[string]rule{
 	"broker/cbqs/evidence": {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
 	"broker/cbqs/keyfile":  {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
 	"broker/cbqs/refchain": {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
+	"broker/cbqs/store":    {may: []string{"wire/cbqs", natsGo}},
 
 	"broker/cbqs/chain": {may: []string{"wire/cbqs", "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
 

@@ -1,0 +1,187 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const watchEvery = time.Second
+
+// Acquire waits until no other writer lives, and then makes every earlier one's next write fail. It also waits for a server that is away.
+func Acquire(ctx context.Context, c Config) (*Store, error) {
+	c.Takeover = cmp.Or(c.Takeover, 3*time.Second)
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	if c.Standby != nil {
+		c.Standby = sync.OnceFunc(c.Standby)
+	}
+	for {
+		s := &Store{conn: c.Conn, log: c.Log, name: "LOG_" + c.Space, prefix: "cbqs." + c.Space + ".",
+			closing: make(chan struct{}), writes: make(chan *write), reads: make(chan struct{}, maxReads)}
+		s.life, s.end = context.WithCancelCause(context.Background())
+		stop := context.AfterFunc(ctx, func() { s.end(ErrClosed) })
+		err := s.standBy(ctx, c)
+		if err == nil {
+			err = s.takeOver(ctx)
+		}
+		if stop() && err == nil {
+			return s, nil
+		}
+		s.end(ErrClosed)
+		if err = cmp.Or(context.Cause(ctx), err); !errors.Is(err, ErrFenced) { // else another standby was quicker
+			return nil, err
+		}
+	}
+}
+
+// standBy returns when nobody has answered a ping or written for the time of a takeover, or if nobody listens at the first look.
+func (s *Store) standBy(ctx context.Context, c Config) error {
+	var alive, warned time.Time
+	for {
+		before := s.last
+		err := s.checkFormat(ctx, c.Space)
+		if err == nil {
+			s.last, err = s.lastSequence(ctx)
+		}
+		if errors.Is(err, ErrFormat) || ctx.Err() != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+		if err != nil { // the writer may be waiting for the server too
+			if time.Since(warned) > time.Minute {
+				warned = time.Now()
+				s.log.Warn("waiting for the store", "error", err)
+			}
+			if !alive.IsZero() {
+				alive = time.Now()
+			}
+		} else {
+			err = s.ping(ctx, min(c.Takeover, requestWait))
+			switch {
+			case alive.IsZero() && errors.Is(err, nats.ErrNoResponders):
+				return nil
+			case alive.IsZero() || err == nil || s.last != before:
+				alive = time.Now()
+			case time.Since(alive) > c.Takeover:
+				return nil
+			}
+			if c.Standby != nil {
+				c.Standby()
+			}
+		}
+		pause(ctx, min(c.Takeover/4, 250*time.Millisecond))
+	}
+}
+
+func (s *Store) ping(ctx context.Context, wait time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	_, err := s.conn.RequestWithContext(ctx, s.prefix+"ping", nil)
+	return err
+}
+
+// checkFormat is rule 4 of §18.
+func (s *Store) checkFormat(ctx context.Context, space string) error {
+	m, err := s.getFrom(ctx, "KV_meta_"+space, getRequest{LastFor: "$KV.meta_" + space + ".cbqs/store-format"})
+	switch {
+	case codeOf(err) == jetstream.JSErrCodeStreamNotFound:
+		return fmt.Errorf("%w: space %s has no bucket meta", ErrFormat, space)
+	case err != nil:
+		return err
+	case m == nil:
+		return ErrFormat
+	case string(m.body) != "2":
+		return fmt.Errorf("%w: it says %+.20q", ErrFormat, m.body)
+	}
+	return nil
+}
+
+func (s *Store) lastSequence(ctx context.Context) (uint64, error) {
+	m, err := s.get(ctx, getRequest{LastFor: ">"})
+	if err != nil {
+		return 0, err
+	}
+	if m != nil {
+		return m.stored, nil
+	}
+	info, err := s.info(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return info.State.LastSeq, nil
+}
+
+// takeOver answers pings before it writes, so that no standby sees its write and nobody behind it.
+func (s *Store) takeOver(ctx context.Context) error {
+	pings, err := s.conn.Subscribe(s.prefix+"ping", func(m *nats.Msg) {
+		if s.Err() == nil {
+			_ = m.Respond(nil)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	context.AfterFunc(s.life, func() { _ = pings.Unsubscribe() })
+	go s.commitAll()
+	err = s.writeClaim()
+	if errors.Is(err, ErrFull) { // serve all the same: reads work, and retention makes room
+		err = s.retry(ctx, func(ctx context.Context) (err error) {
+			s.claim, err = s.lastClaim(ctx)
+			return err
+		})
+	}
+	if err == nil {
+		go s.watch()
+	}
+	return err
+}
+
+func (s *Store) writeClaim() error {
+	s.claiming.Lock()
+	defer s.claiming.Unlock()
+	stored, err := s.write(message{subject: s.prefix + "writer", body: []byte{version}})
+	if err == nil {
+		s.claim = stored
+		s.purgeSoon(s.prefix+"writer", stored)
+	}
+	return err
+}
+
+func (s *Store) lastClaim(ctx context.Context) (uint64, error) {
+	m, err := s.get(ctx, getRequest{LastFor: s.prefix + "writer"})
+	if m == nil {
+		return 0, err
+	}
+	return m.stored, nil
+}
+
+// checkClaim ends the store if another writer has taken over. Writes do not depend on it: the server refuses them.
+func (s *Store) checkClaim(ctx context.Context) error {
+	s.claiming.Lock()
+	defer s.claiming.Unlock()
+	stored, err := s.lastClaim(ctx)
+	if err == nil && stored > s.claim {
+		s.end(ErrFenced)
+	}
+	return cmp.Or(s.Err(), err)
+}
+
+// watch lets an idle writer learn that it was replaced, that the server is away, or that the store has room again.
+func (s *Store) watch() {
+	for pause(s.life, watchEvery) {
+		if err := s.checkClaim(s.life); err != nil {
+			s.unreachable.Store(&err)
+			continue
+		}
+		s.unreachable.Store(nil)
+		if s.unwritable.Load() != nil {
+			_ = s.writeClaim()
+		}
+	}
+}

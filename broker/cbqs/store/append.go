@@ -1,0 +1,205 @@
+package store
+
+import (
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const (
+	maxRunBytes     = 64 << 10 // a search reads whole runs
+	maxBatchBytes   = 8 << 20  // closes a batch before its window ends, as the number of runs does
+	maxPendingBytes = 32 << 20
+	pendingOverhead = 128 // of memory, for a record
+)
+
+// pending is a record that waits for its batch.
+type pending struct {
+	lane    uint64
+	payload []byte
+	arrived time.Time
+	done    func(uint64, error)
+}
+
+// Append puts a record into the next batch (§10), and never blocks. Records get their sequences in the order of the calls.
+// done runs once, when the record and its receipt are durable, and must not block. After an error the record is not stored,
+// unless the store has ended: then nobody knows.
+func (l *Log) Append(lane uint64, payload []byte, done func(sequence uint64, err error)) {
+	err := l.store.stalled()
+	if err == nil {
+		err = l.enqueue(pending{lane, payload, time.Now(), done})
+	}
+	if err != nil {
+		done(0, err)
+	}
+}
+
+func (l *Log) enqueue(p pending) error {
+	whole := l.config.Snapshot().Params.CommitBatchMaxRecords
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.pendingBytes >= maxPendingBytes {
+		return cbqs.Errorf(cbqs.RateLimited, "too many records wait for their commit")
+	}
+	l.pending, l.pendingBytes = append(l.pending, p), l.pendingBytes+len(p.payload)+pendingOverhead
+	l.store.counts.waiting.Add(1)
+	if !l.batching {
+		l.batching = true
+		l.store.work(func() {
+			for l.awaitBatch() {
+				l.commitBatch()
+			}
+		})
+	} else if l.isWhole(whole) {
+		select {
+		case l.filled <- struct{}{}:
+		default:
+		}
+	}
+	return nil
+}
+
+func (l *Log) isWhole(records uint64) bool {
+	return uint64(len(l.pending)) >= records || l.pendingBytes >= maxBatchBytes
+}
+
+// awaitBatch waits until the batch is whole or its first record has waited for the window. It reports false if no record waits.
+func (l *Log) awaitBatch() bool {
+	for {
+		params := &l.config.Snapshot().Params
+		l.mu.Lock()
+		if len(l.pending) == 0 {
+			l.pending, l.batching = nil, false
+			l.mu.Unlock()
+			return false
+		}
+		left := time.Duration(params.CommitBatchMaxMS)*time.Millisecond - time.Since(l.pending[0].arrived)
+		whole := l.isWhole(params.CommitBatchMaxRecords)
+		l.mu.Unlock()
+		if whole || left <= 0 {
+			return true
+		}
+		select {
+		case <-l.filled:
+		case <-time.After(left):
+		case <-l.store.closing:
+			return true
+		}
+	}
+}
+
+func (l *Log) commitBatch() {
+	limit := l.config.Snapshot().Params.CommitBatchMaxRecords
+	l.mu.Lock()
+	batch, at := l.pending[:min(uint64(len(l.pending)), limit)], l.tail.next()
+	l.mu.Unlock()
+	at.atMS = max(at.atMS, l.nowMS())
+	runs := runsOf(batch, at)
+	batch = batch[:runs[len(runs)-1].end()-at.Sequence]
+
+	messages := make([]message, len(runs))
+	for i, r := range runs {
+		body := r.encode(lengthOf(r.payloads))
+		for _, payload := range r.payloads {
+			body = appendItem(body, payload)
+		}
+		messages[i] = message{subject: l.prefix + "l." + strconv.FormatUint(r.lane, 10), body: body}
+	}
+	err := l.commit(runs, messages)
+
+	l.mu.Lock()
+	l.pending = l.pending[len(batch):]
+	for _, p := range batch {
+		l.pendingBytes -= len(p.payload) + pendingOverhead
+	}
+	l.mu.Unlock()
+	l.store.counts.waiting.Add(-int64(len(batch)))
+	for i, p := range batch {
+		if err != nil {
+			p.done(0, err)
+		} else {
+			p.done(at.Sequence+uint64(i), nil)
+		}
+	}
+	clear(batch)
+}
+
+// runsOf numbers as many records as fit one commit.
+func runsOf(records []pending, at mark) (runs []run) {
+	var inRun, inBatch int
+	for _, p := range records {
+		if runs == nil || p.lane != runs[len(runs)-1].lane || inRun+len(p.payload) > maxRunBytes {
+			if len(runs) == maxCommitMessages-1 || inBatch >= maxBatchBytes {
+				break
+			}
+			runs, inRun = append(runs, run{mark: at, lane: p.lane}), 0
+		}
+		r := &runs[len(runs)-1]
+		r.payloads, at = append(r.payloads, p.payload), at.past(p.payload)
+		inRun, inBatch = inRun+4+len(p.payload), inBatch+len(p.payload)
+	}
+	return runs
+}
+
+// commit stores the messages of runs together with their receipt. There are no messages if the runs are stored already.
+func (l *Log) commit(runs []run, messages []message) error {
+	tail, err := l.sign(runs)
+	if err != nil {
+		return err
+	}
+	first, err := l.store.write(append(messages, message{subject: l.receiptSubject(tail.receipt.ID()), body: tail.encode()})...)
+	if err != nil {
+		return err
+	}
+	for i := range messages {
+		runs[i].Stored = first + uint64(i)
+	}
+	tail.Stored = first + uint64(len(messages))
+	l.store.counts.records.Add(int64(tail.Sequence - runs[0].Sequence))
+	l.store.counts.receipts.Add(1)
+
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.floor.Sequence == runs[0].Sequence {
+		l.floor = runs[0].mark
+	}
+	l.tail = tail
+	l.remember(runs)
+	close(l.grown)
+	l.grown = make(chan struct{})
+	return nil
+}
+
+// sign makes the checkpoint that follows the tail. Only the goroutine that commits changes the tail, so it needs no lock.
+func (l *Log) sign(runs []run) (checkpoint, error) {
+	snapshot, at := l.config.Snapshot(), runs[0].mark
+	var digests []cbqs.ID
+	for _, r := range runs {
+		for _, payload := range r.payloads {
+			digests = append(digests, cbqs.RecordDigest(cbqs.RecordHeader{StreamID: l.config.Stream, LaneID: r.lane}, payload))
+			at = at.past(payload)
+		}
+	}
+	at.offset += receiptBytes
+	receipt := &cbqs.Receipt{ChainInstanceID: snapshot.ChainInstanceID, StreamID: l.config.Stream, Provider: snapshot.Stream.Provider,
+		FirstSequence: runs[0].Sequence, LastSequence: at.Sequence - 1, RecordsDigest: cbqs.RecordsDigest(digests),
+		PreviousCheckpoint: cbqs.Genesis(snapshot.ChainInstanceID, l.config.Stream), CommittedAtMS: at.atMS, SnapshotHeight: snapshot.Height}
+	if previous := l.tail.receipt; previous != nil {
+		if previous.SnapshotHeight > snapshot.Height {
+			return checkpoint{}, fmt.Errorf("the chain is at height %d, and the last receipt at %d", snapshot.Height, previous.SnapshotHeight)
+		}
+		receipt.PreviousCheckpoint = previous.ID()
+	}
+	public, _ := snapshot.Provider.KeyAt(snapshot.Height)
+	i := slices.IndexFunc(l.config.Keys, func(k ed25519.PrivateKey) bool { return cbqs.KeyOf(k) == public })
+	if i < 0 {
+		return checkpoint{}, errors.New("none of the provider's keys is the one that the chain names")
+	}
+	receipt.Sign(l.config.Keys[i])
+	return checkpoint{at, l.tail.Stored, receipt}, nil
+}

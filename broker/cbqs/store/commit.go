@@ -1,0 +1,211 @@
+package store
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	maxCommitMessages = 1000    // what a server takes in one atomic batch
+	maxCommitBytes    = 8 << 20 // more writes do not join a commit
+	commitHeader      = "Cbqs-Commit"
+	maxRefusals       = 3 // a change of the leader refuses a batch once
+)
+
+// write is messages that must be stored together.
+type write struct {
+	messages []message
+	first    uint64 // where the first is stored
+	done     chan error
+}
+
+// write returns where the first message is stored, once all are durable. It waits while the server is away.
+func (s *Store) write(messages ...message) (uint64, error) {
+	w := &write{messages: messages, done: make(chan error, 1)}
+	select {
+	case s.writes <- w:
+		err := <-w.done
+		return w.first, err
+	case <-s.Done():
+		return 0, s.Err()
+	}
+}
+
+// commitAll puts the writes that arrive during one commit into the next.
+func (s *Store) commitAll() {
+	var next *write
+	for {
+		if next == nil {
+			select {
+			case next = <-s.writes:
+			case <-s.Done():
+				return
+			}
+		}
+		var writes []*write
+		var messages []message
+		for bytes := 0; next != nil && (writes == nil || len(messages)+len(next.messages) <= maxCommitMessages && bytes < maxCommitBytes); {
+			next.first = s.last + uint64(len(messages)) + 1
+			writes, messages, bytes = append(writes, next), append(messages, next.messages...), bytes+sizeOf(next.messages)
+			select {
+			case next = <-s.writes:
+			default:
+				next = nil
+			}
+		}
+		s.committing.Store(new(time.Now()))
+		err := s.commit(messages)
+		s.committing.Store(nil)
+		s.account(messages, err)
+		for _, w := range writes {
+			w.done <- err
+		}
+	}
+}
+
+func (s *Store) account(messages []message, err error) {
+	switch {
+	case err == nil:
+		s.last += uint64(len(messages))
+		s.counts.commits.Add(1)
+		s.counts.bytes.Add(int64(sizeOf(messages)))
+		s.unwritable.Store(nil)
+	case errors.Is(err, ErrFenced):
+		s.end(err)
+	case s.Err() == nil:
+		s.unwritable.Store(&err)
+		if n := s.counts.failures.Add(1); n&(n-1) == 0 {
+			s.log.Error("the server refuses a commit", "error", err, "refusals", n)
+		}
+	}
+}
+
+// commit may send the messages several times. Each time names the same last sequence, so at most one is stored.
+func (s *Store) commit(messages []message) error {
+	id, refusals := rand.Text(), 0
+	for s.Err() == nil {
+		err := s.send(messages, id)
+		if err == nil {
+			return nil
+		}
+		if stored, err := s.isStored(len(messages), id); stored || err != nil {
+			return err
+		}
+		switch codeOf(err) {
+		case 0, jetstream.JSErrCodeStreamWrongLastSequence, codeStillReplicating, codeNoLeader:
+		case codeAccountFull, codeServerFull, codeStorageFull, codeStoreFailed:
+			return fmt.Errorf("%w: %w", ErrFull, err)
+		default:
+			if refusals++; refusals == maxRefusals {
+				return err
+			}
+		}
+		pause(s.life, retryEvery)
+	}
+	return s.Err()
+}
+
+// isStored asks the leader, for as long as it takes, how the stream ends: as before the commit, with it, or otherwise (ErrFenced).
+func (s *Store) isStored(count int, id string) (bool, error) {
+	for {
+		m, err := s.get(s.life, getRequest{LastFor: ">"})
+		switch {
+		case err != nil && !pause(s.life, retryEvery):
+			return false, s.Err()
+		case err != nil:
+			continue
+		case m == nil:
+			last, err := s.lastSequence(s.life)
+			if err != nil || last == s.last {
+				return false, nil
+			}
+			m = &message{stored: last}
+		}
+		switch {
+		case m.stored == s.last:
+			return false, nil
+		case m.stored == s.last+uint64(count) && m.header.Get(commitHeader) == id:
+			return true, nil
+		case m.stored < s.last:
+			s.log.Error("the log has lost acknowledged messages", "written", s.last, "found", m.stored)
+		}
+		return false, ErrFenced
+	}
+}
+
+// send publishes the messages as one atomic batch, and waits for the server's answer to each.
+func (s *Store) send(messages []message, id string) error {
+	if !s.conn.IsConnected() {
+		return nats.ErrDisconnected
+	}
+	answers, err := s.conn.SubscribeSync(s.conn.NewInbox())
+	if err != nil {
+		return err
+	}
+	defer answers.Unsubscribe()
+	batch, answered, unanswered := rand.Text(), 0, 0
+	for i, m := range messages {
+		header, last := nats.Header{}, i == len(messages)-1
+		if i == 0 {
+			header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(s.last, 10))
+		}
+		if last {
+			header.Set(commitHeader, id)
+		}
+		if len(messages) > 1 {
+			header["Nats-Batch-Id"], header["Nats-Batch-Sequence"] = []string{batch}, []string{strconv.Itoa(i + 1)}
+			if last {
+				header.Set("Nats-Batch-Commit", "1")
+			}
+		}
+		if err := s.conn.PublishMsg(&nats.Msg{Subject: m.subject, Reply: answers.Subject, Header: header, Data: m.body}); err != nil {
+			return err
+		}
+		if unanswered += len(m.body); !last && unanswered < maxCommitBytes { // the server drops what does not fit its queue
+			continue
+		}
+		for unanswered = 0; answered <= i; answered++ {
+			stored, err := s.nextAnswer(answers)
+			if err != nil || stored == s.last+uint64(len(messages)) {
+				return err
+			}
+		}
+	}
+	return errors.New("the server has not acknowledged the commit")
+}
+
+// nextAnswer returns 0 for a message that the server has staged.
+func (s *Store) nextAnswer(answers *nats.Subscription) (stored uint64, err error) {
+	ctx, cancel := context.WithTimeout(s.life, requestWait)
+	defer cancel()
+	m, err := answers.NextMsgWithContext(ctx)
+	if err != nil || len(m.Data) == 0 {
+		return 0, err
+	}
+	var ack struct {
+		Error *jetstream.APIError
+		Seq   uint64
+	}
+	if err := json.Unmarshal(m.Data, &ack); err != nil {
+		return 0, err
+	}
+	if ack.Error != nil {
+		return 0, ack.Error
+	}
+	return ack.Seq, nil
+}
+
+func sizeOf(messages []message) (bytes int) {
+	for _, m := range messages {
+		bytes += len(m.body)
+	}
+	return bytes
+}

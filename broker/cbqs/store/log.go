@@ -1,0 +1,122 @@
+package store
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/hex"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Place names a record.
+type Place struct {
+	Sequence uint64
+	Stored   uint64 // the record is not stored before this sequence of JetStream; 0 if that is unknown, which costs a search
+}
+
+// Record is a committed record.
+type Record struct {
+	Place
+	Lane          uint64
+	CommittedAtMS uint64
+	Payload       []byte // shared; do not change it
+}
+
+// LogConfig describes the log of one stream.
+type LogConfig struct {
+	Stream   cbqs.ID
+	Floor    uint64                // the last that was made durable
+	Snapshot func() *cbqs.Snapshot // the latest; never nil
+	Keys     []ed25519.PrivateKey  // the provider's; the snapshot says which one signs
+	Now      func() time.Time      // time.Now if nil
+}
+
+// Log holds the records and receipts of one stream. It is safe for concurrent use.
+type Log struct {
+	store  *Store
+	config LogConfig
+	prefix string
+
+	mu           sync.Mutex
+	tail         checkpoint // the last one; without a receipt before the first batch
+	floor        mark       // of the first retained record, or the tail's
+	grown        chan struct{}
+	pending      []pending
+	pendingBytes int
+	batching     bool
+	filled       chan struct{} // pending has become a whole batch
+	recent       recent
+	hints        map[cbqs.ID]uint64 // where the predecessors of the receipts that were last asked for are stored
+
+	trimming sync.Mutex
+	purged   uint64 // nothing is stored before this sequence of JetStream
+}
+
+// Log opens the log of a stream. Open it once.
+func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	l := &Log{store: s, config: c, prefix: s.prefix + "log." + token(c.Stream) + ".",
+		grown: make(chan struct{}), filled: make(chan struct{}, 1), hints: map[cbqs.ID]uint64{}}
+	l.tail.Sequence = 1
+	var last *message
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
+		last, err = s.get(ctx, getRequest{LastFor: l.prefix + "r.*"})
+		return err
+	})
+	if last != nil {
+		l.tail, err = decodeCheckpoint(*last)
+	}
+	if err == nil {
+		err = l.closeTornBatch(ctx)
+	}
+	if err == nil {
+		l.floor, err = l.search(ctx, 1, l.tail, 1, func(m mark) bool { return m.Sequence >= c.Floor })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return l, nil
+}
+
+// closeTornBatch gives a receipt to records that have none. A power cut can leave them; nobody was told of them.
+func (l *Log) closeTornBatch(ctx context.Context) error {
+	var runs []run
+	for next := (Place{l.tail.Sequence, l.tail.Stored + 1}); ; {
+		more, err := l.scanRuns(ctx, "*", next.Stored, maxReadBytes)
+		if err != nil || len(runs)+len(more) == 0 {
+			return err
+		}
+		if len(more) == 0 {
+			l.store.log.Warn("closing a batch that was stored in part", "stream", l.config.Stream, "from", l.tail.Sequence)
+			return l.commit(runs, nil)
+		}
+		for _, r := range more {
+			if r.Sequence != next.Sequence {
+				return damaged(message{subject: l.prefix + "l.*", stored: r.Stored})
+			}
+			runs, next = append(runs, r), Place{r.end(), r.Stored + 1}
+		}
+	}
+}
+
+// Head returns the place of the next record, and a channel that closes when that is committed.
+func (l *Log) Head() (next Place, grown <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.tail.next().Place, l.grown
+}
+
+// next returns the mark of the record after the checkpoint.
+func (c checkpoint) next() mark {
+	c.Stored++
+	return c.mark
+}
+
+// receiptSubject spreads receipts over 65,536 subjects. A subject for each would cost the server memory for each.
+func (l *Log) receiptSubject(id cbqs.ID) string { return l.prefix + "r." + hex.EncodeToString(id[:2]) }
+
+func (l *Log) nowMS() uint64 { return uint64(max(l.config.Now().UnixMilli(), 0)) }

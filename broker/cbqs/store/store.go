@@ -1,0 +1,158 @@
+// Package store keeps the CBQS streams of one provider in one JetStream stream: their records with the signed receipts (Log), and their
+// other state (Journal).
+//
+// A space has one writer. Every commit names the sequence that the stream must end with, so the first write of another process ends
+// this one's. ADR 92 has the layout and the reasons. Section numbers are those of CIP-39.
+package store
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Why a store refuses or ends.
+var (
+	ErrFull    = errors.New("the store has no room")
+	ErrFenced  = errors.New("another writer has changed the log")
+	ErrClosed  = errors.New("the store is closed")
+	ErrFormat  = errors.New("the store lacks the marker cbqs/store-format = 2")
+	ErrDamaged = errors.New("the store holds a message that no writer of this version has made")
+)
+
+const (
+	stallAfter = 5 * time.Second // a commit that takes longer makes the store unready
+	closeWait  = 3 * time.Second
+)
+
+// Config says where the store is.
+type Config struct {
+	Conn     *nats.Conn // of the profile plugin, in the account store
+	Space    string
+	Takeover time.Duration // how long a writer may be silent before a standby takes over; 3 s if 0
+	Log      *slog.Logger  // may be nil
+	Standby  func()        // called once, if another writer lives; may be nil
+}
+
+// Store is the right to write, until Done closes.
+type Store struct {
+	conn   *nats.Conn
+	log    *slog.Logger
+	name   string // of the JetStream stream
+	prefix string // of its subjects, with the last dot
+
+	life    context.Context
+	end     context.CancelCauseFunc
+	closing chan struct{}
+	close   sync.Once
+	busy    atomic.Int64 // logs and journals that have something to write
+
+	writes chan *write
+	reads  chan struct{} // bounds the answers that are under way
+	last   uint64        // the stream's last sequence; only the committing goroutine has it
+
+	claiming sync.Mutex
+	claim    uint64 // where the last message of the subject "writer" is stored
+
+	committing              atomic.Pointer[time.Time]
+	unwritable, unreachable atomic.Pointer[error]
+	counts                  struct{ commits, failures, bytes, records, receipts, waiting atomic.Int64 }
+}
+
+// Stats are counts since Acquire.
+type Stats struct {
+	Commits  int64 // durable writes
+	Failures int64 // commits that the server refused
+	Bytes    int64 // in the commits
+	Records  int64
+	Receipts int64
+	Waiting  int64 // records that wait for their commit now
+}
+
+// Stats returns the current counts.
+func (s *Store) Stats() Stats {
+	c := &s.counts
+	return Stats{c.commits.Load(), c.failures.Load(), c.bytes.Load(), c.records.Load(), c.receipts.Load(), c.waiting.Load()}
+}
+
+// Done closes when the store ends. Everything that was read from it may be out of date then.
+func (s *Store) Done() <-chan struct{} { return s.life.Done() }
+
+// Err returns ErrFenced or ErrClosed after Done has closed, and nil before.
+func (s *Store) Err() error { return context.Cause(s.life) }
+
+// Ready returns why the store cannot take records (§17).
+func (s *Store) Ready() error {
+	if err := s.stalled(); err != nil {
+		return err
+	}
+	for _, err := range []*error{s.unwritable.Load(), s.unreachable.Load()} {
+		if err != nil {
+			return *err
+		}
+	}
+	return nil
+}
+
+func (s *Store) stalled() error {
+	if since := s.committing.Load(); since != nil && time.Since(*since) > stallAfter && s.Err() == nil {
+		return errors.New("the server does not answer a commit")
+	}
+	return s.Err()
+}
+
+// Close commits what waits, for a few seconds at most, and gives up the right to write.
+func (s *Store) Close() {
+	s.close.Do(func() { close(s.closing) })
+	for began := time.Now(); s.busy.Load() > 0 && time.Since(began) < closeWait; {
+		time.Sleep(time.Millisecond)
+	}
+	s.end(ErrClosed)
+}
+
+// work runs f in a goroutine that Close waits for.
+func (s *Store) work(f func()) {
+	s.busy.Add(1)
+	go func() {
+		defer s.busy.Add(-1)
+		f()
+	}()
+}
+
+// Streams returns the streams that have a journal, sorted.
+func (s *Store) Streams(ctx context.Context) ([]cbqs.ID, error) {
+	var info *jetstream.StreamInfo
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
+		info, err = s.info(ctx, jetstream.WithSubjectFilter(s.prefix+"state.*"))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	var ids []cbqs.ID
+	for _, subject := range slices.Sorted(maps.Keys(info.State.Subjects)) {
+		var id cbqs.ID
+		if id.UnmarshalText([]byte("0x"+lastToken(subject))) != nil {
+			return nil, fmt.Errorf("%w: subject %q", ErrDamaged, subject)
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
+}
+
+func token(id cbqs.ID) string { return hex.EncodeToString(id[:]) }
+
+func lastToken(subject string) string { return subject[strings.LastIndexByte(subject, '.')+1:] }
