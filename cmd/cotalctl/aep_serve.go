@@ -15,6 +15,7 @@ import (
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
@@ -116,7 +117,7 @@ func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Con
 		}
 	}
 	if c.Cert != "" {
-		if config.TLS, err = aepd.ServerTLS(c.Cert, c.Key, config.Log); err != nil {
+		if config.TLS, err = daemon.ServerTLS(c.Cert, c.Key, "--tls-cert and --tls-key", config.Log); err != nil {
 			return config, err
 		}
 	}

@@ -508,6 +508,9 @@ var table = map[string]rule{
 		"broker/services/registration", "cmd/cotalctl/internal/plane/api", "cotal/exchange", "cotal/program", "cotal/session",
 		"internal/contract", "internal/source", "wire", "wire/ep", natsGo}},
 
+	"cmd/cotalctl/internal/daemon":    {may: []string{"internal/exit", "golang.org/x/net/netutil"}},
+	"cmd/cotalctl/internal/testspace": {may: []string{all}, test: true},
+
 	"cmd/cotalctl/aeptest":       {may: []string{all}, test: true},
 	"cmd/cotalctl/internal/aepd": {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
 	"internal/login/inforce": {
@@ -603,6 +606,7 @@ var everywhere = []struct {
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "internal/cutover",
 		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
+		"cmd/cotalctl/internal/testspace",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
@@ -614,5 +618,5 @@ var everywhere = []struct {
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "internal/timing"}},
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/internal/testspace", "internal/timing"}},
 }

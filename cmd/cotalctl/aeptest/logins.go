@@ -4,20 +4,14 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
-	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
 // entry is a bearer with its rule. params is the inside of a YAML map.
 type entry struct{ name, profile, params, more string }
-
-func warnings(t testing.TB) *slog.Logger {
-	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-}
 
 func (s *Space) addUsual() {
 	const (

@@ -22,6 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/hooks"
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/socket"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login"
@@ -89,10 +90,7 @@ type Instance struct {
 // Start serves until Stop. It waits for a broker that is away, for as long as ctx lasts.
 func Start(ctx context.Context, c Config) (*Instance, error) {
 	c.Listen, c.Connections, c.Replay = cmp.Or(c.Listen, "127.0.0.1:0"), cmp.Or(c.Connections, 20_000), cmp.Or(c.Replay, 10_000)
-	i := &Instance{config: c, log: slog.New(slog.DiscardHandler)}
-	if c.Log != nil {
-		i.log = slog.New(&throttle{Handler: c.Log.Handler(), counts: map[string]lineCount{}})
-	}
+	i := &Instance{config: c, log: daemon.Throttled(c.Log)}
 	i.stopping, i.stop = context.WithCancel(context.Background())
 	if err := i.start(ctx); err != nil {
 		i.Stop()
@@ -102,11 +100,12 @@ func Start(ctx context.Context, c Config) (*Instance, error) {
 }
 
 func (i *Instance) start(ctx context.Context) error {
-	listener, err := i.listen()
+	web, err := daemon.Listen(i.config.Listen, i.config.TLS, i.config.Connections)
 	if err != nil {
 		return err
 	}
-	i.metrics = newMetrics(i)
+	i.onStop(web.Close)
+	i.URL, i.metrics = web.URL, newMetrics(i)
 	if err := i.openLogins(); err != nil {
 		return err
 	}
@@ -127,7 +126,8 @@ func (i *Instance) start(ctx context.Context) error {
 	if err := i.mount(mux); err != nil {
 		return err
 	}
-	i.serve(listener, mux)
+	i.metrics.gauge("requests_open", "Requests under way, with streams and waiting hooks.", func() float64 { return float64(web.Open()) })
+	i.onStop(web.Serve(mux, i.log))
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
@@ -204,7 +205,7 @@ func testStop(t *testing.T, s *aeptest.Space) {
 func testTLS(t *testing.T, s *aeptest.Space) {
 	dir := t.TempDir()
 	ok(t, natstest.WriteCertificate(dir, "127.0.0.1"))
-	config, err := aepd.ServerTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), slog.Default())
+	config, err := daemon.ServerTLS(filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem"), "", slog.Default())
 	ok(t, err)
 	i := s.Serve(func(c *aepd.Config) { c.TLS = config })
 	defer i.Stop()

@@ -1,4 +1,4 @@
-package aeptest
+package testspace
 
 import (
 	"fmt"
@@ -33,7 +33,7 @@ func (s *Space) startProcesses(n int, folder string) {
 	}
 	s.URL = strings.Join(urls, ",")
 	s.request.Server, s.request.Replicas, s.request.Timeout = s.URL, n, 4*time.Second
-	defer func() { s.request.Timeout = patience }()
+	defer func() { s.request.Timeout = Patience }()
 	natstest.Await(s.t, func() string { // until the cluster has a leader that knows all servers
 		if err := s.provision(true); err != nil {
 			return err.Error()

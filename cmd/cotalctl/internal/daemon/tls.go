@@ -1,4 +1,4 @@
-package aepd
+package daemon
 
 import (
 	"crypto/tls"
@@ -14,10 +14,11 @@ import (
 const certificateAge = 10 * time.Second
 
 // ServerTLS serves the certificate in a pair of files, and takes up a renewed one without a restart.
-func ServerTLS(certFile, keyFile string, log *slog.Logger) (*tls.Config, error) {
+// flags names the two flags in a hint.
+func ServerTLS(certFile, keyFile, flags string, log *slog.Logger) (*tls.Config, error) {
 	first, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("the listener's certificate: %w", err), "give --tls-cert and --tls-key a matching pair of PEM files")
+		return nil, exit.Failed(fmt.Errorf("the listener's certificate: %w", err), "give "+flags+" a matching pair of PEM files")
 	}
 	var mu sync.Mutex
 	current, read := &first, time.Now()

@@ -1,4 +1,4 @@
-package aepd
+package daemon
 
 import (
 	"log/slog"
@@ -13,7 +13,7 @@ import (
 func TestThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var out strings.Builder
-		log := slog.New(&throttle{Handler: slog.NewTextHandler(&out, nil), counts: map[string]lineCount{}})
+		log := Throttled(slog.New(slog.NewTextHandler(&out, nil)))
 		for range linesPerSecond + 3 {
 			log.Warn("flood")
 		}

@@ -1,4 +1,5 @@
-package aepd
+// Package daemon is what the processes that serve clients over HTTP share: the listener, its certificate, and a log that cannot flood.
+package daemon
 
 import (
 	"context"
@@ -14,7 +15,6 @@ import (
 
 	"golang.org/x/net/netutil"
 
-	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -26,15 +26,29 @@ const (
 	stopWait    = 2 * time.Second // for the requests that are under way at a stop
 )
 
-func (i *Instance) listen() (net.Listener, error) {
-	listener, err := net.Listen("tcp", i.config.Listen)
+// Web is a listener for HTTP or HTTPS.
+type Web struct {
+	URL string
+
+	listener net.Listener
+	tls      *tls.Config
+	open     atomic.Int64
+}
+
+// Listen takes an address. A nil config means plain HTTP. Past the number of connections, more of them wait.
+func Listen(address string, config *tls.Config, connections int) (*Web, error) {
+	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, exit.Failed(err, "give --listen a free address, such as 127.0.0.1:8788")
 	}
-	i.onStop(func() { listener.Close() })
-	i.URL = urlOf(listener.Addr().String(), i.config.TLS)
-	return netutil.LimitListener(listener, i.config.Connections), nil
+	return &Web{URL: urlOf(listener.Addr().String(), config), listener: netutil.LimitListener(listener, connections), tls: config}, nil
 }
+
+// Close frees the address.
+func (w *Web) Close() { w.listener.Close() }
+
+// Open returns the number of requests under way.
+func (w *Web) Open() int64 { return w.open.Load() }
 
 // urlOf returns a URL that a client can use: [::] is no host, and a certificate holds only for its names.
 func urlOf(address string, config *tls.Config) string {
@@ -51,13 +65,18 @@ func urlOf(address string, config *tls.Config) string {
 		for _, ip := range leaf.IPAddresses {
 			names = append(names, ip.String())
 		}
-		if n := slices.IndexFunc(names, func(name string) bool { return !strings.Contains(name, "*") && !aeplogin.Loopback(name) }); n >= 0 {
+		if n := slices.IndexFunc(names, func(name string) bool { return !strings.Contains(name, "*") && !Loopback(name) }); n >= 0 {
 			host = names[n]
 		} else if slices.Contains(names, "localhost") && ip.IsUnspecified() {
 			host = "localhost"
 		}
 	}
 	return "https://" + net.JoinHostPort(host, port)
+}
+
+// Loopback reports whether a host is this machine alone.
+func Loopback(host string) bool {
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
 func leafOf(config *tls.Config) *x509.Certificate {
@@ -70,36 +89,35 @@ func leafOf(config *tls.Config) *x509.Certificate {
 	return nil
 }
 
-// serve sets no timeout for writing: streams and sockets bound each of their writes.
-func (i *Instance) serve(listener net.Listener, handler http.Handler) {
+// Serve answers requests until stop, which waits a little for those under way. It sets no timeout for writing: streams and sockets
+// bound each of their writes.
+func (w *Web) Serve(handler http.Handler, log *slog.Logger) (stop func()) {
 	requests, cancel := context.WithCancel(context.Background())
-	var open atomic.Int64
-	i.metrics.gauge("requests_open", "Requests under way, with streams and waiting hooks.", func() float64 { return float64(open.Load()) })
-	web := &http.Server{TLSConfig: i.config.TLS, MaxHeaderBytes: headerBytes,
+	web := &http.Server{TLSConfig: w.tls, MaxHeaderBytes: headerBytes,
 		ReadHeaderTimeout: headerWait, ReadTimeout: bodyWait, IdleTimeout: idleWait,
-		ErrorLog:    slog.NewLogLogger(i.log.Handler(), slog.LevelWarn),
+		ErrorLog:    slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 		BaseContext: func(net.Listener) context.Context { return requests },
-		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			open.Add(1)
-			defer open.Add(-1)
-			handler.ServeHTTP(w, r)
+		Handler: http.HandlerFunc(func(answer http.ResponseWriter, r *http.Request) {
+			w.open.Add(1)
+			defer w.open.Add(-1)
+			handler.ServeHTTP(answer, r)
 		}),
 	}
 	if web.TLSConfig != nil {
-		go web.ServeTLS(listener, "", "")
+		go web.ServeTLS(w.listener, "", "")
 	} else {
-		go web.Serve(listener)
+		go web.Serve(w.listener)
 	}
 	await := func() {
-		for began := time.Now(); open.Load() > 0 && time.Since(began) < stopWait; {
+		for began := time.Now(); w.Open() > 0 && time.Since(began) < stopWait; {
 			time.Sleep(5 * time.Millisecond)
 		}
 	}
-	i.onStop(func() {
+	return func() {
 		go web.Shutdown(requests) // alone it would wait for connections that have sent nothing
 		await()
 		cancel()
 		await()
 		web.Close()
-	})
+	}
 }

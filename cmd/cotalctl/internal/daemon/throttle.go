@@ -1,4 +1,4 @@
-package aepd
+package daemon
 
 import (
 	"context"
@@ -8,7 +8,15 @@ import (
 
 const linesPerSecond = 5
 
-// throttle bounds the lines with the same message, since clients can cause most of them. The next one counts those left out.
+// Throttled bounds the lines with the same message, since clients can cause most of them. The next one counts those left out.
+// A nil log discards all lines.
+func Throttled(log *slog.Logger) *slog.Logger {
+	if log == nil {
+		return slog.New(slog.DiscardHandler)
+	}
+	return slog.New(&throttle{Handler: log.Handler(), counts: map[string]lineCount{}})
+}
+
 type throttle struct {
 	slog.Handler
 

@@ -1,4 +1,4 @@
-package aepd
+package daemon
 
 import (
 	"crypto/tls"

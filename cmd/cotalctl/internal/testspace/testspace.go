@@ -1,0 +1,160 @@
+// Package testspace starts the servers of a provisioned space inside a test. The rigs of the protocols build on it.
+package testspace
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Patience is how long a test waits for what must happen, on a busy machine.
+const Patience = time.Minute
+
+// Options describe a space.
+type Options struct {
+	Name, Contract string
+	Servers        int               // 1 if 0; with more, every stream has that many replicas
+	Processes      bool              // the servers are stock ones in processes of their own, which a test can kill
+	Settings       map[string]string // choices of the contract, as provision space --set takes them
+}
+
+// Space is a provisioned space with its servers. All of it ends with the test.
+type Space struct {
+	URL       string // of all servers
+	Dir       string
+	Processes []*natstest.Process // with Options.Processes
+	Resident  *space.Resident
+	Context   context.Context // ends after the test's cleanups, unlike the test's own
+
+	t       testing.TB
+	env     *space.Env
+	request space.Request
+	dir     *trust.Dir
+	server  *embedded.Server
+	port    int
+	cluster *embedded.Cluster
+}
+
+func (s *Space) ok(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// New provisions a space and starts its servers.
+func New(t testing.TB, o Options) *Space {
+	t.Helper()
+	life, end := context.WithCancel(context.Background())
+	t.Cleanup(end)
+	folder := t.TempDir()
+	s := &Space{t: t, Dir: filepath.Join(folder, ".cotal"), Context: life, port: -1,
+		env: &space.Env{Context: life, Now: time.Now, Rand: rand.Reader, Notes: io.Discard}}
+	s.request = space.Request{Dir: s.Dir, Name: o.Name, Timeout: Patience, Settings: o.Settings, Choice: space.Choice{Contract: o.Contract}}
+	s.startServers(cmp.Or(o.Servers, 1), o.Processes, folder)
+	s.request.Server = s.URL
+	var err error
+	s.Resident, err = space.Reside(s.env, s.request)
+	s.ok(err)
+	return s
+}
+
+// Warnings returns a log that writes warnings and errors into the test's output.
+func Warnings(t testing.TB) *slog.Logger {
+	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+}
+
+func (s *Space) startServers(n int, processes bool, folder string) {
+	s.ok(s.provision(n == 1 && !processes)) // other servers need the directory first
+	var err error
+	s.dir, err = trust.Open(s.Dir)
+	s.ok(err)
+	if processes {
+		s.startProcesses(n, folder)
+		return
+	}
+	if n == 1 {
+		s.StartServer(0)
+		s.t.Cleanup(func() { s.StopServer(0) })
+		s.URL = s.server.ClientURL()
+		address, err := url.Parse(s.URL)
+		s.ok(err)
+		s.port, _ = strconv.Atoi(address.Port())
+		return
+	}
+	s.cluster, err = embedded.StartCluster(s.Context, s.dir, filepath.Join(folder, "stores"), n)
+	s.ok(err)
+	s.t.Cleanup(s.cluster.Shutdown)
+	s.URL = strings.Join(s.cluster.URLs(), ",")
+	s.request.Server, s.request.Replicas = s.URL, n
+	s.ok(s.provision(true))
+}
+
+func (s *Space) provision(apply bool) error {
+	prepared, err := space.Prepare(s.env, s.request)
+	if err != nil {
+		return err
+	}
+	defer prepared.Close()
+	if !apply {
+		return nil
+	}
+	change, err := prepared.Provision()
+	if err != nil {
+		return err
+	}
+	return change.Apply()
+}
+
+// StopServer stops server i, counted from 0, if it runs.
+func (s *Space) StopServer(i int) {
+	if s.cluster != nil {
+		s.cluster.Stop(i)
+		return
+	}
+	s.ok(s.server.Shutdown())
+}
+
+// StartServer starts a stopped server on its store and port. It waits for no leader and no instance.
+func (s *Space) StartServer(i int) {
+	if s.cluster != nil {
+		s.ok(s.cluster.Start(s.Context, i))
+		return
+	}
+	server, err := embedded.Start(s.Context, embedded.Options{Dir: s.dir, Announce: true, Config: trust.ServerOptions{Port: s.port}})
+	s.ok(err)
+	s.server = server
+}
+
+// Creds mints a native credential of a profile, and returns the text of its file. An empty account is the
+// profile's own.
+func (s *Space) Creds(profile, account string, params map[string]any) []byte {
+	s.t.Helper()
+	minted, err := s.Resident.Mint(s.Context, space.Duty{Profile: profile, Account: account, Values: params})
+	s.ok(err)
+	return minted.Text
+}
+
+// Dial connects natively, with a credential as for [Space.Creds]. The connection outlasts a restart of the servers.
+func (s *Space) Dial(profile, account string, params map[string]any, options ...nats.Option) *nats.Conn {
+	s.t.Helper()
+	conn, err := s.Resident.Dial(s.Context, space.Duty{Profile: profile, Account: account, Values: params}, options...)
+	s.ok(err)
+	s.t.Cleanup(conn.Close)
+	return conn
+}
