@@ -31,6 +31,7 @@ type Order struct {
 	Account  string // "" is the profile's own
 	Input    compile.Input
 	TTL      time.Duration
+	Window   Window            // if it has an end, it stands in place of TTL
 	Gate     int               // bytes; 0 is the profile's own
 	Template *compile.Template // the scope of the issuer's key; nil: the permissions stand in the credential
 	After    int64             // Unix seconds: everything that was issued until then is revoked
@@ -40,6 +41,9 @@ type Order struct {
 	Marks    []string          // further tags, which no template reads
 	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
 }
+
+// Window is the time in which a credential is valid. Fractions of a second are dropped.
+type Window struct{ NotBefore, Expires time.Time }
 
 // NewUserKey draws the raw seed of a user.
 func (e Minter) NewUserKey() (seed []byte, public string, err error) {
@@ -73,6 +77,10 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	}
 	r := mint.Request{Set: sets[0], Profile: o.Profile, Name: cmp.Or(o.Name, o.UserName()), UserSeed: o.Seed, Now: now, TTL: o.TTL,
 		Gate: cmp.Or(o.Gate, o.Contract.GateOf(o.Profile)), Scoped: o.Template != nil}
+	if w := o.Window; !w.Expires.IsZero() {
+		// A window that has ended must not give 0, which is the profile's default.
+		r.NotBefore, r.TTL = w.NotBefore, cmp.Or(time.Duration(w.Expires.Unix()-now.Unix())*time.Second, -time.Second)
+	}
 	if o.Seed == nil {
 		r.UserPublic = o.Key
 	}

@@ -101,6 +101,9 @@ func (i *Issuer) appendClaims(b []byte, name string, t terms, subject string, id
 	if name != "" {
 		b = appendText(append(b, `,"name":`...), name)
 	}
+	if t.notBefore != 0 {
+		b = strconv.AppendInt(append(b, `,"nbf":`...), t.notBefore, 10)
+	}
 	b = append(append(append(b, `,"sub":"`...), subject...), '"')
 	return append(b, '}')
 }

@@ -25,6 +25,7 @@ type Request struct {
 	Tags       []string      // written as given, in this order
 	Now        time.Time     // issue time; the fraction of a second is dropped
 	TTL        time.Duration // 0: the profile's default; the fraction of a second is dropped
+	NotBefore  time.Time     // zero: valid at once; the fraction of a second is dropped
 	Gate       int           // bytes; 0: the profile's gate, else DefaultGate
 }
 
@@ -42,6 +43,7 @@ func (r Request) GoString() string { return r.String() }
 // terms are the numbers that a checked request comes down to: Unix seconds and bytes.
 type terms struct {
 	issued, expires int64
+	notBefore       int64 // 0: none
 	gate            int
 	subs            int64
 }
@@ -68,6 +70,9 @@ func (r *Request) check() (terms, error) {
 		return terms{}, refuse("issue time", r.Now.UTC().Format(time.RFC3339), "a time after 1970", "pass the clock's reading")
 	}
 	t := terms{issued: issued, expires: issued + int64(ttl/time.Second), gate: r.Gate, subs: r.Profile.Subs}
+	if !r.NotBefore.IsZero() {
+		t.notBefore = r.NotBefore.Unix()
+	}
 	if t.gate == 0 {
 		t.gate = r.Profile.Gate
 	}

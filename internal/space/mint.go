@@ -29,20 +29,23 @@ type MintRequest struct {
 	Account string // of the topology; "" is the profile's own
 	Scoped  string // scoped signing key to mint with; "": none
 	KeyFile string // holds the seed of an existing user; "" draws a new one
+	User    string // the public key of a user who keeps the seed; beside KeyFile, the key that it must hold
 	Out     string // the file that the caller will write, or ""
 	Params
-	TTL     time.Duration // 0 is the profile's
-	Gate    *int          // bytes of the user JWT; nil is the profile's
-	Server  string        // URLs of servers that the doctor looks at first; "": no server is checked
-	Timeout time.Duration
-	Options []nats.Option // of connections to them
-	Fit     FitRequest
+	TTL        time.Duration // 0 is the profile's
+	Window     issue.Window  // if it has an end, it stands in place of TTL
+	MaxPayload int64         // bytes; it can only lower the profile's limit, and 0 leaves that
+	Gate       *int          // bytes of the user JWT; nil is the profile's
+	Server     string        // URLs of servers that the doctor looks at first; "": no server is checked
+	Timeout    time.Duration
+	Options    []nats.Option // of connections to them
+	Fit        FitRequest
 }
 
 // Minted is a credential that is on record and stands in no file yet.
 type Minted struct {
 	*mint.Credential
-	Text    []byte // of its .creds file
+	Text    []byte // of its .creds file; without the seed, only the part with the JWT
 	Space   string
 	Profile string
 	Inbox   string   // prefix that it has to connect with to hear answers, or ""
@@ -66,7 +69,7 @@ type minting struct {
 	profile  *contract.Profile
 	given    *compile.Input // the parameters, once read
 
-	key       string          // from KeyFile
+	key       string          // from KeyFile or User
 	seed      []byte          // of key
 	earlier   *jwt.UserClaims // from KeyFile; nil for a seed file
 	briefSeed []byte          // the user's seed, for a credential that goes on no record
@@ -94,7 +97,11 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 	if m.record.Plane && Ledgered(m.profile) {
 		return nil, onlyByPlane(m.record.Space, m.profile)
 	}
-	if r.KeyFile != "" {
+	if p := *m.profile; r.MaxPayload > 0 && (p.MaxPayload <= 0 || r.MaxPayload < p.MaxPayload) {
+		p.MaxPayload = r.MaxPayload
+		m.profile = &p
+	}
+	if r.KeyFile != "" || r.User != "" {
 		if err := m.readKey(); err != nil {
 			return nil, err
 		}
@@ -152,7 +159,8 @@ func (m *minting) plain() (*Minted, error) {
 }
 
 func (m *minting) order(in compile.Input) issue.Order {
-	o := issue.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL, Key: m.key, Seed: m.seed}
+	o := issue.Order{Contract: m.contract, Topology: m.topology, Profile: m.profile, Input: in, TTL: m.TTL, Window: m.Window,
+		Key: m.key, Seed: m.seed}
 	if m.Gate != nil {
 		o.Gate = *m.Gate
 	}
@@ -226,6 +234,9 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 // when the signing key goes. scope is what a scoped key gives its user; nil: the JWT says it.
 func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *Fitness) (*Minted, error) {
 	text, err := cred.Creds()
+	if m.User != "" && !cred.HasSeed() {
+		text, err = jwt.DecorateJWT(cred.JWT)
+	}
 	if err != nil {
 		return nil, err
 	}

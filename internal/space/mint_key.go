@@ -15,10 +15,15 @@ import (
 
 // readKey reads the user's key. It refuses one that is revoked in the space: a newer JWT would let it in again.
 func (m *minting) readKey() (err error) {
-	if m.seed, m.key, err = issue.ReadUserKey(m.KeyFile); err != nil {
-		return err
+	if m.key = m.User; m.KeyFile != "" {
+		if m.seed, m.key, err = issue.ReadUserKey(m.KeyFile); err != nil {
+			return err
+		}
+		m.earlier = issue.ClaimsIn(m.KeyFile)
 	}
-	m.earlier = issue.ClaimsIn(m.KeyFile)
+	if m.User != "" && m.key != m.User {
+		return exit.Refused(fmt.Errorf("%s holds the key of %s, want %s", show.Path(m.KeyFile), m.key, m.User), "name that user's key file")
+	}
 	for _, name := range m.topology.Accounts {
 		acc, err := m.dir.Account(m.record.Space, trust.AccountID(m.topology.Accounts, name))
 		if err != nil {

@@ -13,8 +13,9 @@ import (
 
 // Params give a profile's parameters.
 type Params struct {
-	Set    []string // k=v; wins over the files
-	Params []string // YAML or JSON files, each key in one of them
+	Values map[string]any // in the form of a file's; win over the files
+	Set    []string       // k=v; wins over the files
+	Params []string       // YAML or JSON files, each key in one of them
 	Files  *source.Files
 }
 
@@ -49,6 +50,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 			}
 		}
 	}
+	maps.Copy(in.Values, f.Values)
 	maps.Copy(in.Values, set)
 	if given, ok := in.Values[compile.SpaceParam]; ok && given != space {
 		return in, exit.Usage(fmt.Errorf("parameter space, got %v, want %q as --space says", given, space), "leave it out: --space names the space")
