@@ -87,10 +87,15 @@ func (g *Grant) Verify(s *Snapshot, nowMS uint64) error {
 	if err := g.checkContext(s); err != nil {
 		return err
 	}
-	id, err := g.ID()
-	switch {
-	case err != nil || !s.Stream.AdminKey.Verify(id, g.Signature):
+	if id, err := g.ID(); err != nil || !s.Stream.AdminKey.Verify(id, g.Signature) {
 		return Errorf(InvalidGrant, "check 3: the stream's admin key did not sign the grant")
+	}
+	return g.checkTerms(s, nowMS)
+}
+
+// checkTerms makes checks 4 and 5, and that of the verb bits.
+func (g *Grant) checkTerms(s *Snapshot, nowMS uint64) error {
+	switch {
 	case g.NotBeforeMS > nowMS && g.NotBeforeMS-nowMS > s.Params.MaxClockSkewMS:
 		return Errorf(GrantExpired, "check 4: the grant begins in %d ms", g.NotBeforeMS-nowMS)
 	case nowMS > g.ExpiresAtMS:

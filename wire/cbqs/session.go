@@ -96,6 +96,18 @@ type Session struct {
 	adminKey Key // that signed the grant
 }
 
+// TrustedSession opens a session without a handshake, for a transport that has already verified the grant's signature and the holder's
+// key. It makes all other checks of Grant.Verify. The caller first asks Snapshot.CheckAge.
+func TrustedSession(g *Grant, s *Snapshot, nowMS uint64) (*Session, error) {
+	if err := g.checkContext(s); err != nil {
+		return nil, err
+	}
+	if err := g.checkTerms(s, nowMS); err != nil {
+		return nil, err
+	}
+	return &Session{Grant: *g, adminKey: s.Stream.AdminKey}, nil
+}
+
 // Check returns why the session must end: a closed stream, a new generation, a new admin key, or the grant's expiry.
 // It verifies no signature and ignores the snapshot's age, so a broker can call it for every request, also while the chain is silent.
 func (s *Session) Check(latest *Snapshot, nowMS uint64) error {
