@@ -21,15 +21,15 @@ broker:
 grammars:
   space: {token: "[a-z0-9][a-z0-9_-]{0,31}", hint: "1 to 32 of a-z 0-9 _ -, beginning with a letter or digit"}
   stream: {token: "[0-9a-f]{64}", hint: "the stream id in lower-case hex"}
-  generation: {token: "[0-9]{1,20}"}
-  lane: {token: "[0-9]{1,20}"}
+  number: {token: "[0-9]{1,20}"}
+  terms: {token: "[0-9a-z_-]+", max: 512, hint: "the rest of a grant, as cotalctl cbqs creds writes it"}
   holder: {token: "U[A-Z2-7]{55}", hint: "the holder key of the grant as a NATS user key"}
 
 records:
-  laneScope: {one-of: {any: {}, lane: {id: lane}}}
+  scope: {one-of: {any: {}, exact: {id: number}}}
 
 variants:
-  laneScope: {any: ["*"], lane: ["{id}"]}
+  scope: {any: ["*"], exact: ["{id}"]}
 
 residuals:
   PLUGIN-READS:
@@ -44,8 +44,8 @@ residuals:
     bound: the plug-in only; a batch expects the last sequence of the log, so only one instance can commit
     covers: [A024]
     cite: "§10"
-  LIVE-VOLUME:
-    who: a holder that consumes
-    can: see by the sequences how much the whole stream takes
-    bound: no payload of another lane
-    cite: "§9"
+  LIVE-COPIES:
+    who: a holder that watches
+    can: subscribe to its feed many times, while the stream's delivered rate is charged once
+    bound: copies of what it may read; 64 subscriptions a connection, and the account's limit on connections
+    cite: "§13"
