@@ -1,0 +1,62 @@
+package group
+
+import (
+	"cmp"
+	"container/list"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// phase is where a cycle stands that is not terminal. The numbers are stored.
+type phase uint8
+
+const (
+	leased  phase = 1
+	resting phase = 2 // nacked, and not deliverable yet
+	ready   phase = 3
+)
+
+// state is the stored part of a cycle.
+type state struct {
+	Record
+	phase   phase
+	attempt uint16 // the leases so far
+	dueMS   uint64 // when the lease or the rest ends; 0 if ready
+
+	// Only a leased cycle has these.
+	holder    cbqs.Key
+	issuedMS  uint64
+	visibleMS uint64 // the expiry before any Extend
+}
+
+type cycle struct {
+	state
+	element *list.Element // in Group.order
+	index   int           // in its heap
+}
+
+// cycleHeap orders cycles by time, then by sequence.
+type cycleHeap []*cycle
+
+func (h cycleHeap) Len() int { return len(h) }
+
+func (h cycleHeap) Less(i, j int) bool {
+	return cmp.Or(cmp.Compare(h[i].dueMS, h[j].dueMS), cmp.Compare(h[i].Sequence, h[j].Sequence)) < 0
+}
+
+func (h cycleHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].index, h[j].index = i, j
+}
+
+func (h *cycleHeap) Push(x any) {
+	c := x.(*cycle)
+	c.index, *h = len(*h), append(*h, c)
+}
+
+func (h *cycleHeap) Pop() any {
+	last := len(*h) - 1
+	c := (*h)[last]
+	(*h)[last], *h = nil, (*h)[:last]
+	return c
+}

@@ -1,0 +1,188 @@
+// Package group is the delivery state of one consumer group of CBQS (§9.2), as a pure state machine.
+//
+// A group has a frontier, and tracks the cycles below it that are leased or wait for another attempt. Every other cycle below the
+// frontier is terminal. Time and the retention floor are arguments, and each decision first applies what they imply.
+// Nothing here is safe for concurrent use.
+package group
+
+import (
+	"container/heap"
+	"container/list"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Moment is the time and the stream's first retained sequence. The time may step back; the floor may not.
+type Moment struct{ NowMS, Floor uint64 }
+
+// Record is what a group knows of a record. CommittedAtMS does not decrease with the sequence.
+type Record struct {
+	Sequence      uint64
+	Stored        uint64 // where the store finds it; the group only keeps it
+	CommittedAtMS uint64
+}
+
+// Counts are the cycles of a group after its last sweep.
+type Counts struct {
+	Leased  int
+	Tracked int    // leased, or waiting for another attempt
+	Expired uint64 // seen to end without an Ack; it is not part of the stored state
+}
+
+// Group is one consumer group.
+type Group struct {
+	config   cbqs.GroupConfig
+	frontier Record // the first sequence that was never leased or skipped
+	lapsed   Record // records below this sequence and not after this time missed an earlier, shorter deadline
+
+	cycles  map[uint64]*cycle
+	order   list.List // all cycles by sequence, which is also the order of their deadlines
+	timers  cycleHeap // leased and resting cycles by time
+	ready   cycleHeap // deliverable cycles by sequence
+	holders map[cbqs.Key]uint32
+	leased  int
+	expired uint64
+
+	changes []byte
+	sweptMS uint64 // when time last changed a cycle, if no change has recorded that yet
+}
+
+// New returns a group with a valid configuration whose start is resolved. Stored is the store's hint for that start.
+func New(config cbqs.GroupConfig, stored uint64) *Group {
+	g := &Group{config: config, frontier: Record{Sequence: config.Start.Sequence, Stored: stored}}
+	g.changes = g.appendFrontier(g.appendConfig(nil))
+	return g
+}
+
+// Config returns the configuration.
+func (g *Group) Config() cbqs.GroupConfig { return g.config }
+
+// Counts returns the counts of the last sweep.
+func (g *Group) Counts() Counts {
+	return Counts{Leased: g.leased, Tracked: len(g.cycles), Expired: g.expired}
+}
+
+// Frontier returns where the records begin that the group has not seen. It may be below the floor.
+func (g *Group) Frontier() (sequence, stored uint64) { return g.frontier.Sequence, g.frontier.Stored }
+
+// Sweep applies the floor, the record deadline and the expiry of leases. Its cost is that of the cycles that it changes.
+func (g *Group) Sweep(at Moment) {
+	for c := g.oldest(); c != nil && c.Sequence < at.Floor; c = g.oldest() {
+		g.expire(c)
+	}
+	for c := g.oldest(); c != nil && g.pastDeadline(at.NowMS, c.Record); c = g.oldest() {
+		g.expire(c)
+		g.sweptMS = at.NowMS
+	}
+	for len(g.timers) > 0 && g.timers[0].dueMS <= at.NowMS {
+		if c := g.timers[0]; g.exhausted(c) {
+			g.expire(c)
+		} else {
+			g.put(state{Record: c.Record, phase: ready, attempt: c.attempt})
+		}
+		g.sweptMS = at.NowMS
+	}
+}
+
+// Due returns the earliest time at which a sweep changes a cycle. It reports false if the group tracks none.
+func (g *Group) Due() (ms uint64, ok bool) {
+	c := g.oldest()
+	if c == nil {
+		return 0, false
+	}
+	ms = c.CommittedAtMS + g.config.RecordDeadlineMS
+	if len(g.timers) > 0 {
+		ms = min(ms, g.timers[0].dueMS)
+	}
+	return ms, true
+}
+
+// Update takes a configuration that CheckUpdate accepts. Head is the stream's next sequence. No terminal cycle comes back.
+func (g *Group) Update(at Moment, config cbqs.GroupConfig, head uint64) {
+	g.Sweep(at)
+	old := g.config
+	if config.RecordDeadlineMS > old.RecordDeadlineMS && at.NowMS > old.RecordDeadlineMS {
+		g.lapsed = Record{Sequence: head, CommittedAtMS: max(g.lapsed.CommittedAtMS, at.NowMS-old.RecordDeadlineMS)}
+	}
+	g.configure(config)
+	g.changes = g.appendConfig(g.nextChange())
+}
+
+// configure sets the configuration, and ends the waiting cycles for which it leaves no attempt.
+func (g *Group) configure(config cbqs.GroupConfig) {
+	fewer := config.MaxAttempts < g.config.MaxAttempts
+	if g.config = config; !fewer {
+		return
+	}
+	for e := g.order.Front(); e != nil; {
+		c := e.Value.(*cycle)
+		if e = e.Next(); c.phase != leased && g.exhausted(c) {
+			g.expire(c)
+		}
+	}
+}
+
+func (g *Group) pastDeadline(nowMS uint64, r Record) bool {
+	return nowMS >= r.CommittedAtMS+g.config.RecordDeadlineMS
+}
+
+func (g *Group) exhausted(c *cycle) bool { return c.attempt >= g.config.MaxAttempts }
+
+func (g *Group) oldest() *cycle {
+	if e := g.order.Front(); e != nil {
+		return e.Value.(*cycle)
+	}
+	return nil
+}
+
+// put sets the state of a cycle. A new cycle must have the highest sequence.
+func (g *Group) put(s state) {
+	c := g.cycles[s.Sequence]
+	if c != nil {
+		g.unlink(c)
+	} else {
+		if g.cycles == nil {
+			g.cycles, g.holders = map[uint64]*cycle{}, map[cbqs.Key]uint32{}
+		}
+		c = &cycle{}
+		c.element, g.cycles[s.Sequence] = g.order.PushBack(c), c
+	}
+	c.state = s
+	heap.Push(g.heapOf(c), c)
+	if c.phase == leased {
+		g.leased++
+		g.holders[c.holder]++
+	}
+}
+
+// unlink takes a cycle out of its heap and frees its slot.
+func (g *Group) unlink(c *cycle) {
+	heap.Remove(g.heapOf(c), c.index)
+	if c.phase == leased {
+		g.leased--
+		if g.holders[c.holder]--; g.holders[c.holder] == 0 {
+			delete(g.holders, c.holder)
+		}
+	}
+}
+
+func (g *Group) heapOf(c *cycle) *cycleHeap {
+	if c.phase == ready {
+		return &g.ready
+	}
+	return &g.timers
+}
+
+// drop makes a cycle terminal.
+func (g *Group) drop(c *cycle) {
+	g.unlink(c)
+	g.order.Remove(c.element)
+	if delete(g.cycles, c.Sequence); len(g.cycles) == 0 {
+		g.cycles, g.holders, g.timers, g.ready = nil, nil, nil, nil // maps do not shrink
+	}
+}
+
+func (g *Group) expire(c *cycle) {
+	g.drop(c)
+	g.expired++
+}

@@ -1,0 +1,70 @@
+package group
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/binary"
+	"hash"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// MaxGroupID is the highest group id that a handle holds.
+const MaxGroupID = 1<<48 - 1
+
+// Secret keys the handles of one stream. It must be random.
+type Secret [64]byte
+
+// Handles turns leases into the 32 bytes that a holder sees, and back:
+//
+//	16 bytes  AES-256 of the group (48 bits), the attempt (16) and the sequence (64)
+//	 8 bytes  HMAC-SHA-256 of those and the holder's key
+//	 8 bytes  HMAC-SHA-256 of all before
+//
+// The last part tells a handle that was never issued from that of another holder.
+type Handles struct {
+	block cipher.Block
+	mac   hash.Hash
+	input [aes.BlockSize + len(cbqs.Key{})]byte // these two save allocations
+	sum   [sha256.Size]byte
+}
+
+// NewHandles returns the handles of a secret.
+func NewHandles(secret Secret) *Handles {
+	block, _ := aes.NewCipher(secret[:32]) // it refuses only other lengths
+	return &Handles{block: block, mac: hmac.New(sha256.New, secret[32:])}
+}
+
+// Seal returns the handle of a lease.
+func (h *Handles) Seal(l Lease) (handle cbqs.ID) {
+	binary.BigEndian.PutUint64(handle[:], l.Group<<16|uint64(l.Attempt))
+	binary.BigEndian.PutUint64(handle[8:], l.Sequence)
+	h.block.Encrypt(handle[:16], handle[:16])
+	copy(handle[16:], h.tag(handle[:16], l.Holder[:]))
+	copy(handle[24:], h.tag(handle[:24], nil))
+	return handle
+}
+
+// Open returns the lease that a holder names. The error is LeaseStale if no such handle was issued. With LeaseNotYours the lease
+// still has its group, because a refusal by scope goes first (§14).
+func (h *Handles) Open(handle cbqs.ID, holder cbqs.Key) (Lease, error) {
+	if !hmac.Equal(handle[24:], h.tag(handle[:24], nil)) {
+		return Lease{}, ErrStale
+	}
+	own := hmac.Equal(handle[16:24], h.tag(handle[:16], holder[:]))
+	h.block.Decrypt(handle[:16], handle[:16])
+	first := binary.BigEndian.Uint64(handle[:])
+	if !own {
+		return Lease{Group: first >> 16}, errNotYours
+	}
+	return Lease{Group: first >> 16, Attempt: uint16(first), Sequence: binary.BigEndian.Uint64(handle[8:]), Holder: holder}, nil
+}
+
+// tag is valid until the next call. The two uses differ in the length of their input.
+func (h *Handles) tag(start, holder []byte) []byte {
+	h.mac.Reset()
+	h.mac.Write(append(append(h.input[:0], start...), holder...))
+	return h.mac.Sum(h.sum[:0])[:8]
+}

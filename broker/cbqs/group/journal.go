@@ -1,0 +1,169 @@
+package group
+
+import (
+	"encoding/binary"
+	"errors"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// A change is one of these tags and its numbers as unsigned varints. A leased cycle is followed by its holder's key.
+const (
+	tagConfig   = 1
+	tagFrontier = 2
+	tagCycle    = 3
+	tagEnd      = 4
+	tagSweep    = 5
+)
+
+// The most bytes that State needs for a group without cycles, and for each cycle.
+const (
+	MaxGroupBytes = 2 + 13*binary.MaxVarintLen64
+	MaxCycleBytes = 2 + 3 + 6*binary.MaxVarintLen64 + len(cbqs.Key{})
+)
+
+// partBytes is the size at which State begins another part.
+const partBytes = 64 << 10
+
+// ErrChanges says that Apply was given bytes that no group wrote.
+var ErrChanges = errors.New("the stored changes of a group are malformed")
+
+// Changes returns what happened since the last call, for Apply. A sweep alone is no change.
+func (g *Group) Changes() []byte {
+	changes := g.changes
+	g.changes = nil
+	return changes
+}
+
+// State returns the whole state as parts of about 64 KiB, for Apply on the zero Group. Call Changes first.
+func (g *Group) State() (parts [][]byte) {
+	part := g.appendFrontier(g.appendConfig(nil))
+	for e := g.order.Front(); e != nil; e = e.Next() {
+		if len(part) >= partBytes {
+			parts, part = append(parts, part), nil
+		}
+		part = appendCycle(part, e.Value.(*cycle).state)
+	}
+	return append(parts, part)
+}
+
+// nextChange returns the buffer for a change. It first records what time did before, which a replay could not know
+// once the clock has stepped back or the configuration has changed.
+func (g *Group) nextChange() []byte {
+	if g.sweptMS != 0 {
+		g.changes, g.sweptMS = appendChange(g.changes, tagSweep, g.sweptMS), 0
+	}
+	return g.changes
+}
+
+func (g *Group) change(s state) {
+	g.changes = appendCycle(g.nextChange(), s)
+	g.put(s)
+}
+
+func (g *Group) end(c *cycle) {
+	g.changes = appendChange(g.nextChange(), tagEnd, c.Sequence)
+	g.drop(c)
+}
+
+// pass moves the frontier behind a record.
+func (g *Group) pass(r Record) {
+	g.frontier = Record{Sequence: r.Sequence + 1, Stored: r.Stored}
+	g.changes = g.appendFrontier(g.nextChange())
+}
+
+func appendChange(b []byte, tag byte, numbers ...uint64) []byte {
+	b = append(b, tag)
+	for _, n := range numbers {
+		b = binary.AppendUvarint(b, n)
+	}
+	return b
+}
+
+func (g *Group) appendConfig(b []byte) []byte {
+	c := &g.config
+	return appendChange(b, tagConfig, c.GroupID, c.LaneID, c.Start.Sequence, c.VisibilityTimeoutMS, c.MaxVisibilityMS, uint64(c.MaxInFlight),
+		uint64(c.MaxInFlightPerHolder), uint64(c.MaxAttempts), c.RecordDeadlineMS, g.lapsed.Sequence, g.lapsed.CommittedAtMS)
+}
+
+func (g *Group) appendFrontier(b []byte) []byte {
+	return appendChange(b, tagFrontier, g.frontier.Sequence, g.frontier.Stored)
+}
+
+func appendCycle(b []byte, s state) []byte {
+	b = appendChange(b, tagCycle, s.Sequence, s.Stored, s.CommittedAtMS, uint64(s.phase), uint64(s.attempt), s.dueMS, s.issuedMS, s.visibleMS)
+	if s.phase == leased {
+		b = append(b, s.holder[:]...)
+	}
+	return b
+}
+
+// Apply replays the bytes of Changes or State, in their order, starting from the zero Group. After an error the group must not be used.
+func (g *Group) Apply(changes []byte) error {
+	r := reader{rest: changes}
+	for len(r.rest) > 0 && !r.bad {
+		switch tag := r.number(); {
+		case tag == tagConfig:
+			g.configure(r.config())
+			g.lapsed = Record{Sequence: r.number(), CommittedAtMS: r.number()}
+		case g.config.GroupID == 0:
+			return ErrChanges
+		case tag == tagFrontier:
+			g.frontier = Record{Sequence: r.number(), Stored: r.number()}
+		case tag == tagCycle:
+			g.put(r.cycle())
+		case tag == tagEnd:
+			c := g.cycles[r.number()]
+			if c == nil {
+				return ErrChanges
+			}
+			g.drop(c)
+		case tag == tagSweep:
+			g.Sweep(Moment{NowMS: r.number()})
+			g.sweptMS = 0
+		default:
+			return ErrChanges
+		}
+	}
+	if r.bad {
+		return ErrChanges
+	}
+	return nil
+}
+
+// reader returns zeros once it is bad.
+type reader struct {
+	rest []byte
+	bad  bool
+}
+
+func (r *reader) number() uint64 {
+	n, size := binary.Uvarint(r.rest)
+	if size <= 0 {
+		r.rest, r.bad = nil, true
+		return 0
+	}
+	r.rest = r.rest[size:]
+	return n
+}
+
+func (r *reader) config() cbqs.GroupConfig {
+	return cbqs.GroupConfig{
+		GroupID: r.number(), LaneID: r.number(), Start: cbqs.At(r.number()), VisibilityTimeoutMS: r.number(), MaxVisibilityMS: r.number(),
+		MaxInFlight: uint32(r.number()), MaxInFlightPerHolder: uint32(r.number()), MaxAttempts: uint16(r.number()), RecordDeadlineMS: r.number(),
+	}
+}
+
+func (r *reader) cycle() state {
+	s := state{
+		Record: Record{Sequence: r.number(), Stored: r.number(), CommittedAtMS: r.number()},
+		phase:  phase(r.number()), attempt: uint16(r.number()), dueMS: r.number(), issuedMS: r.number(), visibleMS: r.number(),
+	}
+	switch {
+	case s.phase == leased && len(r.rest) >= len(s.holder):
+		r.rest = r.rest[copy(s.holder[:], r.rest):]
+	case s.phase != resting && s.phase != ready:
+		r.bad = true
+	}
+	return s
+}

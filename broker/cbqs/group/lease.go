@@ -1,0 +1,134 @@
+package group
+
+import "github.com/cotalctl/cotalctl/wire/cbqs"
+
+// Lease names one attempt at one record.
+type Lease struct {
+	Group    uint64
+	Sequence uint64
+	Attempt  uint16 // from 1
+	Holder   cbqs.Key
+}
+
+// The refusals do not vary, so that they tell nothing beyond their code.
+var (
+	errBackpressure = cbqs.Errorf(cbqs.Backpressure, "the group has max_in_flight leases")
+	errHolderLimit  = cbqs.Errorf(cbqs.HolderInFlightLimitExceeded, "the holder has max_in_flight_per_holder leases")
+	errNotYours     = cbqs.Errorf(cbqs.LeaseNotYours, "the lease was issued to another holder")
+	errTerminal     = cbqs.Errorf(cbqs.DeliveryTerminal, "the delivery has ended")
+
+	// ErrStale refuses a handle that names no current lease.
+	ErrStale error = cbqs.Errorf(cbqs.LeaseStale, "the lease is unknown or has ended")
+)
+
+// Room returns why the holder may not have another lease now.
+func (g *Group) Room(at Moment, holder cbqs.Key) error {
+	g.Sweep(at)
+	switch {
+	case uint64(g.leased) >= uint64(g.config.MaxInFlight):
+		return errBackpressure
+	case g.holders[holder] >= g.config.MaxInFlightPerHolder:
+		return errHolderLimit
+	}
+	return nil
+}
+
+// Retry returns the lowest record that is ready for another attempt. It goes before all records at the frontier.
+func (g *Group) Retry(at Moment) (Record, bool) {
+	if g.Sweep(at); len(g.ready) == 0 {
+		return Record{}, false
+	}
+	return g.ready[0].Record, true
+}
+
+// Skip takes the lane's next record at the frontier. If the floor or the deadline has passed it, Skip moves the frontier past it
+// and reports true.
+func (g *Group) Skip(at Moment, r Record) bool {
+	lapsed := r.Sequence < g.lapsed.Sequence && r.CommittedAtMS <= g.lapsed.CommittedAtMS
+	if r.Sequence >= at.Floor && !lapsed && !g.pastDeadline(at.NowMS, r) {
+		return false
+	}
+	g.expired++
+	g.pass(r)
+	return true
+}
+
+// Lease gives a holder that has Room the record of Retry, or else the record that Skip did not skip, all at one moment.
+func (g *Group) Lease(at Moment, r Record, holder cbqs.Key) Lease {
+	expiry := at.NowMS + g.config.VisibilityTimeoutMS
+	s := state{Record: r, phase: leased, attempt: 1, dueMS: expiry, holder: holder, issuedMS: at.NowMS, visibleMS: expiry}
+	if c := g.cycles[r.Sequence]; c != nil {
+		s.attempt = c.attempt + 1
+	} else {
+		g.pass(r)
+	}
+	g.change(s)
+	return Lease{Group: g.config.GroupID, Sequence: r.Sequence, Attempt: s.attempt, Holder: holder}
+}
+
+// Check returns why a lease that was issued once is not current: LeaseStale or DeliveryTerminal.
+func (g *Group) Check(at Moment, l Lease) error {
+	_, err := g.current(at, l)
+	return err
+}
+
+func (g *Group) current(at Moment, l Lease) (*cycle, error) {
+	g.Sweep(at)
+	switch c := g.cycles[l.Sequence]; {
+	case l.Sequence < at.Floor || l.Sequence >= g.frontier.Sequence:
+		return nil, ErrStale
+	case c == nil:
+		return nil, errTerminal
+	case c.phase != leased || c.attempt != l.Attempt || c.holder != l.Holder:
+		return nil, ErrStale
+	default:
+		return c, nil
+	}
+}
+
+// Ack ends the cycle as done.
+func (g *Group) Ack(at Moment, l Lease) error {
+	c, err := g.current(at, l)
+	if err == nil {
+		g.end(c)
+	}
+	return err
+}
+
+// Reject ends the cycle without another attempt.
+func (g *Group) Reject(at Moment, l Lease) error {
+	err := g.Ack(at, l)
+	if err == nil {
+		g.expired++
+	}
+	return err
+}
+
+// Nack frees the lease's slot at once. The record is ready again when the lease would have expired without any Extend.
+func (g *Group) Nack(at Moment, l Lease) error {
+	c, err := g.current(at, l)
+	switch {
+	case err != nil:
+		return err
+	case g.exhausted(c):
+		return g.Reject(at, l)
+	}
+	g.change(state{Record: c.Record, phase: resting, attempt: c.attempt, dueMS: c.visibleMS})
+	return nil
+}
+
+// Extend sets the lease's expiry to extendMS from now, which may be earlier than it was.
+func (g *Group) Extend(at Moment, l Lease, extendMS uint64) error {
+	c, err := g.current(at, l)
+	if err != nil {
+		return err
+	}
+	limit := c.issuedMS + g.config.MaxVisibilityMS
+	if at.NowMS > limit || extendMS > limit-at.NowMS {
+		return cbqs.Errorf(cbqs.DelayTooLarge, "got an extension of %d ms, but max_visibility_ms leaves %d", extendMS, limit-min(limit, at.NowMS))
+	}
+	s := c.state
+	s.dueMS = at.NowMS + extendMS
+	g.change(s)
+	return nil
+}
