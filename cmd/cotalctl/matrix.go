@@ -27,6 +27,7 @@ import (
 //go:generate sh -c "go run . matrix show --invariants -o markdown > ../../docs/invariants/cotal-v0.5.md.new && mv ../../docs/invariants/cotal-v0.5.md.new ../../docs/invariants/cotal-v0.5.md"
 //go:generate sh -c "go run . matrix show --contract cotal-v0.3 --invariants -o markdown > ../../docs/invariants/cotal-v0.3.md.new && mv ../../docs/invariants/cotal-v0.3.md.new ../../docs/invariants/cotal-v0.3.md"
 //go:generate sh -c "go run . matrix show --contract aep-0.1 --invariants -o markdown > ../../docs/invariants/aep-0.1.md.new && mv ../../docs/invariants/aep-0.1.md.new ../../docs/invariants/aep-0.1.md"
+//go:generate sh -c "go run . matrix show --contract cbqs-v2 --invariants -o markdown > ../../docs/invariants/cbqs-v2.md.new && mv ../../docs/invariants/cbqs-v2.md.new ../../docs/invariants/cbqs-v2.md"
 //go:generate sh -c "go run . matrix show --scoped -o markdown > ../../docs/scoped.md.new && mv ../../docs/scoped.md.new ../../docs/scoped.md"
 
 type matrixCmd struct {

@@ -44,6 +44,11 @@ residuals:
     bound: the plug-in only; a batch expects the last sequence of the log, so only one instance can commit
     covers: [A024]
     cite: "§10"
+  PLUGIN-PINGS:
+    who: an instance of the plug-in
+    can: answer a ping in place of the writer, or send a false answer to another instance's request
+    bound: the plug-in only; every instance holds the provider's key
+    cite: "§10"
   LIVE-COPIES:
     who: a holder that watches
     can: subscribe to its feed many times, while the stream's delivered rate is charged once

@@ -23,8 +23,8 @@ buckets:
     sync: always
     allow_rollup_hdrs: false
     deny_purge: true
-    protect: [subjects, mirror, sources, republish, subject_transform, storage, deny_delete, deny_purge, allow_rollup_hdrs,
-              allow_msg_ttl, allow_msg_schedules, max_age]
+    protect: [subjects, mirror, sources, republish, subject_transform, storage, persist_mode, retention, discard, deny_delete,
+              deny_purge, allow_rollup_hdrs, allow_msg_ttl, allow_msg_schedules, max_age]
     update: true
     initial: {"cbqs/store-format": 2}
     cite: "§18"

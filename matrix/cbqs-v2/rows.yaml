@@ -1,7 +1,5 @@
 # The plug-in in the account store. Its rows in the account front are in rows-front.yaml.
 
-- {id: INBOX, profile: plugin, account: store, subscribe: "_INBOX_plugin.{connId}.>", class: mediated, cite: "§10"}
-
 # ---- the log ----
 
 - id: COMMIT
@@ -35,7 +33,7 @@
 
 - {id: PING, profile: plugin, account: store, publish: "{P}.ping", class: mediated, cite: "§10"}
 - {id: HEAR-PING, profile: plugin, account: store, subscribe: "{P}.ping", class: mediated, cite: "§10"}
-- {id: ANSWER-PING, profile: plugin, account: store, publish: "_INBOX_plugin.>", class: mediated, cite: "§10"}
+- {id: ANSWER-PING, profile: plugin, account: store, publish: "_INBOX_plugin.>", class: mediated, residuals: [PLUGIN-PINGS], cite: "§10"}
 
 # ---- the marker and the snapshots ----
 
