@@ -64,6 +64,9 @@ func TestExamples(t *testing.T) {
 			"cotalctl endpoint takeover", "cotalctl endpoint remove", "cotalctl endpoint transfer": // registration.txtar and up_test.go run them
 		case "cotalctl aep emit", "cotalctl aep tail", "cotalctl aep replay": // they need an endpoint; aep_terminal.txtar runs them
 		case "cotalctl aep serve", "cotalctl aep login add", "cotalctl aep login remove", "cotalctl aep login list": // aep_serve.txtar runs them
+		case "cotalctl cbqs append", "cotalctl cbqs consume", "cotalctl cbqs verify", "cotalctl cbqs lane create", "cotalctl cbqs lane close",
+			"cotalctl cbqs lane list", "cotalctl cbqs group create", "cotalctl cbqs group show", "cotalctl cbqs group update",
+			"cotalctl cbqs group delete", "cotalctl cbqs settings show", "cotalctl cbqs settings set": // cbqs_holder.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo", "cotalctl aep demo": // testdata/script/demo.txtar and aep_demo.txtar run them
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

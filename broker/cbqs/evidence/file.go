@@ -18,7 +18,7 @@ import (
 )
 
 // Schema names the format in the first line of an evidence file.
-const Schema = "cotalctl.cbqs.evidence/1"
+const Schema = "cotalctl/cbqs-evidence/v1"
 
 // maxLineBytes has room for the largest payload in base64.
 const maxLineBytes = 2 * cbqs.MaxPayloadBytes

@@ -1,0 +1,254 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+type cbqsConsumeCmd struct {
+	Command []string `arg:"" optional:"" help:"With --group, after --: a command that gets each record on its standard input."`
+
+	From   cbqsStartFlag `default:"floor" help:"Where a cursor begins: floor, head or a sequence. Default: floor, the oldest retained record." placeholder:"START"`
+	Lane   []uint64      `help:"Only these lanes, or the lane of the group. Default: those of the grant; for a group its only one, else 0." placeholder:"N"`
+	Group  uint64        `help:"Take records from this group, and acknowledge each when it is written out." placeholder:"N"`
+	Follow bool          `short:"f" help:"Wait for new records. --from head implies it."`
+	Count  uint64        `short:"n" help:"End after this many records." placeholder:"N"`
+	Idle   waitFlag      `default:"1s" help:"Without --follow, a group is done when it gives nothing for this long. Default: 1s." placeholder:"DURATION"`
+
+	JSON      bool `name:"json" xor:"form" help:"Print a line of JSON for each record."`
+	Raw       bool `xor:"form" help:"Print each payload as it is, and a newline. A terminal still gets it escaped."`
+	NoNewline bool `help:"With --raw, print nothing between payloads."`
+	cbqsSessionFlags
+}
+
+func (cbqsConsumeCmd) Help() string {
+	return "It prints the sequence, the lane and the escaped payload of each record. A cursor changes nothing, and ends at the newest " +
+		"record. A group shares its records among its consumers, and gives each at least once. A command gets CBQS_SEQUENCE, CBQS_LANE " +
+		"and CBQS_STREAM; if it exits 0 the record is acknowledged, else it comes again after the group's visibility time, and the exit " +
+		"code is 3. Nothing here checks the provider's receipts: cotalctl cbqs verify does.\n\n" +
+		examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --json", "cotalctl cbqs consume --group 1 -- wc -c")
+}
+
+// cbqsStartFlag is floor, head or a sequence.
+type cbqsStartFlag struct {
+	cbqs.Start
+	floor bool
+}
+
+// UnmarshalText reads it.
+func (f *cbqsStartFlag) UnmarshalText(text []byte) error {
+	switch n, err := strconv.ParseUint(string(text), 10, 64); {
+	case string(text) == "head":
+		*f = cbqsStartFlag{}
+	case string(text) == "floor":
+		*f = cbqsStartFlag{Start: cbqs.At(1), floor: true}
+	case err == nil && n > 0:
+		*f = cbqsStartFlag{Start: cbqs.At(n)}
+	default:
+		return fmt.Errorf("got %q, want floor, head or a sequence from 1", text)
+	}
+	return nil
+}
+
+// try calls open with the start. The floor is known only from a refusal, and may move between two tries.
+func (f cbqsStartFlag) try(open func(cbqs.Start) error) error {
+	err := open(f.Start)
+	for range 20 {
+		floor, tooOld := client.Floor(err)
+		if !f.floor || !tooOld {
+			break
+		}
+		err = open(cbqs.At(floor))
+	}
+	return err
+}
+
+func (c *cbqsConsumeCmd) misuse(a *app) string {
+	switch grouped := a.given["group"]; {
+	case grouped && a.given["from"]:
+		return "--from is for a cursor; a group has its own start"
+	case grouped && len(c.Lane) > 1:
+		return "a group has one lane"
+	case !grouped && (len(c.Command) > 0 || a.given["idle"]):
+		return "a command and --idle need --group"
+	case len(c.Command) > 0 && (c.JSON || c.Raw):
+		return "a command gets the payload as it is; --json and --raw are for printing"
+	case c.NoNewline && !c.Raw:
+		return "--no-newline needs --raw"
+	case a.given["count"] && c.Count == 0:
+		return "--count: got 0, want 1 or more"
+	}
+	return ""
+}
+
+func (c *cbqsConsumeCmd) Run(a *app) error {
+	if problem := c.misuse(a); problem != "" {
+		return exit.Usage(errors.New(problem), "cotalctl cbqs consume --help")
+	}
+	return c.withSession(a, func(h *cbqsHolder) error {
+		if a.given["group"] {
+			return c.work(h)
+		}
+		return c.replay(h)
+	})
+}
+
+// stopped reports whether err is the signal that ends --follow, which is no failure.
+func (c *cbqsConsumeCmd) stopped(a *app, err error) bool {
+	return c.Follow && a.ctx.Err() != nil && errors.Is(err, context.Canceled)
+}
+
+// A cbqsCursor reads up to a last sequence, or for ever.
+type cbqsCursor struct {
+	*cbqsHolder
+	sub     *client.Subscription
+	endless bool
+	last    uint64
+	left    uint64 // sequences up to last that did not come, of any lane
+	sparse  bool   // some of them are in other lanes
+}
+
+func (c *cbqsConsumeCmd) openCursor(h *cbqsHolder) (*cbqsCursor, error) {
+	source := &cbqs.CursorSource{Lanes: h.Grant().Lanes}
+	if len(c.Lane) > 0 {
+		source.Lanes = cbqs.ScopeOf(c.Lane...)
+	}
+	cursor := &cbqsCursor{cbqsHolder: h, endless: c.Follow, sparse: source.Lanes.Kind != cbqs.Any}
+	ctx, cancel := h.patiently()
+	defer cancel()
+	err := c.From.try(func(start cbqs.Start) (err error) {
+		source.Start = start
+		cursor.sub, err = h.Subscribe(ctx, cbqs.OpenSubscription{Cursor: source})
+		return err
+	})
+	if errors.Is(err, cbqs.VerbDenied) && h.Grant().Verbs&cbqs.VerbConsume != 0 {
+		return nil, exit.Refused(err, "old records take the verb replay; this grant can use --from head or --group")
+	}
+	if err != nil || c.Follow {
+		return cursor, err
+	}
+	latest, err := h.Checkpoint(ctx, nil)
+	if err == nil && latest.LastSequence >= source.Start.Sequence {
+		cursor.last, cursor.left = latest.LastSequence, latest.LastSequence-source.Start.Sequence+1
+	} else if errors.Is(err, cbqs.CheckpointNotFound) {
+		err = nil
+	}
+	return cursor, err
+}
+
+// next returns nil at the end. Records are counted, since only each lane must come in order (§11.3).
+func (c *cbqsCursor) next() (*cbqs.Delivery, error) {
+	if c.endless {
+		return c.sub.Next(c.app.ctx)
+	}
+	patience, cancel := c.patiently()
+	defer cancel()
+	for scanned := uint64(0); c.left > 0; {
+		ctx, cancel := context.WithTimeout(patience, 50*time.Millisecond)
+		d, err := c.sub.Next(ctx)
+		cancel()
+		switch {
+		case err == nil && d.Sequence <= c.last:
+			c.left--
+			return d, nil
+		case err != nil && !errors.Is(err, context.DeadlineExceeded):
+			return nil, err
+		case patience.Err() != nil:
+			return nil, fmt.Errorf("the broker stopped before the sequence %d: %w", c.last, patience.Err())
+		case c.sparse && c.sub.Buffered() == 0:
+			progress, err := cbqsAsk[*cbqs.CursorProgress](c.cbqsHolder, &cbqs.GetCursorProgress{SubscriptionID: c.sub.ID()})
+			if err != nil || progress.ScannedThrough >= c.last && c.sub.Buffered() == 0 {
+				return nil, err
+			}
+			if progress.ScannedThrough > scanned {
+				scanned = progress.ScannedThrough
+				patience, cancel = c.patiently()
+				defer cancel()
+			}
+		}
+	}
+	return nil, nil
+}
+
+func (c *cbqsConsumeCmd) replay(h *cbqsHolder) error {
+	c.Follow = c.Follow || !c.From.At
+	cursor, err := c.openCursor(h)
+	if err != nil {
+		return err
+	}
+	if c.Follow {
+		h.note("following the stream; Ctrl-C ends this")
+	}
+	out := bufio.NewWriter(h.app.stdout)
+	defer out.Flush() // the app knows of a failure
+	for n, last := uint64(0), uint64(0); c.Count == 0 || n < c.Count; n++ {
+		if cursor.sub.Buffered() == 0 {
+			if err := out.Flush(); err != nil {
+				return err
+			}
+		}
+		d, err := cursor.next()
+		switch {
+		case err != nil && !c.stopped(h.app, err) && n > 0:
+			return fmt.Errorf("after the sequence %d: %w", last, err)
+		case err != nil && !c.stopped(h.app, err):
+			return err
+		case d == nil:
+			if n == 0 && err == nil {
+				h.note("no records")
+			}
+			return nil
+		}
+		if _, err := out.Write(c.format(h.app, d)); err != nil {
+			return err
+		}
+		last = d.Sequence
+	}
+	return nil
+}
+
+type cbqsRecordJSON struct {
+	Schema   string  `json:"schema"`
+	Sequence uint64  `json:"sequence"`
+	Lane     uint64  `json:"lane"`
+	Payload  []byte  `json:"payload"`
+	Text     *string `json:"text,omitempty"` // if the payload is plain text
+}
+
+func (c *cbqsConsumeCmd) format(a *app, d *cbqs.Delivery) []byte {
+	switch {
+	case c.JSON:
+		record := cbqsRecordJSON{Schema: "cotalctl/cbqs-record/v1", Sequence: d.Sequence, Lane: d.Header.LaneID, Payload: append([]byte{}, d.Payload...)}
+		hidden := func(r rune) bool { return !unicode.IsGraphic(r) && !strings.ContainsRune("\t\r\n", r) }
+		if text := string(d.Payload); utf8.ValidString(text) && !strings.ContainsFunc(text, hidden) {
+			record.Text = &text
+		}
+		line, _ := json.Marshal(record) // it has no field that can fail
+		return append(line, '\n')
+	case !c.Raw:
+		return fmt.Appendf(nil, "%d\t%d\t%s\n", d.Sequence, d.Header.LaneID, cbqsPayloadText(d.Payload))
+	case isTerminal(a.stdout):
+		return fmt.Appendln(nil, cbqsPayloadText(d.Payload))
+	case c.NoNewline:
+		return d.Payload
+	}
+	return append(d.Payload, '\n')
+}
+
+// cbqsPayloadText also escapes the backslash and what reorders text, so that no payload looks like another.
+func cbqsPayloadText(payload []byte) string {
+	quoted := strconv.Quote(string(payload))
+	return strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
+}

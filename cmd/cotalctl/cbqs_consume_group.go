@@ -1,0 +1,150 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// A cbqsWorker takes one record of a group at a time, so that no lease runs out while it waits its turn.
+type cbqsWorker struct {
+	*cbqsConsumeCmd
+	h      *cbqsHolder
+	group  cbqs.GroupConfig
+	sub    *client.Subscription
+	failed int
+}
+
+// join finds what would fail before it takes a lease, which costs the record an attempt.
+func (c *cbqsConsumeCmd) join(h *cbqsHolder) (*cbqsWorker, error) {
+	if len(c.Command) > 0 {
+		if _, err := exec.LookPath(c.Command[0]); err != nil {
+			return nil, exit.Failed(err, "check the command's name and permissions")
+		}
+	}
+	if err := h.Grant().Authorize(&cbqs.Ack{}); err != nil {
+		return nil, err
+	}
+	source := &cbqs.GroupSource{LaneID: h.lane(nil), GroupID: c.Group}
+	if len(c.Lane) > 0 {
+		source.LaneID = c.Lane[0]
+	}
+	group, err := cbqsAsk[*cbqs.Group](h, &cbqs.GetGroup{LaneID: source.LaneID, GroupID: source.GroupID})
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := h.patiently()
+	defer cancel()
+	sub, err := h.SubscribeWindow(ctx, cbqs.OpenSubscription{Group: source}, 0)
+	return &cbqsWorker{cbqsConsumeCmd: c, h: h, group: group.Config, sub: sub}, err
+}
+
+func (c *cbqsConsumeCmd) work(h *cbqsHolder) error {
+	w, err := c.join(h)
+	if err != nil {
+		return err
+	}
+	if c.Follow {
+		h.note("following the group; Ctrl-C ends this")
+	}
+	for n := uint64(0); c.Count == 0 || n < c.Count; n++ {
+		d, err := w.next()
+		if err != nil && !c.stopped(h.app, err) {
+			return err
+		}
+		if d == nil {
+			break
+		}
+		if err := w.handle(d); err != nil {
+			return fmt.Errorf("record %d: %w", d.Sequence, err)
+		}
+	}
+	if w.failed > 0 {
+		return exit.Refused(fmt.Errorf("deliveries not acknowledged: %d", w.failed),
+			"each record comes again after the group's visibility time, while it has attempts left")
+	}
+	return nil
+}
+
+// next returns nil when the group is idle.
+func (w *cbqsWorker) next() (*cbqs.Delivery, error) {
+	if w.Follow {
+		return w.sub.Next(w.h.app.ctx)
+	}
+	for {
+		throttled := w.h.Conn().Throttled()
+		ctx, cancel := context.WithTimeout(w.h.app.ctx, w.Idle.duration())
+		d, err := w.sub.Next(ctx)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return d, err
+		}
+		// The silence of a broker that is stalled or throttled does not mean that the group is done.
+		if _, err := cbqsAsk[*cbqs.Group](w.h, &cbqs.GetGroup{LaneID: w.group.LaneID, GroupID: w.group.GroupID}); err != nil {
+			return nil, err
+		}
+		if w.sub.Buffered() == 0 && throttled == w.h.Conn().Throttled() {
+			return nil, nil
+		}
+	}
+}
+
+func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
+	var failure error
+	if len(w.Command) > 0 {
+		failure = w.run(d)
+	} else {
+		_, failure = w.h.app.stdout.Write(w.format(w.h.app, d))
+	}
+	var answer cbqs.RequestBody = &cbqs.Ack{Lease: *d.Lease}
+	if failure != nil {
+		answer = &cbqs.Nack{Lease: *d.Lease}
+	}
+	// A signal does not keep the answer back: the work is done.
+	ctx, cancel := context.WithTimeout(context.Background(), w.Timeout.duration())
+	defer cancel()
+	_, err := w.h.Do(ctx, answer)
+	var exited *exec.ExitError
+	switch late := errors.Is(err, cbqs.LeaseStale) || errors.Is(err, cbqs.DeliveryTerminal); {
+	case failure != nil && !errors.As(failure, &exited):
+		return failure
+	case err != nil && !late:
+		return fmt.Errorf("it is handled, and may come again: %w", err)
+	case failure != nil:
+		w.failed++
+		w.h.note("record %d: %s: %v", d.Sequence, w.Command[0], failure)
+	case late:
+		w.failed++
+		w.h.note("record %d: the acknowledgement came too late: %v", d.Sequence, err)
+	}
+	return nil
+}
+
+// run prolongs the lease of a command that takes long, as far as the group allows.
+func (w *cbqsWorker) run(d *cbqs.Delivery) error {
+	if g := w.group; g.MaxVisibilityMS > g.VisibilityTimeoutMS {
+		defer time.AfterFunc(time.Duration(g.VisibilityTimeoutMS/2)*time.Millisecond, func() {
+			if _, err := cbqsAsk[*cbqs.OK](w.h, &cbqs.Extend{Lease: *d.Lease, ExtendMS: g.MaxVisibilityMS - g.VisibilityTimeoutMS/2 - cbqsMargin(g)}); err != nil {
+				w.h.note("record %d: %v", d.Sequence, err)
+			}
+		}).Stop()
+	}
+	cmd := exec.Command(w.Command[0], w.Command[1:]...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(d.Payload), w.h.app.stdout, w.h.app.stderr
+	cmd.Env = append(os.Environ(),
+		fmt.Sprint("CBQS_SEQUENCE=", d.Sequence), fmt.Sprint("CBQS_LANE=", d.Header.LaneID), "CBQS_STREAM="+d.Header.StreamID.String())
+	return cmd.Run()
+}
+
+// cbqsMargin is left for the way to the broker and back: an Extend past the group's limit is refused, not cut.
+func cbqsMargin(g cbqs.GroupConfig) uint64 {
+	return min(2000, (g.MaxVisibilityMS-g.VisibilityTimeoutMS)/2)
+}
