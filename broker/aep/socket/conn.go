@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
+	"github.com/cotalctl/cotalctl/broker/internal/transport"
 )
 
 // How long a connection may take to end.
@@ -49,7 +50,7 @@ type conn struct {
 	login     *login.Login
 	quota     *quota
 	ws        *websocket.Conn
-	transport *transport
+	transport *transport.Conn
 
 	ctx      context.Context // ends with an *ending
 	end      context.CancelCauseFunc
@@ -73,7 +74,7 @@ type conn struct {
 	delivered delivered
 }
 
-func newConn(h *Handler, l *login.Login, q *quota, ws *websocket.Conn, t *transport) *conn {
+func newConn(h *Handler, l *login.Login, q *quota, ws *websocket.Conn, t *transport.Conn) *conn {
 	c := &conn{config: &h.config, stop: h.ctx, login: l, quota: q, ws: ws, transport: t}
 	c.ctx, c.end = context.WithCancelCause(context.Background())
 	c.work, c.stopWork = context.WithCancel(l.Context())
@@ -107,7 +108,7 @@ func (c *conn) endWithin(why *ending, wait time.Duration) {
 	}
 	c.end(why)
 	time.AfterFunc(wait/2, c.stopWork)
-	time.AfterFunc(wait, c.transport.cut)
+	time.AfterFunc(wait, c.transport.Cut)
 }
 
 // finish handles what has arrived, waits for the senders, and says why the connection ends (§3.5 item 4).
@@ -117,8 +118,8 @@ func (c *conn) finish() {
 	if why.asleep {
 		wait = c.config.Stall
 	}
-	defer c.transport.cut()
-	defer time.AfterFunc(wait, c.transport.cut).Stop()
+	defer c.transport.Cut()
+	defer time.AfterFunc(wait, c.transport.Cut).Stop()
 	if why == gone {
 		_ = c.ws.CloseNow()
 	}
@@ -129,7 +130,7 @@ func (c *conn) finish() {
 	}
 	c.sayLast(why)
 	if unanswered := c.ws.Close(why.status, "") != nil; unanswered && why.asleep { // the reason is in the frame before
-		c.transport.linger()
+		c.transport.Linger()
 	}
 }
 
@@ -153,14 +154,14 @@ func (c *conn) tick() {
 		return
 	}
 	c.timer.Reset(c.config.Ping)
-	switch blocked := c.transport.writing.age(); {
+	switch blocked := c.transport.Writing.Age(); {
 	case !c.greeted.Load():
 		c.end(noHello("no hello has come in time"))
 	case blocked > c.config.Stall:
 		c.end(stalled)
 	case blocked > c.config.Ping/2 || c.queue.full(): // no ping gets out, or no pong in
-		c.transport.heard.set()
-	case c.transport.heard.age() >= 3*c.config.Ping:
+		c.transport.Heard.Set()
+	case c.transport.Heard.Age() >= 3*c.config.Ping:
 		c.end(silent)
 	case c.pinging.CompareAndSwap(false, true):
 		c.send(pingFrame{"ping", encode(time.Now().UnixMilli())})
@@ -181,7 +182,7 @@ func (c *conn) writeLocked(frames ...[]byte) {
 	if c.said {
 		return
 	}
-	err := c.transport.join(func() error {
+	err := c.transport.Join(func() error {
 		for _, frame := range frames {
 			if err := c.ws.Write(context.Background(), websocket.MessageText, frame); err != nil {
 				return err

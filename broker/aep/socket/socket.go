@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/aep/control"
 	"github.com/cotalctl/cotalctl/broker/aep/login"
 	"github.com/cotalctl/cotalctl/broker/aep/subscription"
+	"github.com/cotalctl/cotalctl/broker/internal/transport"
 )
 
 // Config describes the binding.
@@ -96,7 +97,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.leave(l.Party(), q)
 	}
 	// Logins.Of has judged the Origin: a browser adds no token by itself, so a foreign page that has one may connect.
-	upgrade := &upgrade{ResponseWriter: w}
+	upgrade := &transport.Upgrade{ResponseWriter: w}
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{InsecureSkipVerify: true})
 	if err != nil { // Accept has answered
 		leave()
@@ -104,7 +105,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	go func() {
 		defer leave()
-		newConn(h, l, q, ws, upgrade.transport).serve()
+		newConn(h, l, q, ws, upgrade.Conn).serve()
 	}()
 }
 
