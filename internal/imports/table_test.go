@@ -402,7 +402,10 @@ var table = map[string]rule{
 	"broker/aep/subscription":   {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/control":        {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
 	"broker/aep/socket": {may: []string{"broker/aep/control", "broker/aep/endpoint", "broker/aep/eventlog", "broker/aep/login",
-		"broker/aep/subscription", "wire/aep", "github.com/coder/websocket", "github.com/go-json-experiment/json"}},
+		"broker/aep/subscription", "broker/internal/transport", "wire/aep", "github.com/coder/websocket", "github.com/go-json-experiment/json"}},
+	"broker/internal/transport": {},
+	"broker/cbqs/socket": {may: []string{"broker/cbqs/chain", "broker/cbqs/queue", "broker/internal/transport", "wire/cbqs",
+		"github.com/coder/websocket", "golang.org/x/sync/semaphore"}},
 	"broker/aep/login": {
 		may:   []string{"internal/subject", "wire/aep", jwt, nkeys, natsGo, "golang.org/x/sync/singleflight"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},

@@ -1,0 +1,63 @@
+package socket
+
+import (
+	"time"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// retryWait is the longest time between two attempts at a held frame, since the stream's rate may be raised.
+const retryWait = 100 * time.Millisecond
+
+// budget is a connection's part in the delivered rate (§13). An answer that the rate does not admit is held, never dropped:
+// its request may have taken effect.
+type budget struct {
+	held  map[*session][]item // in order
+	retry time.Time
+	until time.Time // when the exhaustion that was reported counts as over, by Config.Now
+}
+
+func (c *conn) writeOrHold(it item) error {
+	written, err := c.writeItem(it)
+	if !written {
+		c.budget.held[it.payer] = []item{it}
+	}
+	return err
+}
+
+// writeHeld sends of each session what the rate admits by now.
+func (c *conn) writeHeld() error {
+	if len(c.budget.held) == 0 || time.Now().Before(c.budget.retry) {
+		return nil
+	}
+	for s, held := range c.budget.held {
+		for len(held) > 0 {
+			written, err := c.writeItem(held[0])
+			if err != nil {
+				return err
+			}
+			if !written {
+				break
+			}
+			held[0], held = item{}, held[1:]
+		}
+		if c.budget.held[s] = held; len(held) == 0 {
+			delete(c.budget.held, s)
+		}
+	}
+	return nil
+}
+
+// exhausted sends the one RateLimited of an exhaustion. It has no request id, because it refuses no request.
+// An exhaustion lasts until the budget has had a second to refill, so a stream that stays at its rate gets one frame.
+func (c *conn) exhausted(wait time.Duration) error {
+	b, now := &c.budget, c.config.Now()
+	wait = min(wait, retryWait)
+	reported := now.Before(b.until)
+	b.retry, b.until = time.Now().Add(wait), now.Add(wait+time.Second)
+	if reported {
+		return nil
+	}
+	_, err := c.writeFrame(cbqs.Refuse(nil, cbqs.Errorf(cbqs.RateLimited, "the stream's delivered rate is exhausted")), nil)
+	return err
+}

@@ -1,0 +1,179 @@
+package socket
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/cotalctl/cotalctl/broker/internal/transport"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const (
+	drainWait = time.Second            // for the answers of running requests when the broker stops
+	closeWait = 500 * time.Millisecond // for the peer to read the close frame
+	recheck   = time.Second            // the longest sleep of whatever depends on a clock or a parameter that may change
+)
+
+// ending is why a connection ends, as its close frame says it.
+type ending struct {
+	status websocket.StatusCode
+	reason string
+}
+
+func (e *ending) Error() string { return e.reason }
+
+var (
+	gone       = &ending{reason: "the peer is gone"}
+	stopping   = &ending{websocket.StatusGoingAway, "the broker stops"}
+	noSession  = &ending{websocket.StatusPolicyViolation, "no session was completed in time"}
+	incomplete = &ending{websocket.StatusPolicyViolation, "a message was not completed in time"}
+	silent     = &ending{websocket.StatusPolicyViolation, "the peer answers no ping"}
+	stalled    = &ending{websocket.StatusPolicyViolation, "the peer does not read"}
+	idle       = &ending{websocket.StatusNormalClosure, "the last session has ended"}
+	broken     = &ending{websocket.StatusInternalError, "the broker has failed"}
+)
+
+// conn is one WebSocket.
+type conn struct {
+	*Handler
+	ws        *websocket.Conn
+	transport *transport.Conn
+	ctx       context.Context
+	end       context.CancelCauseFunc // takes an *ending
+	workers   sync.WaitGroup
+	window    *semaphore.Weighted // the weights of frames whose answers are not written yet
+	wake      chan struct{}       // of the writer
+	reading   atomic.Bool         // the reader waits for the peer, not for the broker
+	pingDue   atomic.Bool
+	pongDue   atomic.Pointer[[]byte]
+	failed    sync.Once // logs the first Internal
+
+	unproven transport.Moment // since the upgrade, until the first session
+	unused   transport.Moment // since the last session ended
+
+	// Of the reader alone.
+	buffer    bytes.Buffer
+	inMessage bool
+
+	budget budget // of the writer alone
+
+	// mu also guards sessions and subscriptions. Callbacks of a queue take it, so no queue is called under it.
+	mu         sync.Mutex
+	outbox     []item
+	challenges map[cbqs.ID]*challenge
+	bySession  map[cbqs.ID]*session
+	subscribed map[cbqs.ID]*subscription
+}
+
+func newConn(h *Handler) *conn {
+	return &conn{
+		Handler: h, window: semaphore.NewWeighted(windowBytes), wake: make(chan struct{}, 1), budget: budget{held: map[*session][]item{}},
+		challenges: map[cbqs.ID]*challenge{}, bySession: map[cbqs.ID]*session{}, subscribed: map[cbqs.ID]*subscription{},
+	}
+}
+
+// serve returns when the connection is closed and holds nothing.
+func (c *conn) serve() {
+	c.ctx, c.end = context.WithCancelCause(context.Background())
+	c.ws.SetReadLimit(-1) // the library would close the connection without an answer
+	c.unproven.Set()
+	c.workers.Go(c.read)
+	c.workers.Go(c.write)
+	c.watch()
+
+	defer c.transport.Cut()
+	defer time.AfterFunc(closeWait, c.transport.Cut).Stop()
+	_ = c.transport.SetReadDeadline(time.Unix(1, 0))
+	c.workers.Wait()
+	c.release()
+	why, _ := errors.AsType[*ending](context.Cause(c.ctx))
+	if why == gone {
+		_ = c.ws.CloseNow()
+		return
+	}
+	c.config.Log.Debug("a connection is closed", "peer", c.transport.RemoteAddr().String(), "reason", why.reason)
+	_ = c.ws.Close(why.status, why.reason)
+	c.transport.Linger()
+}
+
+// watch keeps the connection's deadlines, and returns when it ends.
+func (c *conn) watch() {
+	timer, ping := time.NewTimer(0), time.NewTicker(c.config.Ping)
+	for {
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-c.Handler.ctx.Done():
+			c.drain()
+			return
+		case <-ping.C:
+			c.pingDue.Store(true)
+			c.wakeWriter()
+		case <-timer.C:
+			c.dropExpiredChallenges()
+			timer.Reset(c.checkDeadlines())
+		}
+	}
+}
+
+// checkDeadlines ends the connection if one has passed, and returns the time until the next.
+func (c *conn) checkDeadlines() time.Duration {
+	params := c.config.Chain.Params()
+	handshake, blocked := milliseconds(params.SessionHandshakeTimeoutMS), c.transport.Writing.Age()
+	if blocked > 0 || !c.reading.Load() { // no ping gets out, or no pong in
+		c.transport.Heard.Set()
+	}
+	next := recheck
+	for _, d := range []struct {
+		left time.Duration
+		why  *ending
+	}{
+		{handshake - c.unproven.Age(), noSession},
+		{handshake - c.transport.Receiving.Age(), incomplete},
+		{milliseconds(params.SlowConsumerTimeoutMS) + c.config.Stall - blocked, stalled},
+		{3*c.config.Ping - c.transport.Heard.Age(), silent},
+		{c.config.Idle - c.unused.Age(), idle},
+	} {
+		if d.left <= 0 {
+			c.end(d.why)
+		}
+		next = min(next, d.left)
+	}
+	return next
+}
+
+// drain takes the whole window: the reader starts nothing new, and what it has started gets its answer.
+func (c *conn) drain() {
+	ctx, cancel := context.WithTimeout(c.ctx, drainWait)
+	defer cancel()
+	_ = c.window.Acquire(ctx, windowBytes)
+	c.end(stopping)
+}
+
+// release gives back the slots of a connection whose goroutines have returned.
+func (c *conn) release() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id := range c.challenges {
+		c.dropChallenge(id)
+	}
+	for _, s := range c.bySession {
+		c.endSession(s, gone)
+	}
+}
+
+// refusal returns the frame for an error. Internal tells the peer nothing, so the log has the first cause of each connection.
+func (c *conn) refusal(requestID *cbqs.ID, err error) *cbqs.ErrorFrame {
+	f := cbqs.Refuse(requestID, err)
+	if f.Err.Code == cbqs.Internal && c.ctx.Err() == nil {
+		c.failed.Do(func() { c.config.Log.Warn("a request has failed", "error", err) })
+	}
+	return f
+}

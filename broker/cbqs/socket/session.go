@@ -1,0 +1,192 @@
+package socket
+
+import (
+	"context"
+	"crypto/rand"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+var errNotOpen = cbqs.Errorf(cbqs.SessionNotOpen, "the session is not open on this connection")
+
+// challenge is a session that waits for its proof. It has a slot of Handler.sessions.
+type challenge struct {
+	*cbqs.Handshake
+	stream cbqs.ID
+}
+
+// session is an open session, or one that has ended and still waits for the answers of its requests.
+type session struct {
+	*cbqs.Session
+	opener cbqs.ID // the request id of its CompleteSession
+	queue  *queue.Queue
+	ctx    context.Context
+	cancel context.CancelFunc
+
+	ended   error
+	running int    // requests without an answer
+	last    []item // its end and later refusals. They follow those answers, so that no client takes a stored record for a refused one.
+}
+
+func randomID() (id cbqs.ID) {
+	rand.Read(id[:])
+	return id
+}
+
+// openSession sends a challenge, or returns the refusal. The checks that cost nothing come before the signature.
+func (c *conn) openSession(f *cbqs.OpenSession, weight int64) error {
+	if chain, known := c.config.Chain.ChainInstance(); known && chain != f.Grant.ChainInstanceID {
+		return cbqs.Errorf(cbqs.ChainInstanceMismatch, "check 1: the grant is for the chain %s, want %s", f.Grant.ChainInstanceID, chain)
+	}
+	snapshot, err := c.config.Chain.Get(c.ctx, f.Grant.StreamID)
+	if err != nil {
+		return err
+	}
+	if err := c.config.Chain.CheckAge(snapshot); err != nil {
+		return err
+	}
+	handshake, err := cbqs.NewHandshake(f, snapshot, c.nowMS(), randomID(), randomID())
+	if err != nil {
+		return err
+	}
+	c.dropExpiredChallenges()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if limit := snapshot.Params.MaxSessionsPerConnection; uint64(len(c.challenges)+len(c.bySession)) >= limit {
+		return cbqs.Errorf(cbqs.SessionLimitExceeded, "a connection may have %d sessions and open challenges", limit)
+	}
+	if !c.sessions.take() {
+		return cbqs.Errorf(cbqs.SessionLimitExceeded, "the broker has too many sessions")
+	}
+	c.challenges[handshake.Challenge.SessionID] = &challenge{handshake, f.Grant.StreamID}
+	c.send(item{frame: &handshake.Challenge, weight: weight})
+	return nil
+}
+
+func (c *conn) dropExpiredChallenges() {
+	now := c.nowMS()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, open := range c.challenges {
+		if now >= open.Challenge.ExpiresAtMS {
+			c.dropChallenge(id)
+		}
+	}
+}
+
+// dropChallenge needs c.mu.
+func (c *conn) dropChallenge(id cbqs.ID) {
+	delete(c.challenges, id)
+	c.sessions.give()
+}
+
+// completeSession opens a session, or returns the refusal. Either uses the challenge up.
+func (c *conn) completeSession(f *cbqs.CompleteSession, weight int64) error {
+	c.mu.Lock()
+	open := c.challenges[f.Proof.SessionID]
+	delete(c.challenges, f.Proof.SessionID)
+	c.mu.Unlock()
+	if open == nil {
+		return cbqs.Errorf(cbqs.InvalidProofOfPossession, "the connection has no such challenge: it may have expired or been answered")
+	}
+	snapshot := c.config.Chain.Latest(open.stream)
+	s, err := c.prove(open, f, snapshot)
+	if err != nil {
+		c.sessions.give()
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.bySession[s.ID] = s
+	c.unused.Clear()
+	c.send(item{frame: &cbqs.SessionOpened{RequestID: f.RequestID, SessionID: s.ID, SnapshotHeight: snapshot.Height}, weight: weight})
+	c.workers.Go(func() { c.watchSession(s) })
+	return nil
+}
+
+func (c *conn) prove(open *challenge, f *cbqs.CompleteSession, snapshot *cbqs.Snapshot) (*session, error) {
+	proven, err := open.Complete(&f.Proof, snapshot, c.nowMS())
+	if err != nil {
+		return nil, err
+	}
+	if err := c.config.Chain.CheckAge(snapshot); err != nil {
+		return nil, err
+	}
+	c.unproven.Clear() // the time to load the stream is the broker's
+	c.unused.Clear()
+	q, err := c.config.Queues.Get(c.ctx, open.stream)
+	if err != nil {
+		c.unused.Set()
+		return nil, err
+	}
+	s := &session{Session: proven, opener: f.RequestID, queue: q}
+	s.ctx, s.cancel = context.WithCancel(c.ctx)
+	return s, nil
+}
+
+// watchSession ends a session at its grant's expiry or revocation, even if it sends nothing (§7).
+func (c *conn) watchSession(s *session) {
+	timer := time.NewTimer(recheck)
+	for s.ctx.Err() == nil {
+		changed := c.config.Chain.Changed(s.Grant.StreamID)
+		c.mu.Lock()
+		c.check(s)
+		c.mu.Unlock()
+		timer.Reset(min(time.UnixMilli(int64(s.Grant.ExpiresAtMS)+1).Sub(c.config.Now()), recheck))
+		select {
+		case <-s.ctx.Done():
+		case <-changed:
+		case <-timer.C:
+		}
+	}
+}
+
+// check returns the snapshot by which the session still holds, or ends it and returns nil. It needs c.mu.
+func (c *conn) check(s *session) *cbqs.Snapshot {
+	snapshot := c.config.Chain.Latest(s.Grant.StreamID)
+	if err := s.Check(snapshot, c.nowMS()); err != nil {
+		c.endSession(s, err)
+	}
+	if s.ended != nil {
+		return nil
+	}
+	return snapshot
+}
+
+// endSession ends a session with its subscriptions. It needs c.mu.
+func (c *conn) endSession(s *session, why error) {
+	if s.ended != nil {
+		return
+	}
+	s.ended = why
+	s.cancel()
+	for _, sub := range c.subscribed {
+		if sub.session == s {
+			c.endSubscription(sub, nil)
+		}
+	}
+	c.sessions.give()
+	s.last = []item{{frame: cbqs.Refuse(&s.opener, why), payer: s}}
+	c.retire(s)
+}
+
+// retire forgets a session that has ended, once no request of it runs. It needs c.mu.
+func (c *conn) retire(s *session) {
+	if s.ended == nil || s.running > 0 {
+		return
+	}
+	c.send(s.last...)
+	s.last = nil
+	if delete(c.bySession, s.ID); len(c.bySession) == 0 {
+		c.unused.Set()
+	}
+}
+
+func (c *conn) isOpen(id cbqs.ID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.bySession[id]
+	return s != nil && s.ended == nil
+}

@@ -1,0 +1,156 @@
+package socket
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
+	"github.com/cotalctl/cotalctl/broker/internal/transport"
+)
+
+// Config is what a Handler needs. Queues and Chain are required.
+type Config struct {
+	Queues *queue.Queues
+	Chain  *chain.Cache
+	Now    func() time.Time // for grants, challenges and the delivered rate; nil is time.Now
+	Log    *slog.Logger     // nil discards
+	Limits
+}
+
+// Limits are the bounds that the chain's parameters leave to the provider. A zero field has the default in parentheses.
+type Limits struct {
+	Connections   int           // (4,096)
+	Sessions      int           // of all connections, with their open challenges (65,536)
+	Subscriptions int           // of all connections (65,536)
+	Ping          time.Duration // between pings; a peer that is silent for three of them is closed (30s)
+	Stall         time.Duration // for which a peer may read nothing, beyond slow_consumer_timeout_ms (1m)
+	Idle          time.Duration // for which a connection stays after its last session (5m)
+}
+
+func (l Limits) withDefaults() Limits {
+	return Limits{
+		Connections: cmp.Or(l.Connections, 4096), Sessions: cmp.Or(l.Sessions, 65536), Subscriptions: cmp.Or(l.Subscriptions, 65536),
+		Ping: cmp.Or(l.Ping, 30*time.Second), Stall: cmp.Or(l.Stall, time.Minute), Idle: cmp.Or(l.Idle, 5*time.Minute),
+	}
+}
+
+// Stats counts what is open, and what happened since New.
+type Stats struct {
+	Connections   int
+	Sessions      int // with open challenges
+	Subscriptions int
+
+	Frames        uint64 // received
+	Errors        uint64 // Error frames that were sent
+	SlowConsumers uint64
+	TurnedAway    uint64 // connections over the limit
+}
+
+// Handler serves the WebSocket. Its server must speak HTTP/1.1, and bound the time for TLS and the request's header.
+type Handler struct {
+	config Config
+	ctx    context.Context
+	stop   context.CancelFunc
+	mu     sync.Mutex // orders open.Add before open.Wait
+	open   sync.WaitGroup
+
+	connections, sessions, subscriptions      slots
+	frames, errors, slowConsumers, turnedAway atomic.Uint64
+}
+
+// slots counts what is open, up to its capacity.
+type slots chan struct{}
+
+func (s slots) take() bool {
+	select {
+	case s <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s slots) give() { <-s }
+
+// New returns the handler.
+func New(c Config) *Handler {
+	c.Limits, c.Log = c.Limits.withDefaults(), cmp.Or(c.Log, slog.New(slog.DiscardHandler))
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	h := &Handler{
+		config: c, connections: make(slots, c.Connections), sessions: make(slots, c.Sessions), subscriptions: make(slots, c.Subscriptions),
+	}
+	h.ctx, h.stop = context.WithCancel(context.Background())
+	return h
+}
+
+// Close gives running requests a second for their answers, ends all connections, and waits for them. An http.Server does not.
+func (h *Handler) Close() {
+	h.mu.Lock()
+	h.stop()
+	h.mu.Unlock()
+	h.open.Wait()
+}
+
+// Stats returns the counters.
+func (h *Handler) Stats() Stats {
+	return Stats{
+		Connections: len(h.connections), Sessions: len(h.sessions), Subscriptions: len(h.subscriptions),
+		Frames: h.frames.Load(), Errors: h.errors.Load(), SlowConsumers: h.slowConsumers.Load(), TurnedAway: h.turnedAway.Load(),
+	}
+}
+
+// ServeHTTP returns after the upgrade, so that a connection keeps nothing of its request.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if refusal := h.admit(); refusal != "" {
+		w.Header().Set("Retry-After", "1")
+		w.Header().Set("Connection", "close")
+		http.Error(w, refusal, http.StatusServiceUnavailable)
+		return
+	}
+	c := newConn(h)
+	upgrade := &transport.Upgrade{ResponseWriter: w}
+	// Any Origin may connect: a session needs the holder's key, which no browser adds by itself.
+	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{InsecureSkipVerify: true, OnPingReceived: c.onPing, OnPongReceived: c.onPong})
+	if err != nil { // Accept has answered
+		h.leave()
+		return
+	}
+	c.ws, c.transport = ws, upgrade.Conn
+	go func() {
+		defer h.leave()
+		c.serve()
+	}()
+}
+
+func (h *Handler) admit() (refusal string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.ctx.Err() != nil {
+		return stopping.reason
+	}
+	if !h.connections.take() {
+		h.turnedAway.Add(1)
+		return "the broker has too many connections"
+	}
+	h.open.Add(1)
+	return ""
+}
+
+func (h *Handler) leave() {
+	h.connections.give()
+	h.open.Done()
+}
+
+func (h *Handler) nowMS() uint64 { return uint64(max(h.config.Now().UnixMilli(), 0)) }
+
+func milliseconds(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }

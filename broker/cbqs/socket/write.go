@@ -1,0 +1,134 @@
+package socket
+
+import (
+	"context"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// item is a frame that waits for the socket, or the turn of a subscription.
+type item struct {
+	frame   cbqs.ServerFrame
+	turn    *subscription
+	payer   *session        // whose stream pays for the frame (§13), or nil
+	weight  int64           // of the frame that it answers; it leaves the window with the answer
+	written chan<- struct{} // gets a value when the item is written; it must have room
+}
+
+// send queues items. It needs c.mu.
+func (c *conn) send(items ...item) {
+	if c.ctx.Err() == nil {
+		c.outbox = append(c.outbox, items...)
+		c.wakeWriter()
+	}
+}
+
+func (c *conn) wakeWriter() { signal(c.wake) }
+
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// write sends what is queued until the connection ends. What arrives during one write shares the next.
+func (c *conn) write() {
+	var items []item
+	var refilled <-chan time.Time
+	for {
+		select {
+		case <-c.ctx.Done():
+			return
+		case <-c.wake:
+		case <-refilled:
+		}
+		c.mu.Lock()
+		items, c.outbox = c.outbox, items[:0]
+		c.mu.Unlock()
+		if c.transport.Join(func() error { return c.writeAll(items) }) != nil {
+			c.end(gone)
+		}
+		clear(items)
+		if refilled = nil; len(c.budget.held) > 0 {
+			refilled = time.After(time.Until(c.budget.retry))
+		}
+	}
+}
+
+func (c *conn) writeAll(items []item) error {
+	if err := c.writeHeld(); err != nil {
+		return err
+	}
+	for _, it := range items {
+		var err error
+		if held := c.budget.held[it.payer]; held != nil {
+			c.budget.held[it.payer] = append(held, it)
+		} else {
+			err = c.writeOrHold(it)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.writeControl()
+}
+
+// writeItem reports false if the delivered rate does not admit the item now.
+func (c *conn) writeItem(it item) (written bool, err error) {
+	if it.turn != nil {
+		written, err = true, c.writeTurn(it.turn)
+	} else {
+		written, err = c.writeFrame(it.frame, it.payer)
+	}
+	if written {
+		c.window.Release(it.weight)
+		signal(it.written)
+	}
+	return written, err
+}
+
+func (c *conn) writeFrame(frame cbqs.ServerFrame, payer *session) (written bool, err error) {
+	data, err := c.encode(frame)
+	if err != nil {
+		return false, err
+	}
+	if payer != nil {
+		if wait := payer.queue.Spend(len(data)); wait > 0 {
+			return false, c.exhausted(wait)
+		}
+	}
+	if _, ok := frame.(*cbqs.ErrorFrame); ok {
+		c.errors.Add(1)
+	}
+	return true, c.writeMessage(data)
+}
+
+func (c *conn) encode(frame cbqs.ServerFrame) ([]byte, error) {
+	data, err := cbqs.EncodeServer(frame)
+	if err != nil {
+		c.config.Log.Error("a frame has no encoding", "error", err)
+		c.end(broken)
+	}
+	return data, err
+}
+
+// writeMessage has no deadline, because a frame that is cut off ends the connection. checkDeadlines watches it.
+func (c *conn) writeMessage(data []byte) error {
+	return c.ws.Write(context.Background(), websocket.MessageBinary, data)
+}
+
+// writeControl sends the ping and the pong that are due (RFC 6455 §5.5). The library's own have a deadline of 5 s.
+func (c *conn) writeControl() (err error) {
+	const ping, pong = 0x89, 0x8a
+	if payload := c.pongDue.Swap(nil); payload != nil {
+		_, err = c.transport.Write(append([]byte{pong, byte(len(*payload))}, *payload...))
+	}
+	if c.pingDue.Swap(false) && err == nil {
+		_, err = c.transport.Write([]byte{ping, 0})
+	}
+	return err
+}
