@@ -1,0 +1,146 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+func (r *rig) journal(s *Store) (*Journal, [][]byte) {
+	j, entries, err := s.Journal(r.Context(), r.snapshot.Stream.StreamID)
+	return must(j, err), entries
+}
+
+func TestStandbyWaitsForTheWriter(t *testing.T) {
+	r := newRig(t)
+	first, standing, second := r.acquire(), make(chan struct{}), make(chan *Store, 1)
+	go func() {
+		second <- must(Acquire(t.Context(), Config{Conn: r.conn, Space: "main", Takeover: 5e8, Standby: func() { close(standing) }}))
+	}()
+	<-standing
+	if err := add(r.log(first, 0), Record{}); err != nil || len(second) > 0 {
+		t.Fatalf("the writer was replaced: %v", err)
+	}
+	first.Close()
+	s := <-second
+	defer s.Close()
+	if l := r.log(s, 0); add(l, Record{}) != nil || r.verify(l).Records != 2 {
+		t.Error("the standby does not continue the log")
+	}
+}
+
+func TestReplacedWriterWritesNothing(t *testing.T) {
+	for name, try := range map[string]func(*Log, *Journal) error{
+		"a record": func(l *Log, _ *Journal) error { return add(l, Record{}) },
+		"an entry": func(_ *Log, j *Journal) error { j.Add(nil); return flush(j) },
+		"a purge": func(l *Log, _ *Journal) error {
+			return l.Purge(l.store.life, must(l.Trim(l.store.life, cbqs.StreamSettings{})))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t)
+			s := r.acquire()
+			l := r.log(s, 0)
+			j, _ := r.journal(s)
+			if err := errors.Join(add(l, Record{}), try(l, j), add(l, Record{})); err != nil {
+				t.Fatal(err)
+			}
+			must(l.Trim(t.Context(), cbqs.StreamSettings{}))
+			must(r.js.Publish(t.Context(), "cbqs.main.writer", []byte{version}))
+			before := r.state()
+			if err := try(l, j); !errors.Is(err, ErrFenced) || !cmp.Equal(before, r.state()) {
+				t.Errorf("got %v; %s", err, cmp.Diff(before, r.state()))
+			}
+			<-s.Done()
+		})
+	}
+}
+
+// TestCommitSentTwice is a commit whose acknowledgement was lost.
+func TestCommitSentTwice(t *testing.T) {
+	r := newRig(t)
+	s := r.acquire()
+	s.Close()
+	s.life = t.Context()
+	messages := []message{{subject: "cbqs.main.state.a"}, {subject: "cbqs.main.state.b"}}
+	if first, again := s.send(messages, "mine"), s.send(messages, "mine"); first != nil || again == nil || r.state().LastSeq != 3 {
+		t.Errorf("got %v, then %v, and %d messages", first, again, r.state().LastSeq)
+	}
+	if _, err := s.isStored(2, "another"); !must(s.isStored(2, "mine")) || !errors.Is(err, ErrFenced) {
+		t.Errorf("a commit is not told from another writer's: %v", err)
+	}
+}
+
+func TestJournal(t *testing.T) {
+	r := newRig(t)
+	s := r.acquire()
+	j, _ := r.journal(s)
+	want := func(what string, entries ...[]byte) {
+		t.Helper()
+		err := flush(j)
+		if _, got := r.journal(s); err != nil || !cmp.Equal(entries, got, cmp.Comparer(bytes.Equal)) {
+			t.Fatalf("%s: %v; got %d entries, want %d, or other ones", what, err, len(got), len(entries))
+		}
+	}
+	a, b, large := []byte("a"), []byte("b"), bytes.Repeat([]byte("c"), 600<<10)
+	want("a new one")
+	j.Add(a)
+	j.Add(b)
+	want("added", a, b)
+	due := j.Due()
+	if j.Add(large); due || !j.Due() {
+		t.Error("Due does not follow the size")
+	}
+	j.Replace([][]byte{large, large, b})
+	j.Add(a)
+	want("replaced", large, large, b, a)
+	if diff := cmp.Diff([]cbqs.ID{r.snapshot.Stream.StreamID}, must(s.Streams(t.Context()))); diff != "" {
+		t.Error(diff)
+	}
+	must(s.write(message{subject: j.subject, body: appendItem([]byte{version, replaces | firstPart}, a)}))
+	j.Add(b)
+	want("after a part of a Replace", large, large, b, a, b)
+	j.Replace([][]byte{a})
+	want("replaced again", a)
+	natstest.Await(t, func() string { return cmp.Diff(uint64(2), r.state().Msgs) })
+
+	must(s.write(message{subject: j.subject, body: []byte{1, 0}}))
+	if _, _, err := s.Journal(t.Context(), r.snapshot.Stream.StreamID); !errors.Is(err, ErrDamaged) {
+		t.Errorf("a message of version 1: %v", err)
+	}
+}
+
+func TestFullStore(t *testing.T) {
+	r := newRig(t)
+	s := r.acquire()
+	l, record := r.log(s, 0), Record{Payload: make([]byte, 10_000)}
+	j, _ := r.journal(s)
+	if err := add(l, record, record); err != nil {
+		t.Fatal(err)
+	}
+	r.limit(int64(r.state().Bytes))
+	j.Add([]byte("lost"))
+	for what, err := range map[string]error{"append": add(l, record), "journal": flush(j), "ready": s.Ready()} {
+		if !errors.Is(err, ErrFull) {
+			t.Errorf("%s: got %v", what, err)
+		}
+	}
+	s.Close()
+
+	s = r.acquire()
+	l = r.log(s, 0)
+	if got := r.verify(l); got.Records != 2 {
+		t.Errorf("a full store gives %d records", got.Records)
+	}
+	if err := l.Purge(t.Context(), must(l.Trim(t.Context(), cbqs.StreamSettings{}))); err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(add(l, record), s.Ready()); err != nil {
+		t.Errorf("with room again: %v", err)
+	}
+}
