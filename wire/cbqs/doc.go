@@ -17,3 +17,6 @@ const (
 	MaxEndpoints         = 8
 	MaxEndpointBytes     = 2048
 )
+
+// Opcode is SYS_CBQS, the system instruction whose payload is an encoded Instruction (§3).
+const Opcode = 218

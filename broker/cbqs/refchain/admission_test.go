@@ -35,7 +35,6 @@ func TestRejections(t *testing.T) {
 		"register other scheme": {ErrEndpoints, attempt{empty, provider, registerAt(uri, "WSS://a")}, attempt{in: registerAt(uri, "wss://a")}},
 		"register space":        {ErrEndpoints, attempt{empty, provider, registerAt("wss://a b")}, attempt{in: registerAt("wss://~a!b")}},
 		"register unpaid":       {ErrFunds, attempt{empty, poor, register}, attempt{caller: payer}},
-		"register 9 endpoints": {ErrMalformed, attempt{govern("cbqs.max_provider_endpoints", 8), provider, registerAt(endpoints(9)...)},
 			attempt{in: registerAt(endpoints(8)...)}},
 
 		"update no provider": {ErrNoProvider, attempt{registered, payer, &cbqs.UpdateProvider{}}, attempt{caller: provider}},

@@ -113,7 +113,7 @@ func TestGasVectors(t *testing.T) {
 			result := r.expect(p.caller, p.in, p.err)
 			same(t, p.after, standing(r.account()))
 			g := result.Gas
-			got := vector{reflect.TypeOf(p.in).Name(), want.Path, g.InstructionBytes, g.ChargedReads, g.ChargedWrites, nil, nil,
+			got := vector{reflect.TypeOf(p.in).Elem().Name(), want.Path, g.InstructionBytes, g.ChargedReads, g.ChargedWrites, nil, nil,
 				g.ChargedReads, g.ChargedWrites, append([]uint64{}, g.HashPreimageBytes...), 0, g.Accesses, g.Cycles, g.Cells, result.Err != nil}
 			if !got.Rejected {
 				got.StateReads, got.StateWrites = &g.StateReads, &g.StateWrites

@@ -18,6 +18,8 @@ func TestMalformedCostsNothing(t *testing.T) {
 		with(register, 2, 0), with(register, 35, 0xff), with(register, 39, 0xff), // algorithm, count, length
 		slices.Replace(encoded(registerAt(strings.Repeat("a", 2048))), 42, 43, 1, 'a'), nil,
 	}
+	eight := encoded(registerAt(slices.Repeat([]string{"a"}, 8)...))
+	payloads = append(payloads, slices.Replace(eight, 38, 39, 9, 0, 0, 0, 1, 'a')) // nine endpoints
 	for _, p := range paths() {
 		b := encoded(p.in)
 		payloads = append(payloads, b[:len(b)-1], append(b, 0))
