@@ -2,10 +2,13 @@ package main
 
 type cbqsCmd struct {
 	// One command a line, in the order in which a newcomer needs them.
+	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
+	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`
 	Append   cbqsAppendCmd   `cmd:"" help:"Store records in a stream, and print their sequences."`
 	Consume  cbqsConsumeCmd  `cmd:"" help:"Print the records of a stream, or work on those of a group."`
 	Verify   cbqsVerifyCmd   `cmd:"" help:"Check a stream's receipts and records, and say who is to blame for a fault."`
 	Lane     cbqsLaneCmd     `cmd:"" help:"Create, close or list the lanes of a stream."`
 	Group    cbqsGroupCmd    `cmd:"" help:"Create, show, change or delete a consumer group."`
 	Settings cbqsSettingsCmd `cmd:"" help:"Show or change how much a stream keeps, and its rates."`
+	Key      cbqsKeyCmd      `cmd:"" help:"Make a private key, or print its public key."`
 }

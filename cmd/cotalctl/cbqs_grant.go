@@ -133,7 +133,9 @@ func (c *cbqsGrantSignCmd) terms(now time.Time, s *cbqs.Snapshot) *cbqs.Grant {
 	return g
 }
 
-func maxCBQSGrantTTL(p cbqs.Params) time.Duration { return time.Duration(p.MaxGrantTTLMS) * time.Millisecond }
+func maxCBQSGrantTTL(p cbqs.Params) time.Duration {
+	return time.Duration(p.MaxGrantTTLMS) * time.Millisecond
+}
 
 // check makes a broker's own checks, at the first moment at which the grant can be used.
 func (c *cbqsGrantSignCmd) check(a *app, g *cbqs.Grant, admin ed25519.PrivateKey, s *cbqs.Snapshot) error {

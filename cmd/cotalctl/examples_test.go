@@ -67,6 +67,8 @@ func TestExamples(t *testing.T) {
 		case "cotalctl cbqs append", "cotalctl cbqs consume", "cotalctl cbqs verify", "cotalctl cbqs lane create", "cotalctl cbqs lane close",
 			"cotalctl cbqs lane list", "cotalctl cbqs group create", "cotalctl cbqs group show", "cotalctl cbqs group update",
 			"cotalctl cbqs group delete", "cotalctl cbqs settings show", "cotalctl cbqs settings set": // cbqs_holder.txtar runs them
+		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
+			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // they need a chain; cbqs_owner.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo", "cotalctl aep demo": // testdata/script/demo.txtar and aep_demo.txtar run them
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

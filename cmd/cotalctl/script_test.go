@@ -64,6 +64,7 @@ func TestScripts(t *testing.T) {
 			"configured":  configuredServer,
 			"encode":      encode,
 			"plane":       servePlane,
+			"refchain":    serveRefchain,
 		},
 		Condition: func(name string) (bool, error) {
 			if name != "root" {
