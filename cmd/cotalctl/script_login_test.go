@@ -17,7 +17,7 @@ import (
 )
 
 // daemon ARGS...: run cotalctl until the script ends, and return when it logs that it is ready.
-func daemon(ts *testscript.TestScript, _ bool, args []string) {
+func runDaemon(ts *testscript.TestScript, _ bool, args []string) {
 	var log natstest.Log
 	cmd := exec.Command("cotalctl", args...)
 	cmd.Dir, cmd.Stderr = ts.MkAbs("."), &log

@@ -57,7 +57,7 @@ func TestScripts(t *testing.T) {
 			"unpack":      unpack,
 			"certificate": certificate,
 			"identities":  identities,
-			"daemon":      daemon,
+			"daemon":      runDaemon,
 			"job":         job,
 			"visitor":     visitor,
 			"putrow":      putRow,

@@ -35,7 +35,8 @@ func TestRejections(t *testing.T) {
 		"register other scheme": {ErrEndpoints, attempt{empty, provider, registerAt(uri, "WSS://a")}, attempt{in: registerAt(uri, "wss://a")}},
 		"register space":        {ErrEndpoints, attempt{empty, provider, registerAt("wss://a b")}, attempt{in: registerAt("wss://~a!b")}},
 		"register unpaid":       {ErrFunds, attempt{empty, poor, register}, attempt{caller: payer}},
-			attempt{in: registerAt(endpoints(8)...)}},
+		"register 8 endpoints": {ErrEndpoints, attempt{govern("cbqs.max_provider_endpoints", 7), provider, registerAt(endpoints(8)...)},
+			attempt{in: registerAt(endpoints(7)...)}},
 
 		"update no provider": {ErrNoProvider, attempt{registered, payer, &cbqs.UpdateProvider{}}, attempt{caller: provider}},
 		"update below count": {ErrBelowAssigned, attempt{active, provider, limit(0)}, attempt{in: limit(1)}},
