@@ -1,8 +1,8 @@
-// Package refchain is a small reference chain for tests and the demo. It is no part of the product.
+// Package refchain is a small reference chain for tests, the demo and trying out. Nothing of value may rest on it.
 //
 // It runs the eight instructions of CIP-39 version 2 as a pure state machine: the same calls give the same state, gas and
-// events. It has no consensus and no signatures, so it believes the caller that a transaction names. Its state is in memory
-// and grows with every provider and stream. Section numbers are those of CIP-39.
+// events. It has no consensus and no signatures, so it believes the caller that a transaction names. Its state grows with
+// every provider and stream. [Serve] keeps it in a file and answers over HTTP, on loopback only. Section numbers are those of CIP-39.
 //
 // The text leaves these things open, and ADR 91 gives the reasons for each choice:
 //
