@@ -513,6 +513,8 @@ var table = map[string]rule{
 
 	"cmd/cotalctl/internal/daemon":    {may: []string{"internal/exit", "golang.org/x/net/netutil"}},
 	"cmd/cotalctl/internal/testspace": {may: []string{all}, test: true},
+	"cmd/cotalctl/internal/cbqsd":     {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
+	"cmd/cotalctl/cbqstest":           {may: []string{all}, test: true},
 
 	"cmd/cotalctl/aeptest":       {may: []string{all}, test: true},
 	"cmd/cotalctl/internal/aepd": {may: []string{all}, never: map[string]string{opa: whyAuthPath}},
@@ -609,7 +611,7 @@ var everywhere = []struct {
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "internal/cutover",
 		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
-		"cmd/cotalctl/internal/testspace",
+		"cmd/cotalctl/internal/testspace", "cmd/cotalctl/internal/cbqsd", "cmd/cotalctl/cbqstest",
 	}},
 	{kong, "flags are read in one place", []string{"cmd/cotalctl"}},
 	{jsm, "it starts nsc and op for a context of the nats command, which the command line alone names", []string{"cmd/cotalctl"}},
@@ -621,5 +623,5 @@ var everywhere = []struct {
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/internal/testspace", "internal/timing"}},
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/cbqstest", "cmd/cotalctl/internal/testspace", "internal/timing"}},
 }

@@ -1,0 +1,206 @@
+package cbqsd
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
+	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const retryWait = 250 * time.Millisecond
+
+// term is one time as the writer. Nothing in it outlasts its store, because another writer may have changed everything.
+type term struct {
+	ctx     context.Context // ends with the term; its cause says why
+	end     context.CancelCauseFunc
+	store   *store.Store
+	chain   *chain.Cache
+	queues  *queue.Queues
+	sockets *socket.Handler
+	closers []func()
+}
+
+// onEnd has the end of the term call f, in the reverse order of the calls.
+func (t *term) onEnd(f func()) { t.closers = append(t.closers, f) }
+
+// fatal marks an error that another attempt would only repeat.
+type fatal struct{ error }
+
+// run returns nil when life ends, or a fatal error.
+func (i *Instance) run(life context.Context) error {
+	var warned time.Time
+	for {
+		err := i.runTerm(life)
+		if f, ok := errors.AsType[fatal](err); ok {
+			return f.error
+		}
+		switch {
+		case life.Err() != nil:
+			return nil
+		case errors.Is(err, store.ErrFenced):
+			i.log.Warn("another instance has taken over; this one drops its sessions")
+		case time.Since(warned) > time.Minute:
+			warned = time.Now()
+			i.log.Warn("waiting for the servers", "error", err)
+		}
+		select {
+		case <-life.Done():
+		case <-time.After(retryWait):
+		}
+	}
+}
+
+// runTerm waits as a standby, serves as the writer, and returns why that has ended.
+func (i *Instance) runTerm(life context.Context) error {
+	t := &term{}
+	t.ctx, t.end = context.WithCancelCause(life)
+	defer func() {
+		t.end(nil)
+		i.role.Store(Starting)
+		i.retire(t)
+		for _, f := range slices.Backward(t.closers) {
+			f()
+		}
+	}()
+	if err := i.open(t); err != nil {
+		t.end(explain(err)) // an earlier cause stays
+		return context.Cause(t.ctx)
+	}
+	i.term.Store(t)
+	i.become(t, Writer)
+	select {
+	case <-t.ctx.Done():
+		return context.Cause(t.ctx)
+	case <-t.store.Done():
+		return t.store.Err()
+	}
+}
+
+func (i *Instance) become(t *term, role Role) {
+	i.log.Info("new role", "role", role, "endpoint", i.Endpoint)
+	if i.config.Became != nil {
+		if err := i.config.Became(i, role); err != nil {
+			t.end(fatal{err})
+			return
+		}
+	}
+	i.role.Store(role)
+}
+
+func (i *Instance) open(t *term) error {
+	c := i.config
+	conn, err := i.dial(t, "store")
+	if err != nil {
+		return err
+	}
+	if err := i.checkServers(t, conn); err != nil {
+		return err
+	}
+	t.store, err = store.Acquire(t.ctx, store.Config{Conn: conn, Space: c.Servers.Space, Takeover: c.Takeover, Log: i.log,
+		Standby: func() { i.become(t, Standby) }})
+	if err != nil {
+		return err
+	}
+	t.onEnd(t.store.Close)
+	if err := i.openChain(t, conn); err != nil {
+		return err
+	}
+	t.queues = queue.New(queue.Config{Store: t.store, Chain: t.chain, Keys: c.Keys, Now: c.Now, Log: i.log})
+	t.onEnd(t.queues.Close)
+	t.sockets = socket.New(socket.Config{Queues: t.queues, Chain: t.chain, Now: c.Now, Log: i.log, Limits: c.Limits})
+	t.onEnd(t.sockets.Close)
+	return nil
+}
+
+func (i *Instance) openChain(t *term, conn *nats.Conn) error {
+	c := i.config
+	stored, err := t.store.Streams(t.ctx)
+	if err != nil {
+		return err
+	}
+	var keys []cbqs.Key
+	for _, key := range c.Keys {
+		keys = append(keys, cbqs.KeyOf(key))
+	}
+	t.chain = chain.New(chain.Config{Source: c.Chain, Provider: c.Provider, Keys: keys, ChainInstance: c.ChainInstance,
+		Keeper: keeper{conn, "meta_" + c.Servers.Space}, Stored: stored, BlockTime: c.BlockTime, Now: c.Now, Log: i.log})
+	t.onEnd(t.chain.Close)
+	return t.chain.Restore(t.ctx)
+}
+
+// dial connects as the plug-in. The connection reconnects by itself; if it is closed for good, the term ends.
+func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
+	conn, err := i.config.Servers.Dial(t.ctx, account)
+	if err != nil {
+		// At the start a wrong credential or certificate ends the process. Later it may be mended while the process waits.
+		if !i.connected && !transient(err) && t.ctx.Err() == nil {
+			return nil, fatal{err}
+		}
+		return nil, err
+	}
+	i.connected = true
+	conn.SetClosedHandler(func(*nats.Conn) { t.end(nats.ErrConnectionClosed) })
+	t.onEnd(conn.Close)
+	return conn, nil
+}
+
+func transient(err error) bool {
+	_, network := errors.AsType[*net.OpError](err)
+	return network || connect.Unreachable(err) || errors.Is(err, nats.ErrTimeout)
+}
+
+// checkServers refuses servers that would acknowledge before they sync. It asks again after each reconnect: a server may have been
+// started with other settings.
+func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
+	check := i.config.Servers.Check
+	if check == nil {
+		return nil
+	}
+	checked := conn.Stats().Reconnects
+	if err := check(t.ctx); err != nil {
+		return err
+	}
+	go func() {
+		for ticks := time.Tick(time.Second); ; {
+			select {
+			case <-t.ctx.Done():
+				return
+			case <-ticks:
+			}
+			if n := conn.Stats().Reconnects; n != checked && conn.IsConnected() {
+				if err := explain(check(t.ctx)); err == nil {
+					checked = n
+				} else if errors.As(err, new(fatal)) {
+					t.end(err)
+				}
+			}
+		}
+	}()
+	return nil
+}
+
+// explain makes the refusals fatal, and gives them a hint.
+func explain(err error) error {
+	switch refusal, _ := errors.AsType[*exit.Error](err); {
+	case errors.Is(err, store.ErrFormat):
+		return fatal{exit.Refused(err, "provision a new space with the contract "+Contract+"; a store of version 1 cannot be carried over")}
+	case errors.Is(err, chain.ErrOtherOrigin):
+		return fatal{exit.Refused(err, "correct --provider and --chain-instance, or serve a new space")}
+	case errors.Is(err, store.ErrDamaged):
+		return fatal{exit.Failed(err, "restore the stream from a backup")}
+	case refusal != nil && refusal.Code == exit.CodeFindings:
+		return fatal{err}
+	}
+	return err
+}
