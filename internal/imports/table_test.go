@@ -484,11 +484,12 @@ var table = map[string]rule{
 		"broker/aep/login", "broker/aep/rules", "wire/aep", "github.com/go-json-experiment/json", "github.com/oklog/ulid"}},
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
-	"broker/cbqs/client":   {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
-	"broker/cbqs/evidence": {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
-	"broker/cbqs/keyfile":  {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
-	"broker/cbqs/refchain": {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
-	"broker/cbqs/store":    {may: []string{"wire/cbqs", natsGo}},
+	"broker/cbqs/client":            {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
+	"broker/cbqs/client/clienttest": {may: []string{"broker/cbqs/client", "wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
+	"broker/cbqs/evidence":          {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
+	"broker/cbqs/keyfile":           {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
+	"broker/cbqs/refchain":          {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
+	"broker/cbqs/store":             {may: []string{"wire/cbqs", natsGo}},
 
 	"broker/cbqs/chain": {may: []string{"wire/cbqs", "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
 
