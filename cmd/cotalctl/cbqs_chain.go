@@ -28,7 +28,7 @@ func (f cbqsChainFlag) snapshot(a *app, stream cbqs.ID) (*cbqs.Snapshot, error) 
 	s, err := source.Snapshot(a.ctx, stream)
 	switch {
 	case errors.Is(err, chain.ErrUnknown), err == nil && s.Stream.StreamID != stream:
-		return nil, exit.Refused(fmt.Errorf("%w %s", chain.ErrUnknown, stream), "check the stream and --chain; cotalctl cbqs stream create makes one")
+		return nil, exit.Failed(fmt.Errorf("%w %s", chain.ErrUnknown, stream), "check the stream and --chain; cotalctl cbqs stream create makes one")
 	case err != nil:
 		return nil, exit.Failed(err, cbqsChainHint)
 	}

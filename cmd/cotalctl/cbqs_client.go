@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
@@ -54,7 +53,7 @@ func (f cbqsSessionFlags) connect(a *app, stream cbqs.ID) (*client.Conn, error) 
 	}
 	endpoints := []string{f.Endpoint}
 	if f.Endpoint == "" {
-		s, err := f.chainSnapshot(a, stream)
+		s, err := f.snapshot(a, stream)
 		if err != nil {
 			return nil, err
 		}
@@ -73,24 +72,6 @@ func (f cbqsSessionFlags) connect(a *app, stream cbqs.ID) (*client.Conn, error) 
 		return nil, exit.Refused(err, "an endpoint is wss:// at a public address; --allow-loopback admits a provider on this machine")
 	}
 	return nil, exit.Failed(err, "check that the provider runs, or name another endpoint with --endpoint")
-}
-
-func (f cbqsSessionFlags) chainSnapshot(a *app, stream cbqs.ID) (*cbqs.Snapshot, error) {
-	location, err := f.location()
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(a.ctx, f.Timeout.duration())
-	defer cancel()
-	var s *cbqs.Snapshot
-	node, err := chain.Open(location)
-	if err == nil {
-		s, err = node.Snapshot(ctx, stream)
-	}
-	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("ask the chain for the stream %s: %w", stream, err), "check that --chain names the stream's chain")
-	}
-	return s, nil
 }
 
 func (h *cbqsHolder) patiently() (context.Context, context.CancelFunc) {

@@ -137,7 +137,7 @@ func (c *cbqsVerifyCmd) check(a *app, path string, o evidence.Options) (*evidenc
 	if a.given["stream"] && stream != c.Stream {
 		return nil, exit.Refused(fmt.Errorf("the evidence is of the stream %s, want %s", stream, c.Stream), "")
 	}
-	s, err := c.chainSnapshot(a, stream)
+	s, err := c.snapshot(a, stream)
 	if err != nil {
 		return nil, err
 	}
