@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/nats-io/nats.go"
 
@@ -15,8 +16,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
+// storageWait is the longest that a server which is down delays a service's start.
+const storageWait = 5 * time.Second
+
 // CheckStorage refuses servers that do not sync or take messages as the contract asks. A service calls it before it acknowledges
-// anything. nc has the credential of the contract's role doctor, and its timeout bounds the wait for answers.
+// anything. nc has the credential of the contract's role doctor.
 //
 // Only servers that answer are judged, so that a service can start while one server of a cluster is down.
 func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
@@ -24,7 +28,7 @@ func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) erro
 	if floors == (doctor.Floors{}) {
 		return nil
 	}
-	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: nc.Opts.Timeout})
+	snapshot, err := doctor.Gather(ctx, nc, doctor.Options{Timeout: min(nc.Opts.Timeout, storageWait)})
 	if err != nil {
 		return connect.Explained("ask the servers for their settings", err)
 	}

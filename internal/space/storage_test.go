@@ -15,28 +15,47 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-func TestCheckStorage(t *testing.T) {
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func provisionSpace(t *testing.T, env *Env, req Request) {
+	t.Helper()
+	prepared, err := Prepare(env, req)
+	must(t, err)
+	defer prepared.Close()
+	change, err := prepared.Provision()
+	must(t, err)
+	must(t, change.Apply())
+}
+
+// syncingSpace provisions a space whose contract asks for sync and a large payload.
+func syncingSpace(t *testing.T) (*Env, Request, *trust.Dir) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("starts servers")
 	}
-	t.Parallel()
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	env := &Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	req := Request{Dir: filepath.Join(t.TempDir(), "dir"), Name: "main", Timeout: 30 * time.Second, Choice: Choice{Contract: "cbqs-v2"}}
-	prepared, err := Prepare(env, req)
-	ok(err)
-	change, err := prepared.Provision()
-	ok(err)
-	ok(change.Apply())
-	prepared.Close()
+	provisionSpace(t, env, req)
 	dir, err := trust.Open(req.Dir)
-	ok(err)
+	must(t, err)
+	return env, req, dir
+}
 
+func checkStorageOf(t *testing.T, env *Env, req Request) error {
+	t.Helper()
+	r, err := Reside(env, req)
+	must(t, err)
+	return r.CheckStorage(t.Context())
+}
+
+func TestCheckStorage(t *testing.T) {
+	t.Parallel()
+	env, req, dir := syncingSpace(t)
 	for _, c := range []struct {
 		name       string
 		config     trust.ServerOptions
@@ -48,21 +67,34 @@ func TestCheckStorage(t *testing.T) {
 	} {
 		c.config.Port = -1
 		server, err := embedded.Start(t.Context(), embedded.Options{Dir: dir, Config: c.config})
-		ok(err)
+		must(t, err)
 		req.Server = server.ClientURL()
-		r, err := Reside(env, req)
-		ok(err)
-		err = r.CheckStorage(t.Context())
-		ok(server.Shutdown())
+		err = checkStorageOf(t, env, req)
+		must(t, server.Shutdown())
 		var refusal *exit.Error
 		switch {
 		case c.want == "":
-			ok(err)
+			must(t, err)
 		case !errors.As(err, &refusal) || refusal.Code != exit.CodeFindings || !strings.Contains(err.Error(), c.want) ||
 			!strings.Contains(refusal.Hint, c.hint):
 			t.Errorf("%s: got %v, want a refusal with %q and the hint %q", c.name, err, c.want, c.hint)
 		}
 	}
+}
+
+func TestCheckStorageOnThreeReplicas(t *testing.T) {
+	t.Parallel()
+	env, req, dir := syncingSpace(t)
+	cluster, err := embedded.StartCluster(t.Context(), dir, t.TempDir(), 3)
+	must(t, err)
+	defer cluster.Shutdown()
+	req.Server, req.Replicas, req.Fit = strings.Join(cluster.URLs(), ","), 3, &FitRequest{Servers: 3, Wait: req.Timeout}
+	provisionSpace(t, env, req)
+	must(t, checkStorageOf(t, env, req))
+
+	cluster.Stop(2)
+	req.Timeout = 2 * time.Second // it may wait so long for the server that is down
+	must(t, checkStorageOf(t, env, req))
 }
 
 func TestJudgeStorageNeedsAnAnswer(t *testing.T) {
