@@ -15,27 +15,22 @@ import (
 )
 
 type cbqsJSONFlag struct {
-	JSON bool `name:"json" help:"Print JSON."`
+	outputFlag
+	JSON bool `name:"json" help:"The same as -o json."`
 }
 
-// A cbqsField has the name that the specification gives it.
-type cbqsField struct {
-	name  string
-	value any
-}
+func (f cbqsJSONFlag) json() bool { return f.JSON || f.outputFlag.json() }
 
-func (f cbqsJSONFlag) print(w io.Writer, schema string, fields ...cbqsField) error {
+// print writes facts, which have the names that the specification gives them.
+func (f cbqsJSONFlag) print(w io.Writer, schema string, facts []fact) error {
+	if !f.json() {
+		return writeFacts(w, facts)
+	}
 	document := map[string]any{"schema": schema}
-	for _, field := range fields {
-		document[field.name] = field.value
-		if !f.JSON {
-			fmt.Fprintf(w, "%-28s %v\n", field.name, field.value)
-		}
+	for _, fact := range facts {
+		document[fact.name] = fact.value
 	}
-	if f.JSON {
-		return writeJSON(w, document)
-	}
-	return nil
+	return writeJSON(w, document)
 }
 
 // cbqsMillis is a duration above zero, in milliseconds.
@@ -132,8 +127,8 @@ func (c *cbqsLaneListCmd) Run(a *app) error {
 		if err != nil {
 			return err
 		}
-		if c.JSON {
-			return c.print(a.stdout, "cotalctl/cbqs-lanes/v1", cbqsField{"lanes", lanes})
+		if c.json() {
+			return c.print(a.stdout, "cotalctl/cbqs-lanes/v1", []fact{{"lanes", lanes}})
 		}
 		for _, lane := range lanes {
 			status, _ := lane.Status.MarshalText() // the decoder admits no other
@@ -189,15 +184,16 @@ func (c *cbqsSettingsShowCmd) Run(a *app) error {
 }
 
 func (f cbqsJSONFlag) printSettings(w io.Writer, s *cbqs.Settings) error {
-	return f.print(w, "cotalctl/cbqs-settings/v1",
-		cbqsField{"retention_ms", s.Settings.RetentionMS},
-		cbqsField{"retained_bytes_limit", s.Settings.RetainedBytesLimit},
-		cbqsField{"max_message_bytes", s.Settings.MaxMessageBytes},
-		cbqsField{"max_append_bytes_per_sec", s.Settings.MaxAppendBytesPerSec},
-		cbqsField{"max_delivered_bytes_per_sec", s.Settings.MaxDeliveredBytesPerSec},
-		cbqsField{"group_max_visibility_ms", s.GroupCeilings.MaxVisibilityMS},
-		cbqsField{"group_max_attempts", s.GroupCeilings.MaxAttempts},
-		cbqsField{"group_max_in_flight", s.GroupCeilings.MaxInFlight})
+	return f.print(w, "cotalctl/cbqs-settings/v1", []fact{
+		{"retention_ms", s.Settings.RetentionMS},
+		{"retained_bytes_limit", s.Settings.RetainedBytesLimit},
+		{"max_message_bytes", s.Settings.MaxMessageBytes},
+		{"max_append_bytes_per_sec", s.Settings.MaxAppendBytesPerSec},
+		{"max_delivered_bytes_per_sec", s.Settings.MaxDeliveredBytesPerSec},
+		{"group_max_visibility_ms", s.GroupCeilings.MaxVisibilityMS},
+		{"group_max_attempts", s.GroupCeilings.MaxAttempts},
+		{"group_max_in_flight", s.GroupCeilings.MaxInFlight},
+	})
 }
 
 type cbqsSettingsSetCmd struct {

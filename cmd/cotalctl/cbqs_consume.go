@@ -27,8 +27,8 @@ type cbqsConsumeCmd struct {
 	Count  uint64        `short:"n" help:"End after this many records." placeholder:"N"`
 	Idle   waitFlag      `default:"1s" help:"Without --follow, a group is done when it gives nothing for this long. Default: 1s." placeholder:"DURATION"`
 
-	JSON      bool `name:"json" xor:"form" help:"Print a line of JSON for each record."`
-	Raw       bool `xor:"form" help:"Print each payload as it is, and a newline. A terminal still gets it escaped."`
+	cbqsJSONFlag
+	Raw       bool `help:"Print each payload as it is, and a newline. A terminal still gets it escaped."`
 	NoNewline bool `help:"With --raw, print nothing between payloads."`
 	cbqsSessionFlags
 }
@@ -83,8 +83,10 @@ func (c *cbqsConsumeCmd) misuse(a *app) string {
 		return "a group has one lane"
 	case !grouped && (len(c.Command) > 0 || a.given["idle"]):
 		return "a command and --idle need --group"
-	case len(c.Command) > 0 && (c.JSON || c.Raw):
+	case len(c.Command) > 0 && (c.json() || c.Raw):
 		return "a command gets the payload as it is; --json and --raw are for printing"
+	case c.Raw && c.json():
+		return "--raw and JSON, got both, want one"
 	case c.NoNewline && !c.Raw:
 		return "--no-newline needs --raw"
 	case a.given["count"] && c.Count == 0:
@@ -229,7 +231,7 @@ type cbqsRecordJSON struct {
 
 func (c *cbqsConsumeCmd) format(a *app, d *cbqs.Delivery) []byte {
 	switch {
-	case c.JSON:
+	case c.json():
 		record := cbqsRecordJSON{Schema: "cotalctl/cbqs-record/v1", Sequence: d.Sequence, Lane: d.Header.LaneID, Payload: append([]byte{}, d.Payload...)}
 		hidden := func(r rune) bool { return !unicode.IsGraphic(r) && !strings.ContainsRune("\t\r\n", r) }
 		if text := string(d.Payload); utf8.ValidString(text) && !strings.ContainsFunc(text, hidden) {

@@ -90,16 +90,17 @@ func (f cbqsGroupArg) get(h *cbqsHolder) (*cbqs.Group, error) {
 }
 
 func (f cbqsJSONFlag) printGroup(w io.Writer, g cbqs.GroupConfig) error {
-	return f.print(w, "cotalctl/cbqs-group/v1",
-		cbqsField{"group_id", g.GroupID},
-		cbqsField{"lane_id", g.LaneID},
-		cbqsField{"start", g.Start.Sequence},
-		cbqsField{"visibility_timeout_ms", g.VisibilityTimeoutMS},
-		cbqsField{"max_visibility_ms", g.MaxVisibilityMS},
-		cbqsField{"max_in_flight", g.MaxInFlight},
-		cbqsField{"max_in_flight_per_holder", g.MaxInFlightPerHolder},
-		cbqsField{"max_attempts", g.MaxAttempts},
-		cbqsField{"record_deadline_ms", g.RecordDeadlineMS})
+	return f.print(w, "cotalctl/cbqs-group/v1", []fact{
+		{"group_id", g.GroupID},
+		{"lane_id", g.LaneID},
+		{"start", g.Start.Sequence},
+		{"visibility_timeout_ms", g.VisibilityTimeoutMS},
+		{"max_visibility_ms", g.MaxVisibilityMS},
+		{"max_in_flight", g.MaxInFlight},
+		{"max_in_flight_per_holder", g.MaxInFlightPerHolder},
+		{"max_attempts", g.MaxAttempts},
+		{"record_deadline_ms", g.RecordDeadlineMS},
+	})
 }
 
 type cbqsGroupShowCmd struct {

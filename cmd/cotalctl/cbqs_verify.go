@@ -139,7 +139,7 @@ func (c *cbqsVerifyCmd) check(a *app, path string, o evidence.Options) (*evidenc
 	}
 	s, err := c.snapshot(a, stream)
 	if err != nil {
-		return nil, err
+		return nil, exit.Failed(err, hintOf(err)) // 3 would read as a verdict
 	}
 	return evidence.Check(io.MultiReader(&head, file), s, o)
 }
@@ -161,7 +161,7 @@ func (c *cbqsVerifyCmd) conclude(r *evidence.Result) error {
 }
 
 func (c *cbqsVerifyCmd) printResult(w io.Writer, r *evidence.Result) error {
-	if c.JSON {
+	if c.json() {
 		return writeJSON(w, struct {
 			Schema string `json:"schema"`
 			*evidence.Result
