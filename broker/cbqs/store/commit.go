@@ -146,7 +146,7 @@ func (s *Store) send(messages []message, id string) error {
 	if !s.conn.IsConnected() {
 		return nats.ErrDisconnected
 	}
-	answers, err := s.conn.SubscribeSync(s.conn.NewInbox())
+	answers, err := s.listen(len(messages))
 	if err != nil {
 		return err
 	}
@@ -183,10 +183,10 @@ func (s *Store) send(messages []message, id string) error {
 }
 
 // nextAnswer returns 0 for a message that the server has staged.
-func (s *Store) nextAnswer(answers *nats.Subscription) (stored uint64, err error) {
+func (s *Store) nextAnswer(answers inbox) (stored uint64, err error) {
 	ctx, cancel := context.WithTimeout(s.life, requestWait)
 	defer cancel()
-	m, err := answers.NextMsgWithContext(ctx)
+	m, err := answers.next(ctx)
 	if err != nil || len(m.Data) == 0 {
 		return 0, err
 	}

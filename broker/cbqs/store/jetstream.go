@@ -79,7 +79,7 @@ func (s *Store) scan(ctx context.Context, filter string, from uint64, maxBytes i
 func (s *Store) getDirect(ctx context.Context, request getRequest) (found []message) {
 	ctx, cancel := context.WithTimeout(ctx, requestWait)
 	defer cancel()
-	answers, err := s.conn.SubscribeSync(s.conn.NewInbox())
+	answers, err := s.listen(request.Batch + 1)
 	if err != nil {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (s *Store) getDirect(ctx context.Context, request getRequest) (found []mess
 		return nil
 	}
 	for previous := "0"; len(found) < max(request.Batch, 1); {
-		m, err := answers.NextMsgWithContext(ctx)
+		m, err := answers.next(ctx)
 		if err != nil || request.Batch > 0 && m.Header.Get(jetstream.LastSequenceHeader) != previous {
 			break
 		}
@@ -101,6 +101,30 @@ func (s *Store) getDirect(ctx context.Context, request getRequest) (found []mess
 		found = append(found, message{subject: m.Header.Get(jetstream.SubjectHeader), body: m.Data, stored: stored})
 	}
 	return found
+}
+
+// inbox takes the answers to one exchange. SubscribeSync would allocate half a megabyte for each.
+type inbox struct {
+	*nats.Subscription
+	answers chan *nats.Msg
+}
+
+func (s *Store) listen(answers int) (in inbox, err error) {
+	in.answers = make(chan *nats.Msg, answers)
+	in.Subscription, err = s.conn.ChanSubscribe(s.conn.NewInbox(), in.answers)
+	return in, err
+}
+
+func (in inbox) next(ctx context.Context) (*nats.Msg, error) {
+	select {
+	case m := <-in.answers:
+		if m.Header.Get("Status") == "503" {
+			return nil, nats.ErrNoResponders
+		}
+		return m, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
 }
 
 // get asks the leader for one message. It returns nil if there is none.

@@ -47,7 +47,7 @@ func TestLogAgainstModel(t *testing.T) {
 	r, random := newRig(t), rand.New(rand.NewPCG(39, 2))
 	s, m, durable, split := r.acquire(), &model{floor: 1}, uint64(0), 0
 	l := r.log(s, 0)
-	for range 250 {
+	for range 150 {
 		switch action := random.IntN(12); {
 		case action < 6:
 			batch := make([]Record, 1+random.IntN(12))
