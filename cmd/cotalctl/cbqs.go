@@ -10,5 +10,6 @@ type cbqsCmd struct {
 	Lane     cbqsLaneCmd     `cmd:"" help:"Create, close or list the lanes of a stream."`
 	Group    cbqsGroupCmd    `cmd:"" help:"Create, show, change or delete a consumer group."`
 	Settings cbqsSettingsCmd `cmd:"" help:"Show or change how much a stream keeps, and its rates."`
+	Creds    cbqsCredsCmd    `cmd:"" help:"Turn a grant into a NATS credential, for clients that speak plain NATS."`
 	Key      cbqsKeyCmd      `cmd:"" help:"Make a private key, or print its public key."`
 }

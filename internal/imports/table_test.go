@@ -494,6 +494,8 @@ var table = map[string]rule{
 	"broker/cbqs/chain": {may: []string{"wire/cbqs", "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
 
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
+	"broker/cbqs/native": {may: []string{"broker/cbqs/chain", "broker/cbqs/keyfile", "broker/cbqs/queue", "wire/cbqs", natsGo,
+		"github.com/go-json-experiment/json"}},
 	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs"}},
 
 	"broker/aep/page":   {},

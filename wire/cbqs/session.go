@@ -97,12 +97,9 @@ type Session struct {
 }
 
 // TrustedSession opens a session without a handshake, for a transport that has already verified the grant's signature and the holder's
-// key. It makes all other checks of Grant.Verify. The caller first asks Snapshot.CheckAge.
+// key. It makes all other checks of NewHandshake. The caller first asks Snapshot.CheckAge.
 func TrustedSession(g *Grant, s *Snapshot, nowMS uint64) (*Session, error) {
-	if err := g.checkContext(s); err != nil {
-		return nil, err
-	}
-	if err := g.checkTerms(s, nowMS); err != nil {
+	if err := cmp.Or(g.checkContext(s), g.checkTerms(s, nowMS), s.CheckAccount()); err != nil {
 		return nil, err
 	}
 	return &Session{Grant: *g, adminKey: s.Stream.AdminKey}, nil

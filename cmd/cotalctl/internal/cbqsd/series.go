@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
@@ -23,7 +24,10 @@ func (s series) counter() bool { return strings.HasSuffix(s.name, "_total") }
 func measure(t *term) []series {
 	var s stats
 	if t != nil {
-		s = stats{t.store.Stats(), t.chain.Stats(), t.queues.Stats(), t.sockets.Stats()}
+		s = stats{t.store.Stats(), t.chain.Stats(), t.queues.Stats(), t.sockets.Stats(), native.Stats{}}
+		if t.native != nil {
+			s.native = t.native.Stats()
+		}
 	}
 	return []series{
 		{"writer", "1 if this instance is the writer.", number(t != nil)},
@@ -60,6 +64,11 @@ func measure(t *term) []series {
 		{"errors_sent_total", "Error frames that were sent.", s.sockets.Errors},
 		{"slow_consumers_total", "Consumers that were ended for being slow.", s.sockets.SlowConsumers},
 		{"connections_refused_total", "Connections over the limit.", s.sockets.TurnedAway},
+
+		{"native_sessions", "Grants in use over NATS.", uint64(s.native.Sessions)},
+		{"native_sources", "Waiting reads and leases, and feeds, over NATS.", uint64(s.native.Sources)},
+		{"native_requests_total", "Requests over NATS.", s.native.Requests},
+		{"native_dropped_total", "Requests over NATS that named no reply below their holder's inbox.", s.native.Dropped},
 	}
 }
 
@@ -68,6 +77,7 @@ type stats struct {
 	chain   chain.Stats
 	queues  queue.Stats
 	sockets socket.Stats
+	native  native.Stats
 }
 
 func number(yes bool) uint64 {

@@ -23,6 +23,8 @@ const (
 // Servers is how an instance reaches the NATS servers of its space.
 type Servers struct {
 	Space string
+	// Native says that Dial has a credential for the account front, in which holders ask over NATS.
+	Native bool
 	// Dial connects as the plug-in, in the account "store" or "front". The connection reconnects without end.
 	Dial func(ctx context.Context, account string) (*nats.Conn, error)
 	// Check refuses servers that do not sync every write, or take too small messages. Nil asks nothing.
@@ -31,7 +33,7 @@ type Servers struct {
 
 // FromDir mints each credential from a space directory, and a new one at each reconnect.
 func FromDir(r *space.Resident) Servers {
-	return Servers{Space: r.Name, Check: r.CheckStorage, Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
+	return Servers{Space: r.Name, Native: true, Check: r.CheckStorage, Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
 		return r.Dial(ctx, space.Duty{Profile: pluginProfile, Account: account})
 	}}
 }
@@ -50,7 +52,7 @@ var ErrNoCredential = errors.New("no credential was given for the account")
 
 // FromFiles reads the credentials anew at each reconnect, so that replacing a file renews one.
 func FromFiles(f Files) Servers {
-	return Servers{Space: f.Space,
+	return Servers{Space: f.Space, Native: f.Plugin["front"] != "",
 		Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
 			if f.Plugin[account] == "" {
 				return nil, fmt.Errorf("%w %s", ErrNoCredential, account)

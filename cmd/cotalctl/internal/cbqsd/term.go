@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/native"
 	"github.com/cotalctl/cotalctl/broker/cbqs/queue"
 	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
 	"github.com/cotalctl/cotalctl/broker/cbqs/store"
@@ -28,6 +29,7 @@ type term struct {
 	chain   *chain.Cache
 	queues  *queue.Queues
 	sockets *socket.Handler
+	native  *native.Service // nil without Servers.Native
 	closers []func()
 }
 
@@ -104,6 +106,13 @@ func (i *Instance) open(t *term) error {
 	if err != nil {
 		return err
 	}
+	var front *nats.Conn
+	if c.Servers.Native {
+		if front, err = i.dial(t, "front"); err != nil {
+			return err
+		}
+	}
+	i.connected = true
 	if err := i.checkServers(t, conn); err != nil {
 		return err
 	}
@@ -120,7 +129,15 @@ func (i *Instance) open(t *term) error {
 	t.onEnd(t.queues.Close)
 	t.sockets = socket.New(socket.Config{Queues: t.queues, Chain: t.chain, Now: c.Now, Log: i.log, Limits: c.Limits})
 	t.onEnd(t.sockets.Close)
-	return nil
+	if front == nil {
+		return nil
+	}
+	t.native, err = native.Start(native.Config{Conn: front, Space: c.Servers.Space, Queues: t.queues, Chain: t.chain, Fenced: t.store.Done(),
+		Now: c.Now, Log: i.log})
+	if err == nil {
+		t.onEnd(t.native.Close)
+	}
+	return err
 }
 
 func (i *Instance) openChain(t *term, conn *nats.Conn) error {
@@ -149,7 +166,6 @@ func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
 		}
 		return nil, err
 	}
-	i.connected = true
 	conn.SetClosedHandler(func(*nats.Conn) { t.end(nats.ErrConnectionClosed) })
 	t.onEnd(conn.Close)
 	return conn, nil

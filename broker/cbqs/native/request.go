@@ -1,0 +1,173 @@
+package native
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const (
+	allLanes = "all" // in place of a lane: the grant's lane scope
+
+	defaultWait, maxWait   = time.Second, 30 * time.Second
+	defaultWatch, maxWatch = time.Minute, 10 * time.Minute
+	maxBatchBytes          = 1 << 20
+)
+
+// request is a decoded request. The body of a read, a lease or a watch is an *OpenSubscription.
+type request struct {
+	body     cbqs.RequestBody
+	wait     time.Duration // of a read or a lease; of a watch, how long the feed lasts
+	maxBytes uint64        // of a read or a lease; 0 asks for one record
+	feed     string        // of a watch: the last token of the feed's subject
+}
+
+// decoder keeps the first error.
+type decoder struct {
+	tokens []string // of the subject, behind the method
+	data   []byte
+	err    error
+}
+
+// decode reads a request from the tokens behind its prefix and from its body. lanes is the grant's scope.
+func decode(method string, data []byte, lanes cbqs.Scope) (r request, err error) {
+	tokens := strings.SplitN(method, ".", 4)
+	d := &decoder{tokens: tokens[1:], data: data}
+	switch tokens[0] {
+	case "append":
+		r.body = &cbqs.Append{LaneID: d.id(), Payload: data}
+		d.data = nil
+	case "read":
+		in := struct {
+			From uint64 `json:"from"`
+			pull
+		}{From: 1}
+		d.json(&in)
+		r = d.pull(in.pull, &cbqs.OpenSubscription{Cursor: &cbqs.CursorSource{Lanes: d.lanes(lanes), Start: cbqs.At(in.From)}})
+	case "lease":
+		var in pull
+		d.json(&in)
+		r = d.pull(in, &cbqs.OpenSubscription{Group: &cbqs.GroupSource{LaneID: d.id(), GroupID: d.id()}})
+	case "watch":
+		var in struct {
+			ForMS uint64 `json:"for_ms"`
+		}
+		d.json(&in)
+		r = request{body: &cbqs.OpenSubscription{Cursor: &cbqs.CursorSource{Lanes: d.lanes(lanes)}},
+			wait: d.duration("for_ms", in.ForMS, defaultWatch, maxWatch), feed: tokens[len(tokens)-1]}
+	default:
+		if r.body = d.body(tokens[0]); r.body == nil {
+			return r, cbqs.Errorf(cbqs.UnknownMethod, "the subject names no method")
+		}
+	}
+	if len(d.tokens) > 0 {
+		d.fail("the subject has too many tokens")
+	}
+	d.json(&struct{}{}) // a method that has read no body takes none
+	return r, d.err
+}
+
+// body reads the requests that have one answer, but an append. It returns nil for an unknown method.
+func (d *decoder) body(method string) cbqs.RequestBody {
+	switch method {
+	case "ack":
+		return &cbqs.Ack{Lease: d.lease()}
+	case "nack":
+		return &cbqs.Nack{Lease: d.lease()}
+	case "reject":
+		return &cbqs.Reject{Lease: d.lease()}
+	case "extend":
+		return new(cbqs.Extend(parsed(d, extend{})))
+	case "create-lane":
+		return &cbqs.CreateLane{}
+	case "close-lane":
+		return &cbqs.CloseLane{LaneID: d.id()}
+	case "list-lanes":
+		return new(cbqs.ListLanes(parsed(d, listLanes{Limit: 100})))
+	case "create-group":
+		return &cbqs.CreateGroup{Config: d.group(d.id(), 0)}
+	case "update-group":
+		return &cbqs.UpdateGroup{Config: d.group(d.id(), d.id())}
+	case "delete-group":
+		return &cbqs.DeleteGroup{LaneID: d.id(), GroupID: d.id()}
+	case "get-group":
+		return &cbqs.GetGroup{LaneID: d.id(), GroupID: d.id()}
+	case "get-settings":
+		return &cbqs.GetStreamSettings{}
+	case "set-settings":
+		return &cbqs.SetStreamSettings{Settings: cbqs.StreamSettings(parsed(d, settings{}))}
+	case "get-checkpoint":
+		return new(cbqs.GetCheckpoint(parsed(d, getCheckpoint{})))
+	}
+	return nil
+}
+
+func (d *decoder) fail(format string, args ...any) {
+	d.err = cmp.Or[error](d.err, cbqs.Errorf(cbqs.MalformedFrame, format, args...))
+}
+
+// id takes the next token. A number has one spelling, so that the server's check of the token is a check of the number.
+func (d *decoder) id() uint64 {
+	if len(d.tokens) == 0 {
+		d.fail("the subject lacks a lane or a group")
+		return 0
+	}
+	id := number(d.tokens[0])
+	if strconv.FormatUint(id, 10) != d.tokens[0] {
+		d.fail("a lane or a group is a decimal number without leading zeros")
+	}
+	d.tokens = d.tokens[1:]
+	return id
+}
+
+func (d *decoder) lanes(all cbqs.Scope) cbqs.Scope {
+	if len(d.tokens) > 0 && d.tokens[0] == allLanes {
+		d.tokens = d.tokens[1:]
+		return all
+	}
+	return cbqs.ScopeOf(d.id())
+}
+
+// json takes the body. An empty one leaves the defaults.
+func (d *decoder) json(into any) {
+	if len(d.data) > maxBodyBytes {
+		d.fail("got a body of %d bytes, want at most %d", len(d.data), maxBodyBytes)
+	} else if len(d.data) > 0 {
+		if err := json.Unmarshal(d.data, into, json.RejectUnknownMembers(true)); err != nil {
+			d.fail("the body is not the JSON object of this method%s", where(err))
+		}
+	}
+	d.data = nil
+}
+
+func parsed[T any](d *decoder, defaults T) T {
+	d.json(&defaults)
+	return defaults
+}
+
+func (d *decoder) lease() cbqs.ID { return parsed(d, leaseAction{}).Lease }
+
+// group reads a configuration. Its body may repeat the ids of the subject, as get-group answers them, but not replace them.
+func (d *decoder) group(lane, group uint64) cbqs.GroupConfig {
+	in := parsed(d, groupConfig{LaneID: lane, GroupID: group})
+	if in.LaneID != lane || in.GroupID != group {
+		d.fail("the body names another lane or group than the subject")
+	}
+	return in.config()
+}
+
+func (d *decoder) pull(in pull, open *cbqs.OpenSubscription) request {
+	return request{body: open, wait: d.duration("wait_ms", in.WaitMS, defaultWait, maxWait), maxBytes: min(in.MaxBytes, maxBatchBytes)}
+}
+
+func (d *decoder) duration(name string, ms uint64, byDefault, most time.Duration) time.Duration {
+	if ms > uint64(most.Milliseconds()) {
+		d.fail("%s: got %d, want at most %d", name, ms, most.Milliseconds())
+	}
+	return cmp.Or(time.Duration(ms)*time.Millisecond, byDefault)
+}

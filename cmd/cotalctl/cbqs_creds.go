@@ -1,0 +1,138 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
+	"github.com/cotalctl/cotalctl/broker/cbqs/native"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+type cbqsCredsCmd struct {
+	cbqsGrantFlag
+	Key   string `help:"The holder's private key, for a whole .creds file. Default: none; with --jwt, holder.key." placeholder:"FILE"`
+	JWT   string `name:"jwt" help:"As the holder: join this JWT from the provider with the key. Needs no space and no chain." placeholder:"FILE"`
+	Out   string `short:"o" help:"File to write; a credential that it holds is replaced. Default: holder.jwt; with a key, holder.creds." placeholder:"FILE"`
+	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
+	dirFlag
+	cbqsChainFlag
+}
+
+func (cbqsCredsCmd) Help() string {
+	return "The provider checks the grant against the chain and signs a JWT for the holder's public key. The JWT allows what the grant allows, " +
+		"and ends with it. Exit 3 if the grant does not hold or does not fit a JWT.\n\n" +
+		"It prints the holder's prefixes as shell variables: CBQS_DO of requests, CBQS_LIVE of feeds, CBQS_INBOX of answers.\n\n" +
+		examples("cotalctl cbqs creds --grant holder.grant", `eval "$(cotalctl cbqs creds --jwt holder.jwt --key holder.key)"`)
+}
+
+func (c *cbqsCredsCmd) Run(a *app) error {
+	for _, flag := range []string{"grant", "space", "dir", "chain"} {
+		if c.JWT != "" && a.given[flag] {
+			return exit.Usage(fmt.Errorf("--jwt and --%s", flag), "--jwt only joins a JWT and a key; leave out one of the flags")
+		}
+	}
+	build, out := c.mint, "holder.jwt"
+	if c.JWT != "" {
+		build, c.Key = c.join, cmp.Or(c.Key, "holder.key")
+	}
+	if c.Key != "" {
+		out = "holder.creds"
+	}
+	out = cmp.Or(c.Out, out)
+	if err := checkTarget(out); err != nil {
+		return err
+	}
+	text, err := build(a)
+	if err != nil {
+		return err
+	}
+	claims, prefixes, err := readCBQSJWT(text)
+	if err != nil {
+		return err
+	}
+	if err := trust.ReplaceFile(out, text); err != nil {
+		return err
+	}
+	fmt.Fprintf(a.stderr, "cotalctl: wrote %s for user %s, valid from %s to %s\n", out, claims.Subject,
+		time.Unix(claims.NotBefore, 0).UTC().Format(time.RFC3339), time.Unix(claims.Expires, 0).UTC().Format(time.RFC3339))
+	if c.Key == "" {
+		fmt.Fprintf(a.stderr, "cotalctl: next, the holder adds its key: cotalctl cbqs creds --jwt %s --key holder.key\n", out)
+	} else {
+		fmt.Fprintf(a.stderr, "cotalctl: next: nats --creds %s --inbox-prefix $CBQS_INBOX request $CBQS_DO.append.0 hello\n", out)
+	}
+	_, err = fmt.Fprintf(a.stdout, "CBQS_DO=%s\nCBQS_LIVE=%s\nCBQS_INBOX=%s\n", prefixes.Do, prefixes.Live, prefixes.Inbox)
+	return err
+}
+
+func (c *cbqsCredsCmd) mint(a *app) ([]byte, error) {
+	g, err := c.grant()
+	if err != nil {
+		return nil, err
+	}
+	s, err := c.snapshot(a, g.StreamID)
+	if err != nil {
+		return nil, err
+	}
+	minted, err := cbqsd.MintGrant(a.env(), space.MintRequest{Dir: c.Dir, Space: c.Space, KeyFile: c.Key}, g, s)
+	switch refusal, refused := errors.AsType[*cbqs.Error](err); {
+	case refused:
+		return nil, exit.Refused(err, cbqsRefusalHint(refusal))
+	case errors.Is(err, native.ErrTooLarge):
+		return nil, exit.Refused(err, "use the WebSocket, or a grant for fewer lanes or for all")
+	case errors.Is(err, native.ErrTooShort), errors.Is(err, native.ErrNoVerbs), errors.Is(err, native.ErrAdminKey):
+		return nil, exit.Refused(err, "the stream's owner signs a new grant with cotalctl cbqs grant")
+	case err != nil:
+		return nil, err
+	}
+	fmt.Fprintf(a.stderr, "cotalctl: note: it is served only if space %s belongs to the stream's provider, %s\n", minted.Space, s.Stream.Provider)
+	return minted.Text, nil
+}
+
+func (c *cbqsCredsCmd) join(a *app) ([]byte, error) {
+	text, err := source.ReadFile(c.JWT)
+	if err != nil {
+		return nil, err
+	}
+	claims, _, err := readCBQSJWT(text)
+	if err != nil {
+		return nil, exit.Failed(fmt.Errorf("%s: %w", c.JWT, err), "the stream's provider writes it with cotalctl cbqs creds --grant")
+	}
+	key, err := keyfile.ReadKey(c.Key)
+	if err != nil {
+		return nil, exit.Failed(err, "name the holder's key with --key")
+	}
+	if user := keyfile.UserKey(cbqs.KeyOf(key)); user != claims.Subject {
+		return nil, exit.Refused(fmt.Errorf("%s holds the key of %s, want %s", c.Key, user, claims.Subject), "name the holder's key with --key")
+	}
+	if a.now().Unix() > claims.Expires {
+		return nil, exit.Refused(fmt.Errorf("%s has expired", c.JWT), "ask for a new grant, and for its JWT")
+	}
+	seed, err := nkeys.EncodeSeed(nkeys.PrefixByteUser, key.Seed())
+	if err != nil {
+		return nil, err
+	}
+	token, _ := jwt.ParseDecoratedJWT(text) // readCBQSJWT has read it
+	return jwt.FormatUserConfig(token, seed)
+}
+
+// readCBQSJWT builds the prefixes anew from what it has parsed, so that a provider's JWT cannot put other text into a shell.
+func readCBQSJWT(text []byte) (*jwt.UserClaims, native.Prefixes, error) {
+	token, _ := jwt.ParseDecoratedJWT(text) // without a token, the next step fails
+	if claims, err := jwt.DecodeUserClaims(token); err == nil && len(claims.Pub.Allow) > 0 {
+		if name, g, err := native.ParseSubject(claims.Pub.Allow[0]); err == nil && keyfile.UserKey(g.HolderKey) == claims.Subject {
+			return claims, native.PrefixesOf(name, g), nil
+		}
+	}
+	return nil, native.Prefixes{}, errors.New("it holds no JWT of a grant")
+}
