@@ -45,7 +45,7 @@ func (c *aepServeCmd) start(a *app, log *service.LogBuffer) (demo.Instance, erro
 		return demo.Instance{}, err
 	}
 	life, end := context.WithCancelCause(a.ctx)
-	site := &aepSite{aepServeCmd: c, app: a, life: life, end: end}
+	site := &aepSite{aepServeCmd: c, siteHost: siteHost{app: a, life: life, end: end}}
 	var instance *aepd.Instance
 	if err = site.open(&config); err == nil {
 		instance, err = aepd.Start(life, config)

@@ -6,11 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/signal"
-	"strconv"
-	"strings"
 	"syscall"
 
 	aeplogin "github.com/cotalctl/cotalctl/broker/aep/login"
@@ -85,7 +82,7 @@ func (c *aepServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	config.Reload = hangups
 	life, end := context.WithCancelCause(a.ctx)
 	defer end(nil)
-	site := &aepSite{aepServeCmd: c, app: a, life: life, end: end}
+	site := &aepSite{aepServeCmd: c, siteHost: siteHost{app: a, life: life, end: end}}
 	defer func() { err = errors.Join(err, site.close()) }()
 	if err = site.open(&config); err == nil {
 		err = c.run(life, a, config)
@@ -138,10 +135,7 @@ func (c *aepServeCmd) file() loginsFlags {
 
 // address holds --listen to §8.1: "any off-host binding: TLS REQUIRED + bearer token".
 func (c *aepServeCmd) address() (string, error) {
-	if host, anyPort := strings.CutSuffix(c.Listen, ":0"); anyPort {
-		c.Listen = host + ":-1"
-	}
-	host, port, err := listenAddress("listen", c.Listen, aepPort)
+	host, address, err := webAddress(&c.Listen, aepPort)
 	switch {
 	case err != nil:
 		return "", err
@@ -152,7 +146,7 @@ func (c *aepServeCmd) address() (string, error) {
 		return "", exit.Usage(fmt.Errorf("--listen %s would take tokens from other machines without TLS", c.Listen),
 			"give --tls-cert and --tls-key, or --behind-proxy if a proxy ends TLS")
 	}
-	return net.JoinHostPort(host, strconv.Itoa(max(port, 0))), nil
+	return address, nil
 }
 
 func (c *aepServeCmd) run(life context.Context, a *app, config aepd.Config) error {

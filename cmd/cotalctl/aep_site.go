@@ -2,17 +2,12 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
-	"strings"
-	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
-	"github.com/cotalctl/cotalctl/internal/embedded"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	yamledit "github.com/cotalctl/cotalctl/internal/learn/edit"
 	"github.com/cotalctl/cotalctl/internal/provision"
@@ -24,11 +19,8 @@ import (
 // aepSite makes what aep serve needs and does not find: the space, its broker and the logins file.
 type aepSite struct {
 	*aepServeCmd
-	app    *app
-	life   context.Context
-	end    context.CancelCauseFunc
-	name   string           // of the space
-	broker *embedded.Server // if it runs in this process
+	siteHost
+	name string // of the space
 }
 
 // open completes the configuration with the broker and the directory's keys. It waits for another process that is doing the same.
@@ -36,13 +28,7 @@ func (s *aepSite) open(config *aepd.Config) error {
 	if s.Keys != "" {
 		return nil
 	}
-	for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		err := s.attempt(config)
-		_, runs := errors.AsType[*embedded.RunningError](err)
-		if !runs && !errors.Is(err, trust.ErrLocked) || time.Since(began) > upWait || s.life.Err() != nil {
-			return err
-		}
-	}
+	return s.inTurn(func() error { return s.attempt(config) })
 }
 
 func (s *aepSite) attempt(config *aepd.Config) error {
@@ -55,21 +41,17 @@ func (s *aepSite) attempt(config *aepd.Config) error {
 	}
 	config.Signers = aepd.DirSigners(dir)
 	if s.Server == "" {
-		if config.Server, err = s.findBroker(dir); err != nil {
+		if config.Server, err = s.findBroker(dir, brokerFlags{dirFlag: s.dirFlag, Listen: brokerAddress(s.Broker, s.Listen)}); err != nil {
 			return err
 		}
 		if err := s.provision(config.Server); err != nil { // the first run may have been interrupted
 			return err
 		}
 	}
-	return s.writeFirstLogins(dir)
-}
-
-func (s *aepSite) close() error {
-	if s.broker == nil {
+	if !s.lacksLogins() {
 		return nil
 	}
-	return s.broker.Shutdown()
+	return s.locked(dir, s.writeFirstLogins)
 }
 
 func (s *aepSite) lacksLogins() bool {
@@ -128,47 +110,9 @@ func (s *aepSite) provision(server string) error {
 	return err
 }
 
-// findBroker joins the directory's broker, or runs it.
-func (s *aepSite) findBroker(dir *trust.Dir) (url string, err error) {
-	if s.broker != nil {
-		return s.broker.ClientURL(), nil
-	}
-	if running := dir.Announced(s.life); running != nil {
-		return running.URL, nil
-	}
-	if s.broker, err = hostBroker(s.life, s.end, s.app, brokerFlags{dirFlag: s.dirFlag, Listen: s.brokerAddress()}); err != nil {
-		return "", err
-	}
-	return s.broker.ClientURL(), nil
-}
-
-// brokerAddress prefers the usual port, where native clients and other instances find the broker again after a restart.
-func (s *aepSite) brokerAddress() string {
-	const usual, free = "127.0.0.1:4222", "127.0.0.1:-1"
-	if s.Broker != "" || strings.HasSuffix(s.Listen, ":-1") {
-		return cmp.Or(s.Broker, free)
-	}
-	listener, err := net.Listen("tcp", usual)
-	if err != nil {
-		return free
-	}
-	listener.Close()
-	return usual
-}
-
 // writeFirstLogins writes the file last: after an interruption the next run makes new tokens.
-func (s *aepSite) writeFirstLogins(dir *trust.Dir) error {
-	if !s.lacksLogins() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(s.life, upWait)
-	defer cancel()
-	unlock, err := dir.Lock(ctx)
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	if !s.lacksLogins() {
+func (s *aepSite) writeFirstLogins() (err error) {
+	if !s.lacksLogins() { // another instance was quicker
 		return nil
 	}
 	text := aepd.EmptyLogins(s.name)

@@ -2,6 +2,7 @@ package main
 
 type cbqsCmd struct {
 	// One command a line, in the order in which a newcomer needs them.
+	Serve    cbqsServeCmd    `cmd:"" help:"Run a provider's broker, or all that is needed for trying out."`
 	Stream   cbqsStreamCmd   `cmd:"" help:"Create, show, fund or close a stream, or revoke its grants."`
 	Grant    cbqsGrantCmd    `cmd:"" help:"Sign a grant for a stream, or say what one allows."`
 	Append   cbqsAppendCmd   `cmd:"" help:"Store records in a stream, and print their sequences."`

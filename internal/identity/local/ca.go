@@ -20,8 +20,14 @@ type Certificate struct {
 
 // NewCA returns a root that is valid from an hour before now until a day after.
 func NewCA(name string, now time.Time) (*Certificate, error) {
+	return NewLastingCA(name, now, 24*time.Hour)
+}
+
+// NewLastingCA is NewCA with another lifetime.
+func NewLastingCA(name string, now time.Time, lifetime time.Duration) (*Certificate, error) {
 	return create(&x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(24 * time.Hour), IsCA: true,
+		Subject: pkix.Name{CommonName: name}, NotBefore: now.Add(-time.Hour), NotAfter: now.Add(lifetime), IsCA: true,
+		KeyUsage: x509.KeyUsageCertSign, // strict verifiers want it
 	}, nil)
 }
 

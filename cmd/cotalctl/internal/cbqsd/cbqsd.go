@@ -68,17 +68,18 @@ type Instance struct {
 	URL      string // of the probes
 	Endpoint string // of the WebSocket
 
-	config    Config
-	log       *slog.Logger
-	probes    http.Handler
-	role      atomic.Value         // a Role
-	term      atomic.Pointer[term] // nil unless it is the writer
-	counts    counts
-	connected bool // to a server, at least once; only run uses it
-	stop      context.CancelFunc
-	stopWeb   func()
-	done      chan struct{}
-	err       error // why done has closed; nil after Stop
+	config  Config
+	log     *slog.Logger
+	probes  http.Handler
+	role    atomic.Value         // a Role
+	term    atomic.Pointer[term] // nil unless it is the writer
+	counts  counts
+	stop    context.CancelFunc
+	stopWeb func()
+	done    chan struct{}
+	err     error // why done has closed; nil after Stop
+
+	connected, checked bool // the servers, at least once; only run uses them
 }
 
 // Start listens and returns. The instance then waits for the servers, becomes the writer or a standby, and serves until Stop.

@@ -50,6 +50,8 @@ type Files struct {
 // ErrNoCredential is the error of Servers.Dial for an account that has no file.
 var ErrNoCredential = errors.New("no credential was given for the account")
 
+var errCredential = errors.New("cannot read the credential")
+
 // FromFiles reads the credentials anew at each reconnect, so that replacing a file renews one.
 func FromFiles(f Files) Servers {
 	return Servers{Space: f.Space, Native: f.Plugin["front"] != "",
@@ -73,7 +75,7 @@ func FromFiles(f Files) Servers {
 func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 	var first nats.Options
 	if err := errors.Join(nats.UserCredentials(file)(&first), connect.AllowedInbox(&first)); err != nil {
-		return nil, exit.Failed(err, "cotalctl mint writes a credential; see cotalctl explain cbqs/serve")
+		return nil, exit.Failed(fmt.Errorf("%w %s: %w", errCredential, file, err), "cotalctl mint writes a credential; see cotalctl explain cbqs/serve")
 	}
 	// The inbox follows from the user's key. A file with another key needs a new connection, which the next term makes.
 	closeIfRekeyed := func(conn *nats.Conn) {

@@ -56,9 +56,8 @@ func (i *Instance) run(life context.Context) error {
 			warned = time.Now()
 			i.log.Warn("waiting for the servers", "error", err)
 		}
-		select {
-		case <-life.Done():
-		case <-time.After(retryWait):
+		if !pause(life, retryWait) {
+			return nil
 		}
 	}
 }
@@ -176,34 +175,50 @@ func transient(err error) bool {
 	return network || connect.Unreachable(err) || errors.Is(err, nats.ErrTimeout)
 }
 
-// checkServers refuses servers that would acknowledge before they sync. It asks again after each reconnect: a server may have been
-// started with other settings.
+// checkServers refuses servers that would acknowledge before they sync. Only the first check must get an answer: later a credential
+// that has expired must not keep a standby from taking over.
 func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
-	check := i.config.Servers.Check
-	if check == nil {
+	if i.config.Servers.Check == nil {
 		return nil
 	}
-	checked := conn.Stats().Reconnects
-	if err := check(t.ctx); err != nil {
-		return err
-	}
-	go func() {
-		for ticks := time.Tick(time.Second); ; {
-			select {
-			case <-t.ctx.Done():
-				return
-			case <-ticks:
-			}
-			if n := conn.Stats().Reconnects; n != checked && conn.IsConnected() {
-				if err := explain(check(t.ctx)); err == nil {
-					checked = n
-				} else if errors.As(err, new(fatal)) {
-					t.end(err)
-				}
-			}
+	reconnects, due := conn.Stats().Reconnects, i.checked
+	if !i.checked {
+		if err := i.config.Servers.Check(t.ctx); errors.Is(err, nats.ErrAuthorization) || errors.Is(err, errCredential) {
+			return fatal{err}
+		} else if err != nil {
+			return err
 		}
-	}()
+		i.checked = true
+	}
+	go i.recheckServers(t, conn, reconnects, due)
 	return nil
+}
+
+// recheckServers asks again after each reconnect, because a server may have been started with other settings.
+func (i *Instance) recheckServers(t *term, conn *nats.Conn, reconnects uint64, due bool) {
+	for wait := time.Second; pause(t.ctx, wait); {
+		now := conn.Stats().Reconnects
+		if wait = time.Second; !due && now == reconnects || !conn.IsConnected() {
+			continue
+		}
+		err := explain(i.config.Servers.Check(t.ctx))
+		if reconnects, due = now, err != nil; errors.As(err, new(fatal)) {
+			t.end(err)
+		} else if due && t.ctx.Err() == nil {
+			i.log.Warn("cannot ask the servers whether they sync every write", "error", err)
+			wait = time.Minute
+		}
+	}
+}
+
+// pause reports false if ctx ends first.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
 }
 
 // explain makes the refusals fatal, and gives them a hint.

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/keyfile"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/service"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const cbqsPort = 8739
+
+type cbqsServeCmd struct {
+	cbqsChainFlag
+	Key           []string      `sep:"none" help:"The provider's private signing key; repeat it for a rotation." placeholder:"FILE"`
+	Provider      cbqs.Address  `help:"The provider's address. Default: the first that has a --key on the chain." placeholder:"ADDRESS"`
+	ChainInstance cbqs.ID       `help:"The chain's id. Default: that of the first snapshot." placeholder:"ID"`
+	BlockTime     time.Duration `help:"Time of one block, by which snapshots age while the chain is silent. Default: measured." placeholder:"DURATION"`
+
+	Listen      string        `default:"127.0.0.1:8739" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
+	Cert        string        `type:"path" and:"tls" xor:"plain" help:"Serve TLS with this certificate chain." placeholder:"FILE"`
+	CertKey     string        `type:"path" and:"tls" help:"Key of that certificate." placeholder:"FILE"`
+	BehindProxy bool          `xor:"plain" help:"Serve plain HTTP, because a proxy in front ends TLS."`
+	Connections int           `default:"4096" help:"WebSocket connections that may be open. Default: ${default}." placeholder:"N"`
+	Takeover    time.Duration `default:"3s" help:"Silence of the writer after which a standby takes over. Default: ${default}." placeholder:"DURATION"`
+	Metrics     string        `help:"Also serve the probes and /metrics on this address, without TLS." placeholder:"HOST:PORT"`
+	Verbose     bool          `short:"v" help:"Log all that happens, not only warnings."`
+
+	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
+	dirFlag
+	Broker      string `xor:"broker" help:"Address of the NATS server in this process. Default: 127.0.0.1:4222, else any free port." placeholder:"HOST:PORT"`
+	Server      string `xor:"broker" help:"Server URLs. Default: the server that runs on the directory, else one in this process." placeholder:"URL[,URL…]"`
+	Creds       string `type:"path" help:"Credential of the profile plugin in the account store; no directory is needed then." placeholder:"FILE"`
+	FrontCreds  string `type:"path" help:"With --creds: the same in the account front, for native clients." placeholder:"FILE"`
+	DoctorCreds string `type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
+	SkipDoctor  string `xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
+	tlsFlags
+}
+
+func (c *cbqsServeCmd) Help() string {
+	return "One instance of a space is the writer, and each other one is a standby that takes over when the writer is gone. " +
+		"Without a chain it runs all that is needed for trying out: a NATS server, the reference chain, a key and a certificate. " +
+		"It serves until SIGTERM. See cotalctl explain cbqs/serve.\n\n" +
+		examples("cotalctl cbqs serve", "cotalctl cbqs serve --chain https://node.example.com --key provider.key --server tls://nats.example.com \\\n"+
+			"  --listen 0.0.0.0:443 --cert site.pem --cert-key site.key")
+}
+
+func (c *cbqsServeCmd) Validate() error {
+	switch {
+	case c.Takeover < 100*time.Millisecond || c.Takeover > time.Hour:
+		return fmt.Errorf("--takeover, got %s, want 100ms to 1h", c.Takeover)
+	case c.BlockTime != 0 && c.BlockTime < time.Millisecond:
+		return fmt.Errorf("--block-time, got %s, want 1ms or more", c.BlockTime)
+	case c.Connections < 1 || c.Connections > 1_000_000:
+		return fmt.Errorf("--connections, got %d, want 1 to 1000000", c.Connections)
+	case c.Creds == "" && c.FrontCreds+c.DoctorCreds != "":
+		return errors.New("--front-creds and --doctor-creds need --creds")
+	case c.Creds != "" && c.Server == "":
+		return errors.New("--creds needs --server")
+	case c.Creds != "" && c.DoctorCreds+c.SkipDoctor == "":
+		return errors.New("--creds needs --doctor-creds, or --skip-doctor if you know that the servers have sync_interval: always")
+	}
+	return nil
+}
+
+func (c *cbqsServeCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
+
+func (c *cbqsServeCmd) serve(a *app, buffer *service.LogBuffer) error {
+	trial, err := c.isTrial()
+	if err != nil {
+		return err
+	}
+	config, err := c.config(a, buffer, trial)
+	if err != nil {
+		return err
+	}
+	if trial {
+		fmt.Fprint(a.stderr, cbqsTrialWarning)
+	}
+	for {
+		if err := c.serveSite(a, config, trial); !errors.Is(err, errHostGone) {
+			return err
+		}
+		config.Log.Warn("the process that ran the NATS server or the reference chain has ended; looking for them anew")
+	}
+}
+
+func (c *cbqsServeCmd) serveSite(a *app, config cbqsd.Config, trial bool) (err error) {
+	life, end := context.WithCancelCause(a.ctx)
+	defer end(nil)
+	site := &cbqsSite{cbqsServeCmd: c, siteHost: siteHost{app: a, life: life, end: end}, trial: trial}
+	defer func() { err = errors.Join(err, site.close()) }()
+	if err = site.open(&config); err == nil {
+		err = c.run(life, config)
+	}
+	if a.ctx.Err() != nil {
+		return nil
+	}
+	return cmp.Or(context.Cause(life), err)
+}
+
+func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
+	instance, err := cbqsd.Start(config)
+	if err != nil {
+		return err
+	}
+	defer instance.Stop()
+	attrs, stop, err := listenForProbes(c.Metrics, instance.Probes(), config.Log)
+	if err != nil {
+		return err
+	}
+	defer stop()
+	config.Log.Info("listening", append([]any{"url", instance.URL}, attrs...)...)
+	return instance.Wait(life)
+}
+
+// config reads the flags. It makes nothing, so a wrong flag leaves an empty folder empty.
+func (c *cbqsServeCmd) config(a *app, buffer *service.LogBuffer, trial bool) (config cbqsd.Config, err error) {
+	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]
+	config = cbqsd.Config{Takeover: c.Takeover, Provider: c.Provider, ChainInstance: c.ChainInstance, BlockTime: c.BlockTime,
+		Version: toolVersion(), Buffer: buffer, Log: slog.New(slog.NewTextHandler(buffer, &slog.HandlerOptions{Level: level}))}
+	config.Limits.Connections = c.Connections
+	var host string
+	if host, config.Listen, err = webAddress(&c.Listen, cbqsPort); err != nil {
+		return config, err
+	}
+	if c.Broker != "" {
+		if _, _, err := listenAddress("broker", c.Broker, 4222); err != nil {
+			return config, err
+		}
+	}
+	if trial {
+		return config, checkTrialFlags(a, host)
+	}
+	return config, c.configureProvider(&config)
+}
+
+func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
+	switch {
+	case len(c.Key) == 0:
+		return exit.Usage(errors.New("a provider needs its signing key"), "give --key; cotalctl cbqs key makes one")
+	case c.Cert == "" && !c.BehindProxy:
+		return exit.Usage(errors.New("clients connect only with TLS"), "give --cert and --cert-key, or --behind-proxy if a proxy ends TLS")
+	}
+	location, err := c.location()
+	if err != nil {
+		return err
+	}
+	if config.Chain, err = chain.Open(location); err != nil {
+		return exit.Failed(err, "check --chain")
+	}
+	for _, file := range c.Key {
+		key, err := keyfile.ReadKey(file)
+		if err != nil {
+			return exit.Failed(err, "--key takes a file that cotalctl cbqs key has written")
+		}
+		config.Keys = append(config.Keys, key)
+	}
+	if c.Cert != "" {
+		if config.TLS, err = daemon.ServerTLS(c.Cert, c.CertKey, "--cert and --cert-key", config.Log); err != nil {
+			return err
+		}
+	}
+	if u, err := url.Parse(location); err == nil && u.Scheme == "http" && !daemon.Loopback(u.Hostname()) {
+		config.Log.Warn("--chain has no TLS: whoever can change that traffic can use every stream")
+	}
+	if c.Provider == (cbqs.Address{}) {
+		config.Log.Warn("no --provider: a new space takes the first provider that has one of its keys on the chain")
+	}
+	return nil
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// errHostGone starts the site anew, so that this process can run what the other one ran.
+var errHostGone = errors.New("another process has stopped serving")
+
+// cbqsSite makes what cbqs serve needs and does not find: the space, its NATS server, and the parts of a trial.
+type cbqsSite struct {
+	*cbqsServeCmd
+	siteHost
+	trial    bool
+	chain    *refchain.Server // if it runs in this process
+	chainURL string
+}
+
+// open completes the configuration.
+func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
+	if s.Creds != "" {
+		config.Servers, err = s.fromFiles()
+	} else {
+		err = s.inTurn(func() error { return s.fromDir(config) })
+	}
+	if s.SkipDoctor != "" {
+		config.Servers.Check = nil
+		config.Log.Warn("the servers are not asked for sync_interval: always; without it a power cut loses acknowledged records", "reason", s.SkipDoctor)
+	}
+	config.Became = func(i *cbqsd.Instance, role cbqsd.Role) error {
+		if s.trial && role == cbqsd.Writer {
+			if err := s.provide(config, i.Endpoint); err != nil {
+				return err
+			}
+			defer s.suggest()
+		}
+		fmt.Fprintf(s.app.stdout, "%s of space %s on %s\n", role, config.Servers.Space, i.Endpoint)
+		return nil
+	}
+	return err
+}
+
+func (s *cbqsSite) close() error {
+	if s.chain != nil {
+		s.chain.Close()
+	}
+	return s.siteHost.close()
+}
+
+func (s *cbqsSite) fromFiles() (cbqsd.Servers, error) {
+	options, err := s.tlsFlags.options()
+	if err != nil {
+		return cbqsd.Servers{}, err
+	}
+	c, _, err := space.Choice{Contract: cbqsd.Contract}.Load(space.Record{})
+	return cbqsd.FromFiles(cbqsd.Files{Server: s.Server, Space: cmp.Or(s.Space, "main"), Options: options, Contract: c,
+		Plugin: map[string]string{"store": s.Creds, "front": s.FrontCreds}, Doctor: s.DoctorCreds}), err
+}
+
+func (s *cbqsSite) fromDir(config *cbqsd.Config) (err error) {
+	request := space.Request{Dir: s.Dir, Server: s.Server, Timeout: upWait, Choice: space.Choice{Default: cbqsd.Contract}}
+	if request.Options, err = s.tlsFlags.options(); err != nil {
+		return err
+	}
+	if err := s.findSpace(&request); err != nil {
+		return err
+	}
+	dir, err := trust.Open(s.Dir)
+	if err != nil {
+		return err
+	}
+	if s.Server == "" {
+		if request.Server, err = s.findBroker(dir, brokerFlags{dirFlag: s.dirFlag, Listen: brokerAddress(s.Broker, s.Listen)}); err != nil {
+			return err
+		}
+		if s.broker == nil {
+			go s.watchHost(request.Server)
+		}
+		if err := provisionQuietly(s.app, request); err != nil { // the first run may have been interrupted
+			return err
+		}
+	}
+	request.Timeout = 5 * time.Second
+	resident, err := space.Reside(s.app.env(), request)
+	if err != nil {
+		return err
+	}
+	if config.Servers = cbqsd.FromDir(resident); !s.trial {
+		return nil
+	}
+	return s.locked(dir, func() error { return s.openTrial(config) })
+}
+
+// findSpace names the space, and provisions it if the directory has no record of it.
+func (s *cbqsSite) findSpace(request *space.Request) error {
+	names, err := space.SpacesIn(s.Dir)
+	if err != nil {
+		return err
+	}
+	if request.Name = cmp.Or(s.Space, "main"); s.Space == "" && len(names) == 1 {
+		request.Name = names[0]
+	}
+	switch record, err := space.Recorded(s.Dir, request.Name); {
+	case err != nil:
+		return err
+	case record.Contract == "" && s.Server != "":
+		return exit.Failed(fmt.Errorf("%s has no space %s", show.Path(s.Dir), request.Name),
+			"name the directory that the servers trust with --dir, or give --creds; see cotalctl explain cbqs/serve")
+	case record.Contract == "":
+		return provisionQuietly(s.app, *request)
+	case record.Contract != cbqsd.Contract:
+		return exit.Refused(fmt.Errorf("space %s of %s has the contract %s, want %s", request.Name, show.Path(s.Dir), record.Contract, cbqsd.Contract),
+			"run it in another folder, or name a new space with --space")
+	}
+	return nil
+}
+
+// watchHost ends the site when a URL that another process of this folder serves takes no more connections.
+func (s *cbqsSite) watchHost(location string) {
+	u, err := url.Parse(location)
+	for ticks := time.Tick(500 * time.Millisecond); err == nil; {
+		select {
+		case <-s.life.Done():
+			return
+		case <-ticks:
+		}
+		if conn, err := net.DialTimeout("tcp", u.Host, upWait); err == nil {
+			conn.Close()
+		} else {
+			s.end(errHostGone)
+		}
+	}
+}
