@@ -496,7 +496,7 @@ var table = map[string]rule{
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 	"broker/cbqs/native": {may: []string{"broker/cbqs/chain", "broker/cbqs/keyfile", "broker/cbqs/queue", "wire/cbqs", natsGo,
 		"github.com/go-json-experiment/json"}},
-	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs"}},
+	"broker/cbqs/queue": {may: []string{"broker/cbqs/group", "broker/cbqs/store", "wire/cbqs", "golang.org/x/sync/singleflight"}},
 
 	"broker/aep/page":   {},
 	"broker/aep/danger": {may: []string{"mvdan.cc/sh/v3/syntax"}, mayNotName: pureIO},

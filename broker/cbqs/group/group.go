@@ -25,8 +25,7 @@ type Record struct {
 // Counts are the cycles of a group after its last sweep.
 type Counts struct {
 	Leased  int
-	Tracked int    // leased, or waiting for another attempt
-	Expired uint64 // seen to end without an Ack; it is not part of the stored state
+	Tracked int // leased, or waiting for another attempt
 }
 
 // Group is one consumer group.
@@ -58,8 +57,12 @@ func New(config cbqs.GroupConfig, stored uint64) *Group {
 func (g *Group) Config() cbqs.GroupConfig { return g.config }
 
 // Counts returns the counts of the last sweep.
-func (g *Group) Counts() Counts {
-	return Counts{Leased: g.leased, Tracked: len(g.cycles), Expired: g.expired}
+func (g *Group) Counts() Counts { return Counts{Leased: g.leased, Tracked: len(g.cycles)} }
+
+// TakeExpired returns how many cycles were seen to end without an Ack since the last call.
+func (g *Group) TakeExpired() (n uint64) {
+	n, g.expired = g.expired, 0
+	return n
 }
 
 // Frontier returns where the records begin that the group has not seen. It may be below the floor.

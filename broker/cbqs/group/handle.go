@@ -11,9 +11,6 @@ import (
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
-// MaxGroupID is the highest group id that a handle holds.
-const MaxGroupID = 1<<48 - 1
-
 // Secret keys the handles of one stream. It must be random.
 type Secret [64]byte
 

@@ -1,0 +1,157 @@
+package queue
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// appendOverhead is what an encoded AppendRequestV2 has beside its payload.
+const appendOverhead = 12
+
+var (
+	errStreamRate = cbqs.Errorf(cbqs.RateLimited, "the stream is over its max_append_bytes_per_sec")
+	errHolderRate = cbqs.Errorf(cbqs.RateLimited, "the holder is over the max_append_bytes_per_sec of its grant")
+)
+
+// hold keeps appends back, in their order, until a write that they depend on is durable.
+type hold struct{ appends []func(error) }
+
+// traffic is what waits on one lane.
+type traffic struct {
+	appends int                // accepted, and not answered yet
+	drained []func()           // run when there are none
+	feeds   map[*feed]struct{} // wake at the next record
+}
+
+// append is the hot path. It uses the journal only while a lane or the settings are being written.
+func (q *Queue) append(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, done func(cbqs.ResponseBody, error)) {
+	denied := cmp.Or(g.Authorize(r), s.CheckAccount())
+	if err := q.enter(ctx); err != nil {
+		done(nil, cmp.Or(denied, err))
+		return
+	}
+	lane, payload, refusal := r.LaneID, r.Payload, q.admit(g, s, r, denied)
+	if refusal == nil {
+		q.trafficOf(lane).appends++
+	}
+	if h := q.unsettled; h != nil && denied == nil {
+		h.appends = append(h.appends, func(err error) { q.commit(lane, payload, refusal, err, done) })
+		q.mu.Unlock()
+		return
+	}
+	q.mu.Unlock()
+	q.commit(lane, payload, refusal, nil, done)
+}
+
+// admit decides an append in the order of §14, and charges it either way (§13).
+func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied error) error {
+	settings := settingsOr(q.book.settings, s)
+	nowMS, bytes := q.qs.nowMS(), uint64(appendOverhead+len(r.Payload))
+	holder := q.holders[g.HolderKey]
+	if holder == nil {
+		holder = new(window)
+		q.holders[g.HolderKey] = holder
+	}
+	_, holderRate := g.Limits(settings)
+	err := cmp.Or(denied, q.book.checkOpen(r.LaneID), g.CheckSize(settings, r),
+		unless(q.appended.admits(nowMS, settings.MaxAppendBytesPerSec, bytes), errStreamRate),
+		unless(holder.admits(nowMS, holderRate, bytes), errHolderRate))
+	if err == nil && q.book.handles == nil {
+		err = q.prepare() // retention finds a stream by its journal
+	}
+	q.appended.charge(bytes, err == nil)
+	holder.charge(bytes, err == nil)
+	return err
+}
+
+func unless(ok bool, err error) error {
+	if ok {
+		return nil
+	}
+	return err
+}
+
+// commit answers a refused append, and stores an accepted one. Failure is that of the write that it was held for.
+func (q *Queue) commit(lane uint64, payload []byte, refusal, failure error, done func(cbqs.ResponseBody, error)) {
+	if refusal != nil {
+		done(nil, cmp.Or(failure, refusal))
+		return
+	}
+	answer := func(sequence uint64, err error) {
+		drained := q.endAppend(lane)
+		if err != nil {
+			done(nil, err)
+		} else {
+			q.qs.appends.Add(1)
+			done(&cbqs.Appended{Sequence: sequence}, nil)
+		}
+		for _, f := range drained {
+			f()
+		}
+	}
+	if failure != nil {
+		answer(0, failure)
+	} else {
+		q.log.Append(lane, payload, answer)
+	}
+}
+
+// endAppend wakes the lane's feeds, and returns what waited for its last append.
+func (q *Queue) endAppend(lane uint64) (drained []func()) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	t := q.traffic[lane]
+	for f := range t.feeds {
+		f.wake()
+	}
+	if t.appends, t.feeds = t.appends-1, nil; t.appends > 0 {
+		return nil
+	}
+	delete(q.traffic, lane)
+	return t.drained
+}
+
+func (q *Queue) trafficOf(lane uint64) *traffic {
+	if q.traffic[lane] == nil {
+		q.traffic[lane] = new(traffic)
+	}
+	return q.traffic[lane]
+}
+
+// whenDrained runs f once no append to a closed lane waits for its commit.
+func (q *Queue) whenDrained(lane uint64, f func()) {
+	q.mu.Lock()
+	if t := q.traffic[lane]; t != nil && t.appends > 0 {
+		t.drained = append(t.drained, f)
+		q.mu.Unlock()
+		return
+	}
+	q.mu.Unlock()
+	f()
+}
+
+// holdAppends keeps later appends back until what is written now is durable. Otherwise a record could outlive the creation
+// of its lane, or a refusal its reason.
+func (q *Queue) holdAppends() {
+	h := new(hold)
+	q.unsettled = h
+	q.after(func(err error) {
+		for appends := q.release(h); appends != nil; appends = q.release(h) {
+			for _, f := range appends {
+				f(err)
+			}
+		}
+	})
+}
+
+// release returns the held appends. The hold ends only when it is empty, so that no later append overtakes them.
+func (q *Queue) release(h *hold) (appends []func(error)) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if appends, h.appends = h.appends, nil; appends == nil && q.unsettled == h {
+		q.unsettled = nil
+	}
+	return appends
+}

@@ -1,0 +1,164 @@
+package queue
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/group"
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// An entry of the journal is one of these tags, a big-endian u64, and maybe a body.
+const (
+	tagSecret       = 1 // body: the secret of the lease handles
+	tagSettings     = 2 // body: a StreamSettingsV2
+	tagFloor        = 3
+	tagLane         = 4 // creates the lane, and raises the high-water mark to it
+	tagLaneClosed   = 5
+	tagLastLane     = 6
+	tagGroup        = 7 // body: changes; the first creates the group, and raises the high-water mark to it
+	tagGroupDeleted = 8
+	tagLastGroup    = 9
+
+	entryHeaderBytes = 9
+)
+
+// The cycles that are leased or wait for another attempt are bounded, so that the whole state fits one Replace.
+const (
+	maxGroupCycles  = 1 << 17
+	maxStreamCycles = 1 << 18
+	assuredCycles   = 4 // a group may track so many whatever the others do
+
+	maxObjects   = 1 << 16 // lanes, and groups: the maxima of §15
+	storedHeader = entryHeaderBytes + 4
+	maxBookBytes = maxObjects*(2*storedHeader+group.MaxGroupBytes) + (maxStreamCycles+maxObjects*assuredCycles)*(group.MaxCycleBytes+1)
+
+	_ = uint(store.MaxStateBytes - maxBookBytes) // does not compile if the bounds are too high
+)
+
+// book is the state of a stream beside its records.
+type book struct {
+	secret    group.Secret
+	handles   *group.Handles       // nil until the stream's first write
+	settings  *cbqs.StreamSettings // nil if none were set
+	floor     uint64
+	lastLane  uint64
+	lastGroup uint64
+	lanes     map[uint64]struct{} // the active ones; every other up to lastLane is closed
+	groups    map[uint64]*group.Group
+
+	// These follow from the groups.
+	busy            map[*group.Group]group.Counts // those with cycles, as they were last counted
+	leased, tracked int
+}
+
+func entry(tag byte, n uint64, body []byte) []byte {
+	e := append(make([]byte, 0, entryHeaderBytes+len(body)), tag)
+	return append(binary.BigEndian.AppendUint64(e, n), body...)
+}
+
+func readBook(entries [][]byte) (*book, error) {
+	b := &book{floor: 1, lanes: map[uint64]struct{}{}, groups: map[uint64]*group.Group{}, busy: map[*group.Group]group.Counts{}}
+	for i, e := range entries {
+		if !b.apply(e) {
+			return nil, fmt.Errorf("%w: entry %d of the journal", store.ErrDamaged, i)
+		}
+	}
+	for _, g := range b.groups {
+		g.TakeExpired() // an earlier process has counted them
+		b.count(g)
+	}
+	return b, nil
+}
+
+// apply reports false for an entry that it does not understand.
+func (b *book) apply(e []byte) bool {
+	if len(e) < entryHeaderBytes || (e[0] == tagSecret) != (b.handles == nil) {
+		return false
+	}
+	n, body := binary.BigEndian.Uint64(e[1:]), e[entryHeaderBytes:]
+	switch e[0] {
+	case tagSecret:
+		copy(b.secret[:], body)
+		b.handles = group.NewHandles(b.secret)
+		return len(body) == len(b.secret)
+	case tagSettings:
+		b.settings = new(cbqs.StreamSettings)
+		return cbqs.Decode(body, b.settings) == nil
+	case tagGroup:
+		if b.groups[n] == nil {
+			b.groups[n], b.lastGroup = new(group.Group), max(b.lastGroup, n)
+		}
+		return b.groups[n].Apply(body) == nil && b.groups[n].Config().GroupID == n && n != 0
+	case tagFloor:
+		b.floor = n
+	case tagLane:
+		b.lanes[n], b.lastLane = struct{}{}, max(b.lastLane, n)
+	case tagLaneClosed:
+		delete(b.lanes, n)
+	case tagLastLane:
+		b.lastLane = n
+	case tagGroupDeleted:
+		b.uncount(b.groups[n])
+		delete(b.groups, n)
+	case tagLastGroup:
+		b.lastGroup = n
+	default:
+		return false
+	}
+	return len(body) == 0
+}
+
+// entries returns the whole state.
+func (b *book) entries() [][]byte {
+	all := [][]byte{entry(tagSecret, 0, b.secret[:]), entry(tagFloor, b.floor, nil),
+		entry(tagLastLane, b.lastLane, nil), entry(tagLastGroup, b.lastGroup, nil)}
+	if b.settings != nil {
+		all = append(all, settingsEntry(*b.settings))
+	}
+	for _, id := range slices.Sorted(maps.Keys(b.lanes)) {
+		all = append(all, entry(tagLane, id, nil))
+	}
+	for _, id := range slices.Sorted(maps.Keys(b.groups)) {
+		for _, part := range b.groups[id].State() {
+			all = append(all, entry(tagGroup, id, part))
+		}
+	}
+	return all
+}
+
+func settingsEntry(s cbqs.StreamSettings) []byte {
+	body, _ := cbqs.Encode(&s) // any five numbers have an encoding
+	return entry(tagSettings, 0, body)
+}
+
+// count brings the totals up to date with a group.
+func (b *book) count(g *group.Group) {
+	b.uncount(g)
+	if c := g.Counts(); c.Tracked > 0 {
+		b.busy[g], b.leased, b.tracked = c, b.leased+c.Leased, b.tracked+c.Tracked
+	}
+}
+
+func (b *book) uncount(g *group.Group) {
+	c := b.busy[g]
+	b.leased, b.tracked = b.leased-c.Leased, b.tracked-c.Tracked
+	delete(b.busy, g)
+}
+
+// mayTrack reports whether a group may begin another cycle.
+func (b *book) mayTrack(g *group.Group) bool {
+	own := g.Counts().Tracked
+	return own < assuredCycles || own < maxGroupCycles && b.tracked-b.busy[g].Tracked+own < maxStreamCycles
+}
+
+// settingsOr returns the stored settings, or those of the parameters if there are none (§15).
+func settingsOr(stored *cbqs.StreamSettings, s *cbqs.Snapshot) cbqs.StreamSettings {
+	if stored != nil {
+		return *stored
+	}
+	return s.Params.Settings()
+}

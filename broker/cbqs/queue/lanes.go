@@ -1,0 +1,92 @@
+package queue
+
+import (
+	"iter"
+
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+var (
+	errNoLane      = cbqs.Errorf(cbqs.LaneNotFound, "the stream has no such lane")
+	errLaneClosed  = cbqs.Errorf(cbqs.LaneClosed, "the lane is closed")
+	errDefaultLane = cbqs.Errorf(cbqs.LaneNotClosable, "lane 0 cannot be closed")
+	errLaneLimit   = cbqs.Errorf(cbqs.LaneLimitExceeded, "the stream has cbqs.max_lanes_per_stream active lanes")
+	errLaneRate    = cbqs.Errorf(cbqs.RateLimited, "the stream is over cbqs.max_lane_creates_per_min")
+)
+
+func (b *book) checkLane(lane uint64) error { return unless(lane <= b.lastLane, errNoLane) }
+
+func (b *book) isActive(lane uint64) bool {
+	_, active := b.lanes[lane]
+	return active || lane == 0
+}
+
+func (b *book) checkOpen(lane uint64) error {
+	if err := b.checkLane(lane); err != nil {
+		return err
+	}
+	return unless(b.isActive(lane), errLaneClosed)
+}
+
+func (q *Queue) createLane(s *cbqs.Snapshot) (cbqs.ResponseBody, error) {
+	nowMS := q.qs.nowMS()
+	if err := q.allow(s.CheckAccount(),
+		unless(uint64(len(q.book.lanes)) < s.Params.MaxLanesPerStream, errLaneLimit),
+		unless(q.newLanes.admits(nowMS, s.Params.MaxLaneCreatesPerMin), errLaneRate)); err != nil {
+		return nil, err
+	}
+	q.newLanes = append(q.newLanes, nowMS)
+	q.write(entry(tagLane, q.book.lastLane+1, nil))
+	q.holdAppends()
+	return &cbqs.LaneCreated{LaneID: q.book.lastLane}, nil
+}
+
+func (q *Queue) closeLane(lane uint64) error {
+	if err := q.book.checkLane(lane); err != nil || !q.book.isActive(lane) {
+		return err
+	}
+	if err := q.allow(unless(lane != 0, errDefaultLane)); err != nil {
+		return err
+	}
+	q.write(entry(tagLaneClosed, lane, nil))
+	q.holdAppends()
+	return nil
+}
+
+func (q *Queue) listLanes(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.ListLanes) (cbqs.ResponseBody, error) {
+	if r.Limit == 0 || uint64(r.Limit) > s.Params.MaxLaneListPage {
+		return nil, cbqs.Errorf(cbqs.PageLimitInvalid, "got a limit of %d, want 1 to %d", r.Limit, s.Params.MaxLaneListPage)
+	}
+	var after uint64
+	if r.AfterLaneID != nil {
+		after = *r.AfterLaneID
+	}
+	page := new(cbqs.Lanes)
+	for id := range lanesIn(g.Lanes, after, q.book.lastLane) {
+		if n := len(page.Lanes); n == int(r.Limit) {
+			page.NextAfterLaneID = new(page.Lanes[n-1].LaneID)
+			break
+		}
+		lane := cbqs.Lane{StreamID: q.id, LaneID: id, Status: cbqs.Closed}
+		if q.book.isActive(id) {
+			lane.Status = cbqs.Active
+		}
+		page.Lanes = append(page.Lanes, lane)
+	}
+	return page, nil
+}
+
+// lanesIn yields the ids of a scope that are above after and at most last, in order.
+func lanesIn(scope cbqs.Scope, after, last uint64) iter.Seq[uint64] {
+	return func(yield func(uint64) bool) {
+		if scope.Kind == cbqs.Any {
+			for id := after; id < last && yield(id+1); id++ {
+			}
+		}
+		for _, id := range scope.IDs {
+			if id > after && id <= last && !yield(id) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,223 @@
+package queue
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/group"
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// Queue is one stream. It is safe for concurrent use.
+type Queue struct {
+	qs  *Queues
+	id  cbqs.ID
+	log *store.Log
+
+	// Retention and the delivered rate go by durable settings only: a write that fails must not have evicted anything.
+	durable   atomic.Pointer[cbqs.StreamSettings]
+	delivered bucket
+	purged    uint64 // only the upkeep uses it
+
+	// mu is never held over a read of the store, nor over a caller's function.
+	mu        sync.Mutex
+	book      *book
+	journal   *store.Journal
+	written   uint64 // entries so far, but those of the floor
+	unsettled *hold  // of the last write that appends depend on, until it is durable
+	purgeable uint64 // the floor up to which records may leave the disk
+
+	failure   error // of the last journal that failed
+	failedAt  time.Time
+	reloading chan struct{} // not nil while the book is ahead of a failed journal; closes after each attempt to load it
+	unloaded  error         // of the last such attempt
+
+	appended            window
+	holders             map[cbqs.Key]*window
+	newLanes, newGroups creations
+	traffic             map[uint64]*traffic // by lane
+	feeds               map[uint64]*feed    // by group
+}
+
+func open(qs *Queues, id cbqs.ID) (*Queue, error) {
+	q := &Queue{qs: qs, id: id, holders: map[cbqs.Key]*window{}, traffic: map[uint64]*traffic{}, feeds: map[uint64]*feed{}}
+	err := q.load()
+	if err == nil {
+		q.log, err = qs.config.Store.Log(qs.life, store.LogConfig{
+			Stream: id, Floor: q.book.floor, Snapshot: q.snapshot, Keys: qs.config.Keys, Now: qs.config.Now})
+	}
+	return q, err
+}
+
+// load builds the book from what the store holds.
+func (q *Queue) load() error {
+	journal, entries, err := q.qs.config.Store.Journal(q.qs.life, q.id)
+	var b *book
+	if err == nil {
+		b, err = readBook(entries)
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.reloading != nil {
+		close(q.reloading)
+	}
+	if q.unloaded = err; err != nil {
+		q.reloading = make(chan struct{})
+		return err
+	}
+	q.book, q.journal, q.reloading, q.purgeable = b, journal, nil, max(q.purgeable, b.floor)
+	q.durable.Store(b.settings)
+	for id, f := range q.feeds {
+		if b.groups[id] == nil {
+			f.end(errNoGroup)
+		}
+		f.wake()
+	}
+	return nil
+}
+
+func (q *Queue) snapshot() *cbqs.Snapshot { return q.qs.config.Chain.Latest(q.id) }
+
+func (q *Queue) durableSettings() cbqs.StreamSettings {
+	return settingsOr(q.durable.Load(), q.snapshot())
+}
+
+func (q *Queue) moment() group.Moment { return group.Moment{NowMS: q.qs.nowMS(), Floor: q.log.Floor()} }
+
+// enter takes the lock, unless it fails. It waits for a book that is being loaded again.
+func (q *Queue) enter(ctx context.Context) error {
+	for q.qs.life.Err() == nil {
+		q.mu.Lock()
+		if q.reloading == nil {
+			return nil
+		}
+		loaded, err := q.reloading, q.unloaded
+		q.mu.Unlock()
+		if err != nil {
+			return err
+		}
+		select {
+		case <-loaded:
+		case <-q.qs.life.Done():
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return context.Cause(q.qs.life)
+}
+
+// paused returns the journal's failure for a while after it. Without a pause, a full store would cause one reload after another.
+func (q *Queue) paused() error {
+	if q.failure != nil && (q.reloading != nil || time.Since(q.failedAt) < q.qs.config.Upkeep) {
+		return q.failure
+	}
+	return nil
+}
+
+// prepare must succeed before the book changes. It gives a new stream its first entry.
+func (q *Queue) prepare() error {
+	err := q.paused()
+	if err == nil && q.book.handles == nil {
+		var secret group.Secret
+		rand.Read(secret[:])
+		q.write(entry(tagSecret, 0, secret[:]))
+		q.holdAppends()
+	}
+	return err
+}
+
+// write applies an entry to the book and adds it to the journal. The caller then calls after.
+func (q *Queue) write(e []byte) {
+	q.book.apply(e)
+	q.add(e)
+}
+
+// add adds an entry that the book already reflects.
+func (q *Queue) add(e []byte) {
+	if e[0] != tagFloor {
+		q.written++
+	}
+	if q.journal.Add(e); q.journal.Due() {
+		q.journal.Replace(q.book.entries())
+	}
+}
+
+// settle adds what a group has changed to the journal, and counts its cycles.
+func (q *Queue) settle(g *group.Group) {
+	q.book.count(g)
+	q.qs.expired.Add(g.TakeExpired())
+	if changes := g.Changes(); changes != nil {
+		q.add(entry(tagGroup, g.Config().GroupID, changes))
+	}
+}
+
+// after runs f without the lock, when all that is written is durable or the journal has failed.
+func (q *Queue) after(f func(error)) {
+	journal := q.journal
+	journal.After(func(err error) {
+		if err != nil {
+			q.fail(journal, err)
+		}
+		f(err)
+	})
+}
+
+// fail gives up a book that is ahead of its journal, and loads it again.
+func (q *Queue) fail(journal *store.Journal, err error) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if journal != q.journal || q.reloading != nil {
+		return
+	}
+	q.failure, q.failedAt, q.reloading = err, time.Now(), make(chan struct{})
+	q.qs.spawn(func() {
+		q.qs.warn("cannot store the state of a stream; it takes no changes for now", q.id, err)
+		for err := q.load(); err != nil; err = q.load() {
+			if q.qs.warn("cannot load a stream", q.id, err); sleep(q.qs.life, q.qs.config.Upkeep) != nil {
+				return
+			}
+		}
+	})
+}
+
+// decide runs f under the lock, and gives its result to done when all that it saw is durable.
+// If the journal fails and f wrote nothing, f runs again on what the store holds.
+func (q *Queue) decide(ctx context.Context, f func() (cbqs.ResponseBody, error), done func(cbqs.ResponseBody, error)) {
+	if err := q.enter(ctx); err != nil {
+		done(nil, err)
+		return
+	}
+	defer q.mu.Unlock()
+	before := q.written
+	response, refusal := f()
+	wrote := q.written != before
+	if refusal != nil && showsFloor(refusal) {
+		q.writeFloor()
+	}
+	q.after(func(err error) {
+		switch {
+		case err == nil:
+			done(response, refusal)
+		case wrote:
+			done(nil, err)
+		default:
+			go q.decide(ctx, f, done)
+		}
+	})
+}
+
+// await is decide for a caller that can wait.
+func (q *Queue) await(ctx context.Context, f func() error) error {
+	result := make(chan error, 1)
+	q.decide(ctx, func() (cbqs.ResponseBody, error) { return nil, f() }, func(_ cbqs.ResponseBody, err error) { result <- err })
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}

@@ -1,0 +1,97 @@
+package queue
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	secondMS = 1000
+	minuteMS = 60 * secondMS
+)
+
+// window meters appends in windows of one second. A refused append uses up the window that it falls in, and no later one:
+// a producer that never slows down still gets its rate.
+type window struct {
+	rate, startMS     uint64
+	accepted, refused uint64 // bytes; accepted ones beyond the rate carry over
+}
+
+// admits reports whether an append fits. One that is larger than what is left may still pass early in a window,
+// or a message above the rate never would.
+func (w *window) admits(nowMS, rate, bytes uint64) bool {
+	w.rate = rate
+	w.roll(nowMS)
+	spent := w.accepted + w.refused
+	return rate > 0 && (spent+bytes <= rate || spent <= rate/4)
+}
+
+func (w *window) charge(bytes uint64, accepted bool) {
+	if accepted {
+		w.accepted += bytes
+	} else {
+		w.refused += bytes
+	}
+}
+
+func (w *window) roll(nowMS uint64) {
+	w.startMS = min(w.startMS, nowMS)
+	seconds := (nowMS - w.startMS) / secondMS
+	if seconds == 0 {
+		return
+	}
+	w.startMS, w.refused = w.startMS+seconds*secondMS, 0
+	if w.accepted -= min(w.accepted, seconds*w.rate); w.accepted == 0 {
+		w.startMS = nowMS
+	}
+}
+
+func (w *window) idle(nowMS uint64) bool {
+	w.roll(nowMS)
+	return w.accepted+w.refused == 0
+}
+
+// bucket meters the delivered rate. It holds one second of it, and a frame that is larger than its level leaves a debt.
+type bucket struct {
+	mu    sync.Mutex
+	spent float64 // what the bucket lacks to be full
+	at    time.Time
+}
+
+// take charges a frame if the bucket holds at least need, or is half full. Otherwise it returns when to ask again.
+func (b *bucket) take(now time.Time, rate, need uint64, bytes int) (wait time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	perSecond := float64(rate)
+	b.spent, b.at = max(0, b.spent-max(0, now.Sub(b.at).Seconds())*perSecond), now
+	if lack := min(float64(need), perSecond/2) - (perSecond - b.spent); lack > 0 {
+		// Waiters do not wake for every frame, and they notice a new setting.
+		return time.Duration(min(max(lack/perSecond, 0.005), 1) * float64(time.Second))
+	}
+	b.spent += float64(bytes)
+	return 0
+}
+
+// Spend charges a Response, an Error or a DeliveryState to the delivered rate (§13) and returns 0.
+// If the budget is exhausted, it charges nothing and returns when to ask again.
+func (q *Queue) Spend(frameBytes int) (wait time.Duration) {
+	return q.delivered.take(q.qs.config.Now(), q.durableSettings().MaxDeliveredBytesPerSec, uint64(frameBytes), frameBytes)
+}
+
+// spendOnDelivery leaves half of the bucket to answers, so that a replay does not hold up the acknowledgements of the stream.
+// All deliveries wait for the same level, so small ones cannot starve a large one.
+func (q *Queue) spendOnDelivery(now time.Time, rate uint64, frameBytes int) (wait time.Duration) {
+	return q.delivered.take(now, rate, rate, frameBytes)
+}
+
+// creations are the times at which lanes or groups were created in the last minute.
+type creations []uint64
+
+func (c *creations) admits(nowMS, perMinute uint64) bool {
+	for i, at := range *c {
+		(*c)[i] = min(at, nowMS) // the clock may have stepped back
+	}
+	*c = slices.DeleteFunc(*c, func(at uint64) bool { return nowMS-at >= minuteMS })
+	return uint64(len(*c)) < perMinute
+}

@@ -1,0 +1,102 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// trim moves the floor as far as §12 asks now. It may read the store, so the lock must not be held.
+func (q *Queue) trim(ctx context.Context) (floor uint64, err error) {
+	return q.log.Trim(ctx, q.durableSettings())
+}
+
+// showsFloor reports whether a refusal may tell that the floor has moved. It must not move back after that, even over a restart.
+func showsFloor(refusal error) bool {
+	return errors.Is(refusal, cbqs.CursorTooOld) || errors.Is(refusal, cbqs.LeaseStale) || errors.Is(refusal, cbqs.CheckpointNotFound)
+}
+
+// writeFloor adds the floor to the journal if it has moved. A full store cannot take it, and must be purged all the same.
+func (q *Queue) writeFloor() {
+	floor := q.log.Floor()
+	if floor <= q.book.floor {
+		return
+	}
+	if err := q.prepare(); err != nil {
+		q.allowPurge(floor, err)
+		return
+	}
+	q.write(entry(tagFloor, floor, nil))
+	q.after(func(err error) {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		q.allowPurge(floor, err)
+	})
+}
+
+func (q *Queue) allowPurge(floor uint64, written error) {
+	if written == nil || errors.Is(written, store.ErrFull) {
+		q.purgeable = max(q.purgeable, floor)
+	}
+}
+
+// keepUp does for all streams what no request asks for.
+func (qs *Queues) keepUp() {
+	for sleep(qs.life, qs.config.Upkeep) == nil {
+		for _, q := range qs.all() {
+			if err := q.keepUp(); err != nil {
+				qs.warn("cannot apply the retention of a stream", q.id, err)
+			}
+		}
+	}
+}
+
+// keepUp waits for no commit: it purges up to the floor that an earlier call has written.
+func (q *Queue) keepUp() error {
+	ctx, cancel := context.WithTimeout(q.qs.life, time.Minute)
+	defer cancel()
+	if _, err := q.trim(ctx); err != nil {
+		return err
+	}
+	if err := q.enter(ctx); err != nil {
+		return err
+	}
+	q.writeFloor()
+	at, purgeable := q.moment(), q.purgeable
+	for _, g := range slices.Collect(maps.Keys(q.book.busy)) {
+		g.Sweep(at)
+		q.settle(g)
+	}
+	maps.DeleteFunc(q.holders, func(_ cbqs.Key, w *window) bool { return w.idle(at.NowMS) })
+	q.mu.Unlock()
+
+	if purgeable == q.purged {
+		return nil
+	}
+	err := q.log.Purge(ctx, purgeable)
+	if err == nil {
+		q.purged = purgeable
+	}
+	return err
+}
+
+// loadStored loads every stream of the store. It tries again while the chain has no snapshot of one.
+func (qs *Queues) loadStored() {
+	for pause := qs.config.Upkeep; ; pause = min(2*pause, time.Minute) {
+		streams, err := qs.config.Store.Streams(qs.life)
+		for _, stream := range streams {
+			if _, failure := qs.Get(qs.life, stream); failure != nil {
+				err = failure
+				qs.warn("the retention of a stored stream does not run yet", stream, err)
+			}
+		}
+		if err == nil || sleep(qs.life, pause) != nil {
+			return
+		}
+	}
+}

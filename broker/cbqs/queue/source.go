@@ -1,0 +1,132 @@
+package queue
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+const (
+	readBytes = 128 << 10 // a source reads ahead this much and one record, and delivers no more at once
+
+	// What an encoded Delivery has beside its payload.
+	cursorOverhead = 120
+	leaseOverhead  = cursorOverhead + len(cbqs.ID{})
+
+	// No wait for a time is longer, so that a step of the clock is noticed.
+	longestSleep = 200 * time.Millisecond
+)
+
+var errSourceClosed = errors.New("the subscription is closed")
+
+// Source is the records of one subscription. One goroutine at a time may call Next; the other methods are safe beside it.
+type Source struct {
+	q     *Queue
+	id    cbqs.ID
+	life  context.Context
+	end   context.CancelCauseFunc
+	close sync.Once
+
+	// One of these is set.
+	cursor *cursor
+	member *member
+}
+
+// Subscribe opens a source, which the caller must close. It waits until the lanes or the group that it names are durable.
+func (q *Queue) Subscribe(ctx context.Context, g *cbqs.Grant, _ *cbqs.Snapshot, open *cbqs.OpenSubscription) (*Source, error) {
+	if err := g.Authorize(open); err != nil {
+		return nil, err
+	}
+	if _, err := q.trim(ctx); err != nil {
+		return nil, err
+	}
+	s, life := &Source{q: q, id: open.SubscriptionID}, q.qs.life
+	var err error
+	if open.Group == nil {
+		s.cursor, err = q.openCursor(ctx, open.Cursor)
+	} else if s.member, err = q.join(ctx, open.Group, g.HolderKey); err == nil {
+		life = s.member.feed.life
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.life, s.end = context.WithCancelCause(life)
+	return s, nil
+}
+
+// Next waits for records and returns as many as fit the credit, in encoded frame bytes. Their leases are durable, and the delivered
+// rate is charged. If the next one does not fit, it returns the size of its frame instead. The caller sets SessionID and
+// SubscriptionID. The end of ctx loses nothing; every other error ends the source.
+func (s *Source) Next(ctx context.Context, credit uint64) (deliveries []cbqs.Delivery, needed uint32, err error) {
+	if s.life.Err() != nil {
+		return nil, 0, context.Cause(s.life)
+	}
+	both, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	if s.cursor != nil {
+		deliveries, needed, err = s.cursor.next(both, credit)
+	} else {
+		deliveries, needed, err = s.member.next(both, credit)
+	}
+	switch {
+	case err == nil:
+		s.q.qs.deliveries.Add(uint64(len(deliveries)))
+		return deliveries, needed, nil
+	case ctx.Err() != nil:
+		return nil, 0, ctx.Err()
+	}
+	s.end(err)
+	return nil, 0, context.Cause(s.life)
+}
+
+// Progress says through which sequence Next has returned every record of a cursor. For a group that is 0.
+// The lane is that of the source, or 0 if it has several.
+func (s *Source) Progress() cbqs.CursorProgress {
+	p := cbqs.CursorProgress{SubscriptionID: s.id}
+	if s.member != nil {
+		p.LaneID = s.member.feed.lane
+		return p
+	}
+	if s.cursor.lanes.Kind == cbqs.Exact {
+		p.LaneID = s.cursor.lanes.IDs[0]
+	}
+	head, _ := s.q.log.Head()
+	p.ScannedThrough = min(s.cursor.pending.Load(), head.Sequence) - 1
+	return p
+}
+
+// Blocked says why a group would give this source no lease now: AccountSuspended, Backpressure or HolderInFlightLimitExceeded.
+func (s *Source) Blocked() error {
+	if s.member == nil {
+		return nil
+	}
+	return s.member.blocked()
+}
+
+// Close ends the source and a Next that waits. Its leases last until they expire.
+func (s *Source) Close() {
+	s.end(errSourceClosed)
+	if s.member != nil {
+		s.close.Do(s.member.leave)
+	}
+}
+
+func (q *Queue) delivery(r store.Record, lease *cbqs.ID) cbqs.Delivery {
+	return cbqs.Delivery{Lease: lease, Header: cbqs.RecordHeader{StreamID: q.id, LaneID: r.Lane}, Sequence: r.Sequence, Payload: r.Payload}
+}
+
+// outlast waits a little after a failed read of the store. It returns an error only if another attempt is useless.
+func (q *Queue) outlast(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return err
+	}
+	if q.qs.warn("cannot read a stream", q.id, err); errors.Is(err, store.ErrDamaged) {
+		return err
+	}
+	return sleep(ctx, q.qs.config.Upkeep)
+}
