@@ -61,8 +61,8 @@ func (q *Queue) admit(g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, denied er
 	if err == nil && q.book.handles == nil {
 		err = q.prepare() // retention finds a stream by its journal
 	}
-	q.appended.charge(bytes, err == nil)
-	holder.charge(bytes, err == nil)
+	q.appended.charge(settings.MaxAppendBytesPerSec, bytes, err == nil)
+	holder.charge(holderRate, bytes, err == nil)
 	return err
 }
 

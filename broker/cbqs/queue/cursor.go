@@ -43,7 +43,7 @@ func (r *reader) sequence() uint64 {
 type cursor struct {
 	q *Queue
 	reader
-	pending atomic.Uint64 // the reader's sequence, for other goroutines
+	pending atomic.Uint64 // the reader's sequence before its last batch, for other goroutines
 }
 
 func (q *Queue) openCursor(ctx context.Context, source *cbqs.CursorSource) (*cursor, error) {
@@ -122,6 +122,5 @@ func (c *cursor) take(credit uint64) (deliveries []cbqs.Delivery, wait time.Dura
 		}
 		deliveries, credit = append(deliveries, c.q.delivery(c.ahead[0], nil)), credit-uint64(size)
 	}
-	c.pending.Store(c.sequence())
 	return deliveries, wait
 }

@@ -14,41 +14,41 @@ const (
 // window meters appends in windows of one second. A refused append uses up the window that it falls in, and no later one:
 // a producer that never slows down still gets its rate.
 type window struct {
-	rate, startMS     uint64
+	startMS           uint64
+	rate              uint64 // of the last accepted append; a lower rate that comes later does not prolong its debt
 	accepted, refused uint64 // bytes; accepted ones beyond the rate carry over
 }
 
 // admits reports whether an append fits. One that is larger than what is left may still pass early in a window,
 // or a message above the rate never would.
 func (w *window) admits(nowMS, rate, bytes uint64) bool {
-	w.rate = rate
-	w.roll(nowMS)
+	w.roll(nowMS, max(w.rate, rate))
 	spent := w.accepted + w.refused
 	return rate > 0 && (spent+bytes <= rate || spent <= rate/4)
 }
 
-func (w *window) charge(bytes uint64, accepted bool) {
+func (w *window) charge(rate, bytes uint64, accepted bool) {
 	if accepted {
-		w.accepted += bytes
+		w.rate, w.accepted = rate, w.accepted+bytes
 	} else {
 		w.refused += bytes
 	}
 }
 
-func (w *window) roll(nowMS uint64) {
+func (w *window) roll(nowMS, rate uint64) {
 	w.startMS = min(w.startMS, nowMS)
 	seconds := (nowMS - w.startMS) / secondMS
 	if seconds == 0 {
 		return
 	}
 	w.startMS, w.refused = w.startMS+seconds*secondMS, 0
-	if w.accepted -= min(w.accepted, seconds*w.rate); w.accepted == 0 {
+	if w.accepted -= min(w.accepted, seconds*rate); w.accepted == 0 {
 		w.startMS = nowMS
 	}
 }
 
 func (w *window) idle(nowMS uint64) bool {
-	w.roll(nowMS)
+	w.roll(nowMS, w.rate)
 	return w.accepted+w.refused == 0
 }
 
@@ -56,6 +56,7 @@ func (w *window) idle(nowMS uint64) bool {
 type bucket struct {
 	mu    sync.Mutex
 	spent float64 // what the bucket lacks to be full
+	rate  float64
 	at    time.Time
 }
 
@@ -64,7 +65,11 @@ func (b *bucket) take(now time.Time, rate, need uint64, bytes int) (wait time.Du
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	perSecond := float64(rate)
-	b.spent, b.at = max(0, b.spent-max(0, now.Sub(b.at).Seconds())*perSecond), now
+	b.spent = max(0, b.spent-max(0, now.Sub(b.at).Seconds())*b.rate)
+	if perSecond < b.rate {
+		b.spent *= perSecond / b.rate // what the old rate allowed is no debt under the new one
+	}
+	b.rate, b.at = perSecond, now
 	if lack := min(float64(need), perSecond/2) - (perSecond - b.spent); lack > 0 {
 		// Waiters do not wake for every frame, and they notice a new setting.
 		return time.Duration(min(max(lack/perSecond, 0.005), 1) * float64(time.Second))

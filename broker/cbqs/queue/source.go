@@ -84,8 +84,8 @@ func (s *Source) Next(ctx context.Context, credit uint64) (deliveries []cbqs.Del
 	return nil, 0, context.Cause(s.life)
 }
 
-// Progress says through which sequence Next has returned every record of a cursor. For a group that is 0.
-// The lane is that of the source, or 0 if it has several.
+// Progress says through which sequence Next has returned every record of a cursor; for a group that is 0. A batch counts from
+// the following call of Next, when the caller has sent it. The lane is that of the source, or 0 if it has several.
 func (s *Source) Progress() cbqs.CursorProgress {
 	p := cbqs.CursorProgress{SubscriptionID: s.id}
 	if s.member != nil {
