@@ -19,26 +19,38 @@ func TestSizes(t *testing.T) {
 		}
 	}
 	load(t, "frame-sizes.json", &file)
-	size := func(v any) int { return len(must(encode(v))) }
+	size := func(v any) int {
+		if in, ok := v.(cbqs.Instruction); ok {
+			return len(must(cbqs.EncodeInstruction(in)))
+		}
+		return len(must(encode(v)))
+	}
 	big := cbqs.Provider{Endpoints: slices.Repeat([]string{strings.Repeat("a", 2048)}, 4)}
-	values := map[string]any{
-		"checkpoint receipt":                    &cbqs.Receipt{},
-		"record header":                         &cbqs.RecordHeader{},
-		"DeliveryState CreditShort frame":       &cbqs.DeliveryState{},
-		"ListLanes request frame with a cursor": &cbqs.Request{Body: &cbqs.ListLanes{AfterLaneID: new(u64)}},
-		"Error frame without message":           cbqs.Refuse(new(cbqs.ID), cbqs.Internal),
-		"provider record, four URIs of 2048":    &big,
+	values := map[string][]any{
+		"checkpoint receipt":                    {&cbqs.Receipt{}},
+		"record header":                         {&cbqs.RecordHeader{}},
+		"DeliveryState CreditShort frame":       {&cbqs.DeliveryState{}},
+		"ListLanes request frame with a cursor": {&cbqs.Request{Body: &cbqs.ListLanes{AfterLaneID: new(u64)}}},
+		"Error frame without message":           {cbqs.Refuse(new(cbqs.ID), cbqs.Internal)},
+		"provider record, four URIs of 2048":    {&big},
+		"CreateStream":                          {&cbqs.CreateStream{}},
+		"UpdateStream with key / without":       {&cbqs.UpdateStream{AdminKey: new(cbqs.Key)}, &cbqs.UpdateStream{}},
+		"CloseStream":                           {&cbqs.CloseStream{}},
+		"TopUpAccount":                          {&cbqs.TopUpAccount{}},
+		"SettleAccount":                         {&cbqs.SettleAccount{}},
+		"WithdrawAccount with amount / without": {&cbqs.WithdrawAccount{Amount: new(cbqs.Amount)}, &cbqs.WithdrawAccount{}},
+		"RegisterProvider, one URI of 21":       {&cbqs.RegisterProvider{Endpoints: []string{"wss://cbqs.example/ws"}}},
 	}
 	for _, row := range file.Sizes {
-		v, ok := values[row.What]
-		if !ok {
-			continue // an instruction of the chain
+		var got []string
+		for _, v := range values[row.What] {
+			got = append(got, fmt.Sprint(size(v)))
 		}
 		delete(values, row.What)
-		same(t, row.What, string(row.Bytes), fmt.Sprint(size(v)))
+		same(t, row.What, strings.FieldsFunc(string(row.Bytes), func(r rune) bool { return r < '0' || r > '9' }), got)
 		if row.WithPreviousKey != 0 {
 			big.PreviousSigningKey = new(cbqs.Key)
-			same(t, row.What, row.WithPreviousKey, size(v))
+			same(t, row.What, row.WithPreviousKey, size(&big))
 		}
 	}
 	same(t, "sizes not found", 0, len(values))
