@@ -13,4 +13,5 @@ type cbqsCmd struct {
 	Settings cbqsSettingsCmd `cmd:"" help:"Show or change how much a stream keeps, and its rates."`
 	Creds    cbqsCredsCmd    `cmd:"" help:"Turn a grant into a NATS credential, for clients that speak plain NATS."`
 	Key      cbqsKeyCmd      `cmd:"" help:"Make a private key, or print its public key."`
+	Demo     cbqsDemoCmd     `cmd:"" help:"Show it all at work, in a temporary folder."`
 }

@@ -70,7 +70,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
 			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // they need a chain; cbqs_owner.txtar runs them
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
-		case "cotalctl demo", "cotalctl aep demo": // testdata/script/demo.txtar and aep_demo.txtar run them
+		case "cotalctl demo", "cotalctl aep demo", "cotalctl cbqs demo": // demo.txtar, aep_demo.txtar and cbqs_demo.txtar run them
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it
 		case "cotalctl sign": // it needs an nsc store; testdata/script/apply_nsc_sign.txtar runs it
 		case "cotalctl callout provision": // it needs a logins file; testdata/script/callout_provision.txtar runs it

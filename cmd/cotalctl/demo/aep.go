@@ -51,14 +51,6 @@ func RunAEP(env *space.Env, text io.Writer, serve Serve, page bool) (*Document, 
 		if err := d.startBoth(); err != nil {
 			return err
 		}
-		for _, step := range []func(context.Context) error{d.deliver, d.resume, d.approve} {
-			if err := step(ctx); env.Context.Err() != nil {
-				return env.Context.Err()
-			} else if err != nil {
-				d.accepted("finish this step", "", err)
-				break
-			}
-		}
 		d.after = func() error {
 			if page && d.doc.Failed == 0 {
 				return d.stay(env.Context)
@@ -67,7 +59,7 @@ func RunAEP(env *space.Env, text io.Writer, serve Serve, page bool) (*Document, 
 				"  cotalctl aep serve         in an empty folder, for your own agents; see cotalctl explain aep\n")
 			return err
 		}
-		return nil
+		return d.attempt(ctx, d.deliver, d.resume, d.approve)
 	})
 }
 

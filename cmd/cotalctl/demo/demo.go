@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -109,6 +110,19 @@ func (d *demo) run() error {
 	for _, step := range []func() error{d.provision, d.connect, d.join, d.multicast, d.unicast, d.anycast, d.lateJoiner, d.residual} {
 		if err := step(); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// attempt runs steps until one cannot go on, which is a failed line. Only an interruption is an error.
+func (d *demo) attempt(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := step(ctx); d.env.Context.Err() != nil {
+			return d.env.Context.Err()
+		} else if err != nil {
+			d.accepted("finish this step", "", err)
+			break
 		}
 	}
 	return nil
