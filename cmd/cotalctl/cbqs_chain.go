@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
 	"github.com/cotalctl/cotalctl/broker/cbqs/refchain"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -21,11 +22,11 @@ func (f cbqsChainFlag) snapshot(a *app, stream cbqs.ID) (*cbqs.Snapshot, error) 
 	if err != nil {
 		return nil, err
 	}
-	source, err := chain.Open(location)
+	node, err := chain.Open(location)
 	if err != nil {
 		return nil, exit.Failed(err, cbqsChainHint)
 	}
-	s, err := source.Snapshot(a.ctx, stream)
+	s, err := node.Snapshot(a.ctx, stream)
 	switch {
 	case errors.Is(err, chain.ErrUnknown), err == nil && s.Stream.StreamID != stream:
 		return nil, exit.Failed(fmt.Errorf("%w %s", chain.ErrUnknown, stream), "check the stream and --chain; cotalctl cbqs stream create makes one")
@@ -38,16 +39,25 @@ func (f cbqsChainFlag) snapshot(a *app, stream cbqs.ID) (*cbqs.Snapshot, error) 
 // cbqsStreamFlags name a stream on a chain.
 type cbqsStreamFlags struct {
 	cbqsChainFlag
-	Stream cbqs.ID `help:"The stream's id. Default: that of cbqs.json." placeholder:"ID"`
+	Stream cbqs.ID `help:"The stream's id. Default: that of cbqs.json, or of a chain that is one file." placeholder:"ID"`
 }
 
 func (f cbqsStreamFlags) streamID() (cbqs.ID, error) {
 	d, err := f.defaults()
-	id := cmp.Or(f.Stream, d.Stream)
+	id := cmp.Or(f.Stream, d.Stream, streamInFile(d.Chain))
 	if err == nil && id == (cbqs.ID{}) {
 		err = exit.Usage(errors.New("no stream is named"), "give --stream, or make one with cotalctl cbqs stream create")
 	}
 	return id, err
+}
+
+// streamInFile is zero unless a chain is the file of one snapshot.
+func streamInFile(location string) cbqs.ID {
+	text, _ := source.ReadFile(location) // without a text, the next step fails
+	if s, err := cbqs.ParseSnapshot(text); err == nil {
+		return s.Stream.StreamID
+	}
+	return cbqs.ID{}
 }
 
 func (f cbqsStreamFlags) stream(a *app) (*cbqs.Snapshot, error) {

@@ -2,9 +2,9 @@ package demo
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -44,8 +44,10 @@ func (d *cbqsDemo) produceOverNATS(ctx context.Context) error {
 	if refusal := answer.Header.Get(native.HeaderError); refusal != "" {
 		return fmt.Errorf("append over NATS: %s", refusal)
 	}
-	err = d.stored(strconv.ParseUint(string(answer.Data), 10, 64))
-	d.accepted("a grant for lane 0 becomes a NATS credential, and a plain NATS client appends", fmt.Sprint("sequence ", d.last), err)
+	var appended cbqs.Appended
+	err = json.Unmarshal(answer.Data, &appended)
+	d.accepted("a grant for lane 0 becomes a NATS credential, and a plain NATS client appends", string(answer.Data),
+		d.stored(appended.Sequence, err))
 	denial, err := sensor.tryPublish(prefixes.Do+".append.1", nil)
 	d.refused("that client appends to lane 1", "by the NATS server itself: "+strings.Replace(denial, prefixes.Do, "…", 1), err)
 	return nil
