@@ -103,9 +103,8 @@ func (g *Group) Due() (ms uint64, ok bool) {
 // Update takes a configuration that CheckUpdate accepts. Head is the stream's next sequence. No terminal cycle comes back.
 func (g *Group) Update(at Moment, config cbqs.GroupConfig, head uint64) {
 	g.Sweep(at)
-	old := g.config
-	if config.RecordDeadlineMS > old.RecordDeadlineMS && at.NowMS > old.RecordDeadlineMS {
-		g.lapsed = Record{Sequence: head, CommittedAtMS: max(g.lapsed.CommittedAtMS, at.NowMS-old.RecordDeadlineMS)}
+	if old := g.config.RecordDeadlineMS; config.RecordDeadlineMS > old && at.NowMS > g.lapsed.CommittedAtMS+old {
+		g.lapsed = Record{Sequence: head, CommittedAtMS: at.NowMS - old}
 	}
 	g.configure(config)
 	g.changes = g.appendConfig(g.nextChange())
