@@ -69,7 +69,7 @@ func TestConformLeases(t *testing.T) {
 		st.ok(&cbqs.DeleteGroup{GroupID: c.GroupID})
 		st.refusedLease(cbqs.LeaseStale, acked)
 		st.refusedLease(cbqs.LeaseStale, held)
-		st.wait(func(f cbqs.ServerFrame) bool { return specCode(f) == cbqs.GroupNotFound })
+		st.ended(cbqs.GroupNotFound)
 		st.refused(cbqs.GroupNotFound, specJoin(c))
 		st.put(0, "c")
 		st.quiet(sub)
@@ -99,6 +99,8 @@ func specAttempts(st *specStream, nack bool) {
 	st.broker.Advance(specVisibility)
 	mark()
 	st.refusedLease(cbqs.DeliveryTerminal, second)
+	// §14 ranks a superseded lease first, and §9.2 says that a cycle answers as terminal while it is kept.
+	specOneOf(st.t, "the first lease", st.code(&cbqs.Ack{Lease: first}), cbqs.LeaseStale, cbqs.DeliveryTerminal)
 }
 
 // The lease is issued at minute 0 for 5 minutes, and may last until minute 15.

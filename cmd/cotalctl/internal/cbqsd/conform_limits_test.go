@@ -51,6 +51,24 @@ func TestConformRates(t *testing.T) {
 		specSame(t, "twenty holders", map[cbqs.Code]int{0: 180}, specBurst(times(9, good), different...))
 	})
 	b.run(t, "responses count as delivered", specDeliveredRate)
+	b.run(t, "all subscriptions share the delivered rate", func(t *testing.T, st *specStream) {
+		const rate, size = 40_000, 2120
+		st.put(0, slices.Repeat([]string{string(make([]byte, size-120))}, 10)...)
+		st.set(func(s *cbqs.StreamSettings) { s.MaxDeliveredBytesPerSec = rate })
+		began, cursors := time.Now(), map[cbqs.ID]*specSession{}
+		for range 3 {
+			s := b.connect(t).open(st.Grant())
+			cursors[s.subscribe(specReplay(1))] = s
+		}
+		for cursor, s := range cursors {
+			for i := range uint64(10) {
+				s.take(cursor, i+1)
+			}
+		}
+		if took := time.Since(began); 30*size > rate*(took.Seconds()+1) {
+			t.Errorf("%d bytes in %v", 30*size, took)
+		}
+	})
 }
 
 // specBurst sends the requests in each session before it reads, and counts the answers by code.

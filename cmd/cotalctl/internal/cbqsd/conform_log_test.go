@@ -44,6 +44,14 @@ func (st *specStream) audit() (payloads []string) {
 	return payloads
 }
 
+// restart replaces the writer, and opens the session anew.
+func (st *specStream) restart() {
+	st.t.Helper()
+	st.broker.server.Stop()
+	st.broker.server = st.broker.Serve()
+	st.specSession = st.broker.connect(st.t).open(st.grant, st.key)
+}
+
 // §10 and clause 6.
 func TestConformCheckpoints(t *testing.T) {
 	b := newSpecBroker(t, map[string]uint64{"commit_batch_max_records": 7})
@@ -90,9 +98,7 @@ func TestConformCheckpoints(t *testing.T) {
 		c := st.group()
 		lease := st.lease(st.subscribe(specJoin(c)), st.put(0, "a"))
 		st.ok(&cbqs.DeleteGroup{GroupID: st.group().GroupID})
-		b.server.Stop()
-		b.server = b.Serve()
-		st.specSession = b.connect(t).open(st.grant, st.key)
+		st.restart()
 		specSame(t, "lane, group, sequence", []uint64{2, 3, 2}, []uint64{st.lane(), st.group().GroupID, st.put(0, "b")})
 		st.ok(&cbqs.Ack{Lease: lease})
 		specSame(t, "payloads", []string{"a", "b"}, st.audit())
@@ -134,7 +140,7 @@ func TestConformKeyRotation(t *testing.T) {
 
 	// A broker that lacks the key of its height can sign nothing valid, so it acknowledges nothing.
 	st.rotate(cbqstest.NewKey())
-	st.refused(cbqs.Internal, &cbqs.Append{})
+	specSame(t, "the message of Internal", "", st.refused(cbqs.Internal, &cbqs.Append{}).Message)
 	specSame(t, "the last sequence", 3, st.receipt(nil).LastSequence)
 }
 
@@ -165,9 +171,6 @@ func TestConformRetention(t *testing.T) {
 		specSame(t, "the floor after the limit grew", 7, st.floor())
 		st.put(0, batch...)
 		st.take(st.subscribe(specReplay(7)), 7)
-		if r := st.receipt(nil); r.FirstSequence == 7 {
-			specSame(t, "the link over the seam", receipts[len(receipts)-1].ID(), r.PreviousCheckpoint)
-		}
 	})
 	b.run(t, "an append evicts, and is not refused", func(t *testing.T, st *specStream) {
 		st.keep(2*record + receipt)
@@ -192,6 +195,14 @@ func TestConformRetention(t *testing.T) {
 		st.set(func(s *cbqs.StreamSettings) { s.RetentionMS = specMS(time.Hour) })
 		specSame(t, "the floor after a short retention", 7, st.floor())
 	})
+	b.run(t, "the floor overtakes a cursor", func(t *testing.T, st *specStream) {
+		open := specReplay(1)
+		st.ok(open)
+		st.put(0, batch...)
+		st.keep(1)
+		floor, _ := st.ended(cbqs.CursorTooOld).Floor()
+		specSame(t, "floor", 4, floor)
+	})
 	b.run(t, "cycles go with their records", func(t *testing.T, st *specStream) {
 		sub := st.subscribe(specJoin(st.group(func(c *cbqs.GroupConfig) { c.MaxInFlight, c.MaxInFlightPerHolder = 1, 1 })))
 		st.put(0, batch...)
@@ -211,5 +222,19 @@ func TestConformRetention(t *testing.T) {
 		st.refusedLease(cbqs.LeaseStale, held)
 		st.put(0, batch...)
 		st.lease(sub, 7) // the evicted lease has freed its slot
+	})
+	b.run(t, "the floor and the chain outlast the writer", func(t *testing.T, st *specStream) {
+		st.put(0, batch...)
+		last := st.receipt(nil).ID()
+		st.keep(1)
+		st.keep(1 << 20)
+		st.restart()
+		specSame(t, "floor", 4, st.floor())
+		st.put(0, batch...)
+		r := st.receipt(nil)
+		for r.FirstSequence > 4 {
+			r = st.receipt(&r.PreviousCheckpoint)
+		}
+		specSame(t, "the link over the seam", last, r.PreviousCheckpoint)
 	})
 }

@@ -120,6 +120,12 @@ func (c *specConn) answer(request cbqs.ID) cbqs.ServerFrame {
 	})
 }
 
+// ended waits until the broker ends a session or a subscription with a code, unasked.
+func (c *specConn) ended(code cbqs.Code) *cbqs.Error {
+	c.t.Helper()
+	return &c.wait(func(f cbqs.ServerFrame) bool { return specCode(f) == code }).(*cbqs.ErrorFrame).Err
+}
+
 func (c *specConn) present(g *cbqs.Grant) cbqs.ServerFrame {
 	c.t.Helper()
 	f := &cbqs.OpenSession{RequestID: cbqstest.NewID(), Grant: *g}

@@ -95,6 +95,20 @@ func TestConformSessions(t *testing.T) {
 			neighbour.put(0, "another stream on the same connection")
 		})
 	}
+	b.run(t, "the broker reads the chain by itself", func(t *testing.T, st *specStream) {
+		b.SetParam("cbqs.snapshot_refresh_ms", 20)
+		defer b.SetParam("cbqs.snapshot_refresh_ms", 2000)
+		specCheck(t, b.Chain.Submit(st.Owner, &cbqs.CloseStream{StreamID: st.ID}).Err)
+		st.ended(cbqs.StreamNotActive)
+	})
+	b.run(t, "a grant expires on time", func(t *testing.T, st *specStream) {
+		s := st.stranger(func(g *cbqs.Grant) { g.ExpiresAtMS = g.NotBeforeMS + specMS(10*time.Minute) })
+		b.Advance(9 * time.Minute)
+		s.put(0, "in time")
+		b.Advance(time.Minute + time.Millisecond) // no skew applies
+		specOneOf(t, "too late", s.code(&cbqs.Append{}), cbqs.GrantExpired, cbqs.SessionNotOpen)
+		s.ended(cbqs.GrantExpired)
+	})
 	b.run(t, "revocation ends subscriptions", func(t *testing.T, st *specStream) {
 		cursor, group := st.subscribe(specReplay(1)), st.subscribe(specJoin(st.group()))
 		st.Revoke()

@@ -23,6 +23,7 @@ func TestConformRequests(t *testing.T) {
 	for name, f := range map[string]func(*testing.T, *specStream){
 		"verbs": specVerbTable, "lanes": specLaneRules, "cursors": specCursors, "subscriptions": specSubscriptions,
 		"group configs": specGroupConfigs, "group updates": specGroupUpdates, "settings": specSettings, "sizes": specSizes,
+		"messages": specMessages, "progress": specProgress,
 	} {
 		b.run(t, name, f)
 	}
@@ -100,6 +101,40 @@ func specCursors(t *testing.T, st *specStream) {
 			s.take(cursor, sequence)
 		}
 	}
+}
+
+func specProgress(t *testing.T, st *specStream) {
+	lane := st.lane()
+	st.put(lane, "a")
+	st.put(0, "b")
+	progress := func(sub cbqs.ID) *cbqs.CursorProgress {
+		return specAs[*cbqs.CursorProgress](t, st.ok(&cbqs.GetCursorProgress{SubscriptionID: sub}))
+	}
+	head, waiting := st.subscribe(specCursor(cbqs.ScopeOf(lane), cbqs.Start{})), specCursor(cbqs.ScopeOf(lane), cbqs.At(1))
+	specSame(t, "at the head", &cbqs.CursorProgress{SubscriptionID: head, LaneID: lane, ScannedThrough: 2}, progress(head))
+	st.ok(waiting)
+	specSame(t, "without credit", 0, progress(waiting.SubscriptionID).ScannedThrough)
+}
+
+// §11.1: a refusal reads the same whether or not a thing exists that the session may not see.
+func specMessages(t *testing.T, st *specStream) {
+	c := specConfig(func(c *cbqs.GroupConfig) { c.LaneID, c.GroupID = 1, 1 })
+	moved := c
+	moved.LaneID = 0
+	sessions := []*specSession{st.stranger(specVerbs(0)), st.stranger(specLanes(0))}
+	refusals := func() (out []cbqs.Error) {
+		for _, s := range sessions {
+			for _, request := range []cbqs.RequestBody{&cbqs.Append{LaneID: 1}, &cbqs.CloseLane{LaneID: 1}, specJoin(c), specJoin(moved),
+				&cbqs.GetGroup{LaneID: 1, GroupID: 1}, &cbqs.GetGroup{GroupID: 1}, &cbqs.DeleteGroup{GroupID: 1},
+				&cbqs.UpdateGroup{Config: c}, &cbqs.UpdateGroup{Config: moved}} {
+				out = append(out, specAs[*cbqs.ErrorFrame](t, s.answer(s.send(request))).Err)
+			}
+		}
+		return out
+	}
+	before := refusals()
+	st.group(func(c *cbqs.GroupConfig) { c.LaneID = st.lane() })
+	specSame(t, "with the lane and the group", before, refusals())
 }
 
 func specSubscriptions(t *testing.T, st *specStream) {
