@@ -1,0 +1,281 @@
+package cbqsd_test
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// nativeCase is a new stream with a holder of all verbs.
+type nativeCase struct {
+	t      *testing.T
+	space  *cbqstest.Space
+	broker *cbqstest.Instance
+	stream *cbqstest.Stream
+	admin  *nativeHolder
+}
+
+func newNativeCase(t *testing.T, s *cbqstest.Space, broker *cbqstest.Instance) *nativeCase {
+	c := &nativeCase{t: t, space: s, broker: broker, stream: s.Stream(t)}
+	c.admin = c.holder()
+	return c
+}
+
+func (c *nativeCase) holder(edit ...func(*cbqs.Grant)) *nativeHolder {
+	return newNativeHolder(c.t, c.space, c.stream, edit...)
+}
+
+// again is another grant to the key of h.
+func (c *nativeCase) again(h *nativeHolder, edit ...func(*cbqs.Grant)) *nativeHolder {
+	g, key := c.stream.GrantTo(h.key, edit...)
+	return mintNativeHolder(c.t, c.space, g, key, c.stream.Snapshot(), time.Now())
+}
+
+// lease makes the group 1 of lane 0 with one record, and leases that to the admin.
+func (c *nativeCase) lease() nativeAnswer {
+	c.admin.must("create-group.0", nativeGroupJSON)
+	c.admin.must("append.0", "job")
+	return c.admin.must("lease.0.1", `{"wait_ms":30000}`)
+}
+
+const nativeLongWait = `{"wait_ms":30000}`
+
+func TestNative(t *testing.T) {
+	t.Parallel()
+	s := cbqstest.New(t, cbqstest.Options{})
+	broker := s.Serve()
+	for name, run := range map[string]func(*nativeCase){
+		"records": nativeRecords, "leases": nativeLeases, "feed": nativeFeed, "beside the WebSocket": nativeBesideSocket,
+		"replies": nativeReplies, "bad input": nativeBadInput, "limits": nativeLimits, "delivered rate": nativeDeliveredRate,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			run(newNativeCase(t, s, broker))
+		})
+	}
+}
+
+func nativeRecords(c *nativeCase) {
+	t, h := c.t, c.admin
+	for _, step := range [][3]string{
+		{"create-lane", "", `{"lane_id":1}`},
+		{"create-lane", "{}", `{"lane_id":2}`},
+		{"append.0", "a", `{"sequence":1}`},
+		{"append.1", "", `{"sequence":2}`},
+		{"append.2", "\x00\xff", `{"sequence":3}`},
+		{"close-lane.2", "", `{}`},
+		{"list-lanes", `{"limit":1}`, `{"lanes":[{"lane_id":1,"status":"Active"}],"next_after_lane_id":1}`},
+		{"list-lanes", `{"after_lane_id":1}`, `{"lanes":[{"lane_id":2,"status":"Closed"}],"next_after_lane_id":null}`},
+	} {
+		nativeSame(t, step[0], step[2], h.must(step[0], step[1]).Body)
+	}
+	nativeSame(t, "closed lane", cbqs.LaneClosed, h.ask("append.2", "x").Code)
+	nativeSame(t, "the first", nativeAnswer{Sequence: "1", Lane: "0", Body: "a"}, h.ask("read.all", nativeLongWait))
+	nativeSame(t, "one lane", nativeAnswer{Sequence: "3", Lane: "2", Body: "\x00\xff"}, h.ask("read.2", nativeLongWait))
+	nativeSame(t, "nothing", nativeAnswer{Body: `{"scanned_through":3}`}, h.ask("read.0", `{"from":4,"wait_ms":1}`))
+
+	// "all" is the lanes of the grant.
+	narrow := c.holder(nativeLanes(0, 2))
+	batch := narrow.send("read.all", `{"max_bytes":9999,"wait_ms":30000}`)
+	nativeSame(t, "batch", []nativeAnswer{{Sequence: "1", Lane: "0", Remaining: "1", Body: "a"}, {Sequence: "3", Lane: "2", Body: "\x00\xff"}},
+		[]nativeAnswer{batch.next(), batch.next()})
+	nativeSame(t, "its lanes", `{"lanes":[{"lane_id":2,"status":"Closed"}],"next_after_lane_id":null}`, narrow.must("list-lanes", "").Body)
+
+	waiting := h.waiting("read.0", `{"from":4,"wait_ms":30000}`)
+	large := strings.Repeat("x", int(c.stream.Snapshot().Params.MaxMessageBytes))
+	h.must("append.0", large)
+	nativeSame(t, "a waiting read gets the largest record", true, waiting.next().Body == large)
+
+	var checkpoint struct{ Receipt string }
+	nativeOK(t, json.Unmarshal([]byte(h.must("get-checkpoint", "").Body), &checkpoint))
+	encoded, _ := hex.DecodeString(checkpoint.Receipt[2:])
+	var receipt cbqs.Receipt
+	nativeOK(t, cbqs.Decode(encoded, &receipt))
+	nativeSame(t, "verdict", cbqs.Valid, receipt.Verify(&c.stream.Snapshot().Provider))
+	earlier := h.must("get-checkpoint", fmt.Sprintf(`{"checkpoint_id":%q}`, receipt.PreviousCheckpoint)).Body
+	nativeSame(t, "the one before", true, strings.Contains(earlier, `"last_sequence":3`))
+
+	h.setting("retained_bytes_limit", 1000)
+	old := h.ask("read.all", "")
+	nativeSame(t, "below the floor", true, old.Code == cbqs.CursorTooOld && strings.Contains(old.Body, `"floor":5`))
+}
+
+func nativeLeases(c *nativeCase) {
+	t, h := c.t, c.admin
+	first := c.lease()
+	for range 4 {
+		h.must("append.0", "more")
+	}
+	h.must("extend", fmt.Sprintf(`{"lease":%q,"extend_ms":1000}`, first.Lease))
+	h.must("ack", first.leaseJSON())
+	nativeSame(t, "a second ack", cbqs.DeliveryTerminal, h.ask("ack", first.leaseJSON()).Code)
+	for i, action := range []string{"nack", "reject"} {
+		one := h.must("lease.0.1", nativeLongWait)
+		nativeSame(t, "one lease a request", [2]string{fmt.Sprint(2 + i), ""}, [2]string{one.Sequence, one.Remaining})
+		h.must(action, one.leaseJSON())
+	}
+	batch := h.send("lease.0.1", `{"max_bytes":9999,"wait_ms":30000}`)
+	nativeSame(t, "batch", []string{"4", "5"}, []string{batch.next().Sequence, batch.next().Sequence})
+	nativeSame(t, "nothing", nativeAnswer{Body: "{}"}, h.ask("lease.0.1", `{"wait_ms":1}`))
+
+	changed := strings.Replace(h.must("get-group.0.1", "").Body, `"max_in_flight":8`, `"max_in_flight":1`, 1)
+	h.must("update-group.0.1", changed)
+	nativeSame(t, "changed", changed, h.must("get-group.0.1", "").Body)
+	h.must("append.0", "no room")
+	nativeSame(t, "a full group", cbqs.Backpressure, c.holder().ask("lease.0.1", `{"wait_ms":100}`).Code)
+	waiting := h.waiting("lease.0.1", nativeLongWait)
+	h.must("delete-group.0.1", "")
+	nativeSame(t, "deleted", cbqs.GroupNotFound, waiting.next().Code)
+}
+
+func nativeFeed(c *nativeCase) {
+	t, h := c.t, c.holder(nativeVerbs(cbqs.VerbConsume))
+	c.admin.must("create-lane", "")
+	feeds, bystander := h.subscribe(h.Live+".>"), c.admin.subscribe(c.admin.Live+".>")
+	c.admin.must("append.1", "before")
+	h.must("watch.1", "")
+	h.must("watch.1", "") // starts no second feed
+	for _, record := range [][2]string{{"0", "another lane"}, {"1", "a"}, {"1", "b"}} {
+		c.admin.must("append."+record[0], record[1])
+	}
+	nativeSame(t, "feed", []nativeAnswer{{Sequence: "3", Lane: "1", Body: "a"}, {Sequence: "4", Lane: "1", Body: "b"}},
+		[]nativeAnswer{feeds.next(), feeds.next()})
+
+	// A feed that has run out is silent, and can start again.
+	h.must("watch.1", `{"for_ms":1}`)
+	h.must("get-checkpoint", "")
+	time.Sleep(50 * time.Millisecond) // its end is no event
+	c.admin.must("append.1", "unseen")
+	h.must("watch.1", "")
+	c.admin.must("append.1", "c")
+	nativeSame(t, "again", "c", feeds.next().Body)
+	unasked, _, _ := bystander.sub.Pending()
+	nativeSame(t, "records for a holder that does not watch", 0, unasked)
+
+	c.stream.Revoke()
+	nativeSame(t, "revoked", cbqs.AuthorizationGenerationStale, feeds.next().Code)
+	c.holder().must("append.1", "secret")
+	nativeSame(t, "watch again", cbqs.AuthorizationGenerationStale, h.ask("watch.1", "").Code)
+	later, _, _ := feeds.sub.Pending()
+	nativeSame(t, "records after the revocation", 0, later)
+}
+
+func nativeBesideSocket(c *nativeCase) {
+	t, h := c.t, c.admin
+	ctx, cancel := context.WithTimeout(t.Context(), cbqstest.Patience)
+	defer cancel()
+	session := c.broker.Session(t, h.grant, h.key)
+	leased := c.lease()
+	sequence, err := session.Append(ctx, 0, []byte("socket"))
+	nativeOK(t, err)
+	nativeSame(t, "one order", uint64(2), sequence)
+	nativeSame(t, "read", "socket", h.must("read.0", `{"from":2,"wait_ms":30000}`).Body)
+
+	sub, err := session.Subscribe(ctx, cbqs.OpenSubscription{Group: &cbqs.GroupSource{GroupID: 1}})
+	nativeOK(t, err)
+	delivery, err := sub.Next(ctx)
+	nativeOK(t, err)
+	nativeSame(t, "the native lease holds", uint64(2), delivery.Sequence)
+	h.must("ack", nativeAnswer{Lease: delivery.Lease.String()}.leaseJSON())
+	_, err = session.Do(ctx, &cbqs.Ack{Lease: *delivery.Lease})
+	nativeSame(t, "the native ack holds", cbqs.DeliveryTerminal, cbqs.CodeOf(err))
+	var ack cbqs.Ack
+	nativeOK(t, ack.Lease.UnmarshalText([]byte(leased.Lease)))
+	_, err = session.Do(ctx, &ack)
+	nativeOK(t, err)
+}
+
+// NATS does not confine a reply, so only the plug-in can keep an answer from another holder's inbox.
+func nativeReplies(c *nativeCase) {
+	t, h, victim := c.t, c.holder(), c.admin
+	heard := victim.subscribe(victim.Inbox + ".x")
+	nativeOK(t, victim.conn.Flush())
+	for _, reply := range []string{victim.Inbox + ".x", "", h.Inbox + ".*", h.Inbox + "." + strings.Repeat("x", 60_000)} {
+		nativeOK(t, h.nats().PublishRequest(h.Do+".append.0", reply, []byte("dropped")))
+	}
+	nativeSame(t, "nothing was stored", `{"sequence":1}`, h.must("append.0", "a").Body)
+	victim.must("get-settings", "")
+	forged, _, _ := heard.sub.Pending()
+	nativeSame(t, "answers at the victim", 0, forged)
+}
+
+func nativeBadInput(c *nativeCase) {
+	for _, bad := range []struct {
+		method, body string
+		want         cbqs.Code
+	}{
+		{"append.*", "x", cbqs.MalformedFrame}, {"append.00", "x", cbqs.MalformedFrame}, {"append.9", "x", cbqs.LaneNotFound},
+		{"read.0", "{", cbqs.MalformedFrame}, {"lease.0.9", "", cbqs.GroupNotFound}, {"ack", "{}", cbqs.LeaseStale},
+		{"create-group.0", "{}", cbqs.GroupConfigInvalid}, {"set-settings", "", cbqs.SettingsInvalid}, {"close-lane.0", "", cbqs.LaneNotClosable},
+		{"list-lanes", `{"limit":0}`, cbqs.PageLimitInvalid}, {"get-checkpoint", "", cbqs.CheckpointNotFound},
+	} {
+		nativeSame(c.t, bad.method+" "+bad.body, bad.want, c.admin.ask(bad.method, bad.body).Code)
+	}
+	c.admin.must("append.0", "x")
+}
+
+func nativeLimits(c *nativeCase) {
+	t, h := c.t, c.holder()
+	answers := h.subscribe(h.Inbox + ".many")
+	for range 257 {
+		nativeOK(t, h.conn.PublishRequest(h.Do+".read.0", answers.sub.Subject, []byte(nativeLongWait)))
+	}
+	nativeSame(t, "one wait too many", cbqs.SubscriptionLimitExceeded, answers.next().Code)
+	c.admin.must("append.0", "x")
+	for range 256 {
+		nativeSame(t, "the others", "1", answers.next().Sequence)
+	}
+
+	// Answers that the delivered rate holds back fill the room for requests.
+	c.admin.setting("max_delivered_bytes_per_sec", 100)
+	for range 1100 {
+		nativeOK(t, h.conn.PublishRequest(h.Do+".get-settings", answers.sub.Subject, nil))
+	}
+	for answers.next().Code != cbqs.RateLimited {
+	}
+	c.stream.Revoke() // ends the waits
+}
+
+func nativeDeliveredRate(c *nativeCase) {
+	h := c.admin
+	feed := h.subscribe(h.Live + ".0")
+	h.setting("max_delivered_bytes_per_sec", 10_000)
+	h.must("watch.0", "")
+	began := time.Now()
+	for range 4 {
+		h.send("append.0", strings.Repeat("x", 4000))
+	}
+	for range 4 {
+		feed.next()
+	}
+	if took := time.Since(began); took < 250*time.Millisecond {
+		c.t.Errorf("16,000 bytes came in %v at 10,000 a second", took)
+	}
+}
+
+// Only the writer answers, and a credential outlasts a change of the writer.
+func TestNativeTakeover(t *testing.T) {
+	t.Parallel()
+	s := cbqstest.New(t, cbqstest.Options{})
+	quick := func(c *cbqstest.Config) { c.Takeover = time.Second }
+	first := s.Serve(quick)
+	second := s.Standby(quick)
+	c := newNativeCase(t, s, first)
+	leased := c.lease()
+	appended, waiting := c.admin.send("append.0", "taken"), c.admin.waiting("read.0", `{"from":9,"wait_ms":30000}`)
+	first.Stop()
+	nativeSame(t, "a stop answers what it has taken", []nativeAnswer{{Body: `{"sequence":2}`}, {}},
+		[]nativeAnswer{appended.next(), {Code: waiting.next().Code}})
+	second.AwaitWriter()
+	c.admin.must("ack", leased.leaseJSON())
+	nativeSame(t, "next", `{"sequence":3}`, c.admin.must("append.0", "x").Body)
+	again, _, _ := appended.sub.Pending()
+	nativeSame(t, "second answers", 0, again)
+}
