@@ -173,7 +173,9 @@ func (f *feed) deal(at group.Moment) (plan, error) {
 		}
 		record := r.ahead[0]
 		size := leaseOverhead + len(record.Payload)
-		if uint64(size) > p.credit {
+		if p.first && p.deliveries == nil {
+			p.credit = max(p.credit, uint64(size))
+		} else if uint64(size) > p.credit {
 			if p.deliveries == nil {
 				p.needed = uint32(size)
 			}

@@ -16,14 +16,16 @@ type member struct {
 	served chan *pull
 
 	// Only Next uses these.
-	asked bool            // a pull is not received yet
-	held  []cbqs.Delivery // leased, and not returned yet
+	anySize bool            // the first record of a pull needs no credit
+	asked   bool            // a pull is not received yet
+	held    []cbqs.Delivery // leased, and not returned yet
 }
 
 // pull is a member's wish for records. The feed fills it under the queue's lock.
 type pull struct {
 	*member
 	credit     uint64 // what is left of it
+	first      bool   // one record is due whatever the credit
 	deliveries []cbqs.Delivery
 	needed     uint32
 }
@@ -71,6 +73,10 @@ func (m *member) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 			return nil, p.needed, nil
 		}
 	}
+	if deliveries := m.held; m.anySize {
+		m.held = nil
+		return deliveries, 0, nil
+	}
 	n := 0
 	for ; n < len(m.held); n++ { // all fit, unless an earlier call asked with more credit
 		size := uint64(leaseOverhead + len(m.held[n].Payload))
@@ -91,7 +97,7 @@ func (m *member) ask(ctx context.Context, credit uint64) (*pull, error) {
 	f := m.feed
 	if !m.asked {
 		f.q.mu.Lock()
-		f.waiting, m.asked = append(f.waiting, &pull{member: m, credit: credit}), true
+		f.waiting, m.asked = append(f.waiting, &pull{member: m, credit: credit, first: m.anySize}), true
 		f.q.mu.Unlock()
 		f.wake()
 	}

@@ -84,6 +84,33 @@ func (s *Source) Next(ctx context.Context, credit uint64) (deliveries []cbqs.Del
 	return nil, 0, context.Cause(s.life)
 }
 
+// Take is Next for a caller that has no credit and may not ask again. It returns the first record whatever its size, and more while
+// they fit maxBytes. If ctx ends while their leases become durable, it waits for them, so that they lose no attempt.
+func (s *Source) Take(ctx context.Context, maxBytes uint64) ([]cbqs.Delivery, error) {
+	m := s.member
+	if m != nil {
+		m.anySize = true
+	}
+	for credit := maxBytes; ; {
+		deliveries, needed, err := s.Next(ctx, credit)
+		switch {
+		case err != nil && m != nil && m.asked:
+			select {
+			case p := <-m.served:
+				if m.asked = false; p.deliveries != nil {
+					s.q.qs.deliveries.Add(uint64(len(p.deliveries)))
+					return p.deliveries, nil
+				}
+			case <-s.life.Done():
+			}
+			return nil, err
+		case needed == 0:
+			return deliveries, err
+		}
+		credit = uint64(needed)
+	}
+}
+
 // Progress says through which sequence Next has returned every record of a cursor; for a group that is 0. A batch counts from
 // the following call of Next, when the caller has sent it. The lane is that of the source, or 0 if it has several.
 func (s *Source) Progress() cbqs.CursorProgress {
