@@ -29,18 +29,13 @@ func (se *session) withSource(s *cbqs.Snapshot, open *cbqs.OpenSubscription, use
 	return nil
 }
 
-// next waits for at least one record, and takes more if they fit maxBytes. It returns none to a grant that has ended meanwhile.
-func (se *session) next(ctx context.Context, source *queue.Source, maxBytes uint64) ([]cbqs.Delivery, error) {
-	for credit := maxBytes; ; {
-		records, needed, err := source.Next(ctx, credit)
-		if _, ended := se.check(); ended != nil {
-			return nil, ended
-		}
-		if err != nil || len(records) > 0 {
-			return records, err
-		}
-		credit = max(maxBytes, uint64(needed))
+// take waits for records. It returns none to a grant that has ended meanwhile.
+func (se *session) take(ctx context.Context, source *queue.Source, maxBytes uint64) ([]cbqs.Delivery, error) {
+	records, err := source.Take(ctx, maxBytes)
+	if _, ended := se.check(); ended != nil {
+		return nil, ended
 	}
+	return records, err
 }
 
 // pull answers a read or a lease: with records, or after its wait without.
@@ -48,7 +43,7 @@ func (se *session) pull(c *call, r request, s *cbqs.Snapshot, open *cbqs.OpenSub
 	err := se.withSource(s, open, func(source *queue.Source) {
 		ctx, cancel := context.WithTimeout(se.ctx, r.wait)
 		defer cancel()
-		records, err := se.next(ctx, source, r.maxBytes)
+		records, err := se.take(ctx, source, r.maxBytes)
 		switch {
 		case err == nil:
 			se.service.release(se, c)
@@ -110,7 +105,7 @@ func (f *feed) close() {
 
 func (se *session) publishRecords(ctx context.Context, source *queue.Source, subject string) error {
 	for {
-		records, err := se.next(ctx, source, maxBatchBytes)
+		records, err := se.take(ctx, source, maxBatchBytes)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return err
 		}

@@ -16,7 +16,7 @@ const (
 
 	defaultWait, maxWait   = time.Second, 30 * time.Second
 	defaultWatch, maxWatch = time.Minute, 10 * time.Minute
-	maxBatchBytes          = 1 << 20
+	maxBatchBytes          = 128 << 10
 )
 
 // request is a decoded request. The body of a read, a lease or a watch is an *OpenSubscription.

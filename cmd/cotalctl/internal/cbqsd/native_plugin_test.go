@@ -96,11 +96,9 @@ func nativeWays() []nativeWay {
 		}},
 		{"appends above the holder's rate, by two grants", counts, cbqs.RateLimited, func(c *nativeCase) nativeAnswer {
 			h := c.holder(slow)
-			h.must("append.0", "x")
-			other := c.again(h, slow, nativeLanes(0))
-			other.must("get-settings", "")
-			h.ask("append.0", strings.Repeat("x", 50_000))
-			return other.ask("append.0", strings.Repeat("x", 80))
+			h.must("append.0", strings.Repeat("x", 50_000)) // a debt of 500 seconds
+			c.holder(slow).must("append.0", strings.Repeat("x", 80))
+			return c.again(h, slow, nativeLanes(0)).ask("append.0", strings.Repeat("x", 80))
 		}},
 		{"a revoked grant", chain, cbqs.AuthorizationGenerationStale, nativeAfter(revoke)},
 		{"a wait across a revocation", chain, cbqs.AuthorizationGenerationStale, nativeWaitDuring(revoke)},

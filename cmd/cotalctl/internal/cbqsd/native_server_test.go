@@ -175,7 +175,7 @@ func TestNativeServerRefuses(t *testing.T) {
 		for i := range ops {
 			ops[i] = raw.Sub(all.Live+".0", "", fmt.Sprint(i))
 		}
-		return all.try(t, strings.Join(ops, ""))
+		return all.try(t, strings.Join(ops, "\r\n"))
 	}
 	refused("multiply a feed", "maximum subscriptions exceeded", subs(65), subs(64))
 

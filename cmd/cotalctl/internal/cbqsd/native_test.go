@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nats-io/nats.go"
+
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -52,8 +54,9 @@ func TestNative(t *testing.T) {
 	s := cbqstest.New(t, cbqstest.Options{})
 	broker := s.Serve()
 	for name, run := range map[string]func(*nativeCase){
-		"records": nativeRecords, "leases": nativeLeases, "feed": nativeFeed, "beside the WebSocket": nativeBesideSocket,
-		"replies": nativeReplies, "bad input": nativeBadInput, "limits": nativeLimits, "delivered rate": nativeDeliveredRate,
+		"records": nativeRecords, "leases": nativeLeases, "short waits": nativeShortWaits, "feed": nativeFeed,
+		"beside the WebSocket": nativeBesideSocket,
+		"replies":              nativeReplies, "bad input": nativeBadInput, "limits": nativeLimits, "delivered rate": nativeDeliveredRate,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -135,6 +138,24 @@ func nativeLeases(c *nativeCase) {
 	nativeSame(t, "deleted", cbqs.GroupNotFound, waiting.next().Code)
 }
 
+// A wait that ends while the lease is being stored must not hide that lease: the record has only one attempt here.
+func nativeShortWaits(c *nativeCase) {
+	h := c.admin
+	h.must("create-group.0", strings.Replace(nativeGroupJSON, `"max_attempts":3`, `"max_attempts":1`, 1))
+	const records = 30
+	for range records {
+		nativeOK(c.t, h.conn.PublishRequest(h.Do+".append.0", h.Inbox+".unheard", nil))
+	}
+	h.must("append.0", "last")
+	for want, began := 1, time.Now(); want <= records && !c.t.Failed(); {
+		if a := h.must("lease.0.1", `{"wait_ms":1}`); a.Lease != "" || time.Since(began) > cbqstest.Patience {
+			nativeSame(c.t, "sequence", fmt.Sprint(want), a.Sequence)
+			h.must("ack", a.leaseJSON())
+			want++
+		}
+	}
+}
+
 func nativeFeed(c *nativeCase) {
 	t, h := c.t, c.holder(nativeVerbs(cbqs.VerbConsume))
 	c.admin.must("create-lane", "")
@@ -198,7 +219,7 @@ func nativeReplies(c *nativeCase) {
 	heard := victim.subscribe(victim.Inbox + ".x")
 	nativeOK(t, victim.conn.Flush())
 	for _, reply := range []string{victim.Inbox + ".x", "", h.Inbox + ".*", h.Inbox + "." + strings.Repeat("x", 60_000)} {
-		nativeOK(t, h.nats().PublishRequest(h.Do+".append.0", reply, []byte("dropped")))
+		nativeOK(t, h.nats().PublishMsg(&nats.Msg{Subject: h.Do + ".append.0", Reply: reply, Data: []byte("dropped")}))
 	}
 	nativeSame(t, "nothing was stored", `{"sequence":1}`, h.must("append.0", "a").Body)
 	victim.must("get-settings", "")
