@@ -22,6 +22,8 @@ type cbqsGrantCmd struct {
 	Show cbqsGrantShowCmd `cmd:"" help:"Say what a grant allows, and check it against the chain."`
 }
 
+func (cbqsGrantCmd) Help() string { return "The flags for signing are in cotalctl cbqs grant sign --help." }
+
 type cbqsGrantSignCmd struct {
 	cbqsStreamFlags
 	Key       string         `default:"admin.key" help:"The stream's admin key. Default: admin.key." placeholder:"FILE"`
