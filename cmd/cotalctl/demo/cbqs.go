@@ -173,6 +173,7 @@ func (d *cbqsDemo) takeOver(ctx context.Context) error {
 		_, err := holder.Checkpoint(ctx, nil)
 		return err != nil
 	})
-	d.refusedBy(cbqs.AuthorizationGenerationStale, "the holder saves the receipts and records; after the revocation it asks again", cmp.Or(err, holder.Err()))
+	d.refusedBy(cbqs.AuthorizationGenerationStale, "the holder saves the receipts and records; after the revocation it asks again",
+		cmp.Or(err, holder.Err()))
 	return nil
 }
