@@ -22,7 +22,9 @@ type cbqsGrantCmd struct {
 	Show cbqsGrantShowCmd `cmd:"" help:"Say what a grant allows, and check it against the chain."`
 }
 
-func (cbqsGrantCmd) Help() string { return "The flags for signing are in cotalctl cbqs grant sign --help." }
+func (cbqsGrantCmd) Help() string {
+	return "The flags for signing are in cotalctl cbqs grant sign --help."
+}
 
 type cbqsGrantSignCmd struct {
 	cbqsStreamFlags
