@@ -71,7 +71,7 @@ func cbqsSet[F, T ~uint16 | ~uint32 | ~uint64](field *T, flag *F) {
 type cbqsLaneCmd struct {
 	Create cbqsLaneCreateCmd `cmd:"" help:"Create a lane, and print its id."`
 	Close  cbqsLaneCloseCmd  `cmd:"" help:"End the appends to a lane, for good."`
-	List   cbqsLaneListCmd   `cmd:"" help:"List the lanes that the grant admits."`
+	List   cbqsLaneListCmd   `cmd:"" help:"List the created lanes that the grant admits."`
 }
 
 type cbqsLaneCreateCmd struct{ cbqsSessionFlags }

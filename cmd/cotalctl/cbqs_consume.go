@@ -155,10 +155,8 @@ func (c *cbqsCursor) next() (*cbqs.Delivery, error) {
 	if c.endless {
 		return c.sub.Next(c.app.ctx)
 	}
-	patience, cancel := c.patiently()
-	defer cancel()
-	for scanned := uint64(0); c.left > 0; {
-		ctx, cancel := context.WithTimeout(patience, 50*time.Millisecond)
+	for moved, scanned := time.Now(), uint64(0); c.left > 0; {
+		ctx, cancel := context.WithTimeout(c.app.ctx, 50*time.Millisecond)
 		d, err := c.sub.Next(ctx)
 		cancel()
 		switch {
@@ -167,17 +165,15 @@ func (c *cbqsCursor) next() (*cbqs.Delivery, error) {
 			return d, nil
 		case err != nil && !errors.Is(err, context.DeadlineExceeded):
 			return nil, err
-		case patience.Err() != nil:
-			return nil, fmt.Errorf("the broker stopped before the sequence %d: %w", c.last, patience.Err())
+		case time.Since(moved) > c.timeout.duration():
+			return nil, exit.Failed(fmt.Errorf("the broker stopped before the sequence %d", c.last), "try again, or with a longer --timeout")
 		case c.sparse && c.sub.Buffered() == 0:
 			progress, err := cbqsAsk[*cbqs.CursorProgress](c.cbqsHolder, &cbqs.GetCursorProgress{SubscriptionID: c.sub.ID()})
 			if err != nil || progress.ScannedThrough >= c.last && c.sub.Buffered() == 0 {
 				return nil, err
 			}
 			if progress.ScannedThrough > scanned {
-				scanned = progress.ScannedThrough
-				patience, cancel = c.patiently()
-				defer cancel()
+				moved, scanned = time.Now(), progress.ScannedThrough
 			}
 		}
 	}

@@ -128,14 +128,9 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
 	return nil
 }
 
-// run prolongs the lease of a command that takes long, as far as the group allows.
 func (w *cbqsWorker) run(d *cbqs.Delivery) error {
-	if g := w.group; g.MaxVisibilityMS > g.VisibilityTimeoutMS {
-		defer time.AfterFunc(time.Duration(g.VisibilityTimeoutMS/2)*time.Millisecond, func() {
-			if _, err := cbqsAsk[*cbqs.OK](w.h, &cbqs.Extend{Lease: *d.Lease, ExtendMS: g.MaxVisibilityMS - g.VisibilityTimeoutMS/2 - cbqsMargin(g)}); err != nil {
-				w.h.note("record %d: %v", d.Sequence, err)
-			}
-		}).Stop()
+	if w.group.MaxVisibilityMS > w.group.VisibilityTimeoutMS {
+		defer time.AfterFunc(time.Duration(w.group.VisibilityTimeoutMS/2)*time.Millisecond, func() { w.extend(d) }).Stop()
 	}
 	cmd := exec.Command(w.Command[0], w.Command[1:]...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(d.Payload), w.h.app.stdout, w.h.app.stderr
@@ -144,7 +139,12 @@ func (w *cbqsWorker) run(d *cbqs.Delivery) error {
 	return cmd.Run()
 }
 
-// cbqsMargin is left for the way to the broker and back: an Extend past the group's limit is refused, not cut.
-func cbqsMargin(g cbqs.GroupConfig) uint64 {
-	return min(2000, (g.MaxVisibilityMS-g.VisibilityTimeoutMS)/2)
+// extend prolongs a lease whose first half is over, as far as the group allows. It leaves
+// a margin for the way to the broker and back: an Extend past the limit is refused, not cut.
+func (w *cbqsWorker) extend(d *cbqs.Delivery) {
+	first, most := w.group.VisibilityTimeoutMS, w.group.MaxVisibilityMS
+	margin := min(2000, (most-first)/2)
+	if _, err := cbqsAsk[*cbqs.OK](w.h, &cbqs.Extend{Lease: *d.Lease, ExtendMS: most - first/2 - margin}); err != nil {
+		w.h.note("record %d: %v", d.Sequence, err)
+	}
 }

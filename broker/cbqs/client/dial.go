@@ -13,6 +13,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -62,6 +63,8 @@ func Dial(ctx context.Context, endpoint string, o Options) (*Conn, error) {
 	if err != nil {
 		if response != nil && response.StatusCode == http.StatusServiceUnavailable {
 			err = ErrUnavailable
+		} else if request, ok := errors.AsType[*url.Error](err); ok {
+			err = request.Err // without three more mentions of the endpoint
 		}
 		return nil, fmt.Errorf("%s: %w", endpoint, err)
 	}

@@ -48,7 +48,7 @@ func Check(file io.Reader, s *cbqs.Snapshot, o Options) (*Result, error) {
 	if h.Stream != s.Stream.StreamID {
 		return nil, fmt.Errorf("the evidence is of the stream %s, want %s", h.Stream, s.Stream.StreamID)
 	}
-	c := &checker{Options: o, snapshot: s, header: h, floor: h.Floor, result: Result{Stream: h.Stream, Height: s.Height}}
+	c := &checker{Options: o, snapshot: s, header: h, floor: h.Floor, result: Result{Stream: h.Stream, Height: s.Height, Gaps: []Gap{}}}
 	if o.Anchor != nil {
 		if !c.genuine(o.Anchor) {
 			return nil, errors.New("the anchor is no receipt that the provider signed for this stream")
