@@ -80,7 +80,7 @@ func Warnings(t testing.TB) *slog.Logger {
 }
 
 func (s *Space) startServers(n int, processes bool, folder string) {
-	s.ok(s.provision(n == 1 && !processes)) // other servers need the directory first
+	s.ok(s.provision()) // every server takes its trust, and what the contract asks of it, from the directory
 	var err error
 	s.dir, err = trust.Open(s.Dir)
 	s.ok(err)
@@ -102,18 +102,15 @@ func (s *Space) startServers(n int, processes bool, folder string) {
 	s.t.Cleanup(s.cluster.Shutdown)
 	s.URL = strings.Join(s.cluster.URLs(), ",")
 	s.request.Server, s.request.Replicas = s.URL, n
-	s.ok(s.provision(true))
+	s.ok(s.provision())
 }
 
-func (s *Space) provision(apply bool) error {
+func (s *Space) provision() error {
 	prepared, err := space.Prepare(s.env, s.request)
 	if err != nil {
 		return err
 	}
 	defer prepared.Close()
-	if !apply {
-		return nil
-	}
 	change, err := prepared.Provision()
 	if err != nil {
 		return err
