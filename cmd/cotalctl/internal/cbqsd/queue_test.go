@@ -248,7 +248,7 @@ func TestQueueOnAFullStore(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	js, _ := jetstream.New(r.space.Dial("provisioner", "store", nil))
+	js, _ := jetstream.New(r.space.Dial("cotalctl-provisioner", "store", nil))
 	info, err := r.space.log.Info(t.Context())
 	if err == nil {
 		info.Config.MaxBytes = int64(info.State.Bytes) + 1
