@@ -27,7 +27,7 @@ type traffic struct {
 
 // append is the hot path. It uses the journal only while a lane or the settings are being written.
 func (q *Queue) append(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, r *cbqs.Append, done func(cbqs.ResponseBody, error)) {
-	denied := cmp.Or(g.Authorize(r), s.CheckAccount())
+	denied := cmp.Or(g.Authorize(r), q.checkAccount(s))
 	if err := q.enter(ctx); err != nil {
 		done(nil, cmp.Or(denied, err))
 		return
@@ -43,6 +43,22 @@ func (q *Queue) append(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, r *
 	}
 	q.mu.Unlock()
 	q.commit(lane, payload, refusal, nil, done)
+}
+
+// solvency is the result of §6.2's test for one snapshot.
+type solvency struct {
+	snapshot *cbqs.Snapshot
+	err      error
+}
+
+// checkAccount remembers its last result, because the test computes with big numbers.
+func (q *Queue) checkAccount(s *cbqs.Snapshot) error {
+	last := q.solvency.Load()
+	if last == nil || last.snapshot != s {
+		last = &solvency{s, s.CheckAccount()}
+		q.solvency.Store(last)
+	}
+	return last.err
 }
 
 // admit decides an append in the order of §14, and charges it either way (§13).

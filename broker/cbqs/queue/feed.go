@@ -123,7 +123,7 @@ func (f *feed) serve() (plan, error) {
 	switch s := q.snapshot(); {
 	case g == nil || len(f.waiting) == 0:
 		return plan{}, nil
-	case s.CheckAccount() != nil || s.Stream.Status != cbqs.Active: // §6.2
+	case q.checkAccount(s) != nil || s.Stream.Status != cbqs.Active: // §6.2
 		return plan{chain: true}, nil
 	case q.paused() != nil:
 		return plan{sleep: q.qs.config.Upkeep}, nil

@@ -21,6 +21,7 @@ type Queue struct {
 	// Retention and the delivered rate go by durable settings only: a write that fails must not have evicted anything.
 	durable   atomic.Pointer[cbqs.StreamSettings]
 	delivered bucket
+	solvency  atomic.Pointer[solvency]
 	purged    uint64 // only the upkeep uses it
 
 	// mu is never held over a read of the store, nor over a caller's function.

@@ -9,7 +9,7 @@ import (
 )
 
 // Do serves any request but the four about subscriptions. Requests take effect in the order of the calls, and Do waits for no commit.
-// Done runs once, maybe inside Do, when what it says is durable. It must not block. The request must not change after the call.
+// Done runs once, maybe inside Do, when what it says is durable. It must not block. The request and the snapshot must not change.
 func (q *Queue) Do(ctx context.Context, g *cbqs.Grant, s *cbqs.Snapshot, request cbqs.RequestBody, done func(cbqs.ResponseBody, error)) {
 	if r, ok := request.(*cbqs.Append); ok {
 		q.append(ctx, g, s, r, done)
