@@ -143,7 +143,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	// The kept snapshot is read first, so that a node that lags cannot undo a revocation.
 	kept, err := c.load(stream)
 	if err != nil {
-		c.warnf("cannot read the kept snapshot", stream, err)
+		c.complain("cannot read the kept snapshot", stream, err)
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the broker cannot read its store; try again")
 	}
 	fresh, err := c.fetch(c.ctx, stream)
@@ -153,7 +153,7 @@ func (c *Cache) lookUp(stream cbqs.ID) error {
 	if errors.Is(err, ErrUnknown) {
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the chain has no such stream")
 	}
-	c.warnf("a stream is not served", stream, err)
+	c.complain("a stream is not served", stream, err)
 	if errors.Is(err, errForeign) {
 		return cbqs.Errorf(cbqs.StreamUnknownToBroker, "the stream is of another provider or chain")
 	}
@@ -233,8 +233,8 @@ func (c *Cache) ChainInstance() (cbqs.ID, bool) {
 	return c.origin.ChainInstance, c.origin.ChainInstance != cbqs.ID{}
 }
 
-// warnf writes at most one line a minute, because peers and an outage can repeat the cause without end.
-func (c *Cache) warnf(message string, stream cbqs.ID, err error) {
+// complain writes at most one line a minute, because peers and an outage can repeat the cause without end.
+func (c *Cache) complain(message string, stream cbqs.ID, err error) {
 	if c.ctx.Err() == nil {
 		c.warn.Do(func() { c.cfg.Log.Warn(message, "stream", stream, "error", err) })
 	}

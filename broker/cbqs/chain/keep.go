@@ -25,8 +25,12 @@ const originName = "origin"
 // holds the streams of one provider on one chain. Call it before the first Get.
 func (c *Cache) Restore(ctx context.Context) error {
 	var kept origin
-	if found, err := c.read(ctx, originName, &kept); !found {
+	data, err := c.read(ctx, originName)
+	if data == nil {
 		return err
+	}
+	if json.Unmarshal(data, &kept) != nil {
+		return fmt.Errorf("%w: its note of them is damaged", ErrOtherOrigin)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -41,13 +45,16 @@ func (c *Cache) Restore(ctx context.Context) error {
 // ErrOtherOrigin is the error of Restore for a store that another provider or chain has used.
 var ErrOtherOrigin = errors.New("the store belongs to another provider or chain")
 
+// load returns nil if nothing usable is kept.
 func (c *Cache) load(stream cbqs.ID) (*view, error) {
 	v := new(view)
-	if found, err := c.read(c.ctx, hex.EncodeToString(stream[:]), v); !found {
+	data, err := c.read(c.ctx, hex.EncodeToString(stream[:]))
+	if data == nil {
 		return nil, err
 	}
-	if v.Snapshot == nil || v.Seen.IsZero() {
-		return nil, errors.New("it lacks the snapshot or its time")
+	if err := json.Unmarshal(data, v); err != nil || v.Snapshot == nil || v.Seen.IsZero() {
+		c.complain("the kept snapshot is damaged; the chain's will replace it", stream, err)
+		return nil, nil
 	}
 	// The clock of the broker that kept it may have been ahead.
 	if now := c.cfg.Now(); v.Seen.After(now) {
@@ -102,18 +109,13 @@ func (c *Cache) keepOrigin(ctx context.Context) error {
 	return nil
 }
 
-func (c *Cache) read(ctx context.Context, name string, into any) (found bool, err error) {
+func (c *Cache) read(ctx context.Context, name string) ([]byte, error) {
 	if c.cfg.Keeper == nil {
-		return false, nil
+		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	data, err := c.cfg.Keeper.Load(ctx, name)
-	if err != nil || data == nil {
-		return false, err
-	}
-	err = json.Unmarshal(data, into)
-	return err == nil, err
+	return c.cfg.Keeper.Load(ctx, name)
 }
 
 func (c *Cache) write(ctx context.Context, name string, value any) error {

@@ -107,10 +107,10 @@ func (c *Cache) settle(ctx context.Context, e *entry, err error) {
 	c.attempts.Add(1)
 	if e.failing.Store(err != nil); err != nil {
 		c.failures.Add(1)
-		c.warnf("cannot refresh a snapshot; the last one stays in use", e.id, err)
+		c.complain("cannot refresh a snapshot; the last one stays in use", e.id, err)
 	}
 	if err := c.keep(ctx, e, err != nil); err != nil {
-		c.warnf("cannot keep a snapshot for a restart", e.id, err)
+		c.complain("cannot keep a snapshot for a restart", e.id, err)
 	}
 }
 

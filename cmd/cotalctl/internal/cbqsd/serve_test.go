@@ -1,0 +1,316 @@
+package cbqsd_test
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/chain"
+	"github.com/cotalctl/cotalctl/broker/cbqs/client"
+	"github.com/cotalctl/cotalctl/broker/cbqs/store"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// served is one space with one stream, as an operator sees it.
+type served struct {
+	*cbqstest.Space
+	t      *testing.T
+	stream *cbqstest.Stream
+}
+
+func newServed(t *testing.T) *served {
+	t.Parallel()
+	s := cbqstest.New(t, cbqstest.Options{})
+	return &served{s, t, s.Stream(t)}
+}
+
+func (s *served) want(what string, got, want any) {
+	s.t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		s.t.Fatalf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+func (s *served) ok(err error) {
+	s.t.Helper()
+	if err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s *served) get(i *cbqstest.Instance, path string) (int, string) {
+	s.t.Helper()
+	answer, err := s.HTTP.Get(i.URL + path)
+	s.ok(err)
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	s.ok(err)
+	return answer.StatusCode, string(body)
+}
+
+// probes wants the code of /readyz and the status of /statusz. /healthz and /statusz always answer 200.
+func (s *served) probes(i *cbqstest.Instance, ready int, status string) (report cbqsd.Status) {
+	s.t.Helper()
+	health, _ := s.get(i, "/healthz")
+	readiness, _ := s.get(i, "/readyz")
+	code, body := s.get(i, "/statusz")
+	s.ok(json.Unmarshal([]byte(body), &report))
+	s.want("probes", []any{health, readiness, code, report.System, report.Status}, []any{200, ready, 200, "cbqsd", status})
+	return report
+}
+
+func (s *served) session(i *cbqstest.Instance) *client.Session {
+	s.t.Helper()
+	g, key := s.stream.Grant(func(g *cbqs.Grant) { g.ExpiresAtMS = g.NotBeforeMS + 86_400_000 })
+	return i.Session(s.t, g, key)
+}
+
+func (s *served) appends(session *client.Session, sequence uint64) {
+	s.t.Helper()
+	got, err := session.Append(s.t.Context(), 0, []byte("record"))
+	s.ok(err)
+	s.want("sequence", got, sequence)
+}
+
+func (s *served) refusesSession(i *cbqstest.Instance, st *cbqstest.Stream, code cbqs.Code) {
+	s.t.Helper()
+	_, err := i.Raw(s.t).TryOpen(st.Grant())
+	s.want("refusal", cbqs.CodeOf(err), code)
+}
+
+// ends wants an instance to end by itself with the exit code 3.
+func (s *served) ends(i *cbqstest.Instance, cause error) {
+	s.t.Helper()
+	ctx, cancel := context.WithTimeout(s.t.Context(), cbqstest.Patience)
+	defer cancel()
+	err := i.Wait(ctx)
+	if refusal, _ := errors.AsType[*exit.Error](err); !errors.Is(err, cause) || refusal == nil || refusal.Code != exit.CodeFindings {
+		s.t.Fatalf("got %v, want a refusal for %v", err, cause)
+	}
+	code, _ := s.get(i, "/healthz")
+	s.want("/healthz", code, http.StatusServiceUnavailable)
+}
+
+func soonTakeover(c *cbqstest.Config) { c.Takeover = 200 * time.Millisecond }
+
+func TestServeThroughASilentDay(t *testing.T) {
+	s := newServed(t)
+	first := s.Serve()
+	session, unseen := s.session(first), s.Stream(t)
+	s.appends(session, 1)
+	s.probes(first, 200, "healthy")
+
+	s.Silence(true)
+	s.probes(first, 200, "degraded")
+	s.appends(s.session(first), 2)
+	s.refusesSession(first, unseen, cbqs.StreamUnknownToBroker)
+
+	s.Advance(23 * time.Hour)
+	s.appends(session, 3)
+	s.refusesSession(first, s.stream, cbqs.ChainStateStale)
+	if report := s.probes(first, 200, "degraded"); !report.Detail.Degraded || report.Gauges["snapshot_age_blocks"] < 23*3600 {
+		t.Errorf("got %+v", report)
+	}
+	if _, text := s.get(first, "/metrics"); !strings.Contains(text, "\ncotalctl_cbqs_snapshot_age_seconds 828") {
+		t.Errorf("the metrics lack the age:\n%s", text)
+	}
+	s.Advance(time.Hour + time.Second)
+	_, err := session.Append(t.Context(), 0, nil)
+	s.want("after the grant", cbqs.CodeOf(err), cbqs.GrantExpired)
+
+	first.Stop()
+	second := s.Serve(soonTakeover)
+	s.refusesSession(second, s.stream, cbqs.ChainStateStale) // not StreamUnknownToBroker: it knows the snapshot and its age
+	s.Silence(false)
+	s.appends(s.session(second), 4)
+	s.probes(second, 200, "healthy")
+}
+
+func TestServeStandbyTakesOverDuringAnOutage(t *testing.T) {
+	s := newServed(t)
+	writer := s.Serve()
+	old, oldKey := s.stream.Grant()
+	s.appends(s.session(writer), 1)
+	s.stream.Revoke()
+	s.Silence(true)
+
+	patient := s.Standby(func(c *cbqstest.Config) { c.Takeover = time.Hour })
+	s.want("role", s.probes(patient, 503, "healthy").Detail.Role, cbqsd.Standby)
+	_, err := client.Dial(t.Context(), patient.Endpoint, client.Options{Policy: s.Policy})
+	s.want("a standby is unavailable", errors.Is(err, client.ErrUnavailable), true)
+
+	standby := s.Standby(soonTakeover)
+	writer.Stop()
+	standby.AwaitWriter()
+	_, err = standby.Raw(t).TryOpen(old, oldKey)
+	s.want("the revoked grant", cbqs.CodeOf(err), cbqs.AuthorizationGenerationStale)
+	s.appends(s.session(standby), 2)
+}
+
+func TestServeFencedWriterDropsAllAndStartsAnew(t *testing.T) {
+	s := newServed(t)
+	i := s.Serve(soonTakeover)
+	session := s.session(i)
+	s.appends(session, 1)
+
+	// Another writer's first write, and its answers to pings.
+	other := s.Dial("plugin", "store", nil)
+	pings, err := other.Subscribe("cbqs.main.ping", func(m *nats.Msg) { _ = m.Respond(nil) })
+	s.ok(err)
+	_, err = other.Request("cbqs.main.writer", []byte{2}, cbqstest.Patience)
+	s.ok(err)
+	if sequence, err := session.Append(t.Context(), 0, nil); err == nil {
+		t.Fatalf("a fenced writer has acknowledged record %d", sequence)
+	}
+	<-session.Conn().Done()
+	s.want("counter", s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Detail.Role == cbqsd.Standby || r.Counters["takeovers_total"] > 1 }).
+		Counters["records_total"], uint64(1))
+
+	s.ok(pings.Unsubscribe())
+	i.AwaitWriter()
+	s.appends(s.session(i), 2)
+	s.want("counter", s.probes(i, 200, "healthy").Counters["records_total"], uint64(2))
+}
+
+func (s *served) awaitStatus(i *cbqstest.Instance, holds func(cbqsd.Status) bool) (report cbqsd.Status) {
+	s.t.Helper()
+	natstest.Await(s.t, func() string {
+		_, body := s.get(i, "/statusz")
+		if s.ok(json.Unmarshal([]byte(body), &report)); holds(report) {
+			return ""
+		}
+		return body
+	})
+	return report
+}
+
+func TestServeStopAnswersWhatIsInTheWindow(t *testing.T) {
+	s := newServed(t)
+	s.SetParam("cbqs.commit_batch_max_ms", 1000)
+	i := s.Serve()
+	session := s.session(i)
+	var calls []*client.Call
+	for range 50 {
+		call, err := session.Send(t.Context(), &cbqs.Append{Payload: []byte("record")})
+		s.ok(err)
+		calls = append(calls, call)
+	}
+	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["records_waiting"]+r.Counters["records_total"] == 50 })
+	i.Stop()
+	for n, call := range calls {
+		answer, err := call.Wait(t.Context())
+		s.ok(err)
+		s.want("sequence", answer.(*cbqs.Appended).Sequence, uint64(n+1))
+	}
+}
+
+// Clause 10 of §19.
+func TestServeRefusesAStoreWithoutTheMarker(t *testing.T) {
+	s := newServed(t)
+	// The profile plugin cannot write the marker, so the test signs a user without limits in its own account.
+	admin := s.unlimited("store")
+	put := func(key, value string, header nats.Header) {
+		_, err := admin.RequestMsg(&nats.Msg{Subject: "$KV.meta_main." + key, Data: []byte(value), Header: header}, cbqstest.Patience)
+		s.ok(err)
+	}
+	put("cbqs/store-format", "", nats.Header{"KV-Operation": {"DEL"}})
+	s.ends(s.Start(), store.ErrFormat)
+	put("store-format", "2", nil)
+	s.ends(s.Start(), store.ErrFormat)
+	put("cbqs/store-format", "1", nil)
+	s.ends(s.Start(), store.ErrFormat)
+	put("cbqs/store-format", "2", nil)
+	i := s.Serve()
+	s.appends(s.session(i), 1)
+
+	i.Stop()
+	s.ends(s.Start(soonTakeover, func(c *cbqstest.Config) { c.Provider = cbqs.Address{9} }), chain.ErrOtherOrigin)
+}
+
+func (s *served) unlimited(account string) *nats.Conn {
+	signer, signed, err := s.Resident.Dir.SigningKey(cbqstest.Name, trust.AccountID(s.Resident.Topology.Accounts, account))
+	s.ok(err)
+	user, err := nkeys.CreateUser()
+	s.ok(err)
+	public, err := user.PublicKey()
+	s.ok(err)
+	claims := jwt.NewUserClaims(public)
+	claims.IssuerAccount = signed.Public
+	token, err := claims.Encode(signer)
+	s.ok(err)
+	conn, err := nats.Connect(s.URL, nats.Timeout(cbqstest.Patience), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign))
+	s.ok(err)
+	s.t.Cleanup(conn.Close)
+	return conn
+}
+
+func TestServeRotatesTheKey(t *testing.T) {
+	s := newServed(t)
+	next := cbqstest.NewKey()
+	i := s.Serve(func(c *cbqstest.Config) { c.Keys = append(c.Keys, next) })
+	session := s.session(i)
+	rotate := func(key ed25519.PrivateKey) {
+		s.ok(s.Chain.Submit(s.Provider, &cbqs.UpdateProvider{SigningKey: new(cbqs.KeyOf(key))}).Err)
+		s.Refresh()
+	}
+	s.appends(session, 1)
+	rotate(next)
+	s.appends(session, 2)
+	receipt, err := session.Checkpoint(t.Context(), nil)
+	s.ok(err)
+	s.want("verdict", receipt.Verify(s.stream.Snapshot()), cbqs.Valid)
+	s.probes(i, 200, "healthy")
+
+	rotate(cbqstest.NewKey())
+	s.want("gauge", s.probes(i, 200, "unhealthy").Gauges["signing_key_missing"], uint64(1))
+	if sequence, err := session.Append(t.Context(), 0, nil); err == nil {
+		t.Errorf("record %d is acknowledged without a key", sequence)
+	}
+}
+
+func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
+	s := newServed(t)
+	file := filepath.Join(t.TempDir(), "store.creds")
+	s.ok(os.WriteFile(file, s.Creds("plugin", "store", nil), 0o600))
+	unfit := errors.New("the server does not sync")
+	var changed atomic.Bool
+	s.StopServer(0)
+	i := s.Start(soonTakeover, func(c *cbqstest.Config) {
+		c.Servers = cbqsd.FromFiles(cbqsd.Files{Server: s.URL, Space: cbqstest.Name, Plugin: map[string]string{"store": file}})
+		c.Servers.Check = func(context.Context) error { return map[bool]error{true: exit.Refused(unfit, "")}[changed.Load()] }
+	})
+	s.probes(i, 503, "unhealthy")
+	s.StartServer(0)
+	i.AwaitWriter()
+	s.appends(s.session(i), 1)
+
+	s.ok(trust.ReplaceFile(file, s.Creds("plugin", "store", nil))) // with another key, and so another inbox
+	s.StopServer(0)
+	s.StartServer(0)
+	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Counters["takeovers_total"] == 2 })
+	s.appends(s.session(i), 2)
+
+	s.StopServer(0)
+	changed.Store(true)
+	s.StartServer(0)
+	s.ends(i, unfit)
+}
