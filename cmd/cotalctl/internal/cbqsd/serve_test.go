@@ -151,19 +151,21 @@ func TestServeStandbyTakesOverDuringAnOutage(t *testing.T) {
 	old, oldKey := s.stream.Grant()
 	s.appends(s.session(writer), 1)
 	s.stream.Revoke()
-	s.Silence(true)
+	s.Chain.Advance(1) // the last receipt has a later height than the kept snapshot
+	s.Refresh()
+	s.appends(s.session(writer), 2)
 
 	patient := s.Standby(func(c *cbqstest.Config) { c.Takeover = time.Hour })
 	s.want("role", s.probes(patient, 503, "healthy").Detail.Role, cbqsd.Standby)
 	_, err := client.Dial(t.Context(), patient.Endpoint, client.Options{Policy: s.Policy})
 	s.want("a standby is unavailable", errors.Is(err, client.ErrUnavailable), true)
 
-	standby := s.Standby(soonTakeover)
+	standby := s.Standby(soonTakeover, func(c *cbqstest.Config) { c.Chain, _ = chain.Open(t.TempDir()) })
 	writer.Stop()
 	standby.AwaitWriter()
 	_, err = standby.Raw(t).TryOpen(old, oldKey)
 	s.want("the revoked grant", cbqs.CodeOf(err), cbqs.AuthorizationGenerationStale)
-	s.appends(s.session(standby), 2)
+	s.appends(s.session(standby), 3)
 }
 
 func TestServeFencedWriterDropsAllAndStartsAnew(t *testing.T) {
@@ -277,7 +279,7 @@ func TestServeRotatesTheKey(t *testing.T) {
 	s.appends(session, 2)
 	receipt, err := session.Checkpoint(t.Context(), nil)
 	s.ok(err)
-	s.want("verdict", receipt.Verify(s.stream.Snapshot()), cbqs.Valid)
+	s.want("verdict", receipt.Verify(&s.stream.Snapshot().Provider), cbqs.Valid)
 	s.probes(i, 200, "healthy")
 
 	rotate(cbqstest.NewKey())

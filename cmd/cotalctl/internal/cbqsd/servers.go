@@ -12,7 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 const (
@@ -47,17 +51,14 @@ type Files struct {
 	Doctor        string
 }
 
-// ErrNoCredential is the error of Servers.Dial for an account that has no file.
-var ErrNoCredential = errors.New("no credential was given for the account")
-
-var errCredential = errors.New("cannot read the credential")
+var errCredential = errors.New("cannot use the credential")
 
 // FromFiles reads the credentials anew at each reconnect, so that replacing a file renews one.
 func FromFiles(f Files) Servers {
 	return Servers{Space: f.Space, Native: f.Plugin["front"] != "",
 		Dial: func(ctx context.Context, account string) (*nats.Conn, error) {
-			if f.Plugin[account] == "" {
-				return nil, fmt.Errorf("%w %s", ErrNoCredential, account)
+			if err := f.checkAccount(account); err != nil {
+				return nil, unusable(f.Plugin[account], err)
 			}
 			return f.dial(ctx, f.Plugin[account])
 		},
@@ -72,10 +73,32 @@ func FromFiles(f Files) Servers {
 	}
 }
 
+// checkAccount finds a credential of another space or account. The server would only leave its requests unanswered.
+func (f Files) checkAccount(account string) error {
+	text, err := source.ReadFile(f.Plugin[account])
+	if err != nil {
+		return err
+	}
+	creds, err := mint.ReadCreds(text)
+	if err != nil {
+		return err
+	}
+	pub := creds.Claims.Pub
+	may, _ := subject.Read(subject.Texts{Allow: pub.Allow, Deny: pub.Deny}, subject.Texts{})
+	if len(pub.Allow) > 0 && may.CanPublish("cbqs."+f.Space+".writer").Allowed != (account == "store") {
+		return fmt.Errorf("it is not that of the profile %s in the account %s of space %s", pluginProfile, account, f.Space)
+	}
+	return nil
+}
+
+func unusable(file string, err error) error {
+	return exit.Failed(fmt.Errorf("%w %s: %w", errCredential, show.Path(file), err), "check --space; cotalctl explain cbqs/serve says how to mint it")
+}
+
 func (f Files) dial(ctx context.Context, file string) (*nats.Conn, error) {
 	var first nats.Options
 	if err := errors.Join(nats.UserCredentials(file)(&first), connect.AllowedInbox(&first)); err != nil {
-		return nil, exit.Failed(fmt.Errorf("%w %s: %w", errCredential, file, err), "cotalctl mint writes a credential; see cotalctl explain cbqs/serve")
+		return nil, unusable(file, err)
 	}
 	// The inbox follows from the user's key. A file with another key needs a new connection, which the next term makes.
 	closeIfRekeyed := func(conn *nats.Conn) {
