@@ -116,7 +116,22 @@ func Explained(what string, err error) error {
 		return exit.Failed(fmt.Errorf("%s: this is no URL", what), "want nats://HOST:PORT; in a name or password write special characters as %XX")
 	}
 	text, hint, _ := strings.Cut(doctor.Explain(err), "; hint: ")
-	return exit.Failed(fmt.Errorf("%s: %s", what, text), hint)
+	return exit.Failed(&explained{what + ": " + text, err}, hint)
+}
+
+type explained struct {
+	text  string
+	cause error
+}
+
+func (e *explained) Error() string { return e.text }
+
+// Cause returns the error that [Explained] has put into words, or else err. Its text may hold a password.
+func Cause(err error) error {
+	if e, ok := errors.AsType[*explained](err); ok {
+		return e.cause
+	}
+	return err
 }
 
 // Unreachable reports whether a connect failed because no server is there yet.

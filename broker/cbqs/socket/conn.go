@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	drainWait = time.Second            // for the answers of running requests when the broker stops
+	drainWait = time.Second            // for the answers of running requests when the broker stops, after their window
 	closeWait = 500 * time.Millisecond // for the peer to read the close frame
 	recheck   = time.Second            // the longest sleep of whatever depends on a clock or a parameter that may change
 )
@@ -151,7 +151,7 @@ func (c *conn) checkDeadlines() time.Duration {
 
 // drain takes the whole window: the reader starts nothing new, and what it has started gets its answer.
 func (c *conn) drain() {
-	ctx, cancel := context.WithTimeout(c.ctx, drainWait)
+	ctx, cancel := context.WithTimeout(c.ctx, milliseconds(c.config.Chain.Params().CommitBatchMaxMS)+drainWait)
 	defer cancel()
 	_ = c.window.Acquire(ctx, windowBytes)
 	c.end(stopping)

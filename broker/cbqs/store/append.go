@@ -190,12 +190,13 @@ func (l *Log) sign(runs []run) (checkpoint, error) {
 		FirstSequence: runs[0].Sequence, LastSequence: at.Sequence - 1, RecordsDigest: cbqs.RecordsDigest(digests),
 		PreviousCheckpoint: cbqs.Genesis(snapshot.ChainInstanceID, l.config.Stream), CommittedAtMS: at.atMS, SnapshotHeight: snapshot.Height}
 	if previous := l.tail.receipt; previous != nil {
-		if previous.SnapshotHeight > snapshot.Height {
+		// After a restart the snapshot may be older than the last receipt. That one's height holds, unless the key has changed between.
+		if previous.SnapshotHeight > snapshot.Height && previous.Verify(&snapshot.Provider) != cbqs.Valid {
 			return checkpoint{}, fmt.Errorf("the chain is at height %d, and the last receipt at %d", snapshot.Height, previous.SnapshotHeight)
 		}
-		receipt.PreviousCheckpoint = previous.ID()
+		receipt.PreviousCheckpoint, receipt.SnapshotHeight = previous.ID(), max(snapshot.Height, previous.SnapshotHeight)
 	}
-	public, _ := snapshot.Provider.KeyAt(snapshot.Height)
+	public, _ := snapshot.Provider.KeyAt(receipt.SnapshotHeight)
 	i := slices.IndexFunc(l.config.Keys, func(k ed25519.PrivateKey) bool { return cbqs.KeyOf(k) == public })
 	if i < 0 {
 		return checkpoint{}, errors.New("none of the provider's keys is the one that the chain names")

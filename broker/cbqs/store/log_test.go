@@ -159,8 +159,8 @@ func TestNoReceiptThatWouldBlameTheProvider(t *testing.T) {
 	r := newRig(t)
 	l, good := r.log(r.acquire(), 0), *r.snapshot
 	for name, edit := range map[string]func(*cbqs.Snapshot){
-		"a lower height": func(s *cbqs.Snapshot) { s.Height-- },
-		"another key":    func(s *cbqs.Snapshot) { s.Provider.SigningKey[0]++ },
+		"a lower height that does not verify the last receipt": func(s *cbqs.Snapshot) { s.Height--; s.Provider.Provider[0]++ },
+		"another key": func(s *cbqs.Snapshot) { s.Provider.SigningKey[0]++ },
 	} {
 		r.clockMS.Add(-5000)
 		if r.snapshot = new(good); add(l, Record{}) != nil {

@@ -171,6 +171,7 @@ func (i *Instance) dial(t *term, account string) (*nats.Conn, error) {
 }
 
 func transient(err error) bool {
+	err = connect.Cause(err)
 	_, network := errors.AsType[*net.OpError](err)
 	return network || connect.Unreachable(err) || errors.Is(err, nats.ErrTimeout)
 }
@@ -183,7 +184,7 @@ func (i *Instance) checkServers(t *term, conn *nats.Conn) error {
 	}
 	reconnects, due := conn.Stats().Reconnects, i.checked
 	if !i.checked {
-		if err := i.config.Servers.Check(t.ctx); errors.Is(err, nats.ErrAuthorization) || errors.Is(err, errCredential) {
+		if err := i.config.Servers.Check(t.ctx); errors.Is(connect.Cause(err), nats.ErrAuthorization) || errors.Is(err, errCredential) {
 			return fatal{err}
 		} else if err != nil {
 			return err
