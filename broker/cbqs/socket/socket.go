@@ -29,7 +29,7 @@ type Config struct {
 type Limits struct {
 	Connections   int           // (4,096)
 	Sessions      int           // of all connections, with their open challenges (65,536)
-	Subscriptions int           // of all connections (65,536)
+	Subscriptions int           // of all connections (16,384)
 	Ping          time.Duration // between pings; a peer that is silent for three of them is closed (30s)
 	Stall         time.Duration // for which a peer may read nothing, beyond slow_consumer_timeout_ms (1m)
 	Idle          time.Duration // for which a connection stays after its last session (5m)
@@ -37,7 +37,7 @@ type Limits struct {
 
 func (l Limits) withDefaults() Limits {
 	return Limits{
-		Connections: cmp.Or(l.Connections, 4096), Sessions: cmp.Or(l.Sessions, 65536), Subscriptions: cmp.Or(l.Subscriptions, 65536),
+		Connections: cmp.Or(l.Connections, 4096), Sessions: cmp.Or(l.Sessions, 65536), Subscriptions: cmp.Or(l.Subscriptions, 16384),
 		Ping: cmp.Or(l.Ping, 30*time.Second), Stall: cmp.Or(l.Stall, time.Minute), Idle: cmp.Or(l.Idle, 5*time.Minute),
 	}
 }
