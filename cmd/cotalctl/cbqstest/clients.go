@@ -49,6 +49,11 @@ func (s *Space) Raw(t testing.TB, endpoint string) *Raw {
 	t.Helper()
 	conn, _, err := websocket.Dial(t.Context(), endpoint, &websocket.DialOptions{HTTPClient: s.HTTP})
 	ok(t, err)
+	return NewRaw(t, conn)
+}
+
+// NewRaw wraps a WebSocket that the test has dialled itself.
+func NewRaw(t testing.TB, conn *websocket.Conn) *Raw {
 	conn.SetReadLimit(cbqs.MaxFrameBytes)
 	t.Cleanup(func() { conn.CloseNow() })
 	return &Raw{Conn: conn, t: t}

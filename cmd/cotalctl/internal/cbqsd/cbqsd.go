@@ -144,6 +144,14 @@ func (i *Instance) Queues() *queue.Queues {
 	return nil
 }
 
+// Sockets returns the counters of a writer's WebSocket, else zeros.
+func (i *Instance) Sockets() socket.Stats {
+	if t := i.term.Load(); t != nil {
+		return t.sockets.Stats()
+	}
+	return socket.Stats{}
+}
+
 // Chain returns the snapshots of a writer, else nil.
 func (i *Instance) Chain() *chain.Cache {
 	if t := i.term.Load(); t != nil {

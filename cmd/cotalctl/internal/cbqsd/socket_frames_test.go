@@ -1,0 +1,310 @@
+package cbqsd_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+func TestSocket(t *testing.T) {
+	t.Parallel()
+	r := newSocketRig(t)
+	for name, test := range map[string]func(*testing.T, *cbqstest.Stream){
+		"bad frames":         r.badFrames,
+		"large frames":       r.largeFrames,
+		"small-order keys":   r.smallOrderKeys,
+		"credit":             r.credit,
+		"turns":              r.turns,
+		"end of a group":     r.endOfGroup,
+		"end of a session":   r.endOfSession,
+		"subscription's ids": r.subscriptionIDs,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, r.Stream(t))
+		})
+	}
+}
+
+// expectError takes the next frame, which must be an error with the request id that §14 gives the message.
+func (p *socketPeer) expectError(name string, message []byte, code cbqs.Code) {
+	p.t.Helper()
+	var id *cbqs.ID
+	if len(message) >= 34 {
+		id = new(cbqs.ID(message[2:]))
+	}
+	if got := nextFrame[*cbqs.ErrorFrame](p); got.Err.Code != code || !cmp.Equal(id, got.RequestID) {
+		p.t.Errorf("%s: got %v for the request %v, want %v for %v", name, &got.Err, got.RequestID, code, id)
+	}
+}
+
+func (p *socketPeer) encode(f cbqs.ClientFrame) []byte {
+	p.t.Helper()
+	data, err := cbqs.EncodeClient(f)
+	p.must(err)
+	return data
+}
+
+// appendOf returns an Append with a payload of any size, which the codec would not write.
+func (p *socketPeer) appendOf(payloadBytes int) []byte {
+	data := p.encode(&cbqs.Request{RequestID: cbqstest.NewID(), SessionID: p.session, Body: &cbqs.Append{}})
+	return append(binary.BigEndian.AppendUint32(data[:len(data)-4], uint32(payloadBytes)), make([]byte, payloadBytes)...)
+}
+
+func (r socketRig) badFrames(t *testing.T, st *cbqstest.Stream) {
+	p := r.holder(t, st)
+	grant, _ := st.Grant()
+	good := p.appendOf(5)
+	open := p.encode(&cbqs.OpenSession{RequestID: cbqstest.NewID(), Grant: *grant})
+	proof := p.encode(&cbqs.CompleteSession{RequestID: cbqstest.NewID()})
+	with := func(message []byte, at int, b byte) []byte { return slices.Replace(bytes.Clone(message), at, at+1, b) }
+	foreign := with(good, 34, ^good[34])
+	for _, c := range []struct {
+		name    string
+		message []byte
+		want    cbqs.Code
+	}{
+		{"empty", nil, cbqs.MalformedFrame},
+		{"33 bytes", good[:33], cbqs.MalformedFrame},
+		{"34 bytes", good[:34], cbqs.MalformedFrame},
+		{"a short append", good[:len(good)-1], cbqs.MalformedFrame},
+		{"a long append", append(bytes.Clone(good), 0), cbqs.MalformedFrame},
+		{"a short grant", open[:len(open)-1], cbqs.MalformedFrame},
+		{"a long grant", append(bytes.Clone(open), 0), cbqs.MalformedFrame},
+		{"a short proof", proof[:len(proof)-1], cbqs.MalformedFrame},
+		{"a long proof", append(bytes.Clone(proof), 0), cbqs.MalformedFrame},
+		{"version 1", with(good, 0, 1), cbqs.UnsupportedVersion},
+		{"frame tag 0", with(good, 1, 0), cbqs.MalformedFrame},
+		{"frame tag 4", with(good, 1, 4), cbqs.MalformedFrame},
+		{"method 0", with(good, 66, 0), cbqs.UnknownMethod},
+		{"method 20", with(good, 66, 20), cbqs.UnknownMethod},
+		{"another session", foreign, cbqs.SessionNotOpen},
+		{"another session, short", foreign[:len(foreign)-1], cbqs.MalformedFrame},
+		{"another session, method 20", with(foreign, 66, 20), cbqs.UnknownMethod},
+	} {
+		p.SendBytes(c.message)
+		p.expectError(c.name, c.message, c.want)
+	}
+	p.must(p.Conn.Write(t.Context(), websocket.MessageText, good))
+	p.expectError("text", good, cbqs.MalformedFrame)
+
+	p.SendBytes(good)
+	if diff := cmp.Diff(&cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func (r socketRig) largeFrames(t *testing.T, st *cbqstest.Stream) {
+	p, stranger := r.holder(t, st), r.stranger(t)
+	head := len(p.appendOf(0))
+	for _, c := range []struct {
+		name         string
+		peer         *socketPeer
+		payloadBytes int
+		want         cbqs.Code
+	}{
+		{"1 MiB without a session", stranger, cbqs.MaxPayloadBytes, cbqs.SessionNotOpen},
+		{"5 MiB + 1 without a session", stranger, cbqs.MaxFrameBytes + 1 - head, cbqs.FrameTooLarge},
+		{"5 MiB", p, cbqs.MaxFrameBytes - head, cbqs.MessageTooLarge},
+		{"5 MiB + 1", p, cbqs.MaxFrameBytes + 1 - head, cbqs.FrameTooLarge},
+		{"6 MiB", p, 6 << 20, cbqs.FrameTooLarge},
+	} {
+		message := p.appendOf(c.payloadBytes)
+		c.peer.SendBytes(message)
+		c.peer.expectError(c.name, message, c.want)
+	}
+
+	fragments, err := p.Conn.Writer(t.Context(), websocket.MessageBinary)
+	p.must(err)
+	for fragment := range slices.Chunk(p.appendOf(cbqs.MaxPayloadBytes), 10_000) {
+		_, err := fragments.Write(fragment)
+		p.must(err)
+	}
+	p.must(fragments.Close())
+	if diff := cmp.Diff(&cbqs.Appended{Sequence: 1}, nextFrame[*cbqs.Response](p).Body); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// With the neutral point as key and as R, and 0 as S, a lax verifier accepts any message.
+func (r socketRig) smallOrderKeys(t *testing.T, st *cbqstest.Stream) {
+	neutral, forged := cbqs.Key{1}, cbqs.Signature{1}
+	p := r.holder(t, st)
+	grant, _ := st.Grant(func(g *cbqs.Grant) { g.HolderKey = neutral })
+	id, err := grant.ID()
+	p.must(err)
+	p.Send(&cbqs.OpenSession{Grant: *grant})
+	c := nextFrame[*cbqs.SessionChallenge](p)
+	message := p.encode(&cbqs.CompleteSession{RequestID: cbqstest.NewID(), Proof: cbqs.Proof{
+		ChainInstanceID: grant.ChainInstanceID, StreamID: st.ID, GrantID: id, SessionID: c.SessionID, Challenge: c.Challenge, Signature: forged,
+	}})
+	p.SendBytes(message)
+	p.expectError("the holder's key", message, cbqs.InvalidProofOfPossession)
+	p.quiet()
+
+	st.Submit(&cbqs.UpdateStream{StreamID: st.ID, AdminKey: &neutral})
+	grant, holder := st.Grant()
+	grant.Signature = forged
+	if _, err := p.TryOpen(grant, holder); !errors.Is(err, cbqs.InvalidGrant) {
+		t.Errorf("the admin key: got %v, want InvalidGrant", err)
+	}
+}
+
+// untilShort counts the bytes of Delivery messages at the socket, up to a CreditShort and the Ok of a Credit.
+func (p *socketPeer) untilShort() (delivered, needed int) {
+	p.t.Helper()
+	ctx, cancel := context.WithTimeout(p.t.Context(), cbqstest.Patience)
+	defer cancel()
+	for answered := false; !answered || needed == 0; {
+		_, message, err := p.Conn.Read(ctx)
+		p.must(err)
+		frame, err := cbqs.DecodeServer(message)
+		p.must(err)
+		switch f := frame.(type) {
+		case *cbqs.Delivery:
+			delivered += len(message)
+		case *cbqs.DeliveryState:
+			if needed = int(f.NeededBytes); len(message) != 71 {
+				p.t.Errorf("CreditShort has %d bytes, want 71", len(message))
+			}
+		case *cbqs.Response:
+			answered = true
+		default:
+			p.t.Fatalf("got %+v", f)
+		}
+	}
+	return delivered, needed
+}
+
+func (r socketRig) credit(t *testing.T, st *cbqstest.Stream) {
+	const frame = 120 + 100
+	p := r.holder(t, st)
+	p.fill(20, 100)
+	id, _ := p.replay()
+	progress := func(want uint64) {
+		t.Helper()
+		if got := p.do(&cbqs.GetCursorProgress{SubscriptionID: id}).(*cbqs.CursorProgress); got.ScannedThrough != want || got.SubscriptionID != id {
+			t.Errorf("got the progress %+v, want %d", got, want)
+		}
+	}
+	p.do(&cbqs.Credit{SubscriptionID: id, Bytes: frame - 1})
+	p.quiet() // neither a delivery nor a second CreditShort
+	progress(0)
+
+	for _, c := range []struct{ credit, frames, through int }{{1, 1, 1}, {10*frame + frame - 1, 10, 11}, {1, 1, 12}} {
+		p.post(&cbqs.Credit{SubscriptionID: id, Bytes: uint32(c.credit)})
+		if delivered, needed := p.untilShort(); delivered != c.frames*frame || needed != frame {
+			t.Fatalf("credit %d: got %d bytes and a need of %d, want %d and %d", c.credit, delivered, needed, c.frames*frame, frame)
+		}
+		progress(uint64(c.through))
+	}
+
+	p.post(&cbqs.Credit{SubscriptionID: id, Bytes: 1 << 20})
+	closing := p.post(&cbqs.CloseSubscription{SubscriptionID: id})
+	for {
+		if f, ok := p.Next().(*cbqs.Response); ok && f.RequestID == closing {
+			break
+		}
+	}
+	p.quiet()
+	p.refused(&cbqs.Credit{SubscriptionID: id, Bytes: 1}, cbqs.SubscriptionNotYours)
+}
+
+// The first subscription has far more than the socket's buffers hold.
+func (r socketRig) turns(t *testing.T, st *cbqstest.Stream) {
+	const records, payload = 48, 256 << 10
+	p := r.holder(t, st)
+	p.fill(records, payload)
+	first, _ := p.replay()
+	second, _ := p.replay()
+	p.post(&cbqs.Credit{SubscriptionID: first, Bytes: 64 << 20})
+	p.post(&cbqs.Credit{SubscriptionID: second, Bytes: 120 + payload})
+	var sent uint64
+	for served := false; sent < records; {
+		switch f := p.Next().(type) {
+		case *cbqs.Delivery:
+			if f.SubscriptionID == second {
+				served = true
+			} else if sent++; f.Sequence != sent || sent == records && !served {
+				t.Fatalf("got the sequence %d, want %d; the second subscription was served: %t", f.Sequence, sent, served)
+			}
+			p.post(&cbqs.GetCursorProgress{SubscriptionID: first})
+		case *cbqs.Response:
+			if progress, ok := f.Body.(*cbqs.CursorProgress); ok && progress.ScannedThrough > sent {
+				t.Fatalf("the progress is %d after %d deliveries", progress.ScannedThrough, sent)
+			}
+		}
+	}
+}
+
+func (r socketRig) endOfGroup(t *testing.T, st *cbqstest.Stream) {
+	p := r.holder(t, st)
+	p.fill(1, 10)
+	group := p.do(&cbqs.CreateGroup{Config: cbqs.GroupConfig{Start: cbqs.At(1), VisibilityTimeoutMS: 30_000, MaxVisibilityMS: 30_000,
+		MaxInFlight: 1, MaxInFlightPerHolder: 1, MaxAttempts: 1, RecordDeadlineMS: 600_000}}).(*cbqs.GroupCreated).GroupID
+	open := &cbqs.OpenSubscription{SubscriptionID: cbqstest.NewID(), Group: &cbqs.GroupSource{GroupID: group}}
+	opener := p.post(open)
+	if delivered, needed := p.untilShort(); delivered != 0 || needed != 152+10 {
+		t.Errorf("got %d bytes and a need of %d, want 0 and 162", delivered, needed)
+	}
+	p.refused(&cbqs.GetCursorProgress{SubscriptionID: open.SubscriptionID}, cbqs.SubscriptionNotYours)
+	p.do(&cbqs.DeleteGroup{GroupID: group})
+	if _, err := p.Await(opener); !errors.Is(err, cbqs.GroupNotFound) {
+		t.Errorf("a subscription without credit: got %v, want GroupNotFound", err)
+	}
+	p.quiet()
+}
+
+// Appends run across the grant's expiry: each is stored and answered before the end, or refused after it.
+func (r socketRig) endOfSession(t *testing.T, st *cbqstest.Stream) {
+	p := r.holder(t, st)
+	lasting := p.session
+	for life := 200 * time.Millisecond; ; life *= 2 { // a busy machine may need longer for the handshake
+		var err error
+		p.session, err = p.TryOpen(st.Grant(func(g *cbqs.Grant) { g.ExpiresAtMS = uint64(r.Now().Add(life).UnixMilli()) }))
+		if !errors.Is(err, cbqs.GrantExpired) {
+			p.must(err)
+			break
+		}
+	}
+	stored, pending := uint64(0), 0
+	for ended := false; !ended || pending > 0; {
+		for ; !ended && pending < 50; pending++ {
+			p.post(&cbqs.Append{})
+		}
+		frame := p.Next()
+		switch f, refused := frame.(*cbqs.ErrorFrame); {
+		case !ended && !refused:
+			stored, pending = stored+1, pending-1
+		case !ended && f.Err.Code == cbqs.GrantExpired:
+			ended = true
+		case ended && refused && f.Err.Code == cbqs.SessionNotOpen:
+			pending--
+		default:
+			t.Fatalf("got %+v; the session has ended: %t", frame, ended)
+		}
+	}
+	p.session = lasting
+	if diff := cmp.Diff(&cbqs.Appended{Sequence: stored + 1}, p.do(&cbqs.Append{})); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func (r socketRig) subscriptionIDs(t *testing.T, st *cbqstest.Stream) {
+	p, open := r.holder(t, st), cursorFromStart()
+	p.do(open)
+	p.refused(open, cbqs.SubscriptionNotYours)
+	r.holder(t, st).do(open) // another connection has its own ids
+	p.do(&cbqs.CloseSubscription{SubscriptionID: open.SubscriptionID})
+	p.do(open)
+}

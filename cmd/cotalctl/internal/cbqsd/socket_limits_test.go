@@ -1,0 +1,235 @@
+package cbqsd_test
+
+import (
+	"bytes"
+	"errors"
+	"math"
+	"net/http"
+	"os"
+	"runtime/pprof"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/broker/cbqs/socket"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+func socketLimits(l socket.Limits) func(*cbqstest.Config) {
+	return func(c *cbqstest.Config) { c.Limits = l }
+}
+
+func socketEventually(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for began := time.Now(); !holds(); time.Sleep(5 * time.Millisecond) {
+		if time.Since(began) > cbqstest.Patience {
+			t.Fatalf("it did not happen: %s", what)
+		}
+	}
+}
+
+// The timeout is lowered only after the handshakes, so that a busy machine has time for them.
+func TestSocketDeadlines(t *testing.T) {
+	t.Parallel()
+	r := newSocketRig(t)
+	st := r.Stream(t)
+	var partial []*socketPeer
+	for _, begun := range [][]byte{
+		{0x82},                          // one byte of a header
+		{0x82, 0x80 | 9, 0, 0, 0, 0, 2}, // one byte of a payload
+		{0x02, 0x81, 0, 0, 0, 0, 2},     // a first fragment
+		{0x02, 0x80, 0, 0, 0, 0, 0x8a, 0x80, 0, 0, 0, 0}, // an empty fragment, and a pong
+		{0x82, 0x80, 0, 0, 0, 0, 0x82},                   // a whole message, and one byte in the same packet
+		{0x8a, 0x80, 0, 0, 0, 0, 0x82},                   // a pong, and one byte
+	} {
+		p := r.holder(t, st)
+		p.writeBelow(begun...)
+		partial = append(partial, p)
+	}
+	whole := r.holder(t, st)
+	whole.writeBelow(0x89, 0x80, 0, 0, 0, 0) // a ping begins no message
+	mute, unproven := r.stranger(t), r.stranger(t)
+	grant, _ := st.Grant()
+	unproven.Send(&cbqs.OpenSession{Grant: *grant})
+	nextFrame[*cbqs.SessionChallenge](unproven)
+
+	r.SetParam("cbqs.session_handshake_timeout_ms", 500)
+	for _, p := range partial {
+		p.closed(websocket.StatusPolicyViolation, "a message was not completed in time")
+	}
+	for _, p := range []*socketPeer{mute, unproven, r.stranger(t)} {
+		p.closed(websocket.StatusPolicyViolation, "no session was completed in time")
+	}
+	r.SetParam("cbqs.session_handshake_timeout_ms", 10_000)
+	whole.quiet()
+}
+
+func TestSocketSlowConsumer(t *testing.T) {
+	t.Parallel()
+	r := newSocketRig(t)
+	st := r.Stream(t)
+	slow, short := r.holder(t, st), r.holder(t, st)
+	slow.fill(12, cbqs.MaxPayloadBytes)
+	waiting, _ := short.replay()
+	id, opener := slow.replay()
+	r.SetParam("cbqs.slow_consumer_timeout_ms", 200)
+	slow.post(&cbqs.Credit{SubscriptionID: id, Bytes: math.MaxUint32})
+	socketEventually(t, "the broker ends the subscription", func() bool { return r.broker.Sockets().SlowConsumers == 1 })
+	r.SetParam("cbqs.slow_consumer_timeout_ms", 60_000)
+	for {
+		if f, ok := slow.Next().(*cbqs.ErrorFrame); ok {
+			if f.Err.Code != cbqs.SlowConsumer || *f.RequestID != opener {
+				t.Errorf("got %v for %v, want SlowConsumer for %v", &f.Err, f.RequestID, opener)
+			}
+			break
+		}
+	}
+	slow.quiet()
+
+	// Who lacks credit is not slow. Credit saturates, here at two frames and a half.
+	const frame = 120 + cbqs.MaxPayloadBytes
+	r.SetParam("cbqs.max_subscription_credit_bytes", frame*5/2)
+	short.post(&cbqs.Credit{SubscriptionID: waiting, Bytes: math.MaxUint32})
+	if delivered, _ := short.untilShort(); delivered != 2*frame {
+		t.Errorf("got %d bytes, want %d", delivered, 2*frame)
+	}
+}
+
+func TestSocketStopsReadingFromAPeerThatDoesNotRead(t *testing.T) {
+	t.Parallel()
+	r := newSocketRig(t, socketLimits(socket.Limits{Stall: time.Millisecond}))
+	st := r.Stream(t)
+	p, other := r.holder(t, st), r.holder(t, st)
+	request := p.encode(&cbqs.Request{SessionID: p.session, Body: &cbqs.GetStreamSettings{}})
+	requests := bytes.Repeat(append([]byte{0x82, 0x80 | byte(len(request)), 0, 0, 0, 0}, request...), 1000)
+	for sent := 0; ; sent += len(requests) {
+		p.must(p.tls.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)))
+		if _, err := p.tls.Write(requests); errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		} else if err != nil || sent > 128<<20 {
+			t.Fatalf("the broker took %d bytes of requests: %v", sent, err)
+		}
+	}
+	other.quiet()
+	other.Conn.CloseNow()
+	r.SetParam("cbqs.slow_consumer_timeout_ms", 100)
+	socketEventually(t, "the broker closes the connection", func() bool {
+		s := r.broker.Sockets()
+		return s.Connections+s.Sessions == 0
+	})
+}
+
+func TestSocketFindsSilentPeers(t *testing.T) {
+	t.Parallel()
+	r := newSocketRig(t, socketLimits(socket.Limits{Ping: 100 * time.Millisecond}))
+	r.stranger(t)
+	socketEventually(t, "the broker closes a peer that answers no ping", func() bool { return r.broker.Sockets().Connections == 0 })
+	// A busy machine may keep a live peer from answering in time, but not every time.
+	socketEventually(t, "a peer that answers outlives three pings", func() bool {
+		p := r.stranger(t)
+		defer p.Conn.CloseNow()
+		for p.pings < 6 {
+			time.Sleep(20 * time.Millisecond)
+			if p.Conn.Write(t.Context(), websocket.MessageBinary, nil) != nil {
+				return false
+			}
+			if _, err := p.Read(); err != nil {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// The clock stands still, so the budget refills only when the test says so.
+func TestSocketDeliveredRate(t *testing.T) {
+	t.Parallel()
+	var now atomic.Int64
+	now.Store(time.Now().UnixNano())
+	r := newSocketRig(t, func(c *cbqstest.Config) { c.Now = func() time.Time { return time.Unix(0, now.Load()) } })
+	st := r.Stream(t)
+	p := r.stranger(t)
+	early := func(g *cbqs.Grant) { g.NotBeforeMS -= 600_000 }
+	sessions := []cbqs.ID{p.Open(st.Grant(early)), p.Open(st.Grant(early))}
+	const appended, perSecond = 43, 10
+	settings := st.Snapshot().Params.Settings()
+	settings.MaxDeliveredBytesPerSec = perSecond * appended
+	p.session = sessions[0]
+	p.do(&cbqs.SetStreamSettings{Settings: settings})
+
+	for range 2 {
+		now.Add(int64(2 * time.Second))
+		for i := range 2 * perSecond {
+			p.session = sessions[i%2]
+			p.post(&cbqs.Append{})
+		}
+		for range perSecond {
+			nextFrame[*cbqs.Response](p)
+		}
+		if f := nextFrame[*cbqs.ErrorFrame](p); f.Err.Code != cbqs.RateLimited || f.RequestID != nil {
+			t.Fatalf("got %v for %v, want RateLimited without a request id", &f.Err, f.RequestID)
+		}
+		p.SendBytes(nil) // of no session, so its answer passes those that wait
+		p.expectError("the next frame", nil, cbqs.MalformedFrame)
+		now.Add(int64(time.Second))
+		for range perSecond {
+			nextFrame[*cbqs.Response](p)
+		}
+	}
+}
+
+// It is not parallel, because it counts the goroutines of the process.
+func TestSocketLimitsAndStop(t *testing.T) {
+	r := newSocketRig(t, socketLimits(socket.Limits{Connections: 3, Sessions: 3, Subscriptions: 3, Idle: 50 * time.Millisecond}))
+	r.SetParam("cbqs.max_sessions_per_connection", 2)
+	r.SetParam("cbqs.max_subscriptions_per_connection", 2)
+	st, revoked := r.Stream(t), r.Stream(t)
+	a, b, c := r.holder(t, st), r.holder(t, revoked), r.stranger(t)
+	if _, answer, _ := websocket.Dial(t.Context(), r.broker.Endpoint, &websocket.DialOptions{HTTPClient: r.HTTP}); answer == nil ||
+		answer.StatusCode != http.StatusServiceUnavailable {
+		t.Fatalf("a fourth connection: got %v, want 503", answer)
+	}
+	grant, holder := st.Grant()
+	a.Send(&cbqs.OpenSession{Grant: *grant})
+	nextFrame[*cbqs.SessionChallenge](a)
+	for p, limit := range map[*socketPeer]string{a: "a connection", c: "the broker"} {
+		if _, err := p.TryOpen(grant, holder); !errors.Is(err, cbqs.SessionLimitExceeded) || !strings.Contains(err.Error(), limit) {
+			t.Errorf("got %v, want SessionLimitExceeded of %s", err, limit)
+		}
+	}
+	a.do(cursorFromStart())
+	a.do(cursorFromStart())
+	a.refused(cursorFromStart(), cbqs.SubscriptionLimitExceeded)
+	b.do(cursorFromStart())
+	b.refused(cursorFromStart(), cbqs.SubscriptionLimitExceeded)
+
+	revoked.Revoke() // frees the slots of b
+	b.closed(websocket.StatusNormalClosure, "the last session has ended")
+	c.session = c.Open(grant, holder)
+	c.do(cursorFromStart())
+
+	r.SetParam("cbqs.commit_batch_max_ms", 100)
+	running := c.post(&cbqs.Append{})
+	c.do(&cbqs.GetStreamSettings{}) // so the append was read
+	a.writeBelow(0x82)
+	if !socketRuns(t) {
+		t.Fatal("the test does not see the socket's goroutines")
+	}
+	r.broker.Stop()
+	_, err := c.Await(running)
+	c.must(err)
+	c.closed(websocket.StatusGoingAway, "the broker stops")
+	socketEventually(t, "the socket's goroutines return", func() bool { return !socketRuns(t) })
+}
+
+func socketRuns(t *testing.T) bool {
+	var stacks strings.Builder
+	if err := pprof.Lookup("goroutine").WriteTo(&stacks, 1); err != nil {
+		t.Fatal(err)
+	}
+	return strings.Contains(stacks.String(), "broker/cbqs/socket.")
+}

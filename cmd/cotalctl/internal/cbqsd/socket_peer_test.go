@@ -1,0 +1,158 @@
+package cbqsd_test
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"testing"
+
+	"github.com/coder/websocket"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+// socketRig is a broker whose rates stand in no test's way.
+type socketRig struct {
+	*cbqstest.Space
+	broker *cbqstest.Instance
+}
+
+func newSocketRig(t *testing.T, edit ...func(*cbqstest.Config)) socketRig {
+	t.Helper()
+	s := cbqstest.New(t, cbqstest.Options{})
+	s.SetParam("cbqs.max_append_bytes_per_sec", 1<<30)
+	s.SetParam("cbqs.max_delivered_bytes_per_sec", 1<<30)
+	s.SetParam("cbqs.max_message_bytes", cbqs.MaxPayloadBytes)
+	return socketRig{s, s.Serve(edit...)}
+}
+
+// socketPeer is a client that can also write below the WebSocket. Its receive buffer is small, so it is full soon.
+type socketPeer struct {
+	*cbqstest.Raw
+	t       *testing.T
+	tls     net.Conn
+	session cbqs.ID
+	pings   int
+}
+
+// stranger connects, and opens no session.
+func (r socketRig) stranger(t *testing.T) *socketPeer {
+	t.Helper()
+	p := &socketPeer{t: t}
+	web := &http.Transport{DialTLSContext: func(ctx context.Context, network, address string) (_ net.Conn, err error) {
+		if p.tls, err = (&tls.Dialer{Config: r.Policy.TLS}).DialContext(ctx, network, address); err == nil {
+			err = p.tls.(*tls.Conn).NetConn().(*net.TCPConn).SetReadBuffer(128 << 10)
+		}
+		return p.tls, err
+	}}
+	conn, _, err := websocket.Dial(t.Context(), r.broker.Endpoint, &websocket.DialOptions{
+		HTTPClient:     &http.Client{Transport: web},
+		OnPingReceived: func(context.Context, []byte) bool { p.pings++; return true },
+	})
+	p.must(err)
+	p.Raw = cbqstest.NewRaw(t, conn)
+	t.Cleanup(func() { p.tls.(*tls.Conn).NetConn().Close() }) // TLS would wait for a broker that does not read
+	return p
+}
+
+// holder connects, and opens a session with all verbs.
+func (r socketRig) holder(t *testing.T, st *cbqstest.Stream) *socketPeer {
+	t.Helper()
+	p := r.stranger(t)
+	p.session = p.Open(st.Grant())
+	return p
+}
+
+func (p *socketPeer) must(err error) {
+	p.t.Helper()
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}
+
+func (p *socketPeer) do(body cbqs.RequestBody) cbqs.ResponseBody {
+	p.t.Helper()
+	response, err := p.Do(p.session, body)
+	p.must(err)
+	return response
+}
+
+func (p *socketPeer) refused(body cbqs.RequestBody, want cbqs.Code) {
+	p.t.Helper()
+	if _, err := p.Do(p.session, body); !errors.Is(err, want) {
+		p.t.Fatalf("%T: got %v, want %v", body, err, want)
+	}
+}
+
+// post sends a request and returns its id.
+func (p *socketPeer) post(body cbqs.RequestBody) cbqs.ID {
+	p.t.Helper()
+	id := cbqstest.NewID()
+	p.Send(&cbqs.Request{RequestID: id, SessionID: p.session, Body: body})
+	return id
+}
+
+func (p *socketPeer) fill(records, payloadBytes int) {
+	p.t.Helper()
+	for range records {
+		p.post(&cbqs.Append{Payload: make([]byte, payloadBytes)})
+	}
+	for range records {
+		nextFrame[*cbqs.Response](p)
+	}
+}
+
+// replay opens a cursor at the first record, and takes its Ok and its CreditShort, which must come in that order.
+func (p *socketPeer) replay() (subscription, request cbqs.ID) {
+	p.t.Helper()
+	open := cursorFromStart()
+	request = p.post(open)
+	nextFrame[*cbqs.Response](p)
+	nextFrame[*cbqs.DeliveryState](p)
+	return open.SubscriptionID, request
+}
+
+func cursorFromStart() *cbqs.OpenSubscription {
+	return &cbqs.OpenSubscription{SubscriptionID: cbqstest.NewID(), Cursor: &cbqs.CursorSource{Lanes: cbqs.AnyScope(), Start: cbqs.At(1)}}
+}
+
+func nextFrame[F cbqs.ServerFrame](p *socketPeer) F {
+	p.t.Helper()
+	frame := p.Next()
+	f, ok := frame.(F)
+	if !ok {
+		p.t.Fatalf("got %T %.200v, want %T", frame, frame, f)
+	}
+	return f
+}
+
+// quiet fails if a frame comes before the answer to an append, which takes a commit.
+func (p *socketPeer) quiet() {
+	p.t.Helper()
+	id := p.post(&cbqs.Append{})
+	if got := nextFrame[*cbqs.Response](p); got.RequestID != id {
+		p.t.Fatalf("got the answer to another request: %+v", got)
+	}
+}
+
+// closed reads to the end of the connection, and checks the close frame.
+func (p *socketPeer) closed(status websocket.StatusCode, reason string) {
+	p.t.Helper()
+	for {
+		if _, err := p.Read(); err != nil {
+			if got, _ := errors.AsType[websocket.CloseError](err); got != (websocket.CloseError{Code: status, Reason: reason}) {
+				p.t.Fatalf("got %v, want the close %d, %q", err, status, reason)
+			}
+			return
+		}
+	}
+}
+
+func (p *socketPeer) writeBelow(data ...byte) {
+	p.t.Helper()
+	_, err := p.tls.Write(data)
+	p.must(err)
+}
