@@ -305,7 +305,9 @@ func TestModel(t *testing.T) {
 
 func TestModelNoticesFaults(t *testing.T) {
 	t.Parallel()
-	for _, fault := range []string{"keeps a nacked slot", "ignores the limits", "never retries", "forgets ack", "forgets extend", "forgets update"} {
+	for _, fault := range []string{
+		"keeps a nacked slot", "ignores the limits", "never retries", "forgets ack", "forgets extend", "forgets update",
+	} {
 		seed := 0
 		for seed < 300 && run(runs.Example(seed), fault, map[string]int{}) == nil {
 			seed++

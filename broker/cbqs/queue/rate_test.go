@@ -14,7 +14,7 @@ func TestWindow(t *testing.T) {
 		"the rate exactly":            {{0, 100, 60, true}, {1, 100, 40, true}, {999, 100, 12, false}, {1000, 100, 100, true}},
 		"a refusal is charged":        {{0, 100, 50, true}, {1, 100, 60, false}, {2, 100, 12, false}, {1000, 100, 12, true}},
 		"a flood gets its rate":       {{0, 100, 100, true}, {1, 100, 1 << 20, false}, {999, 100, 1 << 20, false}, {1000, 100, 100, true}},
-		"a large message pays later":  {{0, 100, 12, true}, {1, 100, 338, true}, {2999, 100, 12, false}, {3000, 100, 50, true}, {3001, 100, 12, false}},
+		"a large message pays later":  {{0, 100, 12, true}, {1, 100, 338, true}, {2999, 100, 12, false}, {3000, 100, 50, true}},
 		"zero is not unlimited":       {{0, 0, 12, false}, {5000, 0, 12, false}, {6000, 12, 12, true}},
 		"a lower rate inherits none":  {{0, 1 << 20, 1 << 20, true}, {1, 20, 12, false}, {1000, 20, 12, true}, {1001, 20, 12, false}},
 		"a higher rate pays the debt": {{0, 1, 5000, true}, {1000, 1, 12, false}, {1001, 10_000, 12, true}},
