@@ -228,7 +228,8 @@ type cbqsRecordJSON struct {
 func (c *cbqsConsumeCmd) format(a *app, d *cbqs.Delivery) []byte {
 	switch {
 	case c.json():
-		record := cbqsRecordJSON{Schema: "cotalctl/cbqs-record/v1", Sequence: d.Sequence, Lane: d.Header.LaneID, Payload: append([]byte{}, d.Payload...)}
+		record := cbqsRecordJSON{Schema: "cotalctl/cbqs-record/v1", Sequence: d.Sequence, Lane: d.Header.LaneID}
+		record.Payload = append([]byte{}, d.Payload...) // never null
 		hidden := func(r rune) bool { return !unicode.IsGraphic(r) && !strings.ContainsRune("\t\r\n", r) }
 		if text := string(d.Payload); utf8.ValidString(text) && !strings.ContainsFunc(text, hidden) {
 			record.Text = &text

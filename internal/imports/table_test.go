@@ -487,7 +487,7 @@ var table = map[string]rule{
 	"broker/aep/client": {may: []string{"wire/aep"}},
 
 	"broker/cbqs/client":            {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
-	"broker/cbqs/client/clienttest": {may: []string{"broker/cbqs/client", "wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
+	"broker/cbqs/client/clienttest": {may: []string{"broker/cbqs/client", "wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}, test: true},
 	"broker/cbqs/evidence":          {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
 	"broker/cbqs/keyfile":           {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
 	"broker/cbqs/refchain":          {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
@@ -628,5 +628,6 @@ var everywhere = []struct {
 	{"golang.org/x/tools", "it reads source for tests", nil},
 	{"plugin", "no code is loaded at run time", nil},
 	{"testing", whyTestServer, []string{"internal/audittest", "internal/natstest", "internal/spacetest", "broker/cotal/internal/planetest",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/cbqstest", "cmd/cotalctl/internal/testspace", "internal/timing"}},
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/aeptest", "cmd/cotalctl/cbqstest", "cmd/cotalctl/internal/testspace", "internal/timing",
+		"broker/cbqs/client/clienttest"}},
 }

@@ -32,10 +32,11 @@ type Subscription struct {
 	end     context.CancelCauseFunc
 
 	// Conn.mu guards the rest.
-	queue  []delivery
-	queued int64 // bytes in queue
-	credit int64 // given and not used; the broker may have capped it
-	needed int64 // what the broker waits for, or 0
+	queue   []delivery
+	queued  int64   // bytes in queue
+	credit  int64   // given and not used; the broker may have capped it
+	needed  int64   // what the broker waits for, or 0
+	renewal cbqs.ID // the id of the last Credit
 }
 
 // Subscribe opens a subscription with the default window. It draws the id if that is zero.
@@ -164,12 +165,15 @@ func (s *Subscription) renew() {
 	} else if used := s.credit + s.queued; used <= s.window/2 {
 		more = s.window - used
 	}
-	s.credit += max(more, 0)
-	c.mu.Unlock()
 	if more <= 0 {
+		c.mu.Unlock()
 		return
 	}
-	err := s.session.send(s.life, c.newID(), &cbqs.Credit{SubscriptionID: s.id, Bytes: uint32(more)}, func(f cbqs.ServerFrame) bool {
+	id := c.newID()
+	delete(c.handlers, s.renewal) // or a broker that answers no Credit would make them pile up
+	s.credit, s.renewal = s.credit+more, id
+	c.mu.Unlock()
+	err := s.session.send(s.life, id, &cbqs.Credit{SubscriptionID: s.id, Bytes: uint32(more)}, func(f cbqs.ServerFrame) bool {
 		if refusal, ok := f.(*cbqs.ErrorFrame); ok {
 			s.end(&refusal.Err)
 		}
