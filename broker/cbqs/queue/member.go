@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"time"
 
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -92,7 +91,7 @@ func (m *member) next(ctx context.Context, credit uint64) ([]cbqs.Delivery, uint
 	return deliveries, 0, nil
 }
 
-// ask waits for the member's turn.
+// ask waits for the member's turn. If ctx ends after the feed has leased records, the next call gets them.
 func (m *member) ask(ctx context.Context, credit uint64) (*pull, error) {
 	f := m.feed
 	if !m.asked {
@@ -106,19 +105,11 @@ func (m *member) ask(ctx context.Context, credit uint64) (*pull, error) {
 		m.asked = false
 		return p, nil
 	case <-ctx.Done():
+		f.q.mu.Lock()
+		defer f.q.mu.Unlock()
+		m.asked = !f.withdraw(m)
+		return nil, ctx.Err()
 	}
-	f.q.mu.Lock()
-	m.asked = !f.withdraw(m)
-	f.q.mu.Unlock()
-	if m.asked { // leases are being written, and a caller that gives up now would cost each record an attempt
-		select {
-		case p := <-m.served:
-			m.asked = false
-			return p, nil
-		case <-time.After(longestSleep): // the next call gets them
-		}
-	}
-	return nil, ctx.Err()
 }
 
 func (m *member) blocked() error {
