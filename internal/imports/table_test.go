@@ -400,6 +400,7 @@ var table = map[string]rule{
 	},
 	"broker/aep/internal/quota": {},
 	"broker/aep/bench":          {},
+	"broker/cbqs/bench":         {},
 	"broker/aep/eventlog":       {may: []string{"internal/subject", "wire/aep", natsGo}},
 	"broker/aep/subscription":   {may: []string{"broker/aep/eventlog", "wire/aep"}},
 	"broker/aep/control":        {may: []string{"broker/aep/internal/quota", "broker/aep/eventlog", "broker/aep/login", "wire/aep", natsGo}},
