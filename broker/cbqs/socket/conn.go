@@ -166,6 +166,7 @@ func (c *conn) release() {
 	}
 	for _, s := range c.bySession {
 		c.endSession(s, gone)
+		c.dropSession(s)
 	}
 }
 

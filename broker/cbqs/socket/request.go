@@ -36,15 +36,17 @@ func (c *conn) request(f *cbqs.Request, weight int64) {
 func (c *conn) begin(f *cbqs.Request, weight int64) *call {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if s := c.bySession[f.SessionID]; s != nil {
+	s := c.bySession[f.SessionID]
+	if s != nil {
 		if snapshot := c.check(s); snapshot != nil {
 			s.running++
 			return &call{conn: c, session: s, snapshot: snapshot, id: f.RequestID, weight: weight}
 		}
 	}
-	refusal := item{frame: cbqs.Refuse(new(f.RequestID), errNotOpen), weight: weight}
-	if s := c.bySession[f.SessionID]; s != nil {
+	refusal := item{frame: cbqs.Refuse(new(f.RequestID), errNotOpen), payer: s, weight: weight}
+	if s != nil {
 		s.last = append(s.last, refusal)
+		c.sendLast(s)
 	} else {
 		c.send(refusal)
 	}
@@ -63,5 +65,5 @@ func (r *call) answer(body cbqs.ResponseBody, err error) {
 	defer c.mu.Unlock()
 	c.send(it)
 	r.session.running--
-	c.retire(r.session)
+	c.sendLast(r.session)
 }

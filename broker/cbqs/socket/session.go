@@ -17,7 +17,7 @@ type challenge struct {
 	stream cbqs.ID
 }
 
-// session is an open session, or one that has ended and still waits for the answers of its requests.
+// session is an open session, or one whose end is not written yet. That keeps its slot, so frames that the rate holds cannot pile up.
 type session struct {
 	*cbqs.Session
 	opener cbqs.ID // the request id of its CompleteSession
@@ -25,7 +25,7 @@ type session struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	ended   error
+	ended   bool
 	running int    // requests without an answer
 	last    []item // its end and later refusals. They follow those answers, so that no client takes a stored record for a refused one.
 }
@@ -118,7 +118,9 @@ func (c *conn) prove(open *challenge, f *cbqs.CompleteSession, snapshot *cbqs.Sn
 	c.unused.Clear()
 	q, err := c.config.Queues.Get(c.ctx, open.stream)
 	if err != nil {
-		c.unused.Set()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.noteUnused()
 		return nil, err
 	}
 	s := &session{Session: proven, opener: f.RequestID, queue: q}
@@ -149,7 +151,7 @@ func (c *conn) check(s *session) *cbqs.Snapshot {
 	if err := s.Check(snapshot, c.nowMS()); err != nil {
 		c.endSession(s, err)
 	}
-	if s.ended != nil {
+	if s.ended {
 		return nil
 	}
 	return snapshot
@@ -157,29 +159,38 @@ func (c *conn) check(s *session) *cbqs.Snapshot {
 
 // endSession ends a session with its subscriptions. It needs c.mu.
 func (c *conn) endSession(s *session, why error) {
-	if s.ended != nil {
+	if s.ended {
 		return
 	}
-	s.ended = why
+	s.ended = true
 	s.cancel()
 	for _, sub := range c.subscribed {
 		if sub.session == s {
 			c.endSubscription(sub, nil)
 		}
 	}
-	c.sessions.give()
-	s.last = []item{{frame: cbqs.Refuse(&s.opener, why), payer: s}}
-	c.retire(s)
+	s.last = []item{{frame: cbqs.Refuse(&s.opener, why), payer: s, ends: true}}
+	c.sendLast(s)
 }
 
-// retire forgets a session that has ended, once no request of it runs. It needs c.mu.
-func (c *conn) retire(s *session) {
-	if s.ended == nil || s.running > 0 {
-		return
+// sendLast queues the last frames of a session that has ended, once no request of it runs. It needs c.mu.
+func (c *conn) sendLast(s *session) {
+	if s.ended && s.running == 0 {
+		c.send(s.last...)
+		s.last = nil
 	}
-	c.send(s.last...)
-	s.last = nil
-	if delete(c.bySession, s.ID); len(c.bySession) == 0 {
+}
+
+// dropSession needs c.mu.
+func (c *conn) dropSession(s *session) {
+	c.sessions.give()
+	delete(c.bySession, s.ID)
+	c.noteUnused()
+}
+
+// noteUnused starts the time of a connection without a session. It needs c.mu.
+func (c *conn) noteUnused() {
+	if len(c.bySession) == 0 {
 		c.unused.Set()
 	}
 }
@@ -188,5 +199,5 @@ func (c *conn) isOpen(id cbqs.ID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s := c.bySession[id]
-	return s != nil && s.ended == nil
+	return s != nil && !s.ended
 }

@@ -51,7 +51,7 @@ func (c *conn) subscribe(call *call, open *cbqs.OpenSubscription) error {
 	c.workers.Go(func() { c.deliver(sub) })
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.subscribed[sub.id] = sub; s.ended != nil {
+	if c.subscribed[sub.id] = sub; s.ended {
 		c.endSubscription(sub, nil)
 	}
 	return nil

@@ -14,6 +14,7 @@ type item struct {
 	frame   cbqs.ServerFrame
 	turn    *subscription
 	payer   *session        // whose stream pays for the frame (§13), or nil
+	ends    bool            // the frame ends the payer
 	weight  int64           // of the frame that it answers; it leaves the window with the answer
 	written chan<- struct{} // gets a value when the item is written; it must have room
 }
@@ -84,11 +85,17 @@ func (c *conn) writeItem(it item) (written bool, err error) {
 	} else {
 		written, err = c.writeFrame(it.frame, it.payer)
 	}
-	if written {
-		c.window.Release(it.weight)
-		signal(it.written)
+	if !written {
+		return false, err
 	}
-	return written, err
+	if it.ends {
+		c.mu.Lock()
+		c.dropSession(it.payer)
+		c.mu.Unlock()
+	}
+	c.window.Release(it.weight)
+	signal(it.written)
+	return true, err
 }
 
 func (c *conn) writeFrame(frame cbqs.ServerFrame, payer *session) (written bool, err error) {

@@ -180,6 +180,21 @@ func TestSocketDeliveredRate(t *testing.T) {
 			nextFrame[*cbqs.Response](p)
 		}
 	}
+
+	// A session whose end has to wait keeps its slot.
+	r.SetParam("cbqs.max_sessions_per_connection", 2)
+	st.Revoke()
+	for _, p.session = range sessions {
+		p.post(&cbqs.Append{})
+	}
+	if _, err := p.TryOpen(st.Grant(early)); !errors.Is(err, cbqs.SessionLimitExceeded) {
+		t.Fatalf("got %v, want SessionLimitExceeded", err)
+	}
+	socketEventually(t, "the ends are sent", func() bool {
+		now.Add(int64(10 * time.Millisecond))
+		return r.broker.Sockets().Sessions == 0
+	})
+	p.Open(st.Grant(early))
 }
 
 // It is not parallel, because it counts the goroutines of the process.
