@@ -69,10 +69,22 @@ func (c *cbqsCredsCmd) Run(a *app) error {
 	if c.Key == "" {
 		fmt.Fprintf(a.stderr, "cotalctl: next, the holder adds its key: cotalctl cbqs creds --jwt %s --key holder.key\n", out)
 	} else {
-		fmt.Fprintf(a.stderr, "cotalctl: next: nats --creds %s --inbox-prefix $CBQS_INBOX request $CBQS_DO.append.0 hello\n", out)
+		fmt.Fprintf(a.stderr, "cotalctl: next: nats -s %s --creds %s --inbox-prefix $CBQS_INBOX request $CBQS_DO.append.0 hello\n", c.server(a), out)
 	}
 	_, err = fmt.Fprintf(a.stdout, "CBQS_DO=%s\nCBQS_LIVE=%s\nCBQS_INBOX=%s\n", prefixes.Do, prefixes.Live, prefixes.Inbox)
 	return err
+}
+
+// server is the URL of the directory's server, or a placeholder.
+func (c *cbqsCredsCmd) server(a *app) string {
+	if c.JWT == "" {
+		if dir, err := space.NewBriefMinter(a.env(), c.Dir, c.Space); err == nil {
+			if urls, _ := dir.Servers(); len(urls) > 0 {
+				return urls[0]
+			}
+		}
+	}
+	return "URL"
 }
 
 func (c *cbqsCredsCmd) mint(a *app) ([]byte, error) {

@@ -13,7 +13,7 @@ import (
 
 // The headers of answers and feeds. Those of an error are the ones that NATS services use.
 const (
-	HeaderSequence  = "Cbqs-Sequence"  // every record has it, and nothing else
+	HeaderSequence  = "Cbqs-Sequence"  // only records have it
 	HeaderLane      = "Cbqs-Lane"      // of a record
 	HeaderLease     = "Cbqs-Lease"     // of a leased record
 	HeaderRemaining = "Cbqs-Remaining" // how many records of this answer follow; absent for none
