@@ -24,6 +24,7 @@ func (se *session) withSource(s *cbqs.Snapshot, open *cbqs.OpenSubscription, use
 	se.service.wg.Go(func() {
 		defer se.service.countSource(se, -1)
 		defer source.Close()
+		defer context.AfterFunc(se.service.ctx, source.Close)() // Take may wait for a commit that never comes
 		use(source)
 	})
 	return nil
@@ -86,7 +87,7 @@ func (se *session) watch(r request, s *cbqs.Snapshot, open *cbqs.OpenSubscriptio
 	err := se.withSource(s, open, func(source *queue.Source) {
 		err := se.publishRecords(ctx, source, subject)
 		f.close()
-		if !errors.Is(err, context.Canceled) {
+		if !errors.Is(err, context.Canceled) && se.service.open.Err() == nil {
 			se.service.publish(subject, errorMessage(err))
 		}
 	})

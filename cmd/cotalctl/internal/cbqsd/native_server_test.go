@@ -30,10 +30,10 @@ func (h *nativeHolder) login(t *testing.T) (*raw.Conn, error) {
 func (h *nativeHolder) try(t *testing.T, op string) string {
 	t.Helper()
 	conn, err := h.login(t)
-	defer conn.Close()
 	if err != nil {
 		return err.Error()
 	}
+	defer conn.Close()
 	if op == "" {
 		return ""
 	}
@@ -250,7 +250,8 @@ func nativeDecidesAlike(t *testing.T, s *cbqstest.Space, st *cbqstest.Stream) {
 				nativeOK(t, err)
 				allowed := h.grant.Authorize(request) == nil
 				verdicts[allowed]++
-				nativeSame(t, fmt.Sprintf("%s with bit %d, lanes %v, groups %v", method, bit, h.grant.Lanes.IDs, h.grant.Groups.IDs), allowed, len(reply.Errs) == 0)
+				what := fmt.Sprintf("%s with bit %d, lanes %v, groups %v", method, bit, h.grant.Lanes.IDs, h.grant.Groups.IDs)
+				nativeSame(t, what, allowed, len(reply.Errs) == 0)
 			}
 		}
 	}
