@@ -99,13 +99,12 @@ func TestSocketSlowConsumer(t *testing.T) {
 	}
 }
 
-func TestSocketStopsReadingFromAPeerThatDoesNotRead(t *testing.T) {
+func TestSocketClosesAPeerThatDoesNotRead(t *testing.T) {
 	t.Parallel()
 	r := newSocketRig(t, socketLimits(socket.Limits{Stall: time.Millisecond}))
 	st := r.Stream(t)
 	p, other := r.holder(t, st), r.holder(t, st)
-	request := p.encode(&cbqs.Request{SessionID: p.session, Body: &cbqs.GetStreamSettings{}})
-	requests := bytes.Repeat(append([]byte{0x82, 0x80 | byte(len(request)), 0, 0, 0, 0}, request...), 1000)
+	requests := p.maskedRequests(1000)
 	for sent := 0; ; sent += len(requests) {
 		p.must(p.tls.SetWriteDeadline(time.Now().Add(300 * time.Millisecond)))
 		if _, err := p.tls.Write(requests); errors.Is(err, os.ErrDeadlineExceeded) {
@@ -121,6 +120,45 @@ func TestSocketStopsReadingFromAPeerThatDoesNotRead(t *testing.T) {
 		s := r.broker.Sockets()
 		return s.Connections+s.Sessions == 0
 	})
+}
+
+// The lowest delivered rate keeps the answers back, so that the test does not depend on the kernel's buffers.
+func TestSocketWindow(t *testing.T) {
+	t.Parallel()
+	const window, requests = 4096, 5000
+	r := newSocketRig(t)
+	st := r.Stream(t)
+	p, admin := r.holder(t, st), r.holder(t, st)
+	elsewhere := r.holder(t, r.Stream(t))
+	fast := st.Snapshot().Params.Settings()
+	slow := fast
+	slow.MaxDeliveredBytesPerSec = 1
+	admin.do(&cbqs.SetStreamSettings{Settings: slow})
+	before := r.broker.Sockets().Frames
+	sent := make(chan error, 1)
+	data := p.maskedRequests(requests)
+	go func() {
+		_, err := p.tls.Write(data)
+		sent <- err
+	}()
+	socketEventually(t, "the window is full", func() bool { return r.broker.Sockets().Frames-before > window })
+	elsewhere.quiet()
+	if got := r.broker.Sockets().Frames - before; got > window+10 {
+		t.Errorf("the broker has read %d frames, want about %d", got, window)
+	}
+	admin.do(&cbqs.SetStreamSettings{Settings: fast})
+	for answers := 0; answers < requests; {
+		if _, ok := p.Next().(*cbqs.Response); ok {
+			answers++
+		}
+	}
+	p.must(<-sent)
+}
+
+// maskedRequests returns n WebSocket messages, each with a small request.
+func (p *socketPeer) maskedRequests(n int) []byte {
+	request := p.encode(&cbqs.Request{SessionID: p.session, Body: &cbqs.GetStreamSettings{}})
+	return bytes.Repeat(append([]byte{0x82, 0x80 | byte(len(request)), 0, 0, 0, 0}, request...), n)
 }
 
 func TestSocketFindsSilentPeers(t *testing.T) {
