@@ -26,7 +26,7 @@ SLOW    := $(SLOW)|SettingsOfRealServers|DigestsOfProcesses|Measure(Mint|Callout
 SLOW    := $(SLOW)|Processes(FormOneCluster|OfSuperclusterWithLeaf)|WhatServersSay|BlastRadius|Redirects|DoctorChangesNothing
 SLOW_IN  = $(sort $(dir $(shell grep -rlE '^func Test($(SLOW))[^[:alnum:]_]' --include='*_test.go' --exclude-dir=interop .)))
 # The scripts that skip under -short, and that test-services runs.
-SCRIPTS := aep_demo_page|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
+SCRIPTS := aep_demo_page|cbqs_|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
 
 # The tests of every push. The long differential runs skip themselves under -short and belong to test-long.
 # Vet is left to lint, which vets more. GOGC trades memory for time: a fifth of what the tests work is collecting garbage.
@@ -39,8 +39,8 @@ test-services:
 	GOGC=400 $(GO) test -short -vet=off -parallel 3 -run '^Test($(SLOW))$$' $(SLOW_IN)
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./cmd/cotalctl/internal/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/...
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestScripts/^($(SCRIPTS))'
+	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/... ./broker/cbqs/store
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|TestScripts/^($(SCRIPTS))'
 
 test-long:
 	$(GO) test -timeout 180m ./...
@@ -71,6 +71,7 @@ bench: $(PAGE)/node_modules
 	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off ./broker/cbqs/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
@@ -91,6 +92,7 @@ demo: build
 	./$(BIN) demo --login
 	./$(BIN) demo --plane
 	./$(BIN) aep demo
+	./$(BIN) cbqs demo
 
 # The stock nats client lives in a module of its own, so that its dependencies stay out of go.mod.
 interop: build

@@ -44,6 +44,9 @@ func (m *model) trim(s cbqs.StreamSettings, nowMS uint64) {
 }
 
 func TestLogAgainstModel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes seconds")
+	}
 	r, random := newRig(t), rand.New(rand.NewPCG(39, 2))
 	s, m, durable, split := r.acquire(), &model{floor: 1}, uint64(0), 0
 	l := r.log(s, 0)
@@ -108,6 +111,9 @@ func TestLogAgainstModel(t *testing.T) {
 }
 
 func TestBatchCloses(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for windows")
+	}
 	for name, c := range map[string]struct {
 		records, lanes, size int
 		want                 []uint64 // the last sequence of each batch

@@ -21,16 +21,25 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natstest"
 )
 
-// TestAEPPage runs the commands of docs/aep.md in an empty folder, on a free loopback port in place of the addresses shown.
+func TestAEPPage(t *testing.T) { followPage(t, "aep.md") }
+
+func TestCBQSPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs a provider")
+	}
+	followPage(t, "cbqs.md")
+}
+
+// followPage runs the commands of a page in an empty folder, on a free loopback port in place of the addresses shown.
 // Their output must begin with what is shown, where … stands for anything.
-func TestAEPPage(t *testing.T) {
+func followPage(t *testing.T, name string) {
 	t.Parallel()
 	for _, program := range []string{"bash", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip(err)
 		}
 	}
-	page, err := docs.Files.ReadFile("aep.md")
+	page, err := docs.Files.ReadFile(name)
 	readmeOK(t, err)
 	dir, url, stop, commands := t.TempDir(), "", func() {}, 0
 	readmeOK(t, natstest.WriteCertificate(dir, "127.0.0.1"))
@@ -58,7 +67,7 @@ func TestAEPPage(t *testing.T) {
 	}
 }
 
-// serveShown returns the first line that aep serve prints.
+// serveShown returns the first line that a serve command prints.
 func serveShown(t *testing.T, dir, line string) (ready string, stop func()) {
 	t.Helper()
 	cmd := exec.Command("bash", "-c", "exec "+line)
