@@ -94,6 +94,11 @@ func (l *Log) awaitBatch() bool {
 }
 
 func (l *Log) commitBatch() {
+	var err error
+	if l.torn {
+		err = l.closeTornBatch(l.store.life)
+		l.torn = err != nil
+	}
 	limit := l.config.Snapshot().Params.CommitBatchMaxRecords
 	l.mu.Lock()
 	batch, at := l.pending[:min(uint64(len(l.pending)), limit)], l.tail.next()
@@ -110,7 +115,9 @@ func (l *Log) commitBatch() {
 		}
 		messages[i] = message{subject: l.prefix + "l." + strconv.FormatUint(r.lane, 10), body: body}
 	}
-	err := l.commit(runs, messages)
+	if err == nil {
+		err = l.commit(runs, messages)
+	}
 
 	l.mu.Lock()
 	l.pending = l.pending[len(batch):]

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/ed25519"
 	"encoding/hex"
+	"errors"
 	"sync"
 	"time"
 
@@ -50,6 +51,8 @@ type Log struct {
 	recent       recent
 	hints        map[cbqs.ID]uint64 // where the predecessors of the receipts that were last asked for are stored
 
+	torn bool // records without a receipt follow the tail; only the goroutine that commits has it
+
 	trimming sync.Mutex
 	purged   uint64 // nothing is stored before this sequence of JetStream
 }
@@ -71,7 +74,10 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 		l.tail, err = decodeCheckpoint(*last)
 	}
 	if err == nil {
-		err = l.closeTornBatch(ctx)
+		// A server that reaches max_file_store tears the batch too. Reads and retention must not wait for room.
+		if err = l.closeTornBatch(ctx); errors.Is(err, ErrFull) {
+			l.torn, err = true, nil
+		}
 	}
 	if err == nil {
 		l.floor, err = l.search(ctx, 1, l.tail, 1, func(m mark) bool { return m.Sequence >= c.Floor })

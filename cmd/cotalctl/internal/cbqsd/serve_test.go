@@ -317,3 +317,54 @@ func TestServeOutlastsItsServerAndChecksItAgain(t *testing.T) {
 	s.StartServer(0)
 	s.ends(i, unfit)
 }
+
+func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
+	t.Parallel()
+	space := cbqstest.New(t, cbqstest.Options{Processes: true})
+	s, server := &served{space, t, space.Stream(t)}, space.Processes[0]
+	restartWith := func(old, next string) {
+		server.Stop()
+		server.Edit(func(config string) string { return strings.Replace(config, old, next, 1) })
+		server.Restart()
+	}
+	const sync, small = "sync_interval: always", "sync_interval: always, max_file_store: 500KB"
+	restartWith(sync, small)
+	i := s.Serve()
+	session, acknowledged := s.session(i), uint64(0)
+	for ; ; acknowledged++ {
+		if _, err := session.Append(t.Context(), 0, make([]byte, 100_000)); err != nil {
+			break
+		} else if acknowledged > 8 {
+			t.Fatal("the limit does not hold")
+		}
+	}
+	// The server has stored the last record and refused its receipt, so the writer starts anew from the log.
+	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["writer"] == 1 && r.Counters["commit_failures_total"] > 0 })
+	s.probes(i, 503, "unhealthy")
+	session = s.session(i)
+	_, err := session.Append(t.Context(), 0, nil)
+	s.want("refusal", cbqs.CodeOf(err), cbqs.Internal)
+	receipt, err := session.Checkpoint(t.Context(), nil)
+	s.ok(err)
+	s.want("last sequence", receipt.LastSequence, acknowledged)
+
+	restartWith(small, sync)
+	var sequence uint64
+	natstest.Await(t, func() string { // the restart may end a connection
+		i.AwaitWriter()
+		conn, err := client.Dial(t.Context(), i.Endpoint, client.Options{Policy: s.Policy})
+		if err != nil {
+			return err.Error()
+		}
+		defer conn.Close()
+		g, key := s.stream.Grant()
+		if session, err = conn.Open(t.Context(), g, key); err == nil {
+			sequence, err = session.Append(t.Context(), 0, nil)
+		}
+		if err != nil {
+			return err.Error()
+		}
+		return ""
+	})
+	s.want("the torn record has got its receipt", sequence >= acknowledged+2, true)
+}
