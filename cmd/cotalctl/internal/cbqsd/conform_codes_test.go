@@ -11,10 +11,10 @@ import (
 
 // specUnseen are the codes that TestConformCodes does not see, and why.
 var specUnseen = map[cbqs.Code]string{
-	cbqs.Backpressure:                "no request asks for a lease, so the subscription of a full group waits",
-	cbqs.HolderInFlightLimitExceeded: "the subscription of a holder at its bound waits too",
+	cbqs.Backpressure:                "no frame asks for a lease, so a subscription waits; TestNative gets the code",
+	cbqs.HolderInFlightLimitExceeded: "as Backpressure",
 	cbqs.SettingsRejected:            "this provider serves all valid settings",
-	cbqs.SlowConsumer:                "it needs a peer that stops reading, which the tests of the socket have",
+	cbqs.SlowConsumer:                "it needs a peer that stops reading, as in TestSocketSlowConsumer",
 }
 
 // §14: each code answers a request that has one fault, and the request succeeds without it.

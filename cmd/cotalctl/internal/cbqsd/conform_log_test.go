@@ -3,6 +3,7 @@ package cbqsd_test
 import (
 	"crypto/ed25519"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -103,6 +104,23 @@ func TestConformCheckpoints(t *testing.T) {
 		st.ok(&cbqs.Ack{Lease: lease})
 		specSame(t, "payloads", []string{"a", "b"}, st.audit())
 	})
+}
+
+// §10 and §17: while a commit cannot finish, its record is neither acknowledged nor served, and the broker is not ready.
+func TestConformStalledCommit(t *testing.T) {
+	b := newSpecBroker(t, nil)
+	st := b.stream(t)
+	cursor := st.subscribe(specReplay(1))
+	st.take(cursor, st.put(0, "stored"))
+	specProbe(t, b, "/readyz", http.StatusOK, "")
+	b.StopServer(0)
+	defer b.StartServer(0)
+	st.send(&cbqs.Append{Payload: []byte("waiting")})
+	// The probe does not say why, and the lost connection alone would fail it.
+	socketEventually(t, "the commit counts as stalled", func() bool { return strings.Contains(fmt.Sprint(b.server.Ready()), "commit") })
+	specProbe(t, b, "/readyz", http.StatusServiceUnavailable, "")
+	st.ok(&cbqs.Credit{SubscriptionID: cursor})
+	specSame(t, "frames", 0, len(st.kept))
 }
 
 // rotate gives the provider another key on the chain.

@@ -209,7 +209,7 @@ func TestConformSilentChain(t *testing.T) {
 	s := st.stranger(long)
 	short, cursor := st.subscribe(specReplay(1)), s.subscribe(specReplay(1))
 	st.take(short, s.put(0, "one"))
-	specProbe(t, b, "/statusz", `"degraded":false`)
+	specProbe(t, b, "/statusz", http.StatusOK, `"degraded":false`)
 
 	b.Silence(true)
 	st.Revoke()
@@ -227,18 +227,17 @@ func TestConformSilentChain(t *testing.T) {
 	specOneOf(t, "a request after the expiry", st.code(&cbqs.Append{}), cbqs.GrantExpired, cbqs.SessionNotOpen)
 	st.refused(cbqs.SessionNotOpen, &cbqs.Credit{SubscriptionID: short, Bytes: 1})
 
-	specProbe(t, b, "/readyz", "")
-	specProbe(t, b, "/statusz", `"degraded":true`)
-	specProbe(t, b, "/metrics", "snapshot_age")
+	specProbe(t, b, "/readyz", http.StatusOK, "")
+	specProbe(t, b, "/statusz", http.StatusOK, `"degraded":true`)
+	specProbe(t, b, "/metrics", http.StatusOK, "snapshot_age")
 
 	b.Silence(false)
 	specOneOf(t, "a request after the refresh", s.code(&cbqs.Append{}), cbqs.AuthorizationGenerationStale, cbqs.SessionNotOpen)
 	specSame(t, "sequence", 3, st.stranger().put(0, "three"))
 }
 
-// specProbe waits until a probe answers 200 with a text, blanks aside. It waits because a jump of the clock makes the last attempt
-// to refresh look old.
-func specProbe(t *testing.T, b *specBroker, path, want string) {
+// specProbe waits until a probe answers with a status and a text, blanks aside.
+func specProbe(t *testing.T, b *specBroker, path string, status int, want string) {
 	t.Helper()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		r, err := b.HTTP.Get(b.server.URL + path)
@@ -246,11 +245,11 @@ func specProbe(t *testing.T, b *specBroker, path, want string) {
 		body, err := io.ReadAll(r.Body)
 		r.Body.Close()
 		specCheck(t, err)
-		if r.StatusCode == http.StatusOK && strings.Contains(strings.ReplaceAll(string(body), " ", ""), want) {
+		if r.StatusCode == status && strings.Contains(strings.ReplaceAll(string(body), " ", ""), want) {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatalf("%s: got %s %s, want 200 with %s", path, r.Status, body, want)
+			t.Fatalf("%s: got %s %s, want %d with %s", path, r.Status, body, status, want)
 		}
 	}
 }

@@ -136,6 +136,12 @@ func nativeLeases(c *nativeCase) {
 	waiting := h.waiting("lease.0.1", nativeLongWait)
 	h.must("delete-group.0.1", "")
 	nativeSame(t, "deleted", cbqs.GroupNotFound, waiting.next().Code)
+
+	h.must("create-group.0", strings.Replace(nativeGroupJSON, `"max_in_flight_per_holder":4`, `"max_in_flight_per_holder":1`, 1))
+	h.must("append.0", "one")
+	h.must("append.0", "two")
+	h.must("lease.0.2", nativeLongWait)
+	nativeSame(t, "a holder at its bound", cbqs.HolderInFlightLimitExceeded, h.ask("lease.0.2", `{"wait_ms":100}`).Code)
 }
 
 // A wait that ends while the lease is being stored must not hide that lease: the record has only one attempt here.
