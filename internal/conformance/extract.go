@@ -28,6 +28,7 @@ var (
 	breaks   = regexp.MustCompile(`[.;!?](?:\*\*|["”)\]])*\s+|\t|\n`)
 	keywords = regexp.MustCompile(`\bMUST NOT\b|\bMUST\b|\bREQUIRED\b|\bSHALL(?: NOT)?\b|\b[Oo]nly\b|\bONLY\b|\b[Nn]ever\b|\bNEVER\b`)
 	advice   = regexp.MustCompile(keywords.String() + `|\bSHOULD(?: NOT)?\b|\bRECOMMENDED\b|\bMAY\b|\bOPTIONAL\b`)
+	item     = regexp.MustCompile(`^(?:• )?(\d+|[A-Z])\. `)
 	spaces   = regexp.MustCompile(`[\s*_` + "`" + `]+`)
 )
 
@@ -35,24 +36,15 @@ var (
 // and table cells, and keeps the sentences with a key word: MUST, MUST NOT, REQUIRED, SHALL, "only", "never". wanted names the
 // sections in the order in which they stand; each must be there, with its heading on a line of its own. The first heading of a
 // name counts: a table of contents behind the text repeats them.
-func Extract(text string, wanted []string) ([]Section, error) { return extract(text, wanted, keywords) }
+func Extract(text string, wanted []string) ([]Section, error) {
+	return (&Outline{}).Extract(text, wanted)
+}
 
 // Extract is [Extract] for the format and the key words that the outline states.
 func (o *Outline) Extract(text string, wanted []string) ([]Section, error) {
 	if o.Markdown {
 		text = unwrap(text)
 	}
-	return extract(text, wanted, o.keywords())
-}
-
-func (o *Outline) keywords() *regexp.Regexp {
-	if o.Advice {
-		return advice
-	}
-	return keywords
-}
-
-func extract(text string, wanted []string, words *regexp.Regexp) ([]Section, error) {
 	found := map[string]*Section{}
 	var current *Section
 	for line := range strings.Lines(text) {
@@ -63,7 +55,7 @@ func extract(text string, wanted []string, words *regexp.Regexp) ([]Section, err
 			continue
 		}
 		if current != nil {
-			current.add(line, words)
+			o.add(current, line)
 		}
 	}
 	var out []Section
@@ -77,16 +69,26 @@ func extract(text string, wanted []string, words *regexp.Regexp) ([]Section, err
 	return out, nil
 }
 
-func (s *Section) add(line string, words *regexp.Regexp) {
-	start := 0
+// add takes the entries of one line of a section.
+func (o *Outline) add(s *Section, line string) {
+	if o.Items {
+		if m := item.FindStringSubmatch(line); m != nil {
+			s.sentence(line[len(m[0]):], "item "+m[1])
+		}
+		return
+	}
+	words, start := keywords, 0
+	if o.Advice {
+		words = advice
+	}
 	for _, end := range append(breaks.FindAllStringIndex(line, -1), []int{len(line), len(line)}) {
-		s.sentence(strings.TrimSpace(line[start:end[1]]), words)
+		text := strings.TrimSpace(line[start:end[1]])
+		s.sentence(text, words.FindString(text))
 		start = end[1]
 	}
 }
 
-func (s *Section) sentence(text string, words *regexp.Regexp) {
-	must := words.FindString(text)
+func (s *Section) sentence(text, must string) {
 	if must == "" {
 		return
 	}

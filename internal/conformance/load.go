@@ -22,7 +22,7 @@ const maxWords = 120 // bytes of an entry's words: enough to find a sentence, to
 
 var (
 	digestForm = regexp.MustCompile(`^[0-9a-f]{12}$`)
-	wholeMust  = regexp.MustCompile(`^(?:` + advice.String() + `)$`)
+	wholeMust  = regexp.MustCompile(`^(?:` + advice.String() + `|item (?:\d+|[A-Z]))$`)
 )
 
 // Load reads a book: sections.yaml and one sheet per section that it marks as accounted for. It reports everything that is wrong

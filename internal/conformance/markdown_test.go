@@ -29,3 +29,19 @@ func TestExtractMarkdown(t *testing.T) {
 		}
 	}
 }
+
+func TestExtractItems(t *testing.T) {
+	t.Parallel()
+	const text = "2. Keys\nA key MUST be unique.\n1. it signs. It MUST verify;\n• A. the clock\n• no letter\n3. Locks\n1. it locks\n"
+	sections, err := (&conformance.Outline{Items: true}).Extract(text, []string{"2"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for _, s := range sections[0].Sentences {
+		got = append(got, s.ID, s.Must, s.Text)
+	}
+	if diff := cmp.Diff([]string{"2-001", "item 1", "it signs. It MUST verify;", "2-002", "item A", "the clock"}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}

@@ -18,6 +18,7 @@ type Outline struct {
 	Companions        []string          // other documents that a citation may begin with; their sections are not checked
 	Markdown          bool              // the text is Markdown, not plain
 	Advice            bool              // SHOULD, RECOMMENDED, MAY and OPTIONAL are key words too
+	Items             bool              // an entry is a whole numbered or lettered item of a list, with or without a key word
 }
 
 // Heading is one section of the outline.
@@ -32,9 +33,9 @@ var (
 )
 
 func parseOutline(r *source.Report, file string, data []byte) *Outline {
-	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions", "companions", "markdown", "advice")
+	m := source.Parse(r, file, data).Map("document", "version", "sections", "decisions", "companions", "markdown", "advice", "items")
 	o := &Outline{Document: m.Need("document").Text(), Version: m.Need("version").Text(), Decisions: map[string]string{}}
-	o.Markdown, o.Advice = m.Get("markdown").Bool(), m.Get("advice").Bool()
+	o.Markdown, o.Advice, o.Items = m.Get("markdown").Bool(), m.Get("advice").Bool(), m.Get("items").Bool()
 	for _, n := range m.Get("companions").Items() {
 		o.Companions = append(o.Companions, n.Text())
 	}

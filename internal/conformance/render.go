@@ -40,6 +40,9 @@ func (b *Book) page(w *strings.Builder, known *Known) {
 	if b.Outline.Advice {
 		w.WriteString("Here SHOULD, RECOMMENDED, MAY and OPTIONAL are key words too.\n\n")
 	}
+	if b.Outline.Items {
+		w.WriteString("Here an entry is a whole item of a list, and its number or letter stands for the key word.\n\n")
+	}
 	b.summary(w)
 	b.parties(w)
 	for _, s := range b.Sheets {

@@ -20,7 +20,7 @@ const (
 	textVar, bookVar = "CONFORMANCE_TEXT", "CONFORMANCE_BOOK"
 )
 
-var names = []string{"aep-0.1", "cotal-v0.5"}
+var names = []string{"aep-0.1", "cbqs-v2", "cotal-v0.5"}
 
 func shipped(t *testing.T, name string) (*conformance.Book, *contract.Contract) {
 	t.Helper()
