@@ -42,7 +42,7 @@ func TestConformLeases(t *testing.T) {
 		st.put(0, "a")
 		began := time.Now()
 		sub := st.subscribe(specJoin(st.group(func(c *cbqs.GroupConfig) { c.VisibilityTimeoutMS = 200 })))
-		if st.lease(sub, 1) == st.lease(sub, 1) || time.Since(began) < 199*time.Millisecond {
+		if first, second := st.lease(sub, 1), st.lease(sub, 1); first == second || time.Since(began) < 199*time.Millisecond {
 			t.Errorf("the second delivery came after %v, or with the same lease", time.Since(began))
 		}
 	})

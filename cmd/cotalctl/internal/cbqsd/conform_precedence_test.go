@@ -117,7 +117,9 @@ func (s *specScene) methods() []specMethod {
 			return &cbqs.Append{LaneID: lane(f), Payload: make([]byte, specPick(f, cbqs.MessageTooLarge, 9, 8))}
 		}},
 		{"CreateLane", F{verb, cbqs.LaneScopeTooNarrow, suspended}, func(F) R { return &cbqs.CreateLane{} }},
-		{"ListLanes", F{verb, cbqs.PageLimitInvalid}, func(f F) R { return &cbqs.ListLanes{Limit: specPick[uint32](f, cbqs.PageLimitInvalid, 0, 1)} }},
+		{"ListLanes", F{verb, cbqs.PageLimitInvalid}, func(f F) R {
+			return &cbqs.ListLanes{Limit: specPick[uint32](f, cbqs.PageLimitInvalid, 0, 1)}
+		}},
 		{"CreateGroup", F{verb, lanes, cbqs.GroupScopeTooNarrow, suspended, cbqs.LaneNotFound, cbqs.GroupConfigInvalid, cbqs.CursorTooOld},
 			func(f F) R { c := config(f); c.GroupID = 0; return &cbqs.CreateGroup{Config: c} }},
 		{"UpdateGroup", F{verb, lanes, groups, suspended, cbqs.GroupNotFound, cbqs.GroupConfigInvalid},
@@ -136,7 +138,7 @@ func (s *specScene) methods() []specMethod {
 			return &cbqs.GetCheckpoint{CheckpointID: specPick(f, cbqs.CheckpointNotFound, &own, nil)}
 		}},
 		{"Extend", slices.Concat(onLease, F{suspended, cbqs.DelayTooLarge}), func(f F) R {
-			return &cbqs.Extend{Lease: lease(f), ExtendMS: specPick(f, cbqs.DelayTooLarge, s.config.MaxVisibilityMS+1, s.config.VisibilityTimeoutMS)}
+			return &cbqs.Extend{Lease: lease(f), ExtendMS: specPick(f, cbqs.DelayTooLarge, s.config.MaxVisibilityMS+1, specMS(specVisibility))}
 		}},
 		{"Ack", onLease, func(f F) R { return &cbqs.Ack{Lease: lease(f)} }},
 		{"Nack", onLease, func(f F) R { return &cbqs.Nack{Lease: lease(f)} }},
@@ -150,7 +152,7 @@ func (s *specScene) methods() []specMethod {
 func (s *specScene) ask(m specMethod, f specFaults) cbqs.Code {
 	session := s.sessions[[4]bool{f.has(cbqs.VerbDenied), f.has(cbqs.LaneScopeDenied, cbqs.LaneScopeTooNarrow),
 		f.has(cbqs.GroupScopeDenied, cbqs.GroupScopeTooNarrow), f.has(cbqs.LeaseNotYours)}]
-	request := &cbqs.Request{RequestID: cbqstest.NewID(), SessionID: specPick(f, cbqs.SessionNotOpen, cbqstest.NewID(), session.id), Body: m.body(f)}
+	request := &cbqs.Request{RequestID: cbqstest.NewID(), SessionID: specPick(f, cbqs.SessionNotOpen, cbqs.ID{}, session.id), Body: m.body(f)}
 	frame, err := cbqs.EncodeClient(request)
 	specCheck(s.t, err)
 	frame[0] = specPick(f, cbqs.UnsupportedVersion, 1, frame[0])
