@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -128,6 +129,7 @@ func (c *Conn) write() error {
 		case <-c.Done():
 			return nil
 		case message := <-c.out:
+			runtime.Gosched() // a send runs this goroutine next, before the other callers that one batch of answers has woken
 			c.tcp.hold()
 			err := c.ws.Write(context.Background(), websocket.MessageBinary, message)
 			for n := len(c.out); n > 0 && err == nil; n-- {
