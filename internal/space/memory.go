@@ -121,7 +121,7 @@ const restoreTime = 10 * time.Second
 // are served: its streams on disk are there, and provisioning makes the rest.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 	for _, hosted := range h.spaces {
-		if hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // several replicas are in the memory of a cluster
+		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // several replicas are in the memory of a cluster
 			continue
 		}
 		if err := hosted.restore(env, h, broker); err != nil {

@@ -82,6 +82,9 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 	if m.dir, m.record, err = OpenRecorded(r.Dir, r.Space); err != nil {
 		return nil, err
 	}
+	if err := m.record.Here(); err != nil {
+		return nil, err
+	}
 	env.WarnCopied(m.dir, m.record.Space)
 	if m.contract, m.topology, err = (Choice{}).Load(m.record); err != nil {
 		return nil, err

@@ -24,6 +24,9 @@ func NewBriefMinter(env *Env, dir, name string) (_ *BriefMinter, err error) {
 	if m.dir, m.record, err = OpenRecorded(dir, name); err != nil {
 		return nil, err
 	}
+	if err := m.record.Here(); err != nil {
+		return nil, err
+	}
 	m.contract, m.topology, err = Choice{}.Load(m.record)
 	return &BriefMinter{m}, err
 }

@@ -116,7 +116,7 @@ func (s *Space) writeRecord() error {
 // record joins what was recorded of the space with what is asked for now. A choice once made is not silently made anew.
 func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
-		Callout: old.Callout, Plane: old.Plane}
+		Callout: old.Callout, Plane: old.Plane, Away: old.Away}
 	var err error
 	if old.applied() {
 		info.Contract = old.Contract

@@ -38,11 +38,14 @@ type Resident struct {
 	revoking sync.Mutex // waiting here has no timeout, unlike waiting for the directory
 }
 
-// Reside opens a provisioned space. The request must name its servers.
+// Reside opens a provisioned space; one that is away is [ErrAway]. The request must name its servers.
 func Reside(env *Env, req Request) (r *Resident, err error) {
 	r = &Resident{env: *env, req: req}
 	r.env.Applied = nil
 	if r.Dir, r.record, err = OpenRecorded(req.Dir, req.Name); err != nil {
+		return nil, err
+	}
+	if err := r.record.Here(); err != nil && !req.Away {
 		return nil, err
 	}
 	r.Name, r.req.Name = r.record.Space, r.record.Space

@@ -37,6 +37,7 @@ type Request struct {
 	Fit      *FitRequest       // the doctor is asked first; nil: it is not
 	CutFrom  string            // the contract that the space leaves for the chosen one
 	Unread   bool              // it is worked on also where its contract cannot be loaded
+	Away     bool              // it is worked on also while it is away
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
@@ -203,7 +204,13 @@ func (s *Space) lock() (err error) {
 	s.dir.Observe(s.env.Wrote)
 	ctx, cancel := s.lockContext()
 	defer cancel()
-	s.unlock, err = s.dir.Lock(ctx)
+	if s.unlock, err = s.dir.Lock(ctx); err != nil {
+		return err
+	}
+	if err = s.stillHere(); err != nil {
+		s.unlock()
+		s.unlock = nil
+	}
 	return err
 }
 

@@ -32,6 +32,9 @@ type SpaceInfo struct {
 	Plane    bool              `yaml:"plane,omitempty"`    // only the authority plane issues to principals; stops older releases too
 	CutAt    int64             `yaml:"cut_at,omitempty"`   // Unix seconds at which it left an earlier contract
 	Limits   Limits            `yaml:"limits,omitempty"`
+
+	// Away says why nothing may serve, mint for or provision the space here, such as "it has moved to DIR". It stops older releases too.
+	Away string `yaml:"away,omitempty"`
 }
 
 // Limits replace the size and age of the streams that a contract limits in both. A zero field leaves the contract's.
