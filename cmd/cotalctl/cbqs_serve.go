@@ -23,7 +23,7 @@ const cbqsPort = 8739
 type cbqsServeCmd struct {
 	cbqsChainFlag
 	Key           []string      `sep:"none" help:"The provider's private signing key; repeat it for a rotation." placeholder:"FILE"`
-	Provider      cbqs.Address  `help:"The provider's address. Default: the first that has a --key on the chain." placeholder:"ADDRESS"`
+	Provider      cbqs.Address  `help:"The provider's address on the chain." placeholder:"ADDRESS"`
 	ChainInstance cbqs.ID       `help:"The chain's id. Default: that of the first snapshot." placeholder:"ID"`
 	BlockTime     time.Duration `help:"Time of one block, by which snapshots age while the chain is silent. Default: measured." placeholder:"DURATION"`
 
@@ -51,7 +51,8 @@ func (c *cbqsServeCmd) Help() string {
 	return "One instance of a space is the writer, and each other one is a standby that takes over when the writer is gone. " +
 		"Without a chain it runs all that is needed for trying out: a NATS server, the reference chain, a key and a certificate. " +
 		"It serves until SIGTERM. See cotalctl explain cbqs/serve.\n\n" +
-		examples("cotalctl cbqs serve", "cotalctl cbqs serve --chain https://node.example.com --key provider.key --server tls://nats.example.com \\\n"+
+		examples("cotalctl cbqs serve", "cotalctl cbqs serve --chain https://node.example.com --key provider.key \\\n"+
+			"  --provider 0xb2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2 --server tls://nats.example.com \\\n"+
 			"  --listen 0.0.0.0:443 --cert site.pem --cert-key site.key")
 }
 
@@ -151,6 +152,8 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 		return exit.Usage(errors.New("a provider needs its signing key"), "give --key; cotalctl cbqs key makes one")
 	case c.Cert == "" && !c.BehindProxy:
 		return exit.Usage(errors.New("clients connect only with TLS"), "give --cert and --cert-key, or --behind-proxy if a proxy ends TLS")
+	case c.Provider == cbqs.Address{}: // anyone can register a public key under another address
+		return exit.Usage(errors.New("a provider needs its address on the chain"), "give --provider 0x…")
 	}
 	location, err := c.location()
 	if err != nil {
@@ -173,9 +176,6 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 	}
 	if u, err := url.Parse(location); err == nil && u.Scheme == "http" && !daemon.Loopback(u.Hostname()) {
 		config.Log.Warn("--chain has no TLS: whoever can change that traffic can use every stream")
-	}
-	if c.Provider == (cbqs.Address{}) {
-		config.Log.Warn("no --provider: a new space takes the first provider that has one of its keys on the chain")
 	}
 	return nil
 }

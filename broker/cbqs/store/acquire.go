@@ -15,6 +15,8 @@ import (
 
 const watchEvery = time.Second
 
+var errReplaced = fmt.Errorf("%w: another instance has taken over", ErrFenced)
+
 // Acquire waits until no other writer lives, and then makes every earlier one's next write fail. It also waits for a server that is away.
 func Acquire(ctx context.Context, c Config) (*Store, error) {
 	c.Takeover = cmp.Or(c.Takeover, 3*time.Second)
@@ -167,7 +169,7 @@ func (s *Store) checkClaim(ctx context.Context) error {
 	defer s.claiming.Unlock()
 	stored, err := s.lastClaim(ctx)
 	if err == nil && stored > s.claim {
-		s.end(ErrFenced)
+		s.end(errReplaced)
 	}
 	return cmp.Or(s.Err(), err)
 }

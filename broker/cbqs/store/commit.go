@@ -135,9 +135,11 @@ func (s *Store) isStored(count int, id string) (bool, error) {
 		case m.stored == s.last+uint64(count) && m.header.Get(commitHeader) == id:
 			return true, nil
 		case m.stored < s.last:
-			s.log.Error("the log has lost acknowledged messages", "written", s.last, "found", m.stored)
+			return false, fmt.Errorf("%w: it has lost acknowledged messages, and ends at %d instead of %d", ErrFenced, m.stored, s.last)
+		case m.header.Get(commitHeader) == id:
+			return false, fmt.Errorf("%w: the server has stored a part of a batch, as it does when it gets full", ErrFenced)
 		}
-		return false, ErrFenced
+		return false, errReplaced
 	}
 }
 
@@ -153,12 +155,9 @@ func (s *Store) send(messages []message, id string) error {
 	defer answers.Unsubscribe()
 	batch, answered, unanswered := rand.Text(), 0, 0
 	for i, m := range messages {
-		header, last := nats.Header{}, i == len(messages)-1
+		header, last := nats.Header{commitHeader: {id}}, i == len(messages)-1
 		if i == 0 {
 			header.Set(jetstream.ExpectedLastSeqHeader, strconv.FormatUint(s.last, 10))
-		}
-		if last {
-			header.Set(commitHeader, id)
 		}
 		if len(messages) > 1 {
 			header["Nats-Batch-Id"], header["Nats-Batch-Sequence"] = []string{batch}, []string{strconv.Itoa(i + 1)}

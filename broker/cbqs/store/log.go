@@ -88,7 +88,7 @@ func (s *Store) Log(ctx context.Context, c LogConfig) (*Log, error) {
 	return l, nil
 }
 
-// closeTornBatch gives a receipt to records that have none. A power cut can leave them; nobody was told of them.
+// closeTornBatch gives a receipt to records that have none. A power cut or a full server can leave them; nobody was told of them.
 func (l *Log) closeTornBatch(ctx context.Context) error {
 	var runs []run
 	for next := (Place{l.tail.Sequence, l.tail.Stored + 1}); ; {

@@ -27,7 +27,7 @@ import (
 // Why a store refuses or ends.
 var (
 	ErrFull    = errors.New("the store has no room")
-	ErrFenced  = errors.New("another writer has changed the log")
+	ErrFenced  = errors.New("the log does not end where this writer left it")
 	ErrClosed  = errors.New("the store is closed")
 	ErrFormat  = errors.New("the store lacks the marker cbqs/store-format = 2")
 	ErrDamaged = errors.New("the store holds a message that no writer of this version has made")
