@@ -111,6 +111,7 @@ type cli struct {
 	CBQS        cbqsCmd        `cmd:"" help:"Run and use a queue whose provider signs for what it stored (CBQS v2)."`
 	Rotate      rotateCmd      `cmd:"" help:"Replace the keys that sign users, of a space or of the system account."`
 	Revoke      revokeCmd      `cmd:"" help:"Take back what a user was issued, and disconnect it."`
+	Space       spaceCmd       `cmd:"" help:"Back up a space, restore it, or move it to another broker."`
 	Cutover     cutoverCmd     `cmd:"" help:"Move from an old contract to its successor, and check what old credentials still reach."`
 	Compile     compileCmd     `cmd:"" help:"Print the permission set of a profile, each entry with its rows."`
 	Handle      handleCmd      `cmd:"" help:"Sign, check, redeem and revoke capability handles."`

@@ -584,6 +584,7 @@ var table = map[string]rule{
 		"internal/exit", "internal/holder", "internal/inventory", "internal/probe", "internal/probe/live", "internal/probe/raw",
 		"internal/probe/sandbox", "internal/provision", "internal/show", "internal/source", "internal/space", "internal/subject",
 		"internal/trust", jwt, natsGo}},
+	"internal/backup":    {may: []string{"internal/exit", "internal/source", "internal/trust", "filippo.io/age", nkeys, "golang.org/x/sync/errgroup"}},
 	"internal/probe/raw": {},
 	"internal/probe": {may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/mint", "internal/probe/raw",
 		"internal/subject", jwt}},

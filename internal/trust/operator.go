@@ -110,3 +110,6 @@ func (d *Dir) signAll(key nkeys.KeyPair, now time.Time) error {
 	}
 	return nil
 }
+
+// OperatorSigner is the key of the operator, which signs the manifest of a backup. The caller wipes it.
+func (d *Dir) OperatorSigner() (nkeys.KeyPair, error) { return d.key(d.operator.Subject) }

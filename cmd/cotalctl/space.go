@@ -1,0 +1,5 @@
+package main
+
+// spaceCmd groups what is done to a whole space.
+type spaceCmd struct {
+}

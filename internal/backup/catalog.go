@@ -1,0 +1,94 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+// idTime is the form of the time with which an id begins, so that ids sort by age.
+const idTime = "20060102T150405.000Z"
+
+var (
+	spaceForm = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^[0-9A-Za-z][0-9A-Za-z_-]*$`) })
+	idForm    = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^\d{8}T\d{6}\.\d{3}Z-[0-9a-f]{4}$`) })
+	partForm  = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`^(\d{6,}\.age|manifest\.json)(\.tmp)?$`) })
+)
+
+func partFile(index int) string { return fmt.Sprintf("%06d.age", index+1) }
+
+func checkSpace(space string) error {
+	if !spaceForm().MatchString(space) {
+		return exit.Usage(fmt.Errorf("%.80q is not the name of a space", space), "a name has letters, digits, - and _")
+	}
+	return nil
+}
+
+// named lists what in a folder has a certain form, sorted. All else belongs to the user.
+func named(ctx context.Context, s Store, folder string, form *regexp.Regexp) ([]string, error) {
+	names, err := s.list(ctx, folder)
+	names = slices.DeleteFunc(names, func(name string) bool { return !form.MatchString(name) })
+	slices.Sort(names)
+	return slices.Compact(names), err
+}
+
+// Spaces lists the spaces that have a backup in the store, sorted.
+func Spaces(ctx context.Context, s Store) (spaces []string, err error) {
+	names, err := named(ctx, s, "", spaceForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		ids, err := List(ctx, s, name)
+		if err != nil {
+			return nil, err
+		}
+		if len(ids) > 0 {
+			spaces = append(spaces, name)
+		}
+	}
+	return spaces, nil
+}
+
+// List returns the ids of a space's backups, the oldest first. What has no manifest is no backup.
+func List(ctx context.Context, s Store, space string) (whole []string, err error) {
+	if err := checkSpace(space); err != nil {
+		return nil, err
+	}
+	ids, err := named(ctx, s, space, idForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range ids {
+		files, err := s.list(ctx, path.Join(space, id))
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(files, manifestFile) {
+			whole = append(whole, id)
+		}
+	}
+	return whole, nil
+}
+
+// drop removes the manifest first, so that no backup is ever left with a part missing.
+func drop(ctx context.Context, s Store, folder string) error {
+	if err := s.remove(ctx, path.Join(folder, manifestFile)); err != nil {
+		return err
+	}
+	files, err := named(ctx, s, folder, partForm())
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		if err := s.remove(ctx, path.Join(folder, file)); err != nil {
+			return err
+		}
+	}
+	return s.remove(ctx, folder)
+}

@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/nats-io/nkeys"
+)
+
+// Schema names the format of a backup: the manifest, and what the parts hold.
+const Schema = "cotalctl/backup/v1"
+
+const (
+	manifestFile = "manifest.json"
+	maxManifest  = 32 << 20 // bytes; a stream takes about 500
+	maxHeader    = 1 << 20  // bytes of the age header of a part; a recipient takes 100 to 2,000
+)
+
+// Manifest says what a backup holds. It is stored in plain text, so it has no secret.
+type Manifest struct {
+	Space    string    `json:"space"`
+	ID       string    `json:"id"`
+	Contract string    `json:"contract"`
+	Operator string    `json:"operator"` // public key that signed the manifest
+	Began    time.Time `json:"began"`    // all that the space held at this time is in the backup
+	Ended    time.Time `json:"ended"`
+	Accounts []Account `json:"accounts"`
+	Parts    []Part    `json:"parts"`
+}
+
+// Account is an account of the space.
+type Account struct {
+	Name    string   `json:"name"`
+	Key     string   `json:"key"` // public
+	Streams []Stream `json:"streams"`
+}
+
+// Stream is the state of a stream or bucket in the backup.
+type Stream struct {
+	Name     string `json:"name"`
+	Messages uint64 `json:"messages"`
+	Bytes    uint64 `json:"bytes"`
+	FirstSeq uint64 `json:"first_seq"`
+	LastSeq  uint64 `json:"last_seq"`
+	Durables int    `json:"durables"`
+}
+
+// Part is one encrypted file. Sizes and digests are those of the stored bytes.
+type Part struct {
+	Name   string `json:"name"`
+	Size   int64  `json:"size"`
+	Digest string `json:"sha256"`
+	// The age header fixes the key of the rest. With its digest, a part that is replaced after Verify yields no byte.
+	HeaderSize   int64  `json:"header_size"`
+	HeaderDigest string `json:"header_sha256"`
+}
+
+// Signer is the key of an operator.
+type Signer interface {
+	PublicKey() (string, error)
+	Sign(data []byte) ([]byte, error)
+}
+
+// signed is what the signature covers. The first line keeps it from being valid for anything else that an operator signs.
+func signed(body []byte) []byte { return append([]byte(Schema+"\n"), body...) }
+
+func envelope(body, signature []byte) []byte {
+	return fmt.Appendf(nil, "{\"schema\": %q,\n\"signature\": %q,\n\"manifest\": %s}\n", Schema, base64.StdEncoding.EncodeToString(signature), body)
+}
+
+func (m Manifest) encode(signer Signer) ([]byte, error) {
+	body, err := json.MarshalIndent(m, "", "  ")
+	if err != nil {
+		return nil, err
+	}
+	signature, err := signer.Sign(signed(body))
+	return envelope(body, signature), err
+}
+
+func decode(data []byte) (m Manifest, err error) {
+	var file struct {
+		Schema    string
+		Signature []byte
+		Manifest  json.RawMessage
+	}
+	if len(data) > maxManifest {
+		return m, fmt.Errorf("the manifest is larger than %d bytes", maxManifest)
+	}
+	err = json.Unmarshal(data, &file)
+	if file.Schema != "" && file.Schema != Schema {
+		return m, fmt.Errorf("%w: got %.60q, want %q", errVersion, file.Schema, Schema)
+	}
+	if err != nil || json.Unmarshal(file.Manifest, &m) != nil || !bytes.Equal(data, envelope(file.Manifest, file.Signature)) {
+		return m, errors.New("the manifest is cut short or was changed")
+	}
+	key, err := nkeys.FromPublicKey(m.Operator)
+	if err != nil || !nkeys.IsValidPublicOperatorKey(m.Operator) || len(m.Operator) != 56 || key.Verify(signed(file.Manifest), file.Signature) != nil {
+		return m, errors.New("the manifest was changed: it does not have the signature of its operator")
+	}
+	return m, m.check()
+}
+
+var errVersion = errors.New("it has another format")
+
+// check refuses what no backup of this program has: a valid signature may be that of a stranger's key.
+func (m Manifest) check() error {
+	names := []string{m.Contract}
+	for _, a := range m.Accounts {
+		names = append(names, a.Name, a.Key)
+		for _, s := range a.Streams {
+			names = append(names, s.Name)
+		}
+	}
+	for _, name := range names {
+		if strings.ContainsFunc(name, unicode.IsControl) {
+			return fmt.Errorf("the name %.80q has a control character", name)
+		}
+	}
+	seen := map[string]bool{}
+	for _, p := range m.Parts {
+		switch {
+		case !fs.ValidPath(p.Name) || strings.Contains(p.Name, `\`):
+			return fmt.Errorf("the name of part %.80q leads out of its folder", p.Name)
+		case seen[p.Name]:
+			return fmt.Errorf("part %.80q is there twice", p.Name)
+		case p.HeaderSize <= 0 || p.HeaderSize > min(p.Size, maxHeader):
+			return fmt.Errorf("part %.80q has a header of %d bytes", p.Name, p.HeaderSize)
+		}
+		seen[p.Name] = true
+	}
+	return nil
+}
