@@ -33,6 +33,8 @@ var BuildStock = sync.OnceValues(func() (string, error) {
 
 // Process is a stock nats-server in a process of its own.
 type Process struct {
+	Patience time.Duration // the longest wait for a restart or a stop; 0 is enough for a small store
+
 	t            testing.TB
 	name, config string
 
@@ -101,14 +103,16 @@ func (p *Process) heard(line string) bool {
 	return strings.Contains(line, "Server is ready")
 }
 
+func (p *Process) patience() time.Duration { return max(p.Patience, ready) }
+
 func (p *Process) awaitReady() error {
 	select {
 	case <-p.ready:
 		return nil
 	case <-p.ended:
 		return fmt.Errorf("nats-server on %s ended:\n%s", p.config, p.Log())
-	case <-time.After(ready):
-		return fmt.Errorf("nats-server on %s is not ready within %v:\n%s", p.config, ready, p.Log())
+	case <-time.After(p.patience()):
+		return fmt.Errorf("nats-server on %s is not ready within %v:\n%s", p.config, p.patience(), p.Log())
 	}
 }
 
@@ -153,10 +157,10 @@ func (p *Process) end(sig os.Signal) {
 	_ = p.cmd.Process.Signal(sig) // it may have ended
 	select {
 	case <-p.ended:
-	case <-time.After(ready):
+	case <-time.After(p.patience()):
 		_ = p.cmd.Process.Kill()
 		<-p.ended
-		p.t.Errorf("nats-server on %s did not end within %v of %v", p.config, ready, sig)
+		p.t.Errorf("nats-server on %s did not end within %v of %v", p.config, p.patience(), sig)
 	}
 }
 

@@ -35,7 +35,7 @@ func (s *Space) startProcesses(n int, folder string) {
 	s.request.Server, s.request.Replicas, s.request.Timeout = s.URL, n, 4*time.Second
 	defer func() { s.request.Timeout = Patience }()
 	natstest.Await(s.t, func() string { // until the cluster has a leader that knows all servers
-		if err := s.provision(); err != nil {
+		if err := s.provision(s.request); err != nil {
 			return err.Error()
 		}
 		return ""

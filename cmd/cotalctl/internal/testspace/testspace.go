@@ -80,7 +80,7 @@ func Warnings(t testing.TB) *slog.Logger {
 }
 
 func (s *Space) startServers(n int, processes bool, folder string) {
-	s.ok(s.provision()) // every server takes its trust, and what the contract asks of it, from the directory
+	s.ok(s.provision(s.request)) // every server takes its trust, and what the contract asks of it, from the directory
 	var err error
 	s.dir, err = trust.Open(s.Dir)
 	s.ok(err)
@@ -102,11 +102,22 @@ func (s *Space) startServers(n int, processes bool, folder string) {
 	s.t.Cleanup(s.cluster.Shutdown)
 	s.URL = strings.Join(s.cluster.URLs(), ",")
 	s.request.Server, s.request.Replicas = s.URL, n
-	s.ok(s.provision())
+	s.ok(s.provision(s.request))
 }
 
-func (s *Space) provision() error {
-	prepared, err := space.Prepare(s.env, s.request)
+// Another provisions a further space like this one, in the same directory and on the same servers.
+func (s *Space) Another(name string) *space.Resident {
+	s.t.Helper()
+	request := s.request
+	request.Name = name
+	s.ok(s.provision(request))
+	resident, err := space.Reside(s.env, request)
+	s.ok(err)
+	return resident
+}
+
+func (s *Space) provision(request space.Request) error {
+	prepared, err := space.Prepare(s.env, request)
 	if err != nil {
 		return err
 	}

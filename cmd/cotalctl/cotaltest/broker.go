@@ -1,0 +1,59 @@
+package cotaltest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
+	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// Broker is stock servers in processes of their own, with many spaces of one directory. No plane and no service runs.
+type Broker struct {
+	URL       string // of all servers; it stays when they restart
+	Dir       string
+	Processes []*natstest.Process
+	Spaces    []*space.Resident // s0, s1 and so on
+
+	t      testing.TB
+	first  *testspace.Space
+	agents map[int]int // how many a space has
+}
+
+// NewBroker starts so many servers with one space, s0. Every stream has a replica on each server.
+func NewBroker(t testing.TB, servers int) *Broker {
+	t.Helper()
+	s := testspace.New(t, testspace.Options{Name: "s0", Contract: "cotal-v0.5", Servers: servers, Processes: true})
+	for _, p := range s.Processes {
+		p.Patience = 10 * time.Minute
+	}
+	return &Broker{URL: s.URL, Dir: s.Dir, Processes: s.Processes, Spaces: []*space.Resident{s.Resident}, t: t, first: s, agents: map[int]int{}}
+}
+
+// Grow provisions what is missing for so many spaces with so many agents each. An agent has its durables and its record, as after
+// provision principal; no ledger knows it.
+func (b *Broker) Grow(spaces, agents int) {
+	b.t.Helper()
+	for len(b.Spaces) < spaces {
+		b.Spaces = append(b.Spaces, b.first.Another(fmt.Sprint("s", len(b.Spaces))))
+	}
+	var group errgroup.Group
+	group.SetLimit(8)
+	for i, s := range b.Spaces[:spaces] {
+		holders := s.Holders(space.Principal)
+		for ; b.agents[i] < agents; b.agents[i]++ {
+			params := AgentParams(b.agents[i])
+			group.Go(func() error { return holders.Provision(b.first.Context, params) })
+		}
+	}
+	OK(b.t, group.Wait())
+}
+
+// AgentParams name the agent with that number, counted from 0, in any space of a [Broker].
+func AgentParams(n int) map[string]any {
+	return map[string]any{"owner": "local", "actor": fmt.Sprint("a", n), "uid": fmt.Sprintf("u%025d", n)}
+}

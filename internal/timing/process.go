@@ -1,0 +1,44 @@
+package timing
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// MemoryMB is the resident memory of the processes together. It needs the /proc of Linux.
+func MemoryMB(t testing.TB, pids ...int) float64 {
+	const resident = 24
+	return stat(t, pids, resident) * float64(os.Getpagesize()) / 1e6
+}
+
+// CPUPercent watches the processes for a while, and returns how much of one processor they used together. It needs /proc too.
+func CPUPercent(t testing.TB, while time.Duration, pids ...int) float64 {
+	const user, system = 14, 15 // in hundredths of a second
+	before, began := stat(t, pids, user, system), time.Now()
+	time.Sleep(while)
+	return (stat(t, pids, user, system) - before) / time.Since(began).Seconds()
+}
+
+// stat adds up fields of /proc/PID/stat, numbered as in proc(5).
+func stat(t testing.TB, pids []int, fields ...int) (sum float64) {
+	t.Helper()
+	for _, pid := range pids {
+		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+		if err != nil {
+			t.Fatal(err)
+		}
+		fromThird := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:])) // the second is a name, which may have spaces
+		for _, field := range fields {
+			n, err := strconv.ParseFloat(fromThird[field-3], 64)
+			if err != nil {
+				t.Fatal(err)
+			}
+			sum += n
+		}
+	}
+	return sum
+}
