@@ -2,11 +2,13 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
@@ -74,6 +76,42 @@ func List(ctx context.Context, s Store, space string) (whole []string, err error
 		}
 	}
 	return whole, nil
+}
+
+// abandonedAfter is the age from which parts without a manifest are taken for those of a killed backup.
+const abandonedAfter = 24 * time.Hour
+
+// Prune leaves keep backups of a space: the one with the manifest m, and the newest before it. It returns the ids that it dropped.
+// Only what m's operator signed counts or goes, so a stranger's backups cannot push out the real ones. What killed backups left goes too.
+func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string, err error) {
+	ids, err := named(ctx, s, m.Space, idForm())
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range slices.Backward(ids) {
+		if id >= m.ID {
+			continue
+		}
+		old, err := Find(ctx, s, m.Space, id)
+		switch coded, _ := errors.AsType[*exit.Error](err); {
+		case errors.Is(err, ErrNotFound):
+			if id > m.Began.Add(-abandonedAfter).Format(idTime) {
+				continue
+			}
+		case coded != nil && coded.Code == exit.CodeFindings, err == nil && old.Manifest.Operator != m.Operator:
+			continue
+		case err != nil:
+			return dropped, err
+		case keep > 1:
+			keep--
+			continue
+		}
+		if err := drop(ctx, s, path.Join(m.Space, id)); err != nil {
+			return dropped, err
+		}
+		dropped = append(dropped, id)
+	}
+	return dropped, nil
 }
 
 // drop removes the manifest first, so that no backup is ever left with a part missing.

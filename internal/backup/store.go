@@ -29,6 +29,9 @@ type Store interface {
 
 // Open returns the store at a location: a folder, or s3://BUCKET/PREFIX. It neither reads nor makes anything there.
 func Open(location string) (Store, error) {
+	if rest, ok := strings.CutPrefix(location, "s3://"); ok {
+		return openBucket(rest, stallTime)
+	}
 	if location == "" || strings.Contains(location, "://") {
 		return nil, exit.Usage(errors.New("the location is neither a folder nor s3://BUCKET/PREFIX"), "cotalctl explain backup")
 	}
