@@ -329,8 +329,9 @@ var table = map[string]rule{
 			"internal/login/setup", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/snapshot": {may: []string{natsGo, semver, "github.com/klauspost/compress/s2"}},
 	"internal/space": {
-		may: []string{"internal/apply/jwtplan", "internal/issue", "internal/login/setup",
+		may: []string{"internal/backup", "internal/snapshot", "internal/apply/jwtplan", "internal/issue", "internal/login/setup",
 			"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
 			"internal/connect", "internal/contract", "internal/embedded", "internal/exit", "internal/fixtures",
 			"internal/mint", "internal/provision", "internal/show", "internal/source", "internal/subject", "internal/trust", "matrix", jwt, nkeys, natsGo, semver,

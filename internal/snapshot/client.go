@@ -1,0 +1,141 @@
+// Package snapshot takes the streams of an account out of JetStream and puts them back, with the server's own snapshot and restore,
+// and tells whether a stream that was put back holds what was taken.
+package snapshot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// Subjects beside those of the requests.
+const (
+	API      = "$JS.API.>"
+	Flow     = "$JS.SNAPSHOT.>" // the chunks of a restore, and the acknowledgements of a snapshot's
+	Delivery = delivery + ">"   // the chunks of a snapshot; not an inbox, which the account's users may be allowed to read
+	delivery = "$COTALCTL.SNAPSHOT."
+)
+
+// Reading are the subjects that a client publishes to in order to list and take streams.
+func Reading() []string {
+	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", "$JS.SNAPSHOT.ACK.>"}
+}
+
+// Writing are those that it needs as well to put streams back and delete them.
+func Writing() []string {
+	return []string{"$JS.API.STREAM.RESTORE.*", "$JS.SNAPSHOT.RESTORE.>", "$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.DELETE.*",
+		"$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*"}
+}
+
+// Client works on the streams of one account. It is safe for concurrent use.
+type Client struct {
+	Conn    *nats.Conn
+	Prefix  string        // before every subject that it publishes to, where the connection's account imports them
+	Timeout time.Duration // longest wait for an answer, where the server has no long work to do
+}
+
+// apiError is a refusal by JetStream.
+type apiError struct {
+	Status      int    `json:"code"`
+	Code        int    `json:"err_code"`
+	Description string `json:"description"`
+}
+
+func (e *apiError) Error() string { return fmt.Sprintf("%q (%d)", e.Description, e.Code) }
+
+// ErrGone is the error for a stream that is not there.
+var ErrGone = errors.New("no such stream")
+
+// Is tells ErrGone.
+func (e *apiError) Is(target error) bool { return target == ErrGone && e.Code == 10059 }
+
+// decode reads an answer of JetStream.
+func decode(data []byte, into any) error {
+	var answer struct{ Error *apiError }
+	if err := json.Unmarshal(data, &answer); err != nil {
+		return fmt.Errorf("answer: %w", err)
+	}
+	if answer.Error != nil {
+		return answer.Error
+	}
+	if into == nil {
+		return nil
+	}
+	return json.Unmarshal(data, into)
+}
+
+func (c *Client) send(ctx context.Context, subject string, data []byte, wait time.Duration) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	msg, err := c.Conn.RequestWithContext(ctx, c.Prefix+subject, data)
+	if err != nil {
+		return nil, err
+	}
+	return msg.Data, nil
+}
+
+// request asks JetStream, and again while nobody listens or no leader is elected.
+func (c *Client) request(ctx context.Context, api string, body, into any, wait time.Duration) error {
+	var data []byte
+	if body != nil {
+		var err error
+		if data, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	return retry(ctx, c.Timeout, func() (bool, error) {
+		answer, err := c.send(ctx, "$JS.API."+api, data, wait)
+		if err == nil {
+			err = decode(answer, into)
+		}
+		var refusal *apiError
+		return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &refusal) && refusal.Status == 503, err
+	})
+}
+
+// retry calls try until it succeeds or says that waiting does not help. After the time it returns the last error.
+func retry(ctx context.Context, most time.Duration, try func() (again bool, err error)) error {
+	deadline := time.Now().Add(most)
+	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
+		again, err := try()
+		if err == nil || !again || time.Now().After(deadline) {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(pause):
+		}
+	}
+}
+
+// Names lists the streams and buckets of the account, sorted.
+func (c *Client) Names(ctx context.Context) ([]string, error) {
+	var names []string
+	for {
+		var page struct {
+			Total   int
+			Streams []string
+		}
+		if err := c.request(ctx, "STREAM.NAMES", map[string]int{"offset": len(names)}, &page, c.Timeout); err != nil {
+			return nil, fmt.Errorf("list the streams: %w", err)
+		}
+		if names = append(names, page.Streams...); len(names) >= page.Total || len(page.Streams) == 0 {
+			slices.Sort(names)
+			return slices.Compact(names), nil
+		}
+	}
+}
+
+// Delete removes a stream with its durables; one that is not there is fine.
+func (c *Client) Delete(ctx context.Context, name string) error {
+	if err := c.request(ctx, "STREAM.DELETE."+name, nil, nil, c.Timeout+time.Minute); err != nil && !errors.Is(err, ErrGone) {
+		return fmt.Errorf("delete stream %s: %w", name, err)
+	}
+	return nil
+}

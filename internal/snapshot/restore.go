@@ -1,0 +1,176 @@
+package snapshot
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/klauspost/compress/s2"
+)
+
+// Restore makes a stream from its snapshot, and returns once every replica holds what was taken. A restore that fails may leave a part
+// of the stream. It returns the durables that the snapshot lacked and that deliver again what was acknowledged.
+func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rewound []string, err error) {
+	if s.Bare {
+		s.State, s.Changed = State{}, true
+		err = c.request(ctx, "STREAM.CREATE."+s.Name, s.Config, nil, c.Timeout)
+	} else {
+		err = c.restore(ctx, s, snapshot)
+	}
+	if err == nil && (s.Changed || !newFormat(s.Server)) {
+		rewound, err = c.complete(ctx, s)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("restore stream %s: %w", s.Name, err)
+	}
+	return rewound, c.Prove(ctx, s)
+}
+
+// Prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
+func (c *Client) Prove(ctx context.Context, s Stream) error {
+	if s.Bare {
+		s.State, s.Changed = State{}, true
+	}
+	return retry(ctx, c.patience(s), func() (bool, error) {
+		got, err := c.Inspect(ctx, s.Name)
+		switch {
+		case err != nil:
+			return !c.Conn.IsClosed(), err
+		case got.lagging:
+			return true, fmt.Errorf("stream %s: a replica is not current", s.Name)
+		}
+		return true, s.In(got)
+	})
+}
+
+// Sizes of the chunks of a restore, before compression. The server gives up when it works five seconds on one chunk, and it makes the
+// durables, which come first, one after another.
+const (
+	durableChunk = 8 << 10
+	messageChunk = 256 << 10
+)
+
+func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) error {
+	var begun struct {
+		Subject string `json:"deliver_subject"`
+	}
+	if err := c.request(ctx, "STREAM.RESTORE."+s.Name, map[string]any{"config": s.Config, "state": s.State}, &begun, c.patience(s)); err != nil {
+		return err
+	}
+	send := func(chunk []byte) error {
+		answer, err := c.send(ctx, begun.Subject, chunk, c.patience(s))
+		if err == nil && len(answer) > 0 {
+			err = decode(answer, nil)
+		}
+		return err
+	}
+	var chunk bytes.Buffer
+	plain, packed := s2.NewReader(snapshot), s2.NewWriter(&chunk, s2.WriterConcurrency(1))
+	small := len(s.Durables) * (2 << 10) / durableChunk
+	buffer := make([]byte, min(messageChunk, c.Conn.MaxPayload()/2))
+	for ended := false; !ended; small-- {
+		size := len(buffer)
+		if small > 0 {
+			size = min(size, durableChunk)
+		}
+		n, err := fill(plain, buffer[:size])
+		if ended = errors.Is(err, io.EOF); err != nil && !ended {
+			return fmt.Errorf("snapshot: %w", err)
+		}
+		chunk.Reset()
+		_, err = packed.Write(buffer[:n])
+		if err = errors.Join(err, packed.Flush()); err == nil && n > 0 {
+			err = send(chunk.Bytes())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return send(nil)
+}
+
+// fill is io.ReadFull that hands on the reader's own error.
+func fill(r io.Reader, buffer []byte) (n int, err error) {
+	for n < len(buffer) && err == nil {
+		var more int
+		more, err = r.Read(buffer[n:])
+		n += more
+	}
+	return n, err
+}
+
+// complete makes the durables that a snapshot lacks. Before 2.15 it has only those that the stream's leader keeps on its disk.
+func (c *Client) complete(ctx context.Context, s Stream) (rewound []string, err error) {
+	var got Stream
+	count := -1
+	_ = retry(ctx, c.patience(s), func() (bool, error) { // a cluster takes up those of the snapshot one by one
+		before := count
+		got, err = c.Inspect(ctx, s.Name)
+		if count = len(got.Durables); err != nil || count >= len(s.Durables) || count == before {
+			return false, nil
+		}
+		time.Sleep(time.Second)
+		return true, errSilent
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range s.Durables {
+		if _, found := got.durable(d.Name); found {
+			continue
+		}
+		placed, err := c.remake(ctx, s, d)
+		if err != nil {
+			return nil, fmt.Errorf("durable %s: %w", d.Name, err)
+		}
+		if !placed {
+			rewound = append(rewound, d.Name)
+		}
+	}
+	return rewound, nil
+}
+
+// remake makes a durable from its configuration, and reports whether it goes on behind what was acknowledged.
+func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, err error) {
+	from := d.AckFloor + 1
+	if s.Bare {
+		from = 1
+	}
+	if slices.Contains([]string{"new", "last"}, settingsOf(d.Config).Deliver) { // it would pass over what waits for it
+		if d.Config, err = with(d.Config, map[string]any{"deliver_policy": "by_start_sequence", "opt_start_seq": from}); err != nil {
+			return false, err
+		}
+		placed = true
+	}
+	id := s.Name + "." + d.Name
+	if err := c.request(ctx, "CONSUMER.CREATE."+id, map[string]any{"stream_name": s.Name, "config": d.Config}, nil, c.Timeout); err != nil {
+		return false, err
+	}
+	if placed || from == 1 {
+		return true, nil
+	}
+	return atLeast(c.Conn.ConnectedServerVersion(), resetSince) &&
+		c.request(ctx, "CONSUMER.RESET."+id, map[string]uint64{"seq": from}, nil, c.Timeout) == nil, nil
+}
+
+// stallTime is after how long a server has given up a restore whose client was killed.
+const stallTime = 7 * time.Second
+
+// Clear deletes a stream whose restore may have been cut off a moment ago. A cluster removes such a stream by its name when it gives
+// up, and must not meet the next one then.
+func (c *Client) Clear(ctx context.Context, name string) error {
+	if c.Conn.ConnectedClusterName() != "" {
+		_ = retry(ctx, stallTime, func() (bool, error) {
+			names, err := c.Names(ctx)
+			if err == nil && slices.Contains(names, name) {
+				return true, errSilent
+			}
+			return false, err
+		})
+	}
+	return c.Delete(ctx, name)
+}

@@ -1,0 +1,112 @@
+package snapshot
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"golang.org/x/mod/semver"
+)
+
+// formatSince is the first version whose snapshots hold messages, not the files of one server: they have every durable of a cluster,
+// and streams in memory. No earlier version reads them.
+const formatSince = "2.15"
+
+// resetSince is the first version that can move a durable to a sequence.
+const resetSince = "2.14"
+
+func atLeast(version, floor string) bool {
+	return semver.Compare(semver.MajorMinor("v"+version), "v"+floor) >= 0
+}
+
+func newFormat(version string) bool { return atLeast(version, formatSince) }
+
+// ReadBy fails unless a server of a version can restore the stream.
+func (s Stream) ReadBy(version string) error {
+	if newFormat(s.Server) && !newFormat(version) {
+		return fmt.Errorf("nats-server %s cannot read the snapshots of %s, want %s or newer", version, s.Server, formatSince)
+	}
+	return nil
+}
+
+// Take writes the snapshot of a stream. The server gives up when w takes nothing for five seconds.
+func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, error) {
+	s, err := c.Inspect(ctx, name)
+	if err != nil {
+		return s, err
+	}
+	before := s.State
+	s.Server = c.Conn.ConnectedServerVersion()
+	if s.Settings().Storage == "memory" && !newFormat(s.Server) {
+		s.Bare = true
+		return s, nil
+	}
+	if err := c.receive(ctx, &s, w); err != nil {
+		return s, fmt.Errorf("snapshot of stream %s: %w", name, err)
+	}
+	after, err := c.Inspect(ctx, name)
+	s.Changed = after.State != before
+	s.Durables = slices.DeleteFunc(s.Durables, func(d Durable) bool {
+		_, found := after.durable(d.Name)
+		return !found
+	})
+	for i, d := range s.Durables { // the snapshot has it somewhere between
+		later, _ := after.durable(d.Name)
+		s.Durables[i].Waiting = min(d.Waiting, later.Waiting)
+	}
+	return s, err
+}
+
+func (c *Client) receive(ctx context.Context, s *Stream, w io.Writer) error {
+	sub, err := c.Conn.SubscribeSync(delivery + rand.Text())
+	if err != nil {
+		return err
+	}
+	defer sub.Unsubscribe() //nolint:errcheck // the connection may be gone by now
+	begun := struct {
+		Config *json.RawMessage
+		State  *State
+	}{&s.Config, &s.State}
+	if err := c.request(ctx, "STREAM.SNAPSHOT."+s.Name, map[string]string{"deliver_subject": sub.Subject}, &begun, c.Timeout); err != nil {
+		return err
+	}
+	for {
+		msg, err := next(ctx, sub, c.patience(*s))
+		if err != nil {
+			return err
+		}
+		if len(msg.Data) == 0 {
+			if status := msg.Header.Get("Status"); status != "" && status != "204" {
+				return fmt.Errorf("the server gave up: %q", status+" "+msg.Header.Get("Description"))
+			}
+			return nil
+		}
+		if _, err := w.Write(msg.Data); err != nil {
+			return err
+		}
+		if msg.Reply != "" {
+			if err := c.Conn.Publish(c.Prefix+msg.Reply, nil); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func next(ctx context.Context, sub *nats.Subscription, wait time.Duration) (*nats.Msg, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	return sub.NextMsgWithContext(ctx)
+}
+
+// Work is the longest that slow servers should need for a stream: a megabyte, or ten durables, a second.
+func (s Stream) Work() time.Duration {
+	return time.Duration(s.State.Bytes>>20+uint64(len(s.Durables)/10)) * time.Second
+}
+
+// patience is the longest wait for a step that may go over the whole stream.
+func (c *Client) patience(s Stream) time.Duration { return 3*c.Timeout + s.Work() }
