@@ -26,6 +26,7 @@ type Reader struct {
 
 	store      Store
 	identities []age.Identity
+	verified   bool
 }
 
 // ErrNotFound says that the store has no such backup.
@@ -92,14 +93,19 @@ func (r *Reader) stored(ctx context.Context, index int) (io.ReadCloser, error) {
 	return file, err
 }
 
-// Verify reads every part and compares it with the manifest. It needs no identity.
+// Verify reads every part and compares it with the manifest. It needs no identity. After a success it reads nothing again.
 func (r *Reader) Verify(ctx context.Context) error {
+	if r.verified {
+		return nil
+	}
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(parallel)
 	for i := range r.Manifest.Parts {
 		group.Go(func() error { return r.verify(ctx, i) })
 	}
-	return group.Wait()
+	err := group.Wait()
+	r.verified = err == nil
+	return err
 }
 
 func (r *Reader) verify(ctx context.Context, index int) error {

@@ -22,7 +22,8 @@ const abortTime = 10 * time.Second
 
 // Writer makes one backup. Its methods may be called from several goroutines.
 type Writer struct {
-	ID string
+	ID       string
+	Manifest Manifest // as it was committed
 
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -32,9 +33,8 @@ type Writer struct {
 	recipients []age.Recipient
 	uploads    sync.WaitGroup
 
-	mu        sync.Mutex
-	parts     []Part // one that is open or has failed has no digest
-	committed bool
+	mu    sync.Mutex
+	parts []Part // one that is open or has failed has no digest
 }
 
 // Create begins a backup, which ends with Commit or Abort.
@@ -136,7 +136,7 @@ func (w *Writer) Commit(m Manifest, operator Signer) (err error) {
 	if err := w.store.put(w.ctx, path.Join(w.space, w.ID, manifestFile), bytes.NewReader(data)); err != nil {
 		return err
 	}
-	w.committed = true
+	w.Manifest = m
 	return nil
 }
 
@@ -146,7 +146,7 @@ func (w *Writer) Abort() {
 	w.uploads.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.committed {
+	if w.Manifest.ID == "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), abortTime)
 		defer cancel()
 		_ = drop(ctx, w.store, path.Join(w.space, w.ID)) // parts without a manifest are no backup
