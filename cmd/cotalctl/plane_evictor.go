@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -73,18 +76,33 @@ func (c *planeEvictorCmd) serve(a *app, buffer *service.LogBuffer) error {
 		}
 		config.Callers = append(config.Callers, caller)
 	}
-	process, err := evictord.New(config)
-	if err != nil {
-		return err
+	probes := &probeListener{address: c.Listen, log: config.Log}
+	defer probes.close()
+	serve := func(ctx context.Context) error {
+		process, err := evictord.New(config)
+		if err != nil {
+			return err
+		}
+		servers, err := serviceServers(ctx, c.Server, c.Dir)
+		if err != nil {
+			return err
+		}
+		if err := probes.serve(process.Endpoints()); err != nil {
+			return err
+		}
+		return process.Run(ctx, servers, probes.attrs...)
 	}
-	servers, err := serviceServers(a.ctx, c.Server, c.Dir)
-	if err != nil {
-		return err
+	if config.FilesOnly() {
+		return serve(a.ctx)
 	}
-	attrs, stop, err := listenForProbes(c.Listen, process.Endpoints(), config.Log)
-	if err != nil {
-		return err
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Linger: c.outlastPlane, Away: probes.away}.WhileHere(a.ctx, serve)
+}
+
+// outlastPlane waits for the plane of a space that is away, whose last calls may evict.
+func (c *planeEvictorCmd) outlastPlane(ctx context.Context, space string) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	for plane := api.Operator(c.Dir, space); plane.Listening(ctx); {
+		time.Sleep(startPoll)
 	}
-	defer stop()
-	return process.Run(a.ctx, servers, attrs...)
 }

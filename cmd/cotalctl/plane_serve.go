@@ -1,12 +1,15 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"time"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -54,20 +57,31 @@ func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	if err != nil {
 		return err
 	}
-	server, err := plane.Start(config)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, server.Close()) }()
-	attrs, stop, err := listenForProbes(c.Listen, server.Endpoints(), config.Log)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	config.Log.Info("serving", append(attrs, "exchange", server.URL())...)
-	fmt.Fprintln(a.stdout, server.URL())
-	return server.Wait(a.ctx)
+	probes := &probeListener{address: c.Listen, log: config.Log}
+	defer probes.close()
+	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.away,
+		Linger: func(ctx context.Context, _ string) { _ = store.Sleep(ctx, servicesLead) }}
+	return watch.WhileHere(a.ctx, func(ctx context.Context) (err error) {
+		if config.Space.Server, err = serviceServers(ctx, c.Server, c.Dir); err != nil {
+			return err
+		}
+		server, err := plane.Start(config)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, server.Close()) }()
+		if err := probes.serve(server.Endpoints()); err != nil {
+			return err
+		}
+		config.Log.Info("serving", append(probes.attrs, "exchange", server.URL())...)
+		fmt.Fprintln(a.stdout, server.URL())
+		config.Web.Address = server.Address() // credential files name the port
+		return server.Wait(ctx)
+	})
 }
+
+// servicesLead lets the services of a space that is away release their lease before the plane stops.
+const servicesLead = 1500 * time.Millisecond
 
 func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.Config, err error) {
 	config = plane.Config{Env: a.env(), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.duration()},
@@ -84,13 +98,7 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 	if config.People, err = c.people(); err != nil {
 		return config, err
 	}
-	if config.Space.Options, err = c.tlsFlags.options(); err != nil {
-		return config, err
-	}
-	if _, _, err := space.OpenRecorded(c.Dir, c.Space); err != nil {
-		return config, err
-	}
-	config.Space.Server, err = serviceServers(a.ctx, c.Server, c.Dir)
+	config.Space.Options, err = c.tlsFlags.options()
 	return config, err
 }
 

@@ -8,8 +8,11 @@ import (
 	"net"
 	"net/http"
 	"os/signal"
+	"sync/atomic"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -40,6 +43,35 @@ func listenForProbes(address string, handler http.Handler, log *slog.Logger) (at
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	go web.Serve(listener)
 	return []any{"listen", listener.Addr().String()}, func() { web.Close() }, nil
+}
+
+// probeListener keeps the address of --listen open while the service behind it changes.
+type probeListener struct {
+	address string
+	log     *slog.Logger
+	handler atomic.Pointer[http.Handler]
+	attrs   []any // for the log line "ready"
+	stop    func()
+}
+
+// serve opens the address at its first call.
+func (p *probeListener) serve(handler http.Handler) (err error) {
+	if p.handler.Swap(&handler) == nil {
+		current := func(w http.ResponseWriter, r *http.Request) { (*p.handler.Load()).ServeHTTP(w, r) }
+		p.attrs, p.stop, err = listenForProbes(p.address, http.HandlerFunc(current), p.log)
+	}
+	return err
+}
+
+// away makes the process healthy and not ready.
+func (p *probeListener) away() error {
+	return p.serve(service.Probes(prometheus.Gatherers{}, func() bool { return true }, func() bool { return false }))
+}
+
+func (p *probeListener) close() {
+	if p.stop != nil {
+		p.stop()
+	}
 }
 
 // brokerWait is for a broker that was started together with the service.

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 
 	"github.com/cotalctl/cotalctl/broker/services"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/programs"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
@@ -76,14 +78,20 @@ func (c *servicesServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) 
 	if config.Services, err = c.services(a); err != nil {
 		return err
 	}
-	process := servicesd.New(config)
-	attrs, stop, err := listenForProbes(c.Listen, process.Endpoints(), config.Log)
-	if err != nil {
-		return err
+	probes := &probeListener{address: c.Listen, log: config.Log}
+	defer probes.close()
+	serve := func(ctx context.Context) error {
+		process := servicesd.New(config)
+		if err := probes.serve(process.Endpoints()); err != nil {
+			return err
+		}
+		config.Log.Info("started", probes.attrs...)
+		return process.Run(ctx)
 	}
-	defer stop()
-	config.Log.Info("started", attrs...)
-	return process.Run(a.ctx)
+	if c.Plane != "" {
+		return serve(a.ctx)
+	}
+	return host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.away}.WhileHere(a.ctx, serve)
 }
 
 type servicesSecretCmd struct {

@@ -391,6 +391,10 @@ var table = map[string]rule{
 			"broker/evict", "broker/ledger", jwt, natsGo},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
+	"cmd/cotalctl/internal/host": {
+		may: []string{"broker/services", "cmd/cotalctl/internal/evictord", "cmd/cotalctl/internal/plane", "cmd/cotalctl/internal/plane/api",
+			"cmd/cotalctl/internal/servicesd", "cotal/store", "internal/exit", "internal/space", "internal/trust"},
+	},
 	"cmd/cotalctl/internal/evictord": {
 		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
 			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
@@ -618,7 +622,7 @@ var everywhere = []struct {
 		"internal/login/access",
 		"internal/page", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "internal/cutover",
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "cmd/cotalctl/internal/host", "internal/cutover",
 		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
 		"cmd/cotalctl/internal/testspace", "cmd/cotalctl/internal/cbqsd", "cmd/cotalctl/cbqstest",
 	}},

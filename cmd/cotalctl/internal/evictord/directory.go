@@ -16,7 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-func (c Config) filesOnly() bool { return c.Creds != "" && c.Observer != "" && c.Kicker != "" }
+// FilesOnly reports whether the process needs no directory.
+func (c Config) FilesOnly() bool { return c.Creds != "" && c.Observer != "" && c.Kicker != "" }
 
 // fromDirectory fills in the space, its accounts, and the system credentials that were not named.
 func (c *Config) fromDirectory() error {

@@ -52,8 +52,8 @@ type Process struct {
 
 // New checks the credentials. It connects to nothing.
 func New(c Config) (*Process, error) {
-	p := &Process{config: c, instance: strings.ToLower(rand.Text()[:26]), ledgerUnchecked: c.filesOnly()}
-	if !c.filesOnly() {
+	p := &Process{config: c, instance: strings.ToLower(rand.Text()[:26]), ledgerUnchecked: c.FilesOnly()}
+	if !c.FilesOnly() {
 		if err := p.config.fromDirectory(); err != nil {
 			return nil, err
 		}

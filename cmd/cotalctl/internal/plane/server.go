@@ -68,7 +68,7 @@ type Server struct {
 
 	operator, holders *api.Mux
 	socket, port      net.Listener
-	webs              []*http.Server
+	webs              map[net.Listener]*http.Server
 
 	life    context.Context // ends with Close, or with the failure that is its cause
 	end     context.CancelCauseFunc
@@ -85,7 +85,7 @@ func Start(c Config) (*Server, error) {
 		return nil, err
 	}
 	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
-	s := &Server{config: c, log: c.Log}
+	s := &Server{config: c, log: c.Log, webs: map[net.Listener]*http.Server{}}
 	s.life, s.end = context.WithCancelCause(context.Background())
 	for _, step := range []func(context.Context) error{s.openSpace, s.openPlane, s.openRegistrar, s.listen, s.prepareFolder,
 		s.openVerifiers, s.startCallout, s.serveRail} {
@@ -105,6 +105,13 @@ func Start(c Config) (*Server, error) {
 // URL is where holders reach the plane.
 func (s *Server) URL() string { return s.url }
 
+// Address is the one that the plane's own exchange listens on, with the port that was chosen for 0.
+func (s *Server) Address() string {
+	host, _, _ := net.SplitHostPort(s.config.Web.Address)
+	_, port, _ := net.SplitHostPort(s.port.Addr().String())
+	return net.JoinHostPort(host, port)
+}
+
 // Endpoints serves /metrics, /healthz and /readyz. The callout ends with the plane, so its readiness is that of both.
 func (s *Server) Endpoints() http.Handler { return s.callout.Endpoints() }
 
@@ -122,18 +129,28 @@ func (s *Server) Wait(ctx context.Context) error {
 func (s *Server) Close() error {
 	patience, cancel := context.WithTimeout(s.life, closeWait)
 	defer cancel()
-	for _, web := range s.webs {
-		_ = web.Shutdown(patience) // what is left is cancelled next, and the next plane resumes it
+	if s.socket != nil {
+		defer s.socket.Close()
+	}
+	for listener, web := range s.webs {
+		if listener != s.socket || !s.away() { // a move takes the end of the socket to mean that the claim is released
+			_ = web.Shutdown(patience)
+		}
 		defer web.Close()
 	}
+	context.AfterFunc(patience, func() { s.end(nil) }) // what is left then is cancelled, and the next plane resumes it
+	s.calls.Lock()                                     // for good: later calls hear that the plane is stopping
 	s.end(nil)
-	s.calls.Lock()
-	defer s.calls.Unlock()
 	s.work.Wait()
 	for _, closer := range slices.Backward(s.closers) {
 		closer()
 	}
 	return s.unreleased
+}
+
+func (s *Server) away() bool {
+	info, _ := s.space.Dir.Space(s.space.Name) // a record that cannot be read has no mark
+	return info.Away != ""
 }
 
 func (s *Server) onClose(closer func()) { s.closers = append(s.closers, closer) }
@@ -142,7 +159,6 @@ func (s *Server) listen(ctx context.Context) (err error) {
 	if s.socket, err = api.Listen(ctx, api.SocketPath(s.space.Dir.Path(), s.space.Name)); err != nil {
 		return err
 	}
-	s.onClose(func() { s.socket.Close() })
 	s.port, s.url, err = s.config.Web.listen(func(err error) { s.log.Error("the old certificate stays in use", "error", err) })
 	if err == nil {
 		s.onClose(func() { s.port.Close() })
@@ -153,12 +169,12 @@ func (s *Server) listen(ctx context.Context) (err error) {
 func (s *Server) serve(listener net.Listener, handler http.Handler) {
 	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: api.CallTime + closeWait,
 		MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
-	s.webs = append(s.webs, web)
-	s.work.Go(func() {
+	s.webs[listener] = web
+	go func() {
 		if err := web.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 			s.end(err)
 		}
-	})
+	}()
 }
 
 // sweep runs a job now and then at intervals, until the plane ends. It logs when the job's result changes.

@@ -40,7 +40,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 		return nil, exit.Failed(err, "the space directory must be on a file system that can hold sockets")
 	}
 	listener.SetUnlinkOnClose(false)
-	s := socket{listener, sync.OnceValue(func() error { return errors.Join(os.Remove(path), listener.Close()) })}
+	s := &socket{listener, sync.OnceValue(func() error { return errors.Join(os.Remove(path), listener.Close()) })}
 	if err := os.Chmod(path, 0o600); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
