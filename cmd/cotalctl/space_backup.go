@@ -1,0 +1,226 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"filippo.io/age"
+
+	"github.com/cotalctl/cotalctl/internal/backup"
+	"github.com/cotalctl/cotalctl/internal/describe"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+type spaceKeyCmd struct {
+	File string `arg:"" help:"New file for the private key."`
+}
+
+// Help is the example under the flags.
+func (spaceKeyCmd) Help() string {
+	return examples("cotalctl space key on-call.key > on-call.pub") + "\n\n" +
+		"It is a key of age. Keep the file away from the broker: only a restore needs it. Exit code 3 if the file exists."
+}
+
+func (c *spaceKeyCmd) Run(a *app) error {
+	recipient, err := backup.NewIdentity(c.File)
+	if err == nil {
+		fmt.Fprintln(a.stdout, recipient)
+	}
+	return err
+}
+
+// backupFlags are what backup and restore share. They have no --offline: the streams are on the servers.
+type backupFlags struct {
+	Name string `arg:"" optional:"" help:"Space; may be left out where there is one."`
+	All  bool   `help:"Every space. One that fails does not stop the others."`
+	dirFlag
+	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one." placeholder:"URL[,URL…]"`
+	Timeout waitFlag `default:"30s" help:"Longest wait for a server." placeholder:"DURATION"`
+	tlsFlags
+}
+
+func (f backupFlags) request(name string) (space.Request, error) {
+	return serverFlags{Server: f.Server, Timeout: f.Timeout, tlsFlags: f.tlsFlags}.request(f.Dir, name)
+}
+
+// choose returns the named space, or those that a place has.
+func (f backupFlags) choose(place string, list func() ([]string, error)) ([]string, error) {
+	switch {
+	case f.Name != "" && f.All:
+		return nil, exit.Usage(errors.New("a name and --all, got both, want one"), "")
+	case f.Name != "":
+		return []string{f.Name}, nil
+	}
+	names, err := list()
+	switch {
+	case err != nil:
+		return nil, err
+	case len(names) == 0:
+		return nil, exit.Failed(fmt.Errorf("%s has no space", place), "check the location")
+	case len(names) > 1 && !f.All:
+		return nil, exit.Usage(fmt.Errorf("%s has the spaces %s", place, describe.Some(names, 10)), "name one, or add --all")
+	}
+	return names, nil
+}
+
+// spacesDocument is the JSON form of a backup or restore.
+type spacesDocument struct {
+	Schema  string   `json:"schema"`
+	Backups any      `json:"backups"`
+	Failed  []string `json:"failed"` // spaces
+}
+
+// spaceFailures are the spaces that failed while the others went on.
+type spaceFailures struct {
+	Failed []string
+	code   int
+}
+
+// add reports the error of a space, if any. It returns only an interruption.
+func (f *spaceFailures) add(a *app, name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	if a.ctx.Err() == nil {
+		f.Failed, f.code = append(f.Failed, name), max(f.code, a.report(err))
+	}
+	return a.ctx.Err()
+}
+
+func (f *spaceFailures) err(of int, what string) error {
+	switch {
+	case len(f.Failed) == 0:
+		return nil
+	case of == 1:
+		return &exit.Error{Code: f.code}
+	}
+	return &exit.Error{Code: f.code, Err: fmt.Errorf("%d of %d spaces %s: %s", len(f.Failed), of, what, describe.Some(f.Failed, 10))}
+}
+
+func (a *app) readKeyFile(path string) ([]byte, error) { return a.files.Read(path, source.MaxBytes) }
+
+type spaceBackupCmd struct {
+	To        string   `required:"" help:"Folder, or s3://BUCKET/PREFIX with endpoint, region and key from the AWS_* variables and files." placeholder:"LOCATION"`
+	Recipient []string `required:"" sep:"none" help:"Who can restore: a public key of age or SSH, or a file of them; repeatable." placeholder:"KEY|FILE"`
+	Keep      int      `help:"After a backup has succeeded, drop all but the newest N that this operator made of the space." placeholder:"N"`
+	backupFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (spaceBackupCmd) Help() string {
+	return examples("cotalctl space key daily.key > daily.pub", "cotalctl space backup --all --to daily --recipient daily.pub --keep 7") + "\n\n" +
+		"Clients go on working meanwhile. Keys and messages are encrypted; names and counts are not. See cotalctl explain backup."
+}
+
+// madeBackup is the JSON form of a backup that was written.
+type madeBackup struct {
+	backup.Manifest
+	Dropped []string `json:"dropped"`
+}
+
+func (c *spaceBackupCmd) Run(a *app) error {
+	if a.given["keep"] && c.Keep < 1 {
+		return exit.Usage(fmt.Errorf("--keep, got %d, want at least 1", c.Keep), "without --keep no backup is dropped")
+	}
+	recipients, err := backup.Recipients(c.Recipient, a.readKeyFile)
+	if err != nil {
+		return err
+	}
+	names, err := c.choose(c.Dir, func() ([]string, error) { return c.spacesHere(a) })
+	if err != nil {
+		return err
+	}
+	store, err := backup.Open(c.To)
+	if err == nil { // a store that is away is reported once, and before a server is asked
+		_, err = backup.List(a.ctx, store, names[0])
+	}
+	if err != nil {
+		return err
+	}
+	failures, all := spaceFailures{Failed: []string{}}, []*madeBackup{}
+	for _, name := range names {
+		made, err := c.backUp(a, store, name, recipients)
+		if err == nil {
+			all, err = append(all, made), c.conclude(a, store, made)
+		}
+		if err := failures.add(a, name, err); err != nil {
+			return err
+		}
+	}
+	if c.json() {
+		_ = writeJSON(a.stdout, spacesDocument{"cotalctl/space-backup/v1", all, failures.Failed}) // stdout remembers a write that failed
+	}
+	return failures.err(len(names), "failed")
+}
+
+// spacesHere lists the spaces of the directory. --all leaves out those that are away.
+func (c *spaceBackupCmd) spacesHere(a *app) (names []string, err error) {
+	d, err := trust.OpenRecords(c.Dir)
+	if err != nil {
+		return nil, space.NoDir(c.Dir, err)
+	}
+	all, err := d.Spaces()
+	for _, name := range all {
+		if info, _ := d.Space(name); c.All && info.Away != "" {
+			printLines(a.stderr, fmt.Sprintf("cotalctl: warning: space %s is left out: %s", name, info.Away))
+		} else {
+			names = append(names, name)
+		}
+	}
+	return names, err
+}
+
+func (c *spaceBackupCmd) backUp(a *app, store backup.Store, name string, recipients []age.Recipient) (*madeBackup, error) {
+	req, err := c.request(name)
+	if err != nil {
+		return nil, err
+	}
+	s, err := space.Open(a.env(), req)
+	if err != nil {
+		return nil, err
+	}
+	defer s.Close()
+	w, err := backup.Create(a.ctx, store, name, a.now(), recipients)
+	if err != nil {
+		return nil, err
+	}
+	defer w.Abort()
+	_, err = s.Export(w)
+	return &madeBackup{w.Manifest, []string{}}, err
+}
+
+// conclude prints a backup, and drops the old ones.
+func (c *spaceBackupCmd) conclude(a *app, store backup.Store, made *madeBackup) error {
+	if !c.json() {
+		printLines(a.stdout, fmt.Sprintf("space %s: backup %s in %s", made.Space, made.ID, store),
+			"  "+backupContents(made.Accounts...), "  signed by operator "+made.Operator)
+	}
+	if c.Keep == 0 {
+		return nil
+	}
+	dropped, err := backup.Prune(a.ctx, store, made.Manifest, c.Keep)
+	made.Dropped = append(made.Dropped, dropped...)
+	if len(dropped) > 0 && !c.json() {
+		printLines(a.stdout, "  dropped "+describe.Some(dropped, 3))
+	}
+	if err != nil {
+		return fmt.Errorf("space %s is backed up, but its old backups were not all dropped: %w", made.Space, err)
+	}
+	return nil
+}
+
+func backupContents(accounts ...backup.Account) string {
+	var streams, durables int
+	var messages, bytes uint64
+	for _, account := range accounts {
+		for _, s := range account.Streams {
+			streams, durables, messages, bytes = streams+1, durables+s.Durables, messages+s.Messages, bytes+s.Bytes
+		}
+	}
+	return fmt.Sprintf("%s, %s in %s, %s",
+		describe.Count(streams, "stream"), describe.Count(messages, "message"), describe.Count(bytes, "byte"), describe.Count(durables, "durable"))
+}
