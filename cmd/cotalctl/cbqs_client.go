@@ -130,7 +130,8 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.GrantExpired:
 		return "check this machine's clock, or " + newGrant
 	case cbqs.VerbDenied:
-		return "the grant lacks the verb for this: " + newGrant
+		return "the grant lacks the verb for this: ask the stream's owner for one with more --verbs; the default has none of " +
+			"group-admin, lane-admin and stream-admin"
 	case cbqs.LaneScopeDenied, cbqs.GroupScopeDenied:
 		return "name a lane and a group that the grant has, or " + newGrant
 	case cbqs.LaneScopeTooNarrow, cbqs.GroupScopeTooNarrow:

@@ -123,7 +123,8 @@ func (w *cbqsWorker) handle(d *cbqs.Delivery) error {
 		w.h.note("record %d: %s: %v", d.Sequence, w.Command[0], failure)
 	case late:
 		w.failed++
-		w.h.note("record %d: the acknowledgement came too late: %v", d.Sequence, err)
+		w.h.note("record %d: the acknowledgement came too late, a lease of this group lasts at most %v: %v",
+			d.Sequence, time.Duration(w.group.MaxVisibilityMS)*time.Millisecond, err)
 	}
 	return nil
 }

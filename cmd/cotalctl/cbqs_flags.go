@@ -76,11 +76,13 @@ func (f cbqsChainFlag) defaults() (cbqsDefaults, error) {
 	return d, err
 }
 
+var errNoCBQSChain = errors.New("no chain is named")
+
 // location fails if nothing names a chain.
 func (f cbqsChainFlag) location() (string, error) {
 	d, err := f.defaults()
 	if err == nil && d.Chain == "" {
-		err = exit.Usage(errors.New("no chain is named"), "give --chain, or try things with cotalctl cbqs serve in this folder")
+		err = exit.Usage(errNoCBQSChain, "give --chain, or start cotalctl cbqs serve in this folder and wait for its line \"writer of space\"")
 	}
 	return d.Chain, err
 }

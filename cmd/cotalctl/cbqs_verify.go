@@ -27,6 +27,8 @@ type cbqsVerifyCmd struct {
 	Stream       cbqs.ID `help:"The stream that the evidence must be of. Default: the one that it names." placeholder:"ID"`
 	cbqsJSONFlag
 	cbqsSessionFlags
+
+	newAnchor bool // --anchor names no file, as on a first run or after a typing error
 }
 
 func (cbqsVerifyCmd) Help() string {
@@ -42,7 +44,9 @@ func (c *cbqsVerifyCmd) Run(a *app) error {
 			return exit.Usage(fmt.Errorf("--%s is for asking the provider, not for a file", flag), "cotalctl cbqs verify --help")
 		}
 	}
-	if _, err := c.location(); err != nil {
+	if _, err := c.location(); errors.Is(err, errNoCBQSChain) {
+		return exit.Usage(errNoCBQSChain, "the provider's keys come from --chain: a node's URL, or a file of cotalctl cbqs stream show -o json")
+	} else if err != nil {
 		return err
 	}
 	o := evidence.Options{All: c.All, ReceiptsOnly: c.ReceiptsOnly, Patience: c.Timeout.duration()}
@@ -74,6 +78,7 @@ func (c *cbqsVerifyCmd) readAnchor() (*evidence.Receipt, error) {
 	}
 	text, err := source.ReadFile(c.Anchor)
 	if errors.Is(err, fs.ErrNotExist) {
+		c.newAnchor = true
 		return nil, nil
 	}
 	var anchor evidence.Receipt
@@ -186,8 +191,11 @@ func (c *cbqsVerifyCmd) printResult(w io.Writer, r *evidence.Result) error {
 	}
 	row("stream", "%s, by the chain at the height %d", r.Stream, r.Height)
 	row("checked", "receipts: %d, records: %d", r.Receipts, r.Records)
-	if r.Anchored {
+	switch {
+	case r.Anchored:
 		row("anchor", "the chain passes through it")
+	case c.newAnchor:
+		row("anchor", "%s did not exist, so no earlier history was compared", c.Anchor)
 	}
 	for _, gap := range r.Gaps {
 		row("not checked", "the records %d to %d: %s", gap.First, gap.Last, cbqsGapText(gap.Cause))
