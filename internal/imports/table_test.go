@@ -494,12 +494,12 @@ var table = map[string]rule{
 
 	"broker/cbqs/client":            {may: []string{"wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}},
 	"broker/cbqs/client/clienttest": {may: []string{"broker/cbqs/client", "wire/cbqs", "wire/cbqs/dial", "github.com/coder/websocket"}, test: true},
-	"broker/cbqs/evidence":          {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json"}},
+	"broker/cbqs/evidence":          {may: []string{"broker/cbqs/client", "wire/cbqs", "github.com/go-json-experiment/json", textM}},
 	"broker/cbqs/keyfile":           {may: []string{"internal/source", "internal/trust", "wire/cbqs", nkeys}},
 	"broker/cbqs/refchain":          {may: []string{"internal/source", "internal/trust", "wire/cbqs"}},
 	"broker/cbqs/store":             {may: []string{"wire/cbqs", natsGo}},
 
-	"broker/cbqs/chain": {may: []string{"wire/cbqs", "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
+	"broker/cbqs/chain": {may: []string{"wire/cbqs", textM, "golang.org/x/sync/errgroup", "golang.org/x/sync/singleflight", "golang.org/x/time/rate"}},
 
 	"broker/cbqs/group": {may: []string{"wire/cbqs"}, mayNotName: pureIO},
 	"broker/cbqs/native": {may: []string{"broker/cbqs/chain", "broker/cbqs/keyfile", "broker/cbqs/queue", "wire/cbqs", natsGo,

@@ -164,6 +164,20 @@ func TestRefreshTakesOnlyNewerSnapshotsOfItsOwn(t *testing.T) {
 	}
 }
 
+func TestAChainThatGoesFarBackIsAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(snapshotOf(streamA, 1000))
+		cache := w.start(t)
+		first := get(t, cache, streamA)
+		for failing, height := range []uint64{1000 - first.Params.MaxSnapshotAgeBlocks, 999 - first.Params.MaxSnapshotAgeBlocks} {
+			w.set(snapshotOf(streamA, height))
+			pass(2 * time.Second)
+			want(t, "failing", cache.Stats().Failing, failing)
+			want(t, "height", cache.Latest(streamA).Height, 1000)
+		}
+	})
+}
+
 func TestFirstUse(t *testing.T) {
 	for name, c := range map[string]struct {
 		config func(*Config)

@@ -114,7 +114,7 @@ func (c *Cache) settle(ctx context.Context, e *entry, err error) {
 	}
 }
 
-// take makes v the stream's view if it is newer. An older one is no failure: the nodes behind one URL may differ by a block.
+// take makes v the stream's view if it is newer. A little older is no failure: the nodes behind one URL may differ by a block.
 func (c *Cache) take(e *entry, v *view) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -129,6 +129,8 @@ func (c *Cache) take(e *entry, v *view) error {
 		c.count++
 	case s.Height == old.Snapshot.Height && !reflect.DeepEqual(s, old.Snapshot):
 		return fmt.Errorf("the chain gave two different snapshots of height %d; a change needs a new height", s.Height)
+	case s.CheckAge(old.Snapshot.Height) != nil: // else revocations would be ignored without a word
+		return fmt.Errorf("the chain has gone back from height %d to %d; nothing counts until it passes the first", old.Snapshot.Height, s.Height)
 	case s.Height <= old.Snapshot.Height:
 		return nil
 	default:

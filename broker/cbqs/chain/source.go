@@ -12,6 +12,9 @@ import (
 	"path/filepath"
 	"strings"
 
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -110,7 +113,7 @@ func readFile(path string, stream cbqs.ID) (*cbqs.Snapshot, error) {
 		return nil, err
 	}
 	defer f.Close()
-	s, err := read(f, stream)
+	s, err := read(transform.NewReader(f, unicode.BOMOverride(transform.Nop)), stream) // PowerShell's > writes UTF-16
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}

@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
 
@@ -67,5 +70,17 @@ func TestSources(t *testing.T) {
 			err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret")) {
 			t.Errorf("%s, stream %.4s: got %v, want %q", c.location, c.stream, err, c.want)
 		}
+	}
+}
+
+func TestAFileAsWindowsSavesIt(t *testing.T) {
+	good, err := json.Marshal(snapshotOf(streamA, 10))
+	want(t, "marshal", err, nil)
+	path := filepath.Join(t.TempDir(), "snapshot.json")
+	for _, e := range []encoding.Encoding{unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		text, _ := e.NewEncoder().String(string(good) + "\r\n")
+		want(t, "write", os.WriteFile(path, []byte(text), 0o600), nil)
+		_, err := file(path).Snapshot(t.Context(), streamA)
+		want(t, "read", err, nil)
 	}
 }

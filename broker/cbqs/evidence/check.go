@@ -81,6 +81,9 @@ func (c *checker) read(lines *bufio.Scanner) error {
 	}
 	ended, n := false, 2
 	for ; lines.Scan(); n++ {
+		if ended && len(lines.Bytes()) == 0 {
+			continue
+		}
 		l, ok := parseLine(lines.Bytes())
 		if !ok && lines.Err() != nil {
 			break // a failed read cut the line

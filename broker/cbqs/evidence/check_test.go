@@ -14,6 +14,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"golang.org/x/text/encoding"
+	"golang.org/x/text/encoding/unicode"
+
 	"github.com/cotalctl/cotalctl/broker/cbqs/evidence"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -179,6 +182,19 @@ func TestKeyThatTheChainForgot(t *testing.T) {
 		}
 		if got.Gaps = nil; summary(got) != want {
 			t.Errorf("got %s, want %s", summary(got), want)
+		}
+	}
+}
+
+func TestAFileAsWindowsSavesIt(t *testing.T) {
+	t.Parallel()
+	file := strings.ReplaceAll(signed(provider, "ab cde fg").file(floor(1), whole)+"\n\n", "\n", "\r\n")
+	for _, e := range []encoding.Encoding{unicode.UTF8, unicode.UTF8BOM, unicode.UTF16(unicode.LittleEndian, unicode.UseBOM)} {
+		for tail, want := range map[string]cbqs.Verdict{"": cbqs.Valid, `{"end":true}`: cbqs.Invalid} {
+			text, _ := e.NewEncoder().String(file + tail)
+			if got, err := evidence.Check(strings.NewReader(text), snapshot(), evidence.Options{}); err != nil || got.Verdict != want {
+				t.Errorf("%v, then %q: got %+v, %v, want %v", e, tail, got, err, want)
+			}
 		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"io"
 
 	"github.com/go-json-experiment/json"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )
@@ -78,7 +80,7 @@ func writeLine(w *bufio.Writer, v any) error {
 }
 
 func readHeader(r io.Reader) (*bufio.Scanner, header, error) {
-	lines := bufio.NewScanner(r)
+	lines := bufio.NewScanner(transform.NewReader(r, unicode.BOMOverride(transform.Nop))) // as Windows saves text
 	lines.Buffer(nil, maxLineBytes)
 	lines.Scan()
 	var h header

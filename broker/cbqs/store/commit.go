@@ -20,6 +20,10 @@ const (
 	maxRefusals       = 3 // a change of the leader refuses a batch once
 )
 
+// diskHint goes with every refusal: a server with a full disk says only that a batch is incomplete. One that starts on a full disk
+// takes what was free then as its limit.
+const diskHint = "see the NATS server's log; if its disk is or was full, free space and then restart that server"
+
 // write is messages that must be stored together.
 type write struct {
 	messages []message
@@ -83,7 +87,7 @@ func (s *Store) account(messages []message, err error) {
 	case s.Err() == nil:
 		s.unwritable.Store(&err)
 		if n := s.counts.failures.Add(1); n&(n-1) == 0 {
-			s.log.Error("the server refuses a commit", "error", err, "refusals", n)
+			s.log.Error("the server refuses a commit", "error", err, "refusals", n, "hint", diskHint)
 		}
 	}
 }

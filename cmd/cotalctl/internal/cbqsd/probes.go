@@ -81,6 +81,7 @@ func (i *Instance) status() Status {
 	}
 	failing, stale := s.Gauges["snapshots_failing"], s.Gauges["snapshots_stale"]
 	s.Detail.Degraded = failing+stale > 0
+	t := i.term.Load()
 	for _, c := range []struct { // the worst comes last
 		holds          bool
 		status, reason string
@@ -88,7 +89,8 @@ func (i *Instance) status() Status {
 		{failing > 0, "degraded", fmt.Sprint("streams whose snapshot cannot be refreshed: ", failing)},
 		{stale > 0, "degraded", fmt.Sprint("streams whose snapshot is too old for new sessions: ", stale)},
 		{s.Gauges["signing_key_missing"] > 0, "unhealthy", "none of the keys is the provider's signing key"},
-		{s.Gauges["writer"] > s.Gauges["ready"], "unhealthy", "the store takes no writes, or the snapshot refresh has stopped"},
+		{t != nil && t.chain.Ready() != nil, "unhealthy", "the snapshot refresh has stopped"},
+		{t != nil && t.store.Ready() != nil, "unhealthy", "the store takes no writes"},
 		{s.Detail.Role == Starting, "unhealthy", "waiting for the servers"},
 	} {
 		if c.holds {

@@ -340,7 +340,7 @@ func TestServeIsUnreadyWhileTheServerIsFull(t *testing.T) {
 	}
 	// The server has stored the last record and refused its receipt, so the writer starts anew from the log.
 	s.awaitStatus(i, func(r cbqsd.Status) bool { return r.Gauges["writer"] == 1 && r.Counters["commit_failures_total"] > 0 })
-	s.probes(i, 503, "unhealthy")
+	s.want("reasons", s.probes(i, 503, "unhealthy").Detail.Reasons, []string{"the store takes no writes"})
 	session = s.session(i)
 	_, err := session.Append(t.Context(), 0, nil)
 	s.want("refusal", cbqs.CodeOf(err), cbqs.Internal)
