@@ -104,10 +104,16 @@ func (c *cbqsServeCmd) serveSite(a *app, config cbqsd.Config, trial bool) (err e
 	if err = site.open(&config); err == nil {
 		err = c.run(life, config)
 	}
-	if a.ctx.Err() != nil {
+	return whyEnded(a.ctx, life, err)
+}
+
+// whyEnded is nil if a signal came first. To stop on a full disk takes seconds, and a signal in that time must not hide the failure.
+func whyEnded(process, life context.Context, err error) error {
+	cause := context.Cause(life)
+	if process.Err() != nil && (errors.Is(cause, context.Cause(process)) || errors.Is(cause, errHostGone)) {
 		return nil
 	}
-	return cmp.Or(context.Cause(life), err)
+	return cmp.Or(cause, err)
 }
 
 func (c *cbqsServeCmd) run(life context.Context, config cbqsd.Config) error {
