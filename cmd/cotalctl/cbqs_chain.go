@@ -82,6 +82,7 @@ func (f cbqsSubmitFlags) reference(a *app, on cbqsChainFlag) (*refchain.Remote, 
 	if f.Print {
 		return nil, nil
 	}
+	awaitStart(a, cbqsDefaultsFile, func() bool { _, err := on.location(); return err == nil })
 	location, err := on.location()
 	if err != nil {
 		return nil, err

@@ -45,6 +45,8 @@ type cbqsServeCmd struct {
 	DoctorCreds string `type:"path" xor:"doctor" help:"With --creds: the doctor's credential, to ask the servers whether they sync." placeholder:"FILE"`
 	SkipDoctor  string `xor:"doctor" help:"Do not ask the servers whether they sync; the reason goes into the log." placeholder:"REASON"`
 	tlsFlags
+
+	started func() // the folder's other commands may go on
 }
 
 func (c *cbqsServeCmd) Help() string {
@@ -85,8 +87,10 @@ func (c *cbqsServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 	if err != nil {
 		return err
 	}
-	if trial {
+	if c.started = func() {}; trial {
 		fmt.Fprint(a.stderr, cbqsTrialWarning)
+		c.started = announceStart(cbqsDefaultsFile)
+		defer c.started()
 	}
 	for {
 		if err := c.serveSite(a, config, trial); !errors.Is(err, errHostGone) {

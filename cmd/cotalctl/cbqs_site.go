@@ -47,6 +47,7 @@ func (s *cbqsSite) open(config *cbqsd.Config) (err error) {
 			defer s.suggest()
 		}
 		fmt.Fprintf(s.app.stdout, "%s of space %s on %s\n", role, config.Servers.Space, i.Endpoint)
+		s.started()
 		return nil
 	}
 	return err

@@ -33,7 +33,7 @@ func askPlane[In, Out any](a *app, f planeFlags, route api.Route[In, Out], in In
 	return route.Call(a.ctx, client, in)
 }
 
-// cotalctl up keeps a file fresh while it starts. It stands beside the directory, which must be empty to become a space's.
+// cotalctl up and cbqs serve keep a file fresh while they start. It stands beside the directory, which must be empty to become a space's.
 const (
 	startSuffix = ".starting"
 	startFresh  = 5 * time.Second
@@ -48,7 +48,7 @@ func announceStart(dir string) (started func()) {
 		defer close(stopped)
 		defer os.Remove(dir + startSuffix)
 		for {
-			_ = os.WriteFile(dir+startSuffix, []byte("cotalctl up is starting\n"), 0o600)
+			_ = os.WriteFile(dir+startSuffix, []byte("cotalctl is starting\n"), 0o600)
 			select {
 			case <-stop:
 				return
@@ -61,11 +61,19 @@ func announceStart(dir string) (started func()) {
 
 // await waits for a plane that is starting. If none comes, the call that follows says so.
 func (f planeFlags) await(a *app) {
+	awaitStart(a, f.Dir, func() bool {
+		client, err := f.client(a)
+		return err == nil && client.Listening(a.ctx)
+	})
+}
+
+// awaitStart waits for as long as a start is announced, and then briefly until ready.
+func awaitStart(a *app, dir string, ready func() bool) {
 	for began := time.Now(); a.ctx.Err() == nil && time.Since(began) < api.CallTime; time.Sleep(startPoll) {
-		if info, err := os.Stat(f.Dir + startSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
+		if info, err := os.Stat(dir + startSuffix); err == nil && time.Since(info.ModTime()) < startFresh {
 			continue
 		}
-		if client, err := f.client(a); time.Since(began) > startGrace || err == nil && client.Listening(a.ctx) {
+		if time.Since(began) > startGrace || ready() {
 			return
 		}
 	}
