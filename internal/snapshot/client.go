@@ -26,10 +26,10 @@ func Reading() []string {
 	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", "$JS.SNAPSHOT.ACK.>"}
 }
 
-// Writing are those that it needs as well to put streams back and delete them.
+// Writing are those that it needs to put streams back and delete them as well.
 func Writing() []string {
-	return []string{"$JS.API.STREAM.RESTORE.*", "$JS.SNAPSHOT.RESTORE.>", "$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.DELETE.*",
-		"$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*"}
+	return append(Reading(), "$JS.API.STREAM.RESTORE.*", "$JS.SNAPSHOT.RESTORE.>", "$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.DELETE.*",
+		"$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*")
 }
 
 // Client works on the streams of one account. It is safe for concurrent use.

@@ -15,8 +15,7 @@ import (
 // Restore makes a stream from its snapshot, and returns once every replica holds what was taken. A restore that fails may leave a part
 // of the stream. It returns the durables that the snapshot lacked and that deliver again what was acknowledged.
 func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rewound []string, err error) {
-	if s.Bare {
-		s.State, s.Changed = State{}, true
+	if s = s.Kept(); s.Bare {
 		err = c.request(ctx, "STREAM.CREATE."+s.Name, s.Config, nil, c.Timeout)
 	} else {
 		err = c.restore(ctx, s, snapshot)
@@ -27,14 +26,11 @@ func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rew
 	if err != nil {
 		return nil, fmt.Errorf("restore stream %s: %w", s.Name, err)
 	}
-	return rewound, c.Prove(ctx, s)
+	return rewound, c.prove(ctx, s)
 }
 
-// Prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
-func (c *Client) Prove(ctx context.Context, s Stream) error {
-	if s.Bare {
-		s.State, s.Changed = State{}, true
-	}
+// prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
+func (c *Client) prove(ctx context.Context, s Stream) error {
 	return retry(ctx, c.patience(s), func() (bool, error) {
 		got, err := c.Inspect(ctx, s.Name)
 		switch {
@@ -160,17 +156,17 @@ func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, 
 // stallTime is after how long a server has given up a restore whose client was killed.
 const stallTime = 7 * time.Second
 
-// Clear deletes a stream whose restore may have been cut off a moment ago. A cluster removes such a stream by its name when it gives
-// up, and must not meet the next one then.
-func (c *Client) Clear(ctx context.Context, name string) error {
-	if c.Conn.ConnectedClusterName() != "" {
-		_ = retry(ctx, stallTime, func() (bool, error) {
-			names, err := c.Names(ctx)
-			if err == nil && slices.Contains(names, name) {
-				return true, errSilent
-			}
-			return false, err
-		})
+// Settle waits until a cluster has given up the restores of these streams, whose client may have been killed a moment ago. It then removes
+// such a stream by its name, and must not meet the next one.
+func (c *Client) Settle(ctx context.Context, cutOff []string) {
+	if c.Conn.ConnectedClusterName() == "" {
+		return
 	}
-	return c.Delete(ctx, name)
+	_ = retry(ctx, stallTime, func() (bool, error) {
+		names, err := c.Names(ctx)
+		if err == nil && slices.ContainsFunc(cutOff, func(name string) bool { return slices.Contains(names, name) }) {
+			return true, errSilent
+		}
+		return false, err
+	})
 }

@@ -69,6 +69,14 @@ func settingsOf(config json.RawMessage) (s Settings) {
 // Settings reads the configuration.
 func (s Stream) Settings() Settings { return settingsOf(s.Config) }
 
+// Kept is the stream as its backup has it.
+func (s Stream) Kept() Stream {
+	if s.Bare {
+		s.State, s.Changed = State{}, true
+	}
+	return s
+}
+
 // Copies reports whether the stream takes its messages from others.
 func (s Stream) Copies() bool {
 	set := s.Settings()

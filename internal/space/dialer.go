@@ -79,6 +79,11 @@ func (d *dialer) systemFile(path string) (*nats.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
+	return d.dial(line, opts...)
+}
+
+// dial connects with a credential whose CONNECT line has so many bytes.
+func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 	nc, err := connect.Interruptible(d.env.Context, func() (*nats.Conn, error) { return nats.Connect(d.url, append(opts, d.options()...)...) })
 	if err != nil {
 		return nil, d.unreachable(err, line+len(clientName))

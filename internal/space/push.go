@@ -61,6 +61,16 @@ func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
 
 // pushEverywhere gives an account JWT to every server, and returns once each holds it.
 func (s *Space) pushEverywhere(name, account, accountJWT string) error {
+	before := s.uncached
+	err := s.pushQuietly(name, account, accountJWT)
+	if err == nil && s.uncached == before {
+		s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
+	}
+	return err
+}
+
+// pushQuietly is a push that is no step of a plan.
+func (s *Space) pushQuietly(name, account, accountJWT string) error {
 	err := s.connectSystem()
 	switch {
 	case err != nil:
@@ -83,7 +93,6 @@ func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 	case err != nil:
 		return connect.Explained("account "+name, err)
 	}
-	s.env.applied(provision.Action{Kind: provision.KindAccount, Name: name, Action: "push"})
 	return nil
 }
 

@@ -15,7 +15,7 @@ import (
 func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
 	for _, token := range s.Held {
-		if token == "" || token == old.JWT {
+		if token == "" || token == old.JWT || IsShut(token) {
 			continue
 		}
 		c, err := d.decodeAccount(token)

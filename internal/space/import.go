@@ -1,0 +1,165 @@
+package space
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/backup"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/trust"
+	"github.com/cotalctl/cotalctl/matrix"
+)
+
+// ImportRequest says where a backup goes. Replicas 0 leaves them as they were.
+type ImportRequest struct {
+	Request
+	Mark     string // the mark Away meanwhile; "" says that it is being restored
+	StayShut bool   // the caller ends the import with Reopen
+}
+
+// importer is a space that comes out of a backup.
+type importer struct {
+	*Space
+	contents
+	want   ImportRequest
+	backup *backup.Reader
+	note   *trust.Restoring
+	again  bool // an earlier run has touched the streams
+}
+
+// Import plans to bring a space back from a backup that is unlocked, and which it verifies. Applied again after a kill, it goes on. The
+// returned function leaves the directory to others.
+func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), error) {
+	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
+	s.req.Away = true // the mark is judged with the note
+	i := &importer{Space: s, want: req, backup: r}
+	for _, step := range []func() error{i.read, i.loadContract, i.setReplicas, s.trustable, s.openDir, i.checkDirectory, i.connect,
+		i.checkAccounts, i.checkServers} {
+		if err := step(); err != nil {
+			s.Close()
+			return nil, nil, err
+		}
+	}
+	plan := i.plan()
+	return s.newChange(plan, func() error {
+		if err := s.begin(plan); err != nil {
+			return err
+		}
+		return i.apply()
+	}), s.Close, nil
+}
+
+// read verifies the backup, and reads what it says of the space.
+func (i *importer) read() error {
+	if i.req.Name != "" && i.req.Name != i.name {
+		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "credentials and subjects have its name")
+	}
+	if err := i.backup.Verify(i.env.Context); err != nil {
+		return err
+	}
+	part, err := i.backup.Part(i.env.Context, contentsPart)
+	if err != nil {
+		return err
+	}
+	defer part.Close()
+	dec := json.NewDecoder(io.LimitReader(part, maxContents))
+	dec.DisallowUnknownFields()
+	if err = dec.Decode(&i.contents); err == nil && i.Bundle == nil {
+		err = errors.New("got no space")
+	}
+	if err == nil {
+		err = i.Bundle.Check(i.name)
+	}
+	if err != nil {
+		return exit.Refused(fmt.Errorf("backup %s: %w", i.backup.Manifest.ID, err), "restore it with the release that made it")
+	}
+	i.info = i.Bundle.Info
+	return nil
+}
+
+// loadContract reads the contract of the backup. The directory may be yet to be made, with credentials of that contract.
+func (i *importer) loadContract() error {
+	name := i.info.Contract
+	if !slices.Contains(matrix.EmbeddedNames(), name) {
+		scratch, err := os.MkdirTemp("", "cotalctl-contract-")
+		if err != nil {
+			return err
+		}
+		defer os.RemoveAll(scratch)
+		name = strings.TrimPrefix(strings.TrimPrefix(name, "./"), "spaces/"+i.name+"/")
+		if name, err = i.copyContract(name, scratch); err != nil {
+			return err
+		}
+	}
+	var err error
+	if i.contract, i.topology, err = (Choice{Contract: name, Topology: i.info.Topology}).Load(Record{}); err != nil {
+		return err
+	}
+	return CheckName(i.contract, i.name)
+}
+
+// copyContract writes a file or folder of the backup below another folder, and returns its path there.
+func (i *importer) copyContract(name, to string) (string, error) {
+	found := false
+	for file, data := range i.Bundle.Files {
+		if file != name && !strings.HasPrefix(file, name+"/") {
+			continue
+		}
+		at := filepath.Join(to, filepath.FromSlash(file))
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(at), 0o700), trust.ReplaceFile(at, data)); err != nil {
+			return "", err
+		}
+		found = true
+	}
+	if !found {
+		return "", exit.Refused(fmt.Errorf("contract %q is neither in the backup nor in this release", name), "restore it with the release that made it")
+	}
+	return filepath.Join(to, filepath.FromSlash(name)), nil
+}
+
+func (i *importer) setReplicas() error {
+	if i.req.Replicas == 0 {
+		return nil
+	}
+	i.info.Replicas = i.req.Replicas
+	for _, account := range contract.SortedKeys(i.Streams) {
+		for n, stream := range i.Streams[account] {
+			var err error
+			if i.Streams[account][n], err = stream.WithReplicas(i.req.Replicas); err != nil {
+				return exit.Refused(err, "leave out --replicas, or change the durable and make a new backup")
+			}
+		}
+	}
+	return nil
+}
+
+// connect finds the broker, has the doctor look at it, and counts the servers that must shut the accounts.
+func (i *importer) connect() error {
+	if i.dir == nil {
+		return nil
+	}
+	for _, step := range []func() error{i.start, i.beFit, i.present, i.greet} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	if len(i.servers) > 0 {
+		return nil
+	}
+	stated := 0
+	if i.req.Fit != nil {
+		stated = i.req.Fit.Servers
+	}
+	if err := i.everyServer(stated); err != nil {
+		return err
+	}
+	return i.unproven
+}

@@ -1,0 +1,267 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/doctor"
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/snapshot"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// claims are the accounts of the backup, by their id. They were decoded when it was read.
+func (i *importer) claims() map[string]*jwt.AccountClaims {
+	out := map[string]*jwt.AccountClaims{}
+	for id, token := range i.Bundle.Accounts {
+		out[id], _ = jwt.DecodeAccountClaims(token)
+	}
+	return out
+}
+
+// checkDirectory refuses a directory in which the name or a key is another's, and finds where an earlier run has stopped.
+func (i *importer) checkDirectory() error {
+	i.note = &trust.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored")}
+	if i.dir == nil {
+		return nil
+	}
+	newer, err := i.compareAccounts()
+	if err != nil {
+		return err
+	}
+	if err := i.checkSentinel(); err != nil {
+		return err
+	}
+	earlier, err := i.dir.Restoring(i.name)
+	if err != nil {
+		return err
+	}
+	if earlier != nil {
+		return i.resume(earlier)
+	}
+	rec, err := Recorded(i.req.Dir, i.name)
+	if err == nil && !i.want.Away {
+		err = rec.Here()
+	}
+	if err == nil && rec.Contract != "" {
+		i.note.Before, i.note.Keep = &rec.SpaceInfo, !newer
+	}
+	return err
+}
+
+// resume goes on with an unfinished restore. With another backup it begins anew, unless clients may have been let in.
+func (i *importer) resume(earlier *trust.Restoring) error {
+	other := earlier.Backup != i.note.Backup
+	switch {
+	case earlier.Mark != i.note.Mark:
+		return Record{trust.SpaceInfo{Away: earlier.Mark}, i.req.Dir, i.name}.Here()
+	case other && earlier.Stage == trust.RestoreOpening:
+		return exit.Refused(fmt.Errorf("space %s was restored from backup %s, and may be in use", i.name, earlier.Backup),
+			"run it again with that backup, to open the rest of its accounts")
+	case other:
+		earlier.Backup, earlier.Done, earlier.Stage = i.note.Backup, nil, min(earlier.Stage, trust.RestoreStreams)
+	}
+	i.note, i.again = earlier, earlier.Stage >= trust.RestoreStreams
+	return nil
+}
+
+// compareAccounts reports whether the backup has an account in a later state than the directory.
+func (i *importer) compareAccounts() (newer bool, err error) {
+	all, err := i.dir.Accounts()
+	if err != nil {
+		return false, err
+	}
+	claims := i.claims()
+	for id, c := range claims {
+		at := slices.IndexFunc(all, func(a *trust.Account) bool { return a.Public == c.Subject || a.Space == i.name && a.Account == id })
+		switch {
+		case c.Subject == i.dir.SystemAccount():
+			return false, exit.Refused(fmt.Errorf("account %s has the key of the system account", c.Name), "")
+		case at < 0:
+			newer = true
+		case all[at].Public != c.Subject:
+			return false, exit.Refused(fmt.Errorf("%s has another space %s: its account is %s, that of the backup %s", show.Path(i.req.Dir), i.name,
+				all[at].Public, c.Subject), "name another directory with --dir")
+		case all[at].Space != i.name || all[at].Account != id:
+			return false, exit.Refused(fmt.Errorf("account %s is in %s as %s", c.Subject, show.Path(i.req.Dir), all[at].Name),
+				"name another directory with --dir")
+		case c.IssuedAt > all[at].Claims.IssuedAt:
+			newer = true
+		}
+	}
+	return newer, nil
+}
+
+// checkSentinel refuses a second callout for logins without a JWT: a server has one.
+func (i *importer) checkSentinel() error {
+	if callout, _ := trust.ParseCallout("", i.Bundle.Files[trust.CalloutFile]); callout.Sentinel == "" {
+		return nil
+	}
+	_, other, err := i.dir.DefaultSentinel()
+	if err == nil && other != "" && other != i.name {
+		return exit.Refused(fmt.Errorf("the callouts of the spaces %s and %s both take the logins without a JWT", other, i.name),
+			"a broker has one default_sentinel: name another directory with --dir")
+	}
+	if other == "" {
+		fmt.Fprintf(i.env.Notes, "cotalctl: note: the callout of space %s needs default_sentinel: afterwards, restart the servers on what "+
+			"cotalctl broker config prints\n", i.name)
+	}
+	return err
+}
+
+// checkAccounts refuses accounts that are in use on the servers.
+func (i *importer) checkAccounts() error {
+	if i.dir == nil || i.again {
+		return nil
+	}
+	known := false
+	for _, c := range i.claims() {
+		held, err := i.heldByServers(c.Subject)
+		if err != nil {
+			return err
+		}
+		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !trust.IsShut(token) }) {
+			return exit.Refused(fmt.Errorf("the servers have account %s (%s), and %s has not", c.Name, c.Subject, show.Path(i.req.Dir)),
+				"name the directory that has it with --dir")
+		}
+		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })
+	}
+	if !known || i.note.Before == nil {
+		return nil
+	}
+	return i.checkEmpty()
+}
+
+var errHoldsMessages = errors.New("a restore would replace them")
+
+func (i *importer) checkEmpty() error {
+	return i.eachAccount(snapshot.Reading(), nil, func(_ *trust.Account, c *snapshot.Client) error {
+		names, err := c.Names(i.env.Context)
+		for _, name := range names {
+			stream, err := c.Info(i.env.Context, name)
+			if err != nil {
+				return err
+			}
+			if n := stream.State.Messages; n > 0 {
+				return exit.Refused(fmt.Errorf("stream %s holds %d messages: %w", name, n, errHoldsMessages),
+					"restore into a broker whose store does not have the space, and do not provision it first")
+			}
+		}
+		return err
+	})
+}
+
+// checkServers refuses servers that cannot read the snapshots, are too few, or have no room.
+func (i *importer) checkServers() error {
+	if i.dir == nil || i.note.Stage >= trust.RestoreProven {
+		return nil
+	}
+	var found *doctor.Snapshot
+	err := i.asDoctor(func(nc *nats.Conn) (err error) {
+		found, err = doctor.Gather(i.env.Context, nc, doctor.Options{Timeout: i.req.Timeout, Now: i.env.Now, Servers: max(1, len(i.servers))})
+		return err
+	})
+	if err != nil {
+		return connect.Explained("ask the servers for their room", err)
+	}
+	streams := slices.Concat(slices.Collect(maps.Values(i.Streams))...)
+	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
+		return cmp.Or(cmp.Compare(need(b), need(a)), cmp.Compare(a.Name, b.Name))
+	})
+	free := map[string][]int64{} // by storage, of each server
+	for _, answer := range found.Varz.Answers {
+		for _, stream := range streams {
+			if err := stream.ReadBy(answer.Server.Version); err != nil {
+				return exit.Refused(err, "upgrade the servers")
+			}
+		}
+		if answer.Data != nil && answer.Data.JetStream != nil {
+			js := answer.Data.JetStream
+			free["file"] = append(free["file"], room(js.MaxStore, js.Store, js.ReservedStore))
+			free["memory"] = append(free["memory"], room(js.MaxMemory, js.Memory, js.ReservedMemory))
+		}
+	}
+	if i.again { // some streams have their room already; a server refuses the one that does not fit
+		return nil
+	}
+	return place(streams, free, i.note.Before == nil)
+}
+
+func need(s snapshot.Stream) int64 {
+	return max(int64(min(s.State.Bytes, math.MaxInt64)), s.Settings().MaxBytes)
+}
+
+func room(most int64, used, reserved uint64) int64 {
+	if most < 0 {
+		return math.MaxInt64
+	}
+	return most - int64(min(max(used, reserved), math.MaxInt64))
+}
+
+// place gives each replica to the server with the most room.
+func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
+	for _, stream := range streams {
+		set, bytes := stream.Settings(), need(stream)
+		if !reserve { // empty streams of the space may hold the reservation
+			bytes = int64(stream.State.Bytes)
+		}
+		servers := free[set.Storage]
+		if set.Replicas > len(servers) {
+			return exit.Refused(fmt.Errorf("stream %s has %d replicas, and the broker %d servers with JetStream", stream.Name, set.Replicas, len(servers)),
+				"name another number with --replicas")
+		}
+		slices.SortFunc(servers, func(a, b int64) int { return cmp.Compare(b, a) })
+		for n := range servers[:set.Replicas] {
+			if servers[n] < bytes {
+				return exit.Refused(fmt.Errorf("the servers have no room for stream %s: %s storage, got %d bytes beside the larger streams, want %d",
+					stream.Name, set.Storage, max(0, servers[n]), bytes), "raise max_"+set.Storage+"_store, or free some")
+			}
+			servers[n] -= bytes
+		}
+	}
+	return nil
+}
+
+func (i *importer) plan() *provision.Plan {
+	var actions []provision.Action
+	for _, a := range i.backup.Manifest.Accounts {
+		action := provision.Action{Kind: provision.KindAccount, Name: a.Name, Action: provision.Create}
+		if i.note.Before != nil {
+			action.Action = provision.Update
+		}
+		actions = append(actions, action)
+	}
+	for _, account := range contract.SortedKeys(i.Streams) {
+		for n, stream := range i.Streams[account] {
+			actions = append(actions, streamAction(account, stream))
+			if slices.Contains(i.note.Done, streamPart(account, n)) {
+				actions[len(actions)-1].Action = provision.None
+			}
+		}
+	}
+	return newPlan(i.name, actions...)
+}
+
+func streamAction(account string, s snapshot.Stream) provision.Action {
+	a := provision.Action{Kind: provision.KindStream, Name: s.Name, Account: account, Action: provision.Create,
+		Diff: []string{fmt.Sprintf("messages: %d, durables: %d", s.State.Messages, len(s.Durables))}}
+	if s.Bare {
+		a.Diff[0] = fmt.Sprintf("messages: none (they were in memory), durables: %d", len(s.Durables))
+	}
+	if bucket, is := strings.CutPrefix(s.Name, "KV_"); is {
+		a.Kind, a.Name = provision.KindKV, bucket
+	}
+	return a
+}

@@ -1,0 +1,199 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/snapshot"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// A shut account takes no connection, not even the tool's. That comes in through an account of its own, which imports the passage (ADR 102).
+var passage = trust.Passage{Services: []string{snapshot.API, snapshot.Flow}, Stream: snapshot.Delivery}
+
+const passagePrefix = "shut."
+
+// ownAccounts are those that the directory has of the space: who exports before who imports, and the callout's last.
+func (s *Space) ownAccounts() ([]*trust.Account, error) {
+	ids, err := s.dir.AccountIDs(s.name)
+	if err != nil {
+		return nil, err
+	}
+	out := make([]*trust.Account, len(ids))
+	for i, id := range ids {
+		if out[i], err = s.dir.Account(s.name, id); err != nil {
+			return nil, err
+		}
+	}
+	rank := func(a *trust.Account) int { return len(a.Claims.Imports) + len(a.Claims.Authorization.AuthUsers)<<20 }
+	slices.SortStableFunc(out, func(a, b *trust.Account) int { return cmp.Compare(rank(a), rank(b)) })
+	return out, nil
+}
+
+// takeOver merges what other programs have put into an account on the servers, and returns it with what they hold.
+func (s *Space) takeOver(a *trust.Account) (*trust.Account, []string, error) {
+	held, err := s.heldByServers(a.Public)
+	if err == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && token != a.JWT && !trust.IsShut(token) }) {
+		a, _, err = s.dir.EnsureAccount(trust.AccountSpec{Space: s.name, Account: a.Account, Now: s.env.Now(), Keep: true, Held: held})
+	}
+	return a, held, err
+}
+
+// Shut closes every connection of the space's accounts and lets no client in; clients keep retrying. It may be repeated. Open the space
+// with OpenTrust, and set the mark Away first.
+func (s *Space) Shut() error {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return err
+	}
+	for _, a := range slices.Backward(accounts) { // a login that reaches a callout without its service is refused as unauthorized
+		a, held, err := s.takeOver(a)
+		if err == nil {
+			err = s.shut(a.JWT, held)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if s.broker != nil {
+		return nil
+	}
+	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
+}
+
+func (s *Space) shut(accountJWT string, held []string) error {
+	c, err := jwt.DecodeAccountClaims(accountJWT)
+	if err != nil {
+		return err
+	}
+	token, err := s.dir.Shut(accountJWT, held, passage, s.env.Now())
+	if err != nil {
+		return err
+	}
+	return cmp.Or(s.pushEverywhere(c.Name, c.Subject, token), s.uncached)
+}
+
+// awaitEmpty waits until the servers have closed the connections, which they do after they have taken the JWT.
+func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*trust.Account) error {
+	for deadline := time.Now().Add(s.req.Timeout); len(accounts) > 0; {
+		left, err := provision.Connections(s.env.Context, nc, accounts[0].Public, max(1, len(s.servers)), false)
+		switch {
+		case err != nil:
+			return connect.Explained("connections of account "+accounts[0].Name, err)
+		case len(left) == 0:
+			accounts = accounts[1:]
+		case time.Now().After(deadline):
+			return exit.Failed(fmt.Errorf("account %s is shut, and still has %d connections", accounts[0].Name, len(left)), "run it again")
+		default:
+			time.Sleep(20 * time.Millisecond)
+		}
+	}
+	return nil
+}
+
+// Reopen lets clients in again, ends a proven import and takes the mark Away off. It may be repeated, and refuses an import that is not proven.
+func (s *Space) Reopen() error {
+	note, err := s.dir.Restoring(s.name)
+	if err == nil && note != nil {
+		err = s.beginOpening(note)
+	}
+	if err == nil {
+		err = s.reopenAccounts()
+	}
+	if err == nil {
+		err = SetAway(s.dir, s.name, "")
+	}
+	if err != nil {
+		return err
+	}
+	s.info.Away = ""
+	return s.dir.NoteRestoring(s.name, nil)
+}
+
+func (s *Space) reopenAccounts() error {
+	accounts, err := s.ownAccounts()
+	if err != nil {
+		return err
+	}
+	for _, a := range accounts {
+		a, held, err := s.takeOver(a)
+		if err != nil {
+			return err
+		}
+		token, err := s.dir.Reopen(a, held, s.env.Now())
+		if err != nil {
+			return err
+		}
+		if err := cmp.Or(s.pushEverywhere(a.Name, a.Public, token), s.uncached); err != nil {
+			return err
+		}
+	}
+	return s.writeConfig()
+}
+
+// streamsTime is how long a credential for streams lasts beyond the work that is known.
+const streamsTime = 10 * time.Minute
+
+// streamsOf connects to the streams of an account, open or shut, with a credential that may publish to these subjects alone. The caller
+// closes the connection.
+func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duration) (*snapshot.Client, error) {
+	held, err := s.heldByServers(a.Public)
+	if err != nil {
+		return nil, err
+	}
+	user, err := nkeys.CreatePairWithRand(nkeys.PrefixByteUser, s.env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	defer user.Wipe()
+	public, _ := user.PublicKey()
+	now, c := s.env.Now(), jwt.NewUserClaims(public)
+	c.Name, c.Expires = clientName, now.Add(streamsTime+work).Unix()
+	c.Sub.Allow.Add(connect.OwnInbox(public)+".>", snapshot.Delivery)
+	client := &snapshot.Client{Timeout: s.req.Timeout}
+	var key nkeys.KeyPair
+	if slices.ContainsFunc(held, trust.IsShut) {
+		client.Prefix = passagePrefix
+		key, err = s.visit(a, time.Unix(c.Expires, 0))
+	} else {
+		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
+		key, _, err = s.dir.SigningKey(s.name, a.Account)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer key.Wipe()
+	for _, subject := range subjects {
+		c.Pub.Allow.Add(client.Prefix + subject)
+	}
+	token, err := trust.SignUser(c, key, now)
+	if err != nil {
+		return nil, err
+	}
+	client.Conn, err = s.dialer.dial(len(token), nats.UserJWT(func() (string, error) { return token, nil }, user.Sign),
+		nats.CustomInboxPrefix(connect.OwnInbox(public)))
+	return client, err
+}
+
+// visit gives the servers an account that reaches into a shut one, and returns its key.
+func (s *Space) visit(a *trust.Account, until time.Time) (nkeys.KeyPair, error) {
+	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
+	if err != nil {
+		return nil, err
+	}
+	public, _ := key.PublicKey()
+	if err := cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err != nil {
+		key.Wipe()
+		return nil, err
+	}
+	return key, nil
+}
