@@ -80,13 +80,18 @@ func (c *endpointAddCmd) definition(a *app) (def ep.Definition, err error) {
 	return def, nil
 }
 
-func (c *endpointAddCmd) Run(a *app) (err error) {
-	in := api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
+func (c *endpointAddCmd) registration(a *app) (in api.Registration, err error) {
+	in = api.Registration{Instance: c.Instance, Owner: c.Owner, Params: map[string]any{}, Creds: c.Out != "", TTL: time.Duration(c.TTL)}
 	in.Revise = c.ReviseTraits
-	if in.Definition, err = c.definition(a); err != nil {
-		return err
+	if in.Definition, err = c.definition(a); err == nil {
+		in.Calls, err = c.grant(in.Params)
 	}
-	if in.Calls, err = c.grant(in.Params); err != nil {
+	return in, err
+}
+
+func (c *endpointAddCmd) Run(a *app) error {
+	in, err := c.registration(a)
+	if err != nil {
 		return err
 	}
 	if _, err := c.issue().operation(api.Who{}); err != nil {

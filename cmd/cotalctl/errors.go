@@ -70,7 +70,7 @@ func codeOf(err error) int {
 	switch {
 	case errors.As(err, &coded):
 		return coded.Code
-	case errors.As(err, &gate), errors.As(err, &sealed), errors.As(err, &plan), errors.As(err, &merge):
+	case errors.As(err, &gate), errors.As(err, &sealed), errors.As(err, &plan), errors.As(err, &merge), errors.Is(err, trust.ErrTooLarge):
 		return exit.CodeFindings
 	case errors.As(err, &life):
 		return exit.CodeUsage

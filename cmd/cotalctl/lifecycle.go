@@ -117,11 +117,16 @@ func (c holderFlags) deprovision(a *app, lifecycle string) error {
 }
 
 func (c holderFlags) open(a *app, fit *space.FitRequest) (*space.Space, error) {
-	req, err := c.request(c.Dir, c.Space)
+	req, err := c.holderRequest(a, fit)
 	if err != nil {
 		return nil, err
 	}
+	return space.Open(a.env(), req)
+}
+
+func (c holderFlags) holderRequest(a *app, fit *space.FitRequest) (space.Request, error) {
+	req, err := c.request(c.Dir, c.Space)
 	req.Fit, req.PlanOnly = fit, c.Plan
 	req.AskPlane = func(values map[string]any) error { return planeFlags{c.Space, c.dirFlag}.checkNotOfPlane(a, values) }
-	return space.Open(a.env(), req)
+	return req, err
 }

@@ -95,6 +95,7 @@ type cli struct {
 	Provision   provisionCmd   `cmd:"" help:"Create or verify a space, or what one principal or endpoint owns in it."`
 	Deprovision deprovisionCmd `cmd:"" help:"Remove what one principal or endpoint owns in a space."`
 	Mint        mintCmd        `cmd:"" help:"Make a credential for a profile of a policy or contract."`
+	Batch       batchCmd       `cmd:"" help:"Make many spaces, principals, endpoints, credentials and revocations from JSON lines."`
 	Callout     calloutCmd     `cmd:"" help:"Let clients log in with an OIDC token, a service account, a certificate or a bearer."`
 	Plane       planeCmd       `cmd:"" help:"Run the authority plane of a Cotal space."`
 	Login       loginCmd       `cmd:"" help:"List the logins through a callout, revoke one, or audit them."`

@@ -59,15 +59,9 @@ func (c *mintCmd) Run(a *app) error {
 	if err := c.checkContext(a); err != nil {
 		return err
 	}
-	opts, err := c.tlsFlags.options()
+	r, err := c.request(c.params(a), c.fitFlags.before(a, "", c.Timeout), a.given["gate"])
 	if err != nil {
 		return err
-	}
-	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
-		Params: c.params(a), TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.duration(), Options: opts,
-		Out: c.Out, Fit: c.fitFlags.before(a, "", c.Timeout)}
-	if a.given["gate"] {
-		r.Gate = &c.Gate
 	}
 	m, err := space.Mint(a.env(), r)
 	if err != nil {
@@ -85,6 +79,16 @@ func (c *mintCmd) Run(a *app) error {
 		return nil
 	}
 	return c.writeContext(a, natsContext)
+}
+
+func (c *mintCmd) request(params space.Params, fit space.FitRequest, gated bool) (space.MintRequest, error) {
+	opts, err := c.tlsFlags.options()
+	r := space.MintRequest{Dir: c.Dir, Space: c.Space, Profile: c.Profile, Account: c.Account, Scoped: c.Scoped, KeyFile: c.Key,
+		Params: params, TTL: time.Duration(c.TTL), Server: c.Server, Timeout: c.Timeout.duration(), Options: opts, Out: c.Out, Fit: fit}
+	if gated {
+		r.Gate = &c.Gate
+	}
+	return r, err
 }
 
 // lifetimeFlag is a duration that may be given in days, as contracts give them.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -49,16 +50,15 @@ func (c *principalActivateCmd) Run(a *app) error {
 		return err
 	}
 	c.await(a)
-	params, err := c.agentParams(a)
+	s, err := space.Reside(a.env(), space.Request{Dir: c.Dir, Name: c.Space})
 	if err != nil {
 		return err
 	}
-	calls, err := c.grant(params)
+	in, err := c.activation(operation, s.Contract, s.Name, c.params(a))
 	if err != nil {
 		return err
 	}
-	out, err := askPlane(a, c.planeFlags, api.Activate,
-		api.Activation{Operation: operation, Grants: api.Grants{Params: params, Views: c.View}, Calls: calls})
+	out, err := askPlane(a, c.planeFlags, api.Activate, in)
 	if err != nil {
 		return err
 	}
@@ -70,24 +70,21 @@ func (c *principalActivateCmd) Run(a *app) error {
 	return c.store(a, out)
 }
 
-func (c *principalActivateCmd) agentParams(a *app) (map[string]any, error) {
-	s, err := space.Reside(a.env(), space.Request{Dir: c.Dir, Name: c.Space})
+func (c *principalActivateCmd) activation(o api.Operation, ct *contract.Contract, name string, p space.Params) (none api.Activation, err error) {
+	agent, err := space.FindProfile(ct, "agent")
 	if err != nil {
-		return nil, err
+		return none, err
 	}
-	agent, err := space.FindProfile(s.Contract, "agent")
+	in, err := p.Input(agent, name)
 	if err != nil {
-		return nil, err
-	}
-	in, err := c.params(a).Input(agent, s.Name)
-	if err != nil {
-		return nil, err
+		return none, err
 	}
 	delete(in.Values, compile.SpaceParam)
 	if c.Reads != "" {
 		in.Values["reads"] = c.Reads
 	}
-	return in.Values, nil
+	calls, err := c.grant(in.Values)
+	return api.Activation{Operation: o, Grants: api.Grants{Params: in.Values, Views: c.View}, Calls: calls}, err
 }
 
 func printOutcome(a *app, out api.Outcome, state string) {

@@ -40,26 +40,10 @@ func (provisionSpaceCmd) Help() string {
 }
 
 func (c *provisionSpaceCmd) Run(a *app) error {
-	settings := map[string]string{}
-	if c.Deployment != "" {
-		settings["deployment"] = c.Deployment
-	}
-	replicas := 0
-	if c.Replicas != nil {
-		if replicas = *c.Replicas; replicas < 1 || replicas > 5 {
-			return exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", replicas), "")
-		}
-	}
-	if err := c.fitFlags.check(a); err != nil {
-		return err
-	}
-	req, err := c.request(c.Dir, c.Name)
+	req, err := c.spaceRequest(a)
 	if err != nil {
 		return err
 	}
-	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.choice(), settings, replicas, c.Creds, c.Plan
-	fit := c.fitFlags.before(a, "provision space", c.Timeout)
-	req.Fit, req.CutFrom, req.Limits = &fit, c.CutFrom, c.limits()
 	s, err := space.Prepare(a.env(), req)
 	if err != nil {
 		return err
@@ -67,4 +51,25 @@ func (c *provisionSpaceCmd) Run(a *app) error {
 	defer s.Close()
 	change, err := s.Provision()
 	return c.finish(a, change, err)
+}
+
+func (c *provisionSpaceCmd) spaceRequest(a *app) (req space.Request, err error) {
+	settings := map[string]string{}
+	if c.Deployment != "" {
+		settings["deployment"] = c.Deployment
+	}
+	replicas := 0
+	if c.Replicas != nil {
+		if replicas = *c.Replicas; replicas < 1 || replicas > 5 {
+			return req, exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", replicas), "")
+		}
+	}
+	if err := c.fitFlags.check(a); err != nil {
+		return req, err
+	}
+	req, err = c.request(c.Dir, c.Name)
+	req.Choice, req.Settings, req.Replicas, req.Creds, req.PlanOnly = c.choice(), settings, replicas, c.Creds, c.Plan
+	fit := c.fitFlags.before(a, "provision space", c.Timeout)
+	req.Fit, req.CutFrom, req.Limits = &fit, c.CutFrom, c.limits()
+	return req, err
 }

@@ -67,9 +67,15 @@ func (s *Session) Close() {
 	for _, c := range s.conns {
 		c.Close()
 	}
+	s.CloseHolders()
+}
+
+// CloseHolders closes the connections of the lifecycles that were planned so far. Their plans can no longer be applied.
+func (s *Session) CloseHolders() {
 	for _, c := range s.pinned {
 		c.Close()
 	}
+	s.pinned = nil
 }
 
 // conn is a connection to an account with the profile that provisions. One that the server has closed, as it does when the credential

@@ -1,8 +1,10 @@
 package source
 
 import (
+	"bufio"
 	"bytes"
 	"fmt"
+	"io"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
@@ -52,6 +54,18 @@ func Text(file string, data []byte) ([]byte, error) {
 		return nil, &contract.Problem{Pos: At(file, nil, 0), What: "file looks like UTF-16 without a byte order mark", Want: "UTF-8", Hint: hintUTF8}
 	}
 	return notNil(data), validUTF8(file, data)
+}
+
+// Decoded is [Text] for a stream. It checks nothing: half a character becomes U+FFFD, and a mark of UTF-8 stays.
+func Decoded(r io.Reader) io.Reader {
+	in := bufio.NewReader(r)
+	head, _ := in.Peek(4) // the next read has the error
+	for _, m := range marks {
+		if m.encoding != nil && bytes.HasPrefix(head, []byte(m.mark)) {
+			return m.encoding.NewDecoder().Reader(in)
+		}
+	}
+	return in
 }
 
 // notNil tells an empty text from none.

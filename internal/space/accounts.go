@@ -142,6 +142,8 @@ func (s *Space) lookUp(acc *accountState, held *trust.Account) error {
 	acc.had, acc.stale = held, !slices.Equal(acc.spec.Held, []string{held.JWT})
 	if s.system != nil {
 		acc.spec.MaxJWT = int(s.system.MaxPayload())
+	} else if s.broker != nil {
+		acc.spec.MaxJWT = s.dir.ConfigOptions().MaxPayload
 	}
 	return nil
 }

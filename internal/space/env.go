@@ -16,6 +16,8 @@ type Env struct {
 	Notes   io.Writer              // notes and warnings for the user
 	Applied func(provision.Action) // hears of every step that was applied; may be nil
 	Wrote   func(rel string) error // hears of every file that was written in the directory, see trust.Dir.Observe; may be nil
+
+	batch *Batch // nil: a single command
 }
 
 func (e *Env) applied(a provision.Action) {

@@ -47,6 +47,22 @@ var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", 
 
 // fit has the doctor look at every server and refuses those that are not fit. It writes nothing.
 func (d *dialer) fit(r FitRequest) (*Fitness, error) {
+	b := d.env.batch
+	if b == nil {
+		return d.askDoctor(r)
+	}
+	found, err := b.fitness.get([2]any{d.contract, d.topology}, func() (*Fitness, error) { return d.askDoctor(r) })
+	if err != nil {
+		return nil, err
+	}
+	f := *found
+	if f.dialer = d; f.judge != nil {
+		d.fitIDs = serverIDs(f.servers)
+	}
+	return &f, nil
+}
+
+func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	f := &Fitness{dialer: d, entry: trust.LogEntry{Command: r.Command, Server: loggedURLs(d.url)}}
 	if r.SkipDoctor != "" {
 		f.entry.Event, f.entry.Reason, f.entry.Skipped = trust.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), askedOf(d.contract)
@@ -106,10 +122,12 @@ func (s *Space) beFit() (err error) {
 
 // begin is the first step of a plan that changes something.
 func (s *Space) begin(plan *provision.Plan) error {
-	if plan.Pending() == 0 {
+	if plan.Pending() == 0 || s.logged {
 		return nil
 	}
-	return s.fitness.record("")
+	err := s.fitness.record("")
+	s.logged = err == nil
+	return err
 }
 
 // consult asks the doctor once; what it returns judges the answers as often as there are floors.
@@ -246,6 +264,13 @@ func (f *Fitness) record(user string) error {
 	if f == nil {
 		return nil
 	}
+	return f.dialer.dir.AppendLogs(f.dialer.space, f.entries(user), f.dialer.env.Now())
+}
+
+func (f *Fitness) entries(user string) []trust.LogEntry {
+	if f == nil {
+		return nil
+	}
 	f.entry.User = user
-	return f.dialer.dir.AppendLog(f.dialer.space, f.entry, f.dialer.env.Now())
+	return []trust.LogEntry{f.entry}
 }

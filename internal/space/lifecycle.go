@@ -20,7 +20,9 @@ const (
 )
 
 // ProvisionHolder plans the durables and records of one holder of a lifecycle. Who could get no credential is refused.
+// The change of an earlier holder can no longer be applied.
 func (s *Space) ProvisionHolder(lifecycle string, params Params) (*Change, error) {
+	s.session.CloseHolders()
 	in, err := s.holder(lifecycle, params)
 	if err != nil {
 		return nil, err

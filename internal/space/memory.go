@@ -74,7 +74,7 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 // restoreMemory makes anew what the broker of this process began without. Another broker has what it was given, or was provisioned since.
 // fresh are accounts that are yet to be made.
 func (s *Space) restoreMemory(fresh ...string) error {
-	if s.broker == nil || !keepsMemory(s.contract) {
+	if s.broker == nil || s.restored || !keepsMemory(s.contract) {
 		return nil
 	}
 	in, err := s.inMemory()
@@ -88,7 +88,9 @@ func (s *Space) restoreMemory(fresh ...string) error {
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool {
 		return a.Action != provision.Create || slices.Contains(fresh, a.Account) || !in(a)
 	})
-	return plan.Apply(s.env.Context, nil)
+	err = plan.Apply(s.env.Context, nil)
+	s.restored = err == nil
+	return err
 }
 
 // Notes of a plan on what is made in the broker of this process, and ends with it.

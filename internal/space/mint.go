@@ -55,7 +55,11 @@ type Minted struct {
 	Of        *contract.Profile
 	Policy    bool       // the contract is a policy
 	Consumers []Consumer // that the policy names for this user
+	Kept      bool       // its file has it already, see [Mints.Mint]
 	from      *minting
+	claims    *jwt.UserClaims
+	record    trust.Issued
+	logged    []trust.LogEntry // what the doctor found, where it was asked
 }
 
 // minting is what a credential is made with.
@@ -73,22 +77,35 @@ type minting struct {
 	seed      []byte          // of key
 	earlier   *jwt.UserClaims // from KeyFile; nil for a seed file
 	briefSeed []byte          // the user's seed, for a credential that goes on no record
+	resumed   bool            // key is the one that a killed run has drawn for Out
+	later     bool            // [Mints.Commit] puts it on record
 }
 
 // Mint compiles and signs a credential, and puts it on record.
 func Mint(env *Env, r MintRequest) (*Minted, error) {
-	m := &minting{MintRequest: r, env: env}
-	var err error
-	if m.dir, m.record, err = OpenRecorded(r.Dir, r.Space); err != nil {
+	m, err := openMinting(env, r.Dir, r.Space)
+	if err != nil {
+		return nil, err
+	}
+	return m.mint(r)
+}
+
+func openMinting(env *Env, dir, space string) (m *minting, err error) {
+	m = &minting{env: env}
+	if m.dir, m.record, err = OpenRecorded(dir, space); err != nil {
 		return nil, err
 	}
 	if err := m.record.Here(); err != nil {
 		return nil, err
 	}
 	env.WarnCopied(m.dir, m.record.Space)
-	if m.contract, m.topology, err = (Choice{}).Load(m.record); err != nil {
-		return nil, err
-	}
+	m.contract, m.topology, err = env.load(Choice{}, m.record)
+	return m, err
+}
+
+// mint works on a copy, so that one opening serves many requests.
+func (m minting) mint(r MintRequest) (_ *Minted, err error) {
+	m.MintRequest = r
 	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
 		return nil, exit.Usage(fmt.Errorf("--gate, got %d, want 1 to %d: max_control_line %d less the margin of %d and the %d bytes of a client", *r.Gate, most,
 			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
@@ -249,9 +266,6 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err := fitness.takes(cred); err != nil {
 		return nil, err
 	}
-	if err := fitness.record(cred.PublicKey); err != nil {
-		return nil, err
-	}
 	claims, err := jwt.DecodeUserClaims(cred.JWT)
 	if err != nil {
 		return nil, err
@@ -261,7 +275,7 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 		return nil, err
 	}
 	record := trust.Issued{User: cred.PublicKey, Account: issuer.Account(), Issuer: issuer.PublicKey(),
-		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != ""}
+		Profile: m.profile.Name, Tags: claims.Tags, IssuedAt: cred.IssuedAt, Expires: cred.Expires, KeyReused: m.key != "" && !m.resumed}
 	var consumers []Consumer
 	if m.contract.Policy {
 		record.Name, in.UserKey = claims.Name, claims.Subject
@@ -269,10 +283,26 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 			return nil, err
 		}
 	}
-	if err := m.dir.RecordIssued(m.record.Space, record, m.env.Now()); err != nil {
-		return nil, err
+	out := &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
+		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m, claims: claims, record: record,
+		logged: fitness.entries(cred.PublicKey)}
+	if !m.later {
+		if err := m.putOnRecord(out); err != nil {
+			return nil, err
+		}
 	}
 	m.warnLost(claims)
-	return &Minted{Credential: cred, Text: text, Space: m.record.Space, Profile: m.profile.Name, Inbox: inbox, Consumers: consumers,
-		Name: cmp.Or(claims.Name, m.profile.Name), Of: m.profile, Policy: m.contract.Policy, from: m}, nil
+	return out, nil
+}
+
+func (m *minting) putOnRecord(all ...*Minted) error {
+	var logged []trust.LogEntry
+	var records []trust.Issued
+	for _, one := range all {
+		logged, records = append(logged, one.logged...), append(records, one.record)
+	}
+	if err := m.dir.AppendLogs(m.record.Space, logged, m.env.Now()); err != nil {
+		return err
+	}
+	return m.dir.RecordAllIssued(m.record.Space, records, m.env.Now())
 }

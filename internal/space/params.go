@@ -17,6 +17,7 @@ type Params struct {
 	Set    []string       // k=v; wins over the files
 	Params []string       // YAML or JSON files, each key in one of them
 	Files  *source.Files
+	Inline compile.Input // counts as one more file
 }
 
 // Input reads the files, then what was set.
@@ -35,7 +36,7 @@ func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) 
 			return files[i], err
 		}
 	}
-	in, err := compile.Join(p, files...)
+	in, err := compile.Join(p, append(files, f.Inline)...)
 	if err != nil {
 		return in, err
 	}

@@ -87,6 +87,27 @@ func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) 
 // Revoke takes back what a user was issued: a public key, a .creds or .jwt file, the name of a policy's user, or "*" for every user; in
 // one account, or for "" wherever the user may be.
 func (s *Space) Revoke(arg, account string) (*Change, error) {
+	r := &Revocation{User: arg}
+	change, err := s.RevokeAll([]*Revocation{r}, account, false)
+	if err = cmp.Or(r.Err, err); err != nil {
+		return nil, err
+	}
+	apply := change.Apply
+	change.Apply = func() error { return cmp.Or(apply(), r.Err) }
+	return change, nil
+}
+
+// Revocation is one argument of [Space.RevokeAll], and what became of it.
+type Revocation struct {
+	User   string // as Revoke takes it
+	Needed bool   // the directory did not have it revoked yet
+	Err    error  // why it is left out of the change; once that is applied, also that a server still lets it in
+
+	target revokeTarget
+}
+
+// RevokeAll is Revoke for many users, with one push of each account. With stop, the users after one that fails are left out.
+func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change, error) {
 	names, err := s.chosen(account)
 	if err != nil {
 		return nil, err
@@ -104,9 +125,9 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
 	}
-	t, err := s.findTarget(arg, names, recordsNamed(arg, records, roster))
-	if err != nil {
-		return nil, err
+	t := s.findTargets(all, names, records, roster, stop)
+	if len(t.users) == 0 {
+		return nil, all[0].Err
 	}
 	known := slices.Concat(t.given, records) // the key of a file may have newer credentials, also in other accounts
 	if s.edit.revoke, err = s.revocations(t.users, known, names); err != nil {
@@ -115,22 +136,65 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	if err := s.inspectAccounts(); err != nil {
 		return nil, err
 	}
-	for _, cred := range t.given {
-		s.noteOthers(cred, records)
-	}
+	s.noteOthers(t, records)
 	system, err := s.revokeInSystem(t.users, account, known)
 	if err != nil {
 		return nil, err
 	}
+	s.markNeeded(all, system)
 	return s.newChange(newPlan(s.name, append(s.accountUpdates(), system.actions...)...), func() error {
 		if err := s.recordRevoked(t, roster); err != nil {
 			return err
 		}
-		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil || t.file == "" {
+		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil {
 			return err
 		}
-		return s.keptOut(t.file)
+		for _, r := range all {
+			if r.Err == nil && r.target.file != "" {
+				r.Err = s.keptOut(r.target.file)
+			}
+		}
+		return nil
 	}), nil
+}
+
+// findTargets resolves each revocation, and returns the users and credentials of all that could be.
+func (s *Space) findTargets(all []*Revocation, accounts []string, records []trust.Issued, roster *trust.Roster, stop bool) (t revokeTarget) {
+	s.read = &memo[string, *trust.Account]{}
+	named := slices.DeleteFunc(slices.Clone(records), func(i trust.Issued) bool { return i.Name == "" && i.Alias == "" })
+	failed := false
+	for _, r := range all {
+		if r.Err = ErrStopped; failed && stop {
+			continue
+		}
+		if r.target, r.Err = s.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
+			failed = true
+			continue
+		}
+		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
+	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	return t
+}
+
+// ErrStopped is the error of a revocation that was left out because an earlier one failed.
+var ErrStopped = errors.New("an earlier one failed")
+
+func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
+	needed := map[string]bool{}
+	for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) {
+		needed[r.user] = true
+	}
+	for _, r := range all {
+		r.Needed = len(system.actions) > 0 || slices.ContainsFunc(r.target.users, func(user string) bool { return needed[user] })
+	}
+}
+
+// account reads an account of the topology once for all users of a revocation.
+func (s *Space) account(name string) (*trust.Account, error) {
+	return s.read.get(name, func() (*trust.Account, error) {
+		return s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
+	})
 }
 
 // recordRevoked notes until when each revocation is needed, and which listed users apply must no longer renew.
@@ -153,14 +217,15 @@ func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
 	return s.dir.RecordRevoked(s.name, users, t.given, s.env.Now())
 }
 
-// noteOthers names the other credentials of a holder on record: each has a key of its own, and goes on working.
-func (s *Space) noteOthers(cred trust.Issued, records []trust.Issued) {
-	if len(tagsWithout(cred, generations...)) == 0 { // without tags nobody is told apart
-		return
+// noteOthers names the other credentials of the given holders on record: each has a key of its own, and goes on working.
+func (s *Space) noteOthers(t revokeTarget, records []trust.Issued) {
+	holders := map[string]bool{}
+	for _, cred := range t.given {
+		holders[holderOf(cred)] = len(tagsWithout(cred, generations...)) > 0 // without tags nobody is told apart
 	}
 	var others []string
 	for _, i := range records {
-		if i.User != cred.User && holderOf(i) == holderOf(cred) && !s.takenBack(i) {
+		if _, revoked := slices.BinarySearch(t.users, i.User); !revoked && holders[holderOf(i)] && !s.takenBack(i) {
 			others = append(others, i.User)
 		}
 	}
@@ -204,14 +269,17 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 
 // revocations is what to take back in each account.
 func (s *Space) revocations(users []string, known []trust.Issued, names []string) (map[string][]revocation, error) {
-	out := map[string][]revocation{}
+	out, of := map[string][]revocation{}, map[string][]trust.Issued{jwt.All: known}
+	for _, i := range known {
+		of[i.User] = append(of[i.User], i)
+	}
 	for _, name := range names {
 		acc, err := s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
 		if err != nil {
 			return nil, err
 		}
 		for _, user := range users {
-			if r, needed := s.revocationIn(acc, user, known); needed {
+			if r, needed := s.revocationIn(acc, user, of[user]); needed {
 				out[name] = append(out[name], r)
 			}
 		}
@@ -223,6 +291,9 @@ func (s *Space) revocations(users []string, known []trust.Issued, names []string
 // A JWT of the future survives a revocation of now, so the time is the later of both.
 func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issued) (r revocation, needed bool) {
 	needed = user == jwt.All || !slices.ContainsFunc(known, func(i trust.Issued) bool { return i.User == user })
+	if _, revoked := acc.Claims.Revocations[user]; revoked && s.env.batch != nil { // a batch that runs again changes nothing
+		needed = false
+	}
 	at := s.env.Now().Unix()
 	for _, i := range known {
 		if i.Account == acc.Public && (user == jwt.All || i.User == user) {
@@ -236,7 +307,7 @@ func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issu
 // ownsCredential refuses a credential of another account than those of the space.
 func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
 	for _, name := range names {
-		acc, err := s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
+		acc, err := s.account(name)
 		if err != nil {
 			return err
 		}

@@ -54,7 +54,7 @@ const contacted = "--server"
 // recordServers keeps where the servers are that were named, so that a later change without them does not pass for one that is in force.
 // The broker that runs on the directory itself is found without a record.
 func (s *Space) recordServers() error {
-	if s.req.Server == "" {
+	if s.req.Server == "" || s.unlocked {
 		return nil
 	}
 	known, err := s.dir.Servers()

@@ -58,19 +58,23 @@ type Space struct {
 	session  *provision.Session
 	unlock   func()
 	accounts []accountState
-	known    bool                  // the space was provisioned before
-	was      string                // its contract as recorded then
-	dropped  []string              // scoped signing keys that the account loses
-	drawn    nkeys.KeyPair         // a scoped signing key that is not kept yet; wiped at the end
-	removing bool                  // the others stay as they are
-	shareErr error                 // of composing exports, imports and scopes, which happens inside a callback
-	servers  []doctor.ReportServer // those that must hold what is pushed; none: any one
-	unproven error                 // why these may not be all of them
-	edit     accountEdit           // what a change of trust does to the accounts
-	fitness  *Fitness              // what the doctor found; nil: it was not asked
-	uncached error                 // set by a push of an account that no server knows or takes
-	applying bool                  // a policy is being applied
-	unread   bool                  // the contract could not be loaded, see workUnread
+	known    bool                          // the space was provisioned before
+	was      string                        // its contract as recorded then
+	dropped  []string                      // scoped signing keys that the account loses
+	drawn    nkeys.KeyPair                 // a scoped signing key that is not kept yet; wiped at the end
+	removing bool                          // the others stay as they are
+	shareErr error                         // of composing exports, imports and scopes, which happens inside a callback
+	servers  []doctor.ReportServer         // those that must hold what is pushed; none: any one
+	unproven error                         // why these may not be all of them
+	edit     accountEdit                   // what a change of trust does to the accounts
+	fitness  *Fitness                      // what the doctor found; nil: it was not asked
+	uncached error                         // set by a push of an account that no server knows or takes
+	applying bool                          // a policy is being applied
+	logged   bool                          // what the doctor found is in the log
+	unlocked bool                          // the directory was left to others, and the servers are on record
+	read     *memo[string, *trust.Account] // see account
+	restored bool                          // what the contract keeps in memory was made anew
+	unread   bool                          // the contract could not be loaded, see workUnread
 }
 
 // Close ends the connections and the broker in this process, and leaves the directory to others.
@@ -81,7 +85,7 @@ func (s *Space) Close() {
 	if s.system != nil {
 		s.system.Close()
 	}
-	if s.broker != nil {
+	if s.broker != nil && s.env.batch == nil {
 		if err := s.broker.Shutdown(); err != nil {
 			fmt.Fprintf(s.env.Notes, "cotalctl: warning: broker: %s\n", err)
 		}
@@ -110,7 +114,7 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if recorded, err = inCopy(recorded); err != nil {
 		return nil, err
 	}
-	if s.contract, s.topology, err = req.Load(recorded); err != nil {
+	if s.contract, s.topology, err = env.load(req.Choice, recorded); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(CheckName(s.contract, req.Name), s.duty(contract.RoleProvision)); err != nil {
@@ -154,7 +158,7 @@ func Open(env *Env, req Request) (*Space, error) {
 		return nil, err
 	}
 	s := &Space{env: env, req: req, name: rec.Space, dir: d, info: rec.SpaceInfo}
-	s.contract, s.topology, err = req.Load(rec)
+	s.contract, s.topology, err = env.load(req.Choice, rec)
 	if err != nil && req.Unread {
 		err = s.workUnread(err)
 	}
@@ -176,6 +180,9 @@ func Open(env *Env, req Request) (*Space, error) {
 
 func (s *Space) openDir() error {
 	var err error
+	if s.env.batch.holds() {
+		return s.lock()
+	}
 	if s.req.PlanOnly {
 		if s.dir, err = trust.Open(s.req.Dir); errors.Is(err, trust.ErrNotMade) && isVacant(s.req.Dir) {
 			s.dir = nil
@@ -201,6 +208,10 @@ func isVacant(dir string) bool {
 
 // lock takes the directory for editing, or says who has it: another command must not wait for ever on one that hangs.
 func (s *Space) lock() (err error) {
+	if s.env.batch.holds() {
+		s.dir = s.env.batch.dir
+		return s.stillHere()
+	}
 	s.dir.Observe(s.env.Wrote)
 	ctx, cancel := s.lockContext()
 	defer cancel()
@@ -222,7 +233,9 @@ func (s *Space) lockContext() (context.Context, context.CancelFunc) {
 func (s *Space) start() error {
 	s.dialer = &dialer{env: s.env, dir: s.dir, contract: s.contract, topology: s.topology, space: s.name, url: s.req.Server,
 		opts: s.req.Options, timeout: s.req.Timeout}
-	if s.dialer.url == "" {
+	if b := s.env.batch; b.holds() {
+		s.broker, s.dialer.url = b.broker, b.broker.ClientURL()
+	} else if s.dialer.url == "" {
 		config := serverOptions(s.contract)
 		config.Port = -1
 		broker, err := embedded.Start(s.env.Context, embedded.Options{Dir: s.dir, Config: config})
@@ -236,6 +249,7 @@ func (s *Space) start() error {
 			// Over loopback, not inside the process: credentials are confined to STANDARD and WEBSOCKET connections, and the
 			// broker counts an in-process one as neither.
 			s.broker, s.dialer.url = broker, broker.ClientURL()
+			s.env.batch.keep(s)
 		}
 	}
 	s.session = s.space().Open()

@@ -64,17 +64,8 @@ func (d *Dir) mkdir(rel string) error {
 // failure path is as it was and the temporary file is gone. The temporary file has one name, so that what a killed run left
 // there, a seed included, is removed by the next.
 func ReplaceFile(path string, data []byte) error {
-	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+tmpSuffix)
-	if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("leftover: %w", err)
-	}
-	err := writeSynced(tmp, data)
-	if err == nil {
-		err = os.Rename(tmp, path)
-	}
-	if err != nil {
-		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
-		return withHint(fmt.Errorf("write %s: %w", path, bare(err)), "the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
+	if err := (File{Path: path, Data: data}).replace(); err != nil {
+		return err
 	}
 	return SyncDir(filepath.Dir(path))
 }
@@ -108,15 +99,7 @@ func bare(err error) error {
 }
 
 func writeSynced(path string, data []byte) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err == nil {
-		err = f.Sync()
-	}
-	return errors.Join(err, f.Close())
+	return writeTo(path, os.O_CREATE|os.O_EXCL, data, true)
 }
 
 // SyncDir makes a rename durable where the system can sync directories.

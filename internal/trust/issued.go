@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,32 +57,55 @@ func issuedRel(space string) string { return filepath.Join("issued", space) }
 // RecordIssued keeps the record of a credential until it expires, and drops those that have. It needs no lock, for every record
 // has a name of its own: minting waits for no other command.
 func (d *Dir) RecordIssued(space string, i Issued, now time.Time) error {
+	return d.RecordAllIssued(space, []Issued{i}, now)
+}
+
+// RecordAllIssued is RecordIssued for several credentials, whose syncs it groups.
+func (d *Dir) RecordAllIssued(space string, all []Issued, now time.Time) error {
 	if err := checkName("space", space); err != nil {
 		return err
 	}
-	if !nkeys.IsValidPublicUserKey(i.User) {
-		return fmt.Errorf("user, got %q, want a public user key", i.User)
-	}
-	text, err := json.Marshal(i)
-	if err != nil {
-		return fmt.Errorf("record of %s: %w", i.User, err)
+	files := make([]File, len(all))
+	for n, i := range all {
+		if !nkeys.IsValidPublicUserKey(i.User) {
+			return fmt.Errorf("user, got %q, want a public user key", i.User)
+		}
+		text, err := json.Marshal(i)
+		if err != nil {
+			return fmt.Errorf("record of %s: %w", i.User, err)
+		}
+		name := fmt.Sprintf("%010d-%s%s", i.Expires, i.User, issuedSuffix)
+		if i.KeyReused { // another credential of the key may expire in the same second
+			name = fmt.Sprintf("%010d-%08x-%s%s", i.Expires, crc32.ChecksumIEEE(text), i.User, issuedSuffix)
+		}
+		files[n] = File{Path: d.join(filepath.Join(issuedRel(space), name)), Data: text}
 	}
 	if err := d.mkdir(issuedRel(space)); err != nil {
 		return err
 	}
-	name := fmt.Sprintf("%010d-%s%s", i.Expires, i.User, issuedSuffix)
-	if i.KeyReused { // another credential of the key may expire in the same second
-		name = fmt.Sprintf("%010d-%08x-%s%s", i.Expires, crc32.ChecksumIEEE(text), i.User, issuedSuffix)
-	}
-	if err := ReplaceFile(d.join(filepath.Join(issuedRel(space), name)), text); err != nil {
+	if err := cmp.Or(ReplaceFiles(files)...); err != nil {
 		return err
 	}
+	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
+}
+
+// DropEarlier drops the records of a user that expire before a credential which is on record. It is for what a killed run never handed out.
+func (d *Dir) DropEarlier(space string, kept []Issued) error {
+	last := map[string]int64{}
+	for _, i := range kept {
+		last[i.User] = i.Expires
+	}
+	return d.dropIssued(space, func(user string, expires int64) bool { return expires < last[user] })
+}
+
+func (d *Dir) dropIssued(space string, drop func(user string, expires int64) bool) error {
 	names, err := d.list(issuedRel(space))
 	if err != nil {
 		return err
 	}
 	for _, n := range names {
-		if expires, ok := issuedName(n); ok && expires < now.Unix() {
+		user := strings.TrimSuffix(n[strings.LastIndex(n, "-")+1:], issuedSuffix)
+		if expires, ok := issuedName(n); ok && drop(user, expires) {
 			if err := os.Remove(d.join(filepath.Join(issuedRel(space), n))); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("record: %w", err)
 			}

@@ -55,24 +55,32 @@ func logRel(space string) string { return filepath.Join("spaces", space, logFile
 // lock: a line is one write at the end of the file, and minting waits for no other command. What a killed process left of its line
 // stays, on a line of its own.
 func (d *Dir) AppendLog(space string, e LogEntry, now time.Time) error {
-	if err := checkName("space", space); err != nil {
+	return d.AppendLogs(space, []LogEntry{e}, now)
+}
+
+// AppendLogs is AppendLog for any number of lines, with one write.
+func (d *Dir) AppendLogs(space string, entries []LogEntry, now time.Time) error {
+	if err := checkName("space", space); err != nil || len(entries) == 0 {
 		return err
 	}
-	e.Schema, e.Time = LogSchema, now.UTC().Format(time.RFC3339)
-	var line bytes.Buffer
-	enc := json.NewEncoder(&line)
+	var lines bytes.Buffer
+	enc := json.NewEncoder(&lines)
 	enc.SetEscapeHTML(false)
-	if err := enc.Encode(e); err != nil {
-		return fmt.Errorf("log of space %s: %w", space, err)
-	}
-	if line.Len() > maxLogLine {
-		return fmt.Errorf("log of space %s: line, got %d bytes, want at most %d", space, line.Len(), maxLogLine)
+	for _, e := range entries {
+		e.Schema, e.Time = LogSchema, now.UTC().Format(time.RFC3339)
+		before := lines.Len()
+		if err := enc.Encode(e); err != nil {
+			return fmt.Errorf("log of space %s: %w", space, err)
+		}
+		if size := lines.Len() - before; size > maxLogLine {
+			return fmt.Errorf("log of space %s: line, got %d bytes, want at most %d", space, size, maxLogLine)
+		}
 	}
 	rel := logRel(space)
 	if err := d.mkdir(filepath.Dir(rel)); err != nil {
 		return err
 	}
-	if err := appendSynced(d.join(rel), line.Bytes()); err != nil {
+	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
 		return withHint(fmt.Errorf("log %s: %w", d.join(rel), bare(err)),
 			"check free space and permissions, then run it again: what is not in the log is not done")
 	}

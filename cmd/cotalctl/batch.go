@@ -1,0 +1,113 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/batch"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type batchCmd struct {
+	File        string `arg:"" help:"File of JSON lines; - is standard input, which is answered as it comes."`
+	Plan        bool   `help:"Print what would change and change nothing."`
+	StopOnError bool   `help:"Do one line after the other, and none after the first that fails or is refused."`
+	Creds       string `type:"path" help:"System credential that may push account JWTs. Default: the directory's." placeholder:"FILE"`
+	dirFlag
+	serverFlags
+	fitFlags
+}
+
+// Help is the example under the flags.
+func (batchCmd) Help() string {
+	return examples(`echo '{"command": "provision space", "space": "main"}' > spaces.jsonl`, "cotalctl batch spaces.jsonl") + "\n\n" +
+		"A line names a command and a space, and has the arguments and flags of that command as keys: provision space, provision principal, " +
+		"provision endpoint, mint, revoke, principal activate, principal retire or endpoint add. A second run does only what is missing. " +
+		"See cotalctl explain batch."
+}
+
+func (c *batchCmd) Run(a *app) error {
+	if err := c.fitFlags.check(a); err != nil {
+		return err
+	}
+	if _, err := c.request(c.Dir, ""); err != nil {
+		return err
+	}
+	notes := &batchNotes{to: a.stderr, line: progressOf(a.stderr, os.Getenv)}
+	quiet := *a // the single commands print nothing here
+	quiet.stdout, quiet.stderr = io.Discard, notes
+	r := &batchRun{batchCmd: c, app: &quiet, shared: space.NewBatch(quiet.env()), report: &batch.Report{Out: a.stdout}}
+	defer r.shared.Rest()
+	rounds, total := batch.Stream(a.ctx, batch.Lines("stdin", a.stdin)), 0
+	if c.File != source.StdinPath {
+		data, err := a.files.Read(c.File, batch.MaxFile)
+		if err != nil {
+			return err
+		}
+		if total, err = r.checkFile(batch.Lines(c.File, bytes.NewReader(data))); err != nil {
+			return err
+		}
+		rounds = batch.Rounds(batch.Lines(c.File, bytes.NewReader(data)))
+	}
+	began, stop := time.Now(), notes.progress(r.report, total)
+	r.run(rounds)
+	stop()
+	tally := r.report.Tally()
+	fmt.Fprintf(a.stderr, "cotalctl: %s\n", tally.Summary(time.Since(began)))
+	if tally.Untold {
+		fmt.Fprintln(a.stderr, "cotalctl: note: only the directory was changed: no running server knows of it yet")
+	}
+	return cmp.Or(a.ctx.Err(), tally.Err, tally.Exit())
+}
+
+// batchNotes is standard error for several goroutines, with a line of progress.
+type batchNotes struct {
+	mu   sync.Mutex
+	to   io.Writer
+	line *progressLine
+}
+
+// Write is that of io.Writer.
+func (n *batchNotes) Write(p []byte) (int, error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.line.end()
+	return n.to.Write(p)
+}
+
+// progress reports until stop is called: in place on a terminal, else as a line every few seconds in which something was done.
+func (n *batchNotes) progress(report *batch.Report, total int) (stop func()) {
+	every, of := 5*time.Second, ""
+	if n.line.columns > 0 {
+		every = 200 * time.Millisecond
+	}
+	if total > 0 {
+		of = fmt.Sprintf(" of %d", total)
+	}
+	done := make(chan struct{})
+	var wait sync.WaitGroup
+	wait.Go(func() {
+		for last := 0; ; {
+			select {
+			case <-done:
+				n.line.end()
+				return
+			case <-time.After(every):
+			}
+			tally := report.Tally()
+			n.mu.Lock()
+			if n.line.tell(tally.Lines(), total, tally.String()); n.line.columns == 0 && tally.Lines() > last {
+				fmt.Fprintf(n.to, "cotalctl: %d%s: %s\n", tally.Lines(), of, tally)
+			}
+			n.mu.Unlock()
+			last = tally.Lines()
+		}
+	})
+	return func() { close(done); wait.Wait() }
+}

@@ -1,0 +1,224 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"path/filepath"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/batch"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// fileCheck is what is known of the lines that were checked so far.
+type fileCheck struct {
+	*batchRun
+	spaces  map[string]checkedSpace
+	written map[string]int // the line that writes a file
+}
+
+type checkedSpace struct {
+	contract *contract.Contract
+	topology *contract.Topology
+	err      error // was reported at its first line
+}
+
+// ending names what a line ends in a space: a user, a file, or a principal.
+type ending struct{ space, kind, name string }
+
+// checkFile finds what is wrong with a file without asking a server, and counts its lines.
+func (r *batchRun) checkFile(all iter.Seq[batch.Line]) (n int, err error) {
+	r.ends = map[ending]int{}
+	check := &fileCheck{r, map[string]checkedSpace{}, map[string]int{}}
+	var problems contract.Problems
+	for line := range all {
+		l, err := parseBatchLine(line)
+		if err == nil {
+			err = cmp.Or(l.check(), check.files(l), check.command(l))
+		}
+		if n++; err != nil {
+			problems = append(problems, l.problems(err)...)
+		}
+		if len(problems) >= mostLines || r.app.ctx.Err() != nil {
+			break
+		}
+	}
+	return n, cmp.Or(r.app.ctx.Err(), problems.Err())
+}
+
+// problems gives the position of the line to what has none.
+func (l *batchLine) problems(err error) contract.Problems {
+	problems, ok := errors.AsType[contract.Problems](err)
+	if one, single := errors.AsType[*contract.Problem](err); !ok && single {
+		problems = contract.Problems{one}
+	} else if !ok {
+		problems = contract.Problems{{What: err.Error(), Hint: hintOf(err)}}
+	}
+	for _, p := range problems {
+		p.Pos = cmp.Or(p.Pos, l.pos)
+	}
+	return problems
+}
+
+func (l *batchLine) problem(key, hint, format string, args ...any) error {
+	return &contract.Problem{Pos: cmp.Or(l.at[key], l.pos), What: fmt.Sprintf(format, args...), Hint: hint}
+}
+
+// check refuses what no batch does.
+func (l *batchLine) check() error {
+	switch c := l.cmd.(type) {
+	case *revokeCmd:
+		if c.User == jwt.All || nkeys.IsValidPublicAccountKey(c.User) {
+			return l.problem("user", "use cotalctl revoke for that", "a batch revokes single users, neither all nor a signing key")
+		}
+	case *endpointAddCmd:
+		if c.File == "-" {
+			return l.problem("file", "", "file, got -, want a file name")
+		}
+	}
+	for key, file := range l.outputs() {
+		if file == "-" {
+			return l.problem(key, "", "%s, got -, want a file name", key)
+		}
+	}
+	return nil
+}
+
+// fileID is the same for all names of a file, as far as its folder exists.
+func fileID(path string) string {
+	path, _ = filepath.Abs(path)
+	folder, rest := filepath.Dir(path), filepath.Base(path)
+	for {
+		if target, err := filepath.EvalSymlinks(folder); err == nil || folder == filepath.Dir(folder) {
+			return filepath.Join(cmp.Or(target, folder), rest)
+		}
+		folder, rest = filepath.Dir(folder), filepath.Join(filepath.Base(folder), rest)
+	}
+}
+
+func (l *batchLine) sameFile(key string, earlier int) error {
+	return l.problem(key, "give each line a file of its own", "%s is also written by line %d", show.Path(l.outputs()[key]), earlier)
+}
+
+func (f *fileCheck) files(l *batchLine) error {
+	outputs := l.outputs()
+	for _, key := range contract.SortedKeys(outputs) {
+		id := fileID(outputs[key])
+		if earlier := f.written[id]; earlier != 0 {
+			return l.sameFile(key, earlier)
+		}
+		f.written[id] = l.pos.Line
+		if err := f.notEnded(l, key, "file", id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// notEnded refuses to make what an earlier line ends.
+func (f *fileCheck) notEnded(l *batchLine, key, kind, name string) error {
+	if earlier := f.ends[ending{l.result.Space, kind, name}]; earlier != 0 {
+		return l.problem(key, "put the two lines into two files", "line %d ends this %s, and a second run would end the new one too", earlier, kind)
+	}
+	return nil
+}
+
+func (f *fileCheck) command(l *batchLine) error {
+	name := l.result.Space
+	s, known := f.spaces[name]
+	if _, makes := l.cmd.(*provisionSpaceCmd); makes || !known {
+		s.contract, s.topology, s.err = f.contractOf(l)
+		if f.spaces[name] = s; s.err != nil {
+			return l.problem("space", hintOf(s.err), "%s", lines(s.err)[0].text)
+		}
+	}
+	switch c := l.cmd.(type) {
+	case *revokeCmd:
+		f.ends[ending{name, "user", c.User}], f.ends[ending{name, "file", fileID(c.User)}] = l.pos.Line, l.pos.Line
+	case *principalRetireCmd:
+		f.ends[ending{name, "principal", c.id()}] = l.pos.Line
+	case *endpointAddCmd:
+		_, err := c.registration(f.app)
+		return err
+	}
+	if s.contract == nil {
+		return nil
+	}
+	return f.parameters(l, s)
+}
+
+// contractOf returns nil for a revocation, which works without a contract.
+func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topology, error) {
+	c, makes := l.cmd.(*provisionSpaceCmd)
+	record, err := space.Recorded(f.Dir, l.result.Space)
+	if err == nil && !makes && record.Contract == "" {
+		_, record, err = space.OpenRecorded(f.Dir, l.result.Space) // it says what is missing
+	}
+	if err != nil {
+		return nil, nil, err
+	} else if !makes {
+		ct, t, err := f.shared.Load(space.Choice{}, record)
+		if _, revokes := l.cmd.(*revokeCmd); revokes {
+			err = nil
+		}
+		return ct, t, err
+	}
+	req, err := f.spaceRequest(l, c)
+	if err != nil {
+		return nil, nil, err
+	}
+	ct, t, err := f.shared.Load(req.Choice, record)
+	if err == nil {
+		err = space.CheckName(ct, l.result.Space)
+	}
+	return ct, t, err
+}
+
+// sampleUser stands for the key that minting draws.
+const sampleUser = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
+
+func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
+	var profile string
+	switch c := l.cmd.(type) {
+	case *principalActivateCmd:
+		_, err := c.activation(api.Operation{}, s.contract, l.result.Space, l.params)
+		return cmp.Or(err, f.notEnded(l, "name", "principal", c.id()))
+	case holderCmd:
+		if s.contract.Lifecycles[c.lifecycle] == nil {
+			return l.problem("command", "", "contract %s declares no lifecycle %q", s.contract.Name, c.lifecycle)
+		}
+		profile = s.contract.Lifecycles[c.lifecycle].Profile
+	case *mintCmd:
+		profile = c.Profile
+	default:
+		return nil
+	}
+	p, err := space.FindProfile(s.contract, profile)
+	if err != nil {
+		return l.problem("profile", hintOf(err), "%s", err)
+	}
+	in, err := l.params.Input(p, l.result.Space)
+	if c, ok := l.cmd.(*mintCmd); err != nil || ok && c.Scoped != "" { // the scoped key has the rest
+		return err
+	}
+	in.UserKey = sampleUser
+	if _, err := issue.NewScope(s.contract, s.topology, p, in); err != nil {
+		return err
+	}
+	return f.notEnded(l, "profile", "user", issue.Order{Contract: s.contract, Profile: p, Input: in}.UserName())
+}
+
+// id is what lines about one principal have in common, if they name it in the same way.
+func (f principalFlags) id() string { return f.Subject + "\n" + f.Name }
+
+// actor is what they have in common in any way.
+func (f principalFlags) actor() string { return f.Name[strings.LastIndex(f.Name, ".")+1:] }

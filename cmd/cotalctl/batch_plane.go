@@ -1,0 +1,256 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// How many calls a plane gets at a time. A retirement waits for seconds, and does little.
+const (
+	activationsAtOnce = 4
+	retirementsAtOnce = 32
+)
+
+// batchPlane is the plane of a space, for the lines of one step.
+type batchPlane struct {
+	*batchRun
+	client   *api.Client
+	mints    *space.Mints
+	contract *contract.Contract
+}
+
+// askPlane does lines of one command. Those of different actors run side by side.
+func (r *batchRun) askPlane(lines []*batchLine) {
+	p, err := r.plane(lines[0].result.Space)
+	var calls errgroup.Group
+	calls.SetLimit(map[bool]int{false: activationsAtOnce, true: retirementsAtOnce}[lines[0].result.Command == "principal retire"])
+	running := map[string]bool{}
+	for _, l := range lines {
+		actor := "" // endpoints may name each other
+		if c, ok := l.cmd.(interface{ actor() string }); ok && !r.StopOnError {
+			actor = c.actor()
+		}
+		if running[actor] {
+			_ = calls.Wait()
+			clear(running)
+		}
+		running[actor] = true
+		calls.Go(func() error {
+			if r.skips(l) {
+				return nil
+			}
+			changed, err := false, err
+			if err == nil {
+				changed, err = p.do(l)
+			}
+			r.finish(l, changed, err)
+			return nil
+		})
+	}
+	_ = calls.Wait() // each line has its own error
+}
+
+func (r *batchRun) plane(name string) (p *batchPlane, err error) {
+	p = &batchPlane{batchRun: r}
+	if p.mints, err = r.shared.Mints(r.Dir, name); err != nil {
+		return nil, err
+	}
+	flags := planeFlags{name, r.dirFlag}
+	flags.await(r.app)
+	p.contract = p.mints.Contract()
+	p.client, err = flags.client(r.app)
+	return p, err
+}
+
+func (p *batchPlane) do(l *batchLine) (changed bool, err error) {
+	l.result.Out = l.outputs()["out"]
+	if err := p.makeFolders(l); err != nil {
+		return false, err
+	}
+	switch c := l.cmd.(type) {
+	case *principalActivateCmd:
+		return p.activate(l, c)
+	case *principalRetireCmd:
+		return p.retire(l, c)
+	}
+	return p.addEndpoint(l, l.cmd.(*endpointAddCmd))
+}
+
+func notFound(err error) bool {
+	failure, ok := errors.AsType[*api.Error](err)
+	return ok && failure.Code == api.NotFound
+}
+
+// show returns the principals of a name; there may be none.
+func (p *batchPlane) show(who api.Who) ([]api.Principal, error) {
+	list, err := api.Show.Call(p.app.ctx, p.client, who)
+	if notFound(err) {
+		return nil, nil
+	}
+	return list, err
+}
+
+func isActive(p api.Principal) bool { return p.State == "active" && p.Pending == "" }
+
+func (p *batchPlane) activate(l *batchLine, c *principalActivateCmd) (bool, error) {
+	in, err := c.activation(api.Operation{}, p.contract, l.result.Space, l.params)
+	if err != nil {
+		return false, err
+	}
+	held, retiredLater := heldIn(c.Out), p.ends[ending{l.result.Space, "principal", c.id()}] != 0
+	var list []api.Principal
+	if held != nil || retiredLater || p.Plan {
+		if list, err = p.show(c.who()); err != nil {
+			return false, err
+		}
+	}
+	if retiredLater && len(list) > 0 && !slices.ContainsFunc(list, func(one api.Principal) bool { return isActive(one) || one.Pending == "activation" }) {
+		return false, nil
+	}
+	if held != nil && slices.ContainsFunc(list, func(one api.Principal) bool { return ended(one, held) }) {
+		if p.endsLater(l, held.Subject, "") {
+			return false, nil
+		}
+		return false, space.Revoked(c.Out, held.Subject)
+	}
+	kept, err := p.keeps(l, held, c.TTL, list...)
+	if err != nil || p.Plan {
+		return !slices.ContainsFunc(list, isActive) || c.Out != "" && !kept, err
+	}
+	if in.Operation, err = c.operation(c.who()); err != nil {
+		return false, err
+	}
+	in.Creds = in.Creds && !kept
+	out, err := api.Activate.Call(p.app.ctx, p.client, in)
+	if err != nil {
+		return false, err
+	}
+	return p.store(l, c.issueFlags, out, held)
+}
+
+// heldIn returns the claims of the first user in a file whose users are all whole, or nil.
+func heldIn(path string) *jwt.UserClaims {
+	data, err := source.ReadFile(path)
+	if path == "" || err != nil {
+		return nil
+	}
+	var first *jwt.UserClaims
+	for _, text := range mint.SplitUsers(data) {
+		user, err := mint.ReadCreds(text)
+		if err != nil {
+			return nil
+		}
+		first = cmp.Or(first, user.Claims)
+	}
+	return first
+}
+
+// ended reports whether the plane has taken back a credential of a principal.
+func ended(p api.Principal, held *jwt.UserClaims) bool {
+	return !isActive(p) && p.UID != "" && slices.ContainsFunc(held.Tags, func(tag string) bool { return strings.HasSuffix(tag, p.UID) }) ||
+		rowOf(held, p) == "revoked"
+}
+
+// rowOf is the state of a credential in the ledger, or "".
+func rowOf(held *jwt.UserClaims, list ...api.Principal) string {
+	for _, p := range list {
+		for _, row := range p.Credentials {
+			if row.ID == held.Subject {
+				return row.State
+			}
+		}
+	}
+	return ""
+}
+
+// keeps reports whether a file needs no new credential.
+func (p *batchPlane) keeps(l *batchLine, held *jwt.UserClaims, ttl lifetimeFlag, list ...api.Principal) (bool, error) {
+	if held == nil || rowOf(held, list...) != "active" {
+		return false, nil
+	}
+	l.result.User, l.result.Expires = held.Subject, time.Unix(held.Expires, 0).UTC()
+	return p.mints.Current(held, time.Duration(ttl))
+}
+
+// store writes what the plane has issued, and reports whether anything has changed.
+func (p *batchPlane) store(l *batchLine, files issueFlags, out api.Outcome, held *jwt.UserClaims) (bool, error) {
+	l.result.Principal, l.result.UID = out.Principal.Principal, out.Principal.UID
+	if old, _ := source.ReadFile(files.SecretOut); bytes.Equal(old, []byte(out.Secret+"\n")) {
+		files.SecretOut = ""
+	}
+	if out.Creds == "" {
+		files.Out = ""
+	}
+	if err := files.store(p.app, out); err != nil || files.Out == "" {
+		return out.Changed || files.SecretOut != "", err
+	}
+	if held != nil {
+		l.result.Replaced = held.Subject
+	}
+	written, err := issue.Credential(files.Out)
+	l.result.User, l.result.Expires, l.result.Inbox = written.User, out.Expires.UTC(), out.Inbox
+	return true, err
+}
+
+func (p *batchPlane) retire(l *batchLine, c *principalRetireCmd) (bool, error) {
+	if p.Plan {
+		list, err := p.show(c.who())
+		return len(list) == 0 || slices.ContainsFunc(list, func(one api.Principal) bool { return one.State != "retired" }), err
+	}
+	out, err := api.Retire.Call(p.app.ctx, p.client, api.Operation{Who: c.who(), UID: c.UID})
+	l.result.Principal, l.result.UID = out.Principal.Principal, out.Principal.UID
+	return out.Changed, err
+}
+
+func (p *batchPlane) addEndpoint(l *batchLine, c *endpointAddCmd) (bool, error) {
+	own := *p.app
+	own.files = &source.Files{} // other spaces read theirs at the same time
+	in, err := c.registration(&own)
+	if err != nil {
+		return false, err
+	}
+	held := heldIn(c.Out)
+	if p.Plan {
+		list, err := api.ShowEndpoints.Call(p.app.ctx, p.client, api.InstanceName{Endpoint: in.Definition.Endpoint})
+		if notFound(err) {
+			return true, nil
+		}
+		return c.Out != "" && held == nil || !slices.ContainsFunc(list, func(e api.Endpoint) bool {
+			return slices.ContainsFunc(e.Instances, func(i api.Instance) bool { return i.Name == cmp.Or(c.Instance, "main") || i.ID == c.Instance })
+		}), err
+	}
+	if _, err := c.issue().operation(api.Who{}); err != nil {
+		return false, err
+	}
+	in.Creds = in.Creds && held == nil // first see whether the registration leaves the file valid
+	out, err := api.AddEndpoint.Call(p.app.ctx, p.client, in)
+	if err != nil {
+		return false, err
+	}
+	for _, other := range out.Others {
+		fmt.Fprintf(p.app.stderr, "cotalctl: note: line %d: instance %s needs a new file\n", l.pos.Line, other)
+	}
+	kept, err := p.keeps(l, held, c.TTL, out.Principal)
+	if in.Creds = true; err == nil && held != nil && !kept {
+		out, err = api.AddEndpoint.Call(p.app.ctx, p.client, in)
+	}
+	if err != nil {
+		return false, err
+	}
+	return p.store(l, c.issue(), out.Outcome, held)
+}

@@ -1,0 +1,231 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/batch"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+func (r *batchRun) fit() *space.FitRequest { return new(r.before(r.app, "batch", r.Timeout)) }
+
+func (r *batchRun) spaceRequest(l *batchLine, c *provisionSpaceCmd) (space.Request, error) {
+	c.Name, c.Creds, c.Plan, c.dirFlag, c.serverFlags, c.fitFlags = l.result.Space, r.Creds, r.Plan, r.dirFlag, r.serverFlags, r.fitFlags
+	req, err := c.spaceRequest(r.app)
+	req.Fit = r.fit()
+	return req, err
+}
+
+// carryOut applies the change of a line as its single command does.
+func (r *batchRun) carryOut(l *batchLine, change *space.Change, err error) (changed bool, _ error) {
+	if err = (planFlags{Plan: r.Plan}).finish(r.app, change, err); err != nil {
+		return false, err
+	}
+	if !r.Plan {
+		l.result.Servers = append([]string{}, change.Told()...)
+	}
+	return change.Plan.Pending() > 0, nil
+}
+
+func (r *batchRun) provisionSpace(l *batchLine, c *provisionSpaceCmd) {
+	changed := false
+	req, err := r.spaceRequest(l, c)
+	if err == nil {
+		err = r.shared.Edit(func(env *space.Env) (*space.Space, error) { return space.Prepare(env, req) }, func(s *space.Space) error {
+			change, err := s.Provision()
+			changed, err = r.carryOut(l, change, err)
+			return err
+		})
+	}
+	r.finish(l, changed, err)
+}
+
+// holders provisions and mints in the order of the lines, and then writes all credentials.
+func (r *batchRun) holders(lines []*batchLine) {
+	name := lines[0].result.Space
+	var opened *space.Space
+	open := sync.OnceValue(func() error {
+		req, err := holderFlags{Space: name, dirFlag: r.dirFlag, serverFlags: r.serverFlags, planFlags: planFlags{Plan: r.Plan}}.holderRequest(r.app, r.fit())
+		if err == nil {
+			opened, err = r.shared.Holders(req)
+		}
+		return err
+	})
+	files := &batchFiles{batchRun: r, mints: sync.OnceValues(func() (*space.Mints, error) { return r.shared.Mints(r.Dir, name) })}
+	for _, l := range lines {
+		if r.skips(l) {
+			continue
+		}
+		if c, ok := l.cmd.(*mintCmd); ok {
+			files.mint(l, c)
+		} else if err := open(); err != nil {
+			r.finish(l, false, err)
+		} else {
+			change, err := opened.ProvisionHolder(l.cmd.(holderCmd).lifecycle, l.params)
+			changed, err := r.carryOut(l, change, err)
+			r.finish(l, changed, err)
+		}
+	}
+	if opened != nil {
+		opened.Close()
+	}
+	files.commit()
+}
+
+// batchFiles are the credentials of a step that are signed and not written yet.
+type batchFiles struct {
+	*batchRun
+	mints  func() (*space.Mints, error)
+	lines  []*batchLine
+	minted []*space.Minted
+}
+
+func (f *batchFiles) mint(l *batchLine, c *mintCmd) {
+	for _, needed := range l.needs {
+		if needed != nil && !f.Plan && needed.result.Error != "" {
+			l.result.Status, l.result.Error = batch.Skipped, fmt.Sprintf("line %d has not provisioned what it is for", needed.pos.Line)
+			f.report.Add(l.n, l.result)
+			return
+		}
+	}
+	l.result.Out = c.Out
+	held := issue.ClaimsIn(c.Out)
+	m, err := f.sign(l, c)
+	if _, revoked := errors.AsType[*space.RevokedError](err); revoked && f.endsLater(l, held.Subject, held.Name) {
+		f.finish(l, false, nil)
+		return
+	}
+	if err == nil && held != nil && !m.Kept {
+		l.result.Replaced = held.Subject
+	}
+	if err != nil || f.Plan && !m.Kept {
+		f.finish(l, true, err)
+		return
+	}
+	f.lines, f.minted = append(f.lines, l), append(f.minted, m)
+}
+
+// endsLater reports whether a line of the file revokes the credential that a line has written.
+func (r *batchRun) endsLater(l *batchLine, user, name string) bool {
+	return slices.ContainsFunc([]ending{{l.result.Space, "file", fileID(l.result.Out)}, {l.result.Space, "user", user}, {l.result.Space, "user", name}},
+		func(e ending) bool { return r.ends[e] != 0 })
+}
+
+// isThere reports whether the file exists that a line reads.
+func (r *batchRun) isThere(l *batchLine) bool {
+	var file string
+	switch c := l.cmd.(type) {
+	case *mintCmd:
+		file = c.Key
+	case *revokeCmd:
+		file = c.User
+	}
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+func (f *batchFiles) sign(l *batchLine, c *mintCmd) (*space.Minted, error) {
+	mints, err := f.mints()
+	if err = cmp.Or(err, checkTarget(c.Out), f.makeFolders(l)); err != nil {
+		return nil, err
+	}
+	c.Dir, c.Space, c.Server, c.Timeout, c.tlsFlags = f.Dir, l.result.Space, f.Server, f.Timeout, f.tlsFlags
+	req, err := c.request(l.params, *f.fit(), c.Gate != 0)
+	if err != nil {
+		return nil, err
+	}
+	return mints.Mint(req)
+}
+
+func (r *batchRun) makeFolders(l *batchLine) error {
+	for _, file := range l.outputs() {
+		if r.Plan {
+			break
+		}
+		if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *batchFiles) commit() {
+	if len(f.lines) == 0 {
+		return
+	}
+	mints, _ := f.mints()
+	written := mints.Commit(slices.DeleteFunc(slices.Clone(f.minted), func(m *space.Minted) bool { return m.Kept }))
+	errs := make([]error, len(f.lines))
+	var contexts []trust.File
+	var of []int
+	for i, m := range f.minted {
+		if !m.Kept {
+			errs[i], written = written[0], written[1:]
+		}
+		if errs[i] != nil || f.Plan {
+			continue
+		}
+		c := f.lines[i].cmd.(*mintCmd)
+		var text []byte
+		if text, errs[i] = c.contextFor(f.app, m); text == nil {
+			continue
+		}
+		if old, _ := source.ReadFile(c.contextPath()); !bytes.Equal(old, text) {
+			contexts, of = append(contexts, trust.File{Path: c.contextPath(), Data: text}), append(of, i)
+		}
+	}
+	for n, err := range trust.ReplaceFiles(contexts) {
+		errs[of[n]] = err
+	}
+	for i, l := range f.lines {
+		if m := f.minted[i]; errs[i] == nil {
+			l.result.User, l.result.Expires, l.result.Inbox = m.PublicKey, time.Unix(m.Expires, 0).UTC(), m.Inbox
+		}
+		f.finish(l, !f.minted[i].Kept, errs[i])
+	}
+}
+
+// revoke takes back the users of all lines with one push of each account.
+func (r *batchRun) revoke(lines []*batchLine, account string) {
+	all := make([]*space.Revocation, len(lines))
+	for i, l := range lines {
+		all[i] = &space.Revocation{User: l.cmd.(*revokeCmd).User}
+	}
+	flags := trustFlags{Space: lines[0].result.Space, Creds: r.Creds, dirFlag: r.dirFlag, serverFlags: r.serverFlags, planFlags: planFlags{Plan: r.Plan}}
+	var servers []string
+	behind := false // the directory had all of it, and a server had not
+	err := r.shared.Edit(func(env *space.Env) (*space.Space, error) {
+		req, err := flags.request()
+		if err != nil {
+			return nil, err
+		}
+		req.Unread = true
+		return space.OpenTrust(env, req, r.Servers)
+	}, func(s *space.Space) error {
+		change, err := s.RevokeAll(all, account, r.StopOnError)
+		if err := flags.carryOut(r.app, change, err); err != nil {
+			return err
+		}
+		behind = change.Plan.Pending() > 0 && !slices.ContainsFunc(all, func(one *space.Revocation) bool { return one.Needed })
+		if r.Plan {
+			return nil
+		}
+		servers = append([]string{}, change.Told()...)
+		return s.Unproven()
+	})
+	for i, l := range lines {
+		l.result.Servers = servers
+		r.finish(l, all[i].Needed || behind, cmp.Or(all[i].Err, err))
+	}
+}

@@ -1,0 +1,204 @@
+package space
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// Mints makes credential files of one space, so that a run after a kill makes none twice.
+type Mints struct {
+	opened   *minting
+	accounts func() (map[string]*trust.Account, error) // by public key
+	records  func() (map[issuedAt]bool, error)
+}
+
+type issuedAt struct {
+	user    string
+	expires int64
+}
+
+// Mints opens a space for minting.
+func (b *Batch) Mints(dir, space string) (*Mints, error) {
+	m, err := openMinting(&b.env, dir, space)
+	if err != nil {
+		return nil, err
+	}
+	m.later = true
+	return &Mints{opened: m, accounts: sync.OnceValues(m.accountsByKey), records: sync.OnceValues(func() (map[issuedAt]bool, error) {
+		all, err := m.dir.Issued(m.record.Space, m.env.Now())
+		out := map[issuedAt]bool{}
+		for _, i := range all {
+			out[issuedAt{i.User, i.Expires}] = true
+		}
+		return out, err
+	})}, nil
+}
+
+// Contract is that of the space.
+func (g *Mints) Contract() *contract.Contract { return g.opened.contract }
+
+func (m *minting) accountsByKey() (map[string]*trust.Account, error) {
+	out := map[string]*trust.Account{}
+	for _, name := range m.topology.Accounts {
+		acc, err := m.dir.Account(m.record.Space, trust.AccountID(m.topology.Accounts, name))
+		if err != nil {
+			return nil, err
+		}
+		out[acc.Public] = acc
+	}
+	return out, nil
+}
+
+// RevokedError says that a file holds a credential which was taken back. A batch does not replace it: that would let its holder in again.
+type RevokedError struct{ File, User string }
+
+func (e *RevokedError) Error() string {
+	return fmt.Sprintf("%s holds the credential of user %s, which is revoked", show.Path(e.File), e.User)
+}
+
+// Revoked is the refusal to replace such a file.
+func Revoked(file, user string) error {
+	return exit.Refused(&RevokedError{file, user}, "take the line out; to admit its holder again, remove the file")
+}
+
+// Mint signs the credential for r.Out, which must not be handed out before Commit. If the file has an equal one that is current and on
+// record, that one is returned as Kept.
+func (g *Mints) Mint(r MintRequest) (*Minted, error) {
+	if held := issue.ClaimsIn(r.Out); held != nil {
+		if kept, err := g.keep(r, held); kept != nil || err != nil {
+			return kept, err
+		}
+	}
+	if left, ok := trust.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have put this key on record
+		m := *g.opened
+		if m.seed, m.key, _ = issue.ReadUserKey(left); m.key != "" {
+			m.resumed = true
+			if out, err := m.mint(r); err == nil && g.unrevoked(m.key) {
+				return out, nil
+			}
+		}
+	}
+	return g.opened.mint(r)
+}
+
+func (g *Mints) unrevoked(user string) bool {
+	accounts, err := g.accounts()
+	for _, acc := range accounts {
+		if _, revoked := acc.Claims.Revocations[user]; revoked {
+			return false
+		}
+	}
+	return err == nil
+}
+
+// keep signs what r asks for with the key of the file, and compares.
+func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
+	accounts, err := g.accounts()
+	if err != nil {
+		return nil, err
+	}
+	if acc := accounts[held.IssuerAccount]; acc != nil {
+		if at, revoked := acc.Claims.Revocations[held.Subject]; revoked && at >= held.IssuedAt {
+			return nil, Revoked(r.Out, held.Subject)
+		} else if acc.Claims.IsClaimRevoked(held) { // with all users, after which each needs a new one
+			return nil, nil
+		}
+	}
+	records, err := g.records()
+	if err != nil || !records[issuedAt{held.Subject, held.Expires}] || !lasts(held, g.opened.env.Now()) {
+		return nil, err
+	}
+	m := *g.opened
+	if r.KeyFile == "" {
+		m.key, r.Out = held.Subject, ""
+	}
+	again, err := m.mint(r)
+	if err != nil || !sameGrant(held, again.claims) {
+		return nil, err
+	}
+	again.Kept, again.Text = true, nil
+	again.Credential = &mint.Credential{PublicKey: held.Subject, IssuedAt: held.IssuedAt, Expires: held.Expires}
+	return again, nil
+}
+
+// lasts reports whether a third of the lifetime is left, as apply has it for listed users.
+func lasts(c *jwt.UserClaims, now time.Time) bool {
+	return 3*(c.Expires-now.Unix()) >= c.Expires-c.IssuedAt
+}
+
+func sameGrant(a, b *jwt.UserClaims) bool {
+	return a.Subject == b.Subject && a.Issuer == b.Issuer && a.Name == b.Name && a.Expires-a.IssuedAt == b.Expires-b.IssuedAt &&
+		reflect.DeepEqual(a.User, b.User)
+}
+
+// Current reports whether a credential that another program minted needs no renewal: its key still signs, it is not revoked, it lasts,
+// and it has this lifetime, unless that is 0.
+func (g *Mints) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
+	accounts, err := g.accounts()
+	acc := accounts[c.IssuerAccount]
+	return acc != nil && acc.Signing == c.Issuer && !acc.Claims.IsClaimRevoked(c) && lasts(c, g.opened.env.Now()) &&
+		(ttl == 0 || c.Expires-c.IssuedAt == int64(ttl/time.Second)), err
+}
+
+// Commit writes the files of credentials that are not Kept, and returns the error of each. First each seed goes into the temporary file,
+// then all are put on record, then the credential takes the place of its seed.
+func (g *Mints) Commit(all []*Minted) []error {
+	errs := make([]error, len(all))
+	var staged []*Minted
+	var files []trust.File
+	for i, m := range all {
+		if errs[i] = m.stage(); errs[i] == nil {
+			staged, files = append(staged, m), append(files, trust.File{Path: m.from.Out, Data: m.Text, Staged: true})
+		}
+	}
+	written := slices.Repeat([]error{g.record(staged)}, len(files))
+	if len(files) > 0 && written[0] == nil {
+		written = trust.ReplaceFiles(files)
+	}
+	for i := range errs {
+		if errs[i] == nil {
+			errs[i], written = written[0], written[1:]
+		}
+	}
+	return errs
+}
+
+func (m *Minted) stage() error {
+	switch {
+	case m.from.resumed:
+		return nil
+	case m.from.KeyFile != "": // the next run finds that key where this one did
+		return trust.Stage(m.from.Out, nil)
+	}
+	_, seed, _ := bytes.Cut(m.Text, []byte("END NATS USER JWT------\n"))
+	return trust.Stage(m.from.Out, seed)
+}
+
+func (g *Mints) record(all []*Minted) error {
+	if len(all) == 0 {
+		return nil
+	}
+	var resumed []trust.Issued
+	for _, m := range all {
+		if m.from.resumed {
+			resumed = append(resumed, m.record)
+		}
+	}
+	if err := g.opened.putOnRecord(all...); err != nil || len(resumed) == 0 {
+		return err
+	}
+	return g.opened.dir.DropEarlier(g.opened.record.Space, resumed)
+}

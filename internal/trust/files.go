@@ -1,0 +1,103 @@
+package trust
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"sync"
+)
+
+// File is what [ReplaceFiles] writes.
+type File struct {
+	Path   string
+	Data   []byte
+	Staged bool // its temporary file is there, see [Stage], and stays if the write fails
+}
+
+// syncers is how many files are synced at a time: a file system commits them together.
+const syncers = 16
+
+// ReplaceFiles is [ReplaceFile] for many files, with one sync of each folder. It returns the error of each file.
+func ReplaceFiles(files []File) []error {
+	errs := make([]error, len(files))
+	var wait sync.WaitGroup
+	for first := range min(syncers, len(files)) {
+		wait.Go(func() {
+			for i := first; i < len(files); i += syncers {
+				errs[i] = files[i].replace()
+			}
+		})
+	}
+	wait.Wait()
+	synced := map[string]error{}
+	for i, f := range files {
+		if errs[i] != nil {
+			continue
+		}
+		folder := filepath.Dir(f.Path)
+		if _, done := synced[folder]; !done {
+			synced[folder] = SyncDir(folder)
+		}
+		errs[i] = synced[folder]
+	}
+	return errs
+}
+
+func tempOf(path string) string {
+	return filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+tmpSuffix)
+}
+
+func (f File) replace() error {
+	tmp, flags := tempOf(f.Path), 0
+	if !f.Staged {
+		if err := os.Remove(tmp); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("leftover: %w", err)
+		}
+		flags = os.O_CREATE | os.O_EXCL
+	}
+	err := writeTo(tmp, flags, f.Data, true)
+	if err == nil {
+		err = os.Rename(tmp, f.Path)
+	}
+	if err != nil && !f.Staged {
+		_ = os.Remove(tmp) // the write error matters, and the next run removes it again
+	}
+	return notWritten(f.Path, err)
+}
+
+func notWritten(path string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return withHint(fmt.Errorf("write %s: %w", path, bare(err)),
+		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
+}
+
+// Stage puts data into the temporary file of path, without a sync, where a run after a kill finds it.
+func Stage(path string, data []byte) error {
+	if err := os.Remove(tempOf(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("leftover: %w", err)
+	}
+	return notWritten(path, writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false))
+}
+
+// Leftover names the temporary file of path, if a killed run has left one that is private to this user.
+func Leftover(path string) (string, bool) {
+	return tempOf(path), checkKeyFile(tempOf(path)) == nil
+}
+
+func writeTo(path string, flags int, data []byte, sync bool) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|flags, fileMode)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil && flags&os.O_EXCL == 0 {
+		err = f.Truncate(int64(len(data)))
+	}
+	if err == nil && sync {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}
