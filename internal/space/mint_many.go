@@ -121,11 +121,10 @@ func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
 	if err != nil || !records[issuedAt{held.Subject, held.Expires}] || !lasts(held, g.opened.env.Now()) {
 		return nil, err
 	}
-	m := *g.opened
 	if r.KeyFile == "" {
-		m.key, r.Out = held.Subject, ""
+		r.User = held.Subject
 	}
-	again, err := m.mint(r)
+	again, err := g.opened.mint(r)
 	if err != nil || !sameGrant(held, again.claims) {
 		return nil, err
 	}
