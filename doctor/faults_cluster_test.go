@@ -55,7 +55,8 @@ func newSpaceStand(t *testing.T) *stand {
 
 func clusterFaults() []injected {
 	var out []injected
-	for _, group := range [][]injected{reloadFaults(), answerFaults(), claimFaults(), userFaults(), streamFaults(), fileFaults(), {nodeStopped()}} {
+	for _, group := range [][]injected{reloadFaults(), answerFaults(), claimFaults(), userFaults(), streamFaults(), fileFaults(),
+		{fullStreams(), nodeStopped()}} {
 		out = append(out, group...)
 	}
 	return out
@@ -64,6 +65,7 @@ func clusterFaults() []injected {
 func TestFaultsOfACluster(t *testing.T) {
 	t.Parallel()
 	s := newSpaceStand(t)
+	t.Run("replicated assets", s.countAssets)
 	s.try(t, recordedFaults()) // they change nothing
 	s.try(t, clusterFaults())
 }

@@ -89,17 +89,20 @@ func (j *judging) mostConsumers(account *Claims, s *Stream) (most int64, whose s
 
 // judgeAssets counts the replicated streams and consumers of each server of a cluster. Each is a Raft group, which costs processor time while
 // nothing happens, and an election when a server is lost.
-func judgeAssets(j *judging) []Result {
-	return j.perServing(fmt.Sprintf("fewer than %d replicated streams and consumers", mostAssets), func(m *member) (string, Status, string) {
+func judgeAssets(j *judging) []Result { return j.assets(manyAssets, mostAssets) }
+
+// assets gives a hint from many on, and fails from most on.
+func (j *judging) assets(many, most int) []Result {
+	return j.perServing(fmt.Sprintf("fewer than %d replicated streams and consumers", most), func(m *member) (string, Status, string) {
 		js := m.varz.JetStream
 		if js == nil || js.Meta == nil {
 			return "", "", ""
 		}
 		const hint = "give durables one replica (replicas: 1 in the contract), add servers, or provision further spaces on another cluster"
 		switch got := fmt.Sprint(js.HAAssets); {
-		case js.HAAssets >= mostAssets:
+		case js.HAAssets >= most:
 			return got, Fail, hint
-		case js.HAAssets >= manyAssets:
+		case js.HAAssets >= many:
 			return got, Pass, hint
 		default:
 			return got, Pass, ""
