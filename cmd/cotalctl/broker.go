@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/alecthomas/kong"
 	"github.com/nats-io/nats-server/v2/logger"
@@ -101,7 +102,7 @@ func (c *brokerRunCmd) Run(a *app) error {
 		return err
 	}
 	l := logger.NewStdLogger(false, false, false, false, false, logger.LogUTC(true))
-	s, err := embedded.Start(a.ctx, embedded.Options{Dir: d, Config: opts, Logger: l})
+	s, err := embedded.Start(a.ctx, embedded.Options{Dir: d, Config: opts, Logger: l, Stopping: a.brokerStops})
 	if err != nil {
 		return err
 	}
@@ -114,6 +115,16 @@ func (c *brokerRunCmd) Run(a *app) error {
 	}
 	<-a.ctx.Done()
 	return s.Shutdown()
+}
+
+// brokerStops lets a broker of this process take its time to stop, and says so where that is long.
+func (a *app) brokerStops(consumers int) {
+	const each = 10 * time.Millisecond // nats-server closes one consumer after the other, and sleeps so long for each
+	a.patient.Store(true)
+	if takes := time.Duration(consumers) * each; takes >= 5*time.Second {
+		fmt.Fprintf(a.stderr, "cotalctl: waiting about %v for the broker to close %d consumers; see cotalctl explain scale\n",
+			takes.Round(time.Second), consumers)
+	}
 }
 
 // printURLs prints a line for each listener, that of NATS clients first. It writes once, for a reader that leaves after the first line.

@@ -20,6 +20,7 @@ import (
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -61,11 +62,13 @@ type app struct {
 
 	signals []os.Signal // that end ctx
 	release func()      // stops handling them
+
+	patient atomic.Bool // a broker of this process has begun to stop, which may take longer than grace
 }
 
 // env is what the app gives to work on a space.
 func (a *app) env() *space.Env {
-	return &space.Env{Context: a.ctx, Now: a.now, Rand: a.rand, Notes: a.stderr, Applied: a.progress}
+	return &space.Env{Context: a.ctx, Now: a.now, Rand: a.rand, Notes: a.stderr, Applied: a.progress, Stopping: a.brokerStops}
 }
 
 // quietWait is how long a pipe may take before it is said that a command waits for it.
@@ -168,14 +171,22 @@ func (a *app) resume() {
 	released := make(chan struct{})
 	context.AfterFunc(ctx, func() {
 		stop()
-		select {
-		case <-released:
-		case <-time.After(grace):
+		if a.overdue(released, grace) {
 			fmt.Fprintln(a.stderr, "cotalctl: error: interrupted\ncotalctl: hint: run it again: it goes on from what is there")
 			os.Exit(exit.CodeFailed)
 		}
 	})
 	a.ctx, a.files.Context, a.release = ctx, ctx, func() { close(released); stop() }
+}
+
+// overdue waits for the end of a command, and reports whether it must be cut short.
+func (a *app) overdue(ended <-chan struct{}, grace time.Duration) bool {
+	select {
+	case <-ended:
+		return false
+	case <-time.After(grace):
+		return !a.patient.Load()
+	}
 }
 
 // run parses args, runs the command and maps its error to an exit code.

@@ -136,7 +136,7 @@ func hostBroker(life context.Context, end context.CancelCauseFunc, a *app, flags
 	if err != nil {
 		return nil, err
 	}
-	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options})
+	broker, err := embedded.Start(life, embedded.Options{Dir: d, Config: options, Stopping: a.brokerStops})
 	if err != nil {
 		return nil, err
 	}

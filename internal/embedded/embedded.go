@@ -28,6 +28,8 @@ type Options struct {
 	// Wait is how long to wait for another process to leave the stores.
 	Wait   time.Duration
 	Logger server.Logger // nil: nothing is logged
+	// Stopping hears that Shutdown begins, and how many consumers there are to close. It may be nil.
+	Stopping func(consumers int)
 }
 
 // RunningError says that another process already runs, and announced, the broker of the directory; connect to its URL.
@@ -53,6 +55,8 @@ type Server struct {
 	broken chan error
 	once   sync.Once
 	err    error
+
+	stopping func(consumers int)
 }
 
 // Start runs the broker of a directory until Shutdown. It returns once clients can connect. ctx bounds the start only. A
@@ -68,7 +72,7 @@ func Start(ctx context.Context, o Options) (*Server, error) {
 	if running != nil {
 		return nil, &RunningError{Dir: o.Dir.Path(), Running: *running}
 	}
-	s := &Server{lock: lock, broken: make(chan error, 1)}
+	s := &Server{lock: lock, broken: make(chan error, 1), stopping: o.Stopping}
 	if err := s.start(ctx, o); err != nil {
 		return nil, errors.Join(err, s.Shutdown())
 	}
@@ -160,6 +164,7 @@ func (s *Server) InProcessConn() (net.Conn, error) { return s.srv.InProcessConn(
 func (s *Server) Shutdown() error {
 	s.once.Do(func() {
 		if s.srv != nil {
+			s.sayStop()
 			s.srv.Shutdown()
 			s.srv.WaitForShutdown()
 			s.srv.AccountResolver().Close()
@@ -167,6 +172,17 @@ func (s *Server) Shutdown() error {
 		s.err = s.lock.Release()
 	})
 	return s.err
+}
+
+func (s *Server) sayStop() {
+	if s.stopping == nil {
+		return
+	}
+	consumers := 0
+	if info, err := s.srv.Jsz(nil); err == nil {
+		consumers = info.Consumers
+	}
+	s.stopping(consumers)
 }
 
 // fatal passes log lines on and keeps the first fatal one: the server's own habit is to end the process.

@@ -17,6 +17,8 @@ type Env struct {
 	Applied func(provision.Action) // hears of every step that was applied; may be nil
 	Wrote   func(rel string) error // hears of every file that was written in the directory, see trust.Dir.Observe; may be nil
 
+	Stopping func(consumers int) // hears that a broker in this process begins to stop; may be nil
+
 	batch *Batch // nil: a single command
 }
 

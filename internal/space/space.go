@@ -238,7 +238,7 @@ func (s *Space) start() error {
 	} else if s.dialer.url == "" {
 		config := serverOptions(s.contract)
 		config.Port = -1
-		broker, err := embedded.Start(s.env.Context, embedded.Options{Dir: s.dir, Config: config})
+		broker, err := embedded.Start(s.env.Context, embedded.Options{Dir: s.dir, Config: config, Stopping: s.env.Stopping})
 		var running *embedded.RunningError
 		switch {
 		case errors.As(err, &running):
