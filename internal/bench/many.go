@@ -213,7 +213,8 @@ func (m many) inTurn(ctx context.Context, dir, url string, provision, mint *samp
 
 func (f figures) manyTable(b *bytes.Buffer) {
 	m := f.many
-	fmt.Fprintf(b, "\n## Many spaces\n\nA directory with %d spaces. A start is measured until clients can connect, a command as the processor time of its process.\n\n"+
+	fmt.Fprintf(b, "\n## Many spaces\n\nA directory with %d spaces. They have no agents: this is what the tool adds, and what a server carries is in\n"+
+		"[a table of its own](#spaces-and-agents-on-a-broker). A start is measured until clients can connect, a command as the processor time of its process.\n\n"+
 		"| way | ms | 10th to 90th percentile, ms | runs |\n|---|---:|---|---:|\n", m.spaces)
 	for _, s := range []sample{m.ours, m.stock, m.provision, m.provisionOne, m.mint, m.mintOne} {
 		fmt.Fprintf(b, "| %s | %s | %s to %s | %d |\n", s.name, millis(s.median()), millis(s.quantile(0.1)), millis(s.quantile(0.9)), s.ops)

@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
 	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
 // Broker is stock servers in processes of their own, with many spaces of one directory. No plane and no service runs.
@@ -53,7 +54,11 @@ func (b *Broker) Grow(spaces, agents int) {
 	OK(b.t, group.Wait())
 }
 
+// Agents is how many agents the space with that number has.
+func (b *Broker) Agents(n int) int { return b.agents[n] }
+
 // AgentParams name the agent with that number, counted from 0, in any space of a [Broker].
 func AgentParams(n int) map[string]any {
-	return map[string]any{"owner": "local", "actor": fmt.Sprint("a", n), "uid": fmt.Sprintf("u%025d", n)}
+	name := fmt.Sprint("a", n)
+	return map[string]any{"owner": wire.DeriveOwner("", name), "actor": name, "uid": fmt.Sprintf("u%025d", n)}
 }
