@@ -13,29 +13,33 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Subjects beside those of the requests.
+// The subjects that a client works with.
 const (
 	API      = "$JS.API.>"
-	Flow     = "$JS.SNAPSHOT.>" // the chunks of a restore, and the acknowledgements of a snapshot's
-	Delivery = delivery + ">"   // the chunks of a snapshot; not an inbox, which the account's users may be allowed to read
+	Acks     = "$JS.SNAPSHOT.ACK.>"     // of the chunks of a snapshot
+	Chunks   = "$JS.SNAPSHOT.RESTORE.>" // of a restore; the server would take a header for data, so no service import can carry them
+	Delivery = delivery + ">"           // chunks of a snapshot, and answers to those of a restore; users may be allowed to read an inbox
+
 	delivery = "$COTALCTL.SNAPSHOT."
 )
 
 // Reading are the subjects that a client publishes to in order to list and take streams.
 func Reading() []string {
-	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", "$JS.SNAPSHOT.ACK.>"}
+	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", Acks}
 }
 
-// Writing are those that it needs to put streams back and delete them as well.
-func Writing() []string {
-	return append(Reading(), "$JS.API.STREAM.RESTORE.*", "$JS.SNAPSHOT.RESTORE.>", "$JS.API.STREAM.CREATE.*", "$JS.API.STREAM.DELETE.*",
-		"$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*")
+// Deleting are those that it needs to delete streams as well.
+func Deleting() []string { return append(Reading(), "$JS.API.STREAM.DELETE.*") }
+
+// Restoring are those that it needs to put streams back as well.
+func Restoring() []string {
+	return append(Deleting(), "$JS.API.STREAM.RESTORE.*", "$JS.API.STREAM.CREATE.*", "$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*", Chunks)
 }
 
 // Client works on the streams of one account. It is safe for concurrent use.
 type Client struct {
 	Conn    *nats.Conn
-	Prefix  string        // before every subject that it publishes to, where the connection's account imports them
+	Prefix  string        // before the subjects of API and Acks, where the connection's account imports them
 	Timeout time.Duration // longest wait for an answer, where the server has no long work to do
 }
 

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/klauspost/compress/s2"
+	"github.com/nats-io/nats.go"
 )
 
 // Restore makes a stream from its snapshot, and returns once every replica holds what was taken. A restore that fails may leave a part
@@ -51,23 +53,37 @@ const (
 )
 
 func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) error {
+	answers, err := c.Conn.SubscribeSync(delivery + rand.Text())
+	if err != nil {
+		return err
+	}
+	defer answers.Unsubscribe() //nolint:errcheck // the connection may be gone by now
 	var begun struct {
 		Subject string `json:"deliver_subject"`
 	}
 	if err := c.request(ctx, "STREAM.RESTORE."+s.Name, map[string]any{"config": s.Config, "state": s.State}, &begun, c.patience(s)); err != nil {
 		return err
 	}
-	send := func(chunk []byte) error {
-		answer, err := c.send(ctx, begun.Subject, chunk, c.patience(s))
-		if err == nil && len(answer) > 0 {
-			err = decode(answer, nil)
-		}
-		return err
-	}
+	return inChunks(snapshot, len(s.Durables), int(c.Conn.MaxPayload()), func(chunk []byte) error {
+		return retry(ctx, c.Timeout, func() (bool, error) {
+			if err := c.Conn.PublishRequest(begun.Subject, answers.Subject, chunk); err != nil {
+				return false, err
+			}
+			answer, err := next(ctx, answers, c.patience(s))
+			if err == nil && len(answer.Data) > 0 {
+				err = decode(answer.Data, nil)
+			}
+			return errors.Is(err, nats.ErrNoResponders), err
+		})
+	})
+}
+
+// inChunks packs a snapshot anew, so that the server can unpack each chunk by itself, and ends with an empty one.
+func inChunks(snapshot io.Reader, durables, maxPayload int, send func([]byte) error) error {
 	var chunk bytes.Buffer
 	plain, packed := s2.NewReader(snapshot), s2.NewWriter(&chunk, s2.WriterConcurrency(1))
-	small := len(s.Durables) * (2 << 10) / durableChunk
-	buffer := make([]byte, min(messageChunk, c.Conn.MaxPayload()/2))
+	small := durables * (2 << 10) / durableChunk
+	buffer := make([]byte, min(messageChunk, maxPayload/2))
 	for ended := false; !ended; small-- {
 		size := len(buffer)
 		if small > 0 {

@@ -73,7 +73,7 @@ func (i *importer) unpack() error {
 		for id, c := range i.claims() {
 			held, err := i.heldByServers(c.Subject)
 			if err == nil {
-				err = i.shut(i.Bundle.Accounts[id], held)
+				err = i.shut(i.Bundle.Accounts[id], held, nil)
 			}
 			if err != nil {
 				return err
@@ -110,7 +110,7 @@ func (i *importer) clear() error {
 }
 
 func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) bool) error {
-	return s.eachAccount(snapshot.Writing(), nil, func(a *trust.Account, c *snapshot.Client) error {
+	return s.eachAccount(snapshot.Deleting(), nil, func(a *trust.Account, c *snapshot.Client) error {
 		names, err := c.Names(s.env.Context)
 		if err != nil {
 			return err
@@ -135,7 +135,7 @@ func restoredIn(s snapshot.Stream) int {
 func (i *importer) fill() error {
 	done := slices.Clone(i.note.Done)
 	var mu sync.Mutex
-	err := i.inRounds(i.Streams, snapshot.Writing(), restoredIn, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+	err := i.inRounds(i.Streams, snapshot.Restoring(), restoredIn, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
 			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
 				return nil

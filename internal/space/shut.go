@@ -18,7 +18,7 @@ import (
 )
 
 // A shut account takes no connection, not even the tool's. That comes in through an account of its own, which imports the passage (ADR 102).
-var passage = trust.Passage{Services: []string{snapshot.API, snapshot.Flow}, Stream: snapshot.Delivery}
+var passage = trust.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
 const passagePrefix = "shut."
 
@@ -58,7 +58,7 @@ func (s *Space) Shut() error {
 	for _, a := range slices.Backward(accounts) { // a login that reaches a callout without its service is refused as unauthorized
 		a, held, err := s.takeOver(a)
 		if err == nil {
-			err = s.shut(a.JWT, held)
+			err = s.shut(a.JWT, held, nil)
 		}
 		if err != nil {
 			return err
@@ -70,16 +70,16 @@ func (s *Space) Shut() error {
 	return s.asDoctor(func(nc *nats.Conn) error { return s.awaitEmpty(nc, accounts) })
 }
 
-func (s *Space) shut(accountJWT string, held []string) error {
+func (s *Space) shut(accountJWT string, held []string, visitor nkeys.KeyPair) error {
 	c, err := jwt.DecodeAccountClaims(accountJWT)
 	if err != nil {
 		return err
 	}
-	token, err := s.dir.Shut(accountJWT, held, passage, s.env.Now())
+	token, err := s.dir.Shut(accountJWT, held, passage, visitor, s.env.Now())
 	if err != nil {
 		return err
 	}
-	return cmp.Or(s.pushEverywhere(c.Name, c.Subject, token), s.uncached)
+	return cmp.Or(s.pushQuietly(c.Name, c.Subject, token), s.uncached)
 }
 
 // awaitEmpty waits until the servers have closed the connections, which they do after they have taken the JWT.
@@ -163,7 +163,7 @@ func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duratio
 	var key nkeys.KeyPair
 	if slices.ContainsFunc(held, trust.IsShut) {
 		client.Prefix = passagePrefix
-		key, err = s.visit(a, time.Unix(c.Expires, 0))
+		key, err = s.visit(a, held, slices.Contains(subjects, snapshot.Chunks), time.Unix(c.Expires, 0))
 	} else {
 		c.IssuerAccount, now = a.Public, time.Unix(max(now.Unix(), a.Claims.Revocations[jwt.All]+1), 0)
 		key, _, err = s.dir.SigningKey(s.name, a.Account)
@@ -173,7 +173,10 @@ func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duratio
 	}
 	defer key.Wipe()
 	for _, subject := range subjects {
-		c.Pub.Allow.Add(client.Prefix + subject)
+		if subject != snapshot.Chunks {
+			subject = client.Prefix + subject
+		}
+		c.Pub.Allow.Add(subject)
 	}
 	token, err := trust.SignUser(c, key, now)
 	if err != nil {
@@ -185,13 +188,16 @@ func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duratio
 }
 
 // visit gives the servers an account that reaches into a shut one, and returns its key.
-func (s *Space) visit(a *trust.Account, until time.Time) (nkeys.KeyPair, error) {
+func (s *Space) visit(a *trust.Account, held []string, writes bool, until time.Time) (nkeys.KeyPair, error) {
 	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
 	if err != nil {
 		return nil, err
 	}
 	public, _ := key.PublicKey()
-	if err := cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err != nil {
+	if err = cmp.Or(s.pushQuietly(a.Name+" (transfer)", public, token), s.uncached); err == nil && writes {
+		err = s.shut(a.JWT, held, key)
+	}
+	if err != nil {
 		key.Wipe()
 		return nil, err
 	}

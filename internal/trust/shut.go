@@ -34,12 +34,13 @@ func newest(tokens ...string) (issued int64) {
 // Passage is what the tool reaches in a shut account.
 type Passage struct {
 	Services []string
-	Stream   string
+	Out, In  string // subjects of streams, out of it and into it
 }
 
 // Shut signs a JWT of an account that takes no connection, and replaces those that the servers hold. Its users stay valid, so that they
-// are told to retry. Nothing passes between it and other accounts, but for the passage, which takes a token of its signing key.
-func (d *Dir) Shut(token string, held []string, p Passage, now time.Time) (string, error) {
+// are told to retry. Nothing passes between it and other accounts, but for the passage, which takes a token of its signing key. The way in
+// is open only to a visitor that is named; it may be nil.
+func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair, now time.Time) (string, error) {
 	c, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
 		return "", err
@@ -47,9 +48,17 @@ func (d *Dir) Shut(token string, held []string, p Passage, now time.Time) (strin
 	c.Tags.Add(shutTag)
 	c.Limits.Conn, c.Limits.LeafNodeConn, c.Limits.Exports, c.Limits.WildcardExports = 0, 0, jwt.NoLimit, true
 	c.Imports, c.Mappings, c.Authorization = nil, nil, jwt.ExternalAuthorization{}
-	c.Exports = jwt.Exports{{Subject: jwt.Subject(p.Stream), Type: jwt.Stream, TokenReq: true}}
-	for _, subject := range p.Services { // the last answer of a restore comes when all its work is done
+	c.Exports = jwt.Exports{{Subject: jwt.Subject(p.Out), Type: jwt.Stream, TokenReq: true}}
+	for _, subject := range p.Services {
 		c.Exports.Add(&jwt.Export{Subject: jwt.Subject(subject), Type: jwt.Service, TokenReq: true, ResponseThreshold: time.Hour})
+	}
+	if visitor != nil {
+		in := &jwt.Import{Subject: jwt.Subject(p.In), Type: jwt.Stream}
+		in.Account, _ = visitor.PublicKey()
+		if in.Token, err = SignActivation(visitor, "", c.Subject, in.Subject, in.Type, now); err != nil {
+			return "", err
+		}
+		c.Limits.Imports, c.Imports = jwt.NoLimit, jwt.Imports{in}
 	}
 	return d.signAccount(c, later(now, max(c.IssuedAt, newest(held...))))
 }
@@ -77,7 +86,8 @@ func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time
 	c := jwt.NewAccountClaims(public)
 	c.Name, c.Expires = a.Name+" (transfer)", until.Unix()
 	harden(c)
-	c.Imports.Add(&jwt.Import{Subject: jwt.Subject(p.Stream), Type: jwt.Stream})
+	c.Exports.Add(&jwt.Export{Subject: jwt.Subject(p.In), Type: jwt.Stream, TokenReq: true})
+	c.Imports.Add(&jwt.Import{Subject: jwt.Subject(p.Out), Type: jwt.Stream})
 	for _, subject := range p.Services {
 		c.Imports.Add(&jwt.Import{Subject: jwt.Subject(subject), LocalSubject: jwt.RenamingSubject(prefix + subject), Type: jwt.Service})
 	}
