@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"sync"
 	"time"
 
@@ -39,6 +40,8 @@ func (c *batchCmd) Run(a *app) error {
 	if _, err := c.request(c.Dir, ""); err != nil {
 		return err
 	}
+	// Little stays on the heap, so that collecting would take a fifth of the time. This is never touched, and costs no memory.
+	defer runtime.KeepAlive(make([]byte, 64<<20))
 	notes := &batchNotes{to: a.stderr, line: progressOf(a.stderr, os.Getenv)}
 	quiet := *a // the single commands print nothing here
 	quiet.stdout, quiet.stderr = io.Discard, notes

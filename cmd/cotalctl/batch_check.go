@@ -183,9 +183,6 @@ func (f *fileCheck) contractOf(l *batchLine) (*contract.Contract, *contract.Topo
 	return ct, t, err
 }
 
-// sampleUser stands for the key that minting draws.
-const sampleUser = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
-
 func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	var profile string
 	switch c := l.cmd.(type) {
@@ -210,7 +207,6 @@ func (f *fileCheck) parameters(l *batchLine, s checkedSpace) error {
 	if c, ok := l.cmd.(*mintCmd); err != nil || ok && c.Scoped != "" { // the scoped key has the rest
 		return err
 	}
-	in.UserKey = sampleUser
 	if _, err := issue.NewScope(s.contract, s.topology, p, in); err != nil {
 		return err
 	}

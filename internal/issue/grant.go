@@ -17,12 +17,32 @@ import (
 // in any account, and sets that an invariant of the contract calls an error.
 func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.PermissionSet, error) {
-	return Order{Contract: c, Topology: t, Profile: profile}.granted(scope, accounts)
+	return Order{Contract: c, Topology: t, Profile: profile}.Granted(scope, accounts)
 }
 
-func (o Order) granted(scope *compile.Scope, accounts []string) ([]*compile.PermissionSet, error) {
+// Judge keeps the resolved invariants of one space from one credential to the next. The zero value is ready; one goroutine uses it.
+type Judge struct{ kept *audit.Judge }
+
+func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Profile, set *compile.PermissionSet) (found []audit.Finding, err error) {
+	if j == nil {
+		return audit.Compiled(cfg, scope, p, set)
+	}
+	if j.kept == nil {
+		j.kept, err = audit.NewJudge(cfg)
+	}
+	if err == nil {
+		found, err = j.kept.Compiled(scope, p, set)
+	}
+	if err != nil { // it reports a problem only once
+		j.kept = nil
+	}
+	return found, err
+}
+
+// Granted is the function [Granted] with the judge of the order.
+func (o Order) Granted(scope *compile.Scope, accounts []string) ([]*compile.PermissionSet, error) {
 	return o.judged(scope, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
-		return audit.Compiled(audit.Config{Contract: o.Contract, Topology: o.Topology.Name, Space: set.Space}, scope, o.Profile, set)
+		return o.Judge.compiled(audit.Config{Contract: o.Contract, Topology: o.Topology.Name, Space: set.Space}, scope, o.Profile, set)
 	})
 }
 

@@ -39,6 +39,7 @@ type Order struct {
 	Key      string            // the user's public key; "" draws a new one
 	Seed     []byte            // of Key; nil if the holder keeps it
 	Marks    []string          // further tags, which no template reads
+	Judge    *Judge            // nil: the invariants are resolved for this one credential
 	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
 }
 
@@ -67,7 +68,7 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	if err != nil {
 		return nil, err
 	}
-	sets, err := o.granted(scope, []string{o.Account})
+	sets, err := o.Granted(scope, []string{o.Account})
 	if err != nil {
 		return nil, err
 	}

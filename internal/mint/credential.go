@@ -3,7 +3,10 @@ package mint
 import (
 	"crypto/ed25519"
 	"encoding/base64"
+	"encoding/json"
+	"strings"
 
+	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
 )
 
@@ -21,6 +24,18 @@ func (c *Credential) String() string { return "credential of " + c.PublicKey }
 
 // GoString is String: no verb prints the key.
 func (c *Credential) GoString() string { return c.String() }
+
+// Claims reads the JWT without checking its signature, which was made here.
+func (c *Credential) Claims() (*jwt.UserClaims, error) {
+	_, rest, _ := strings.Cut(c.JWT, ".")
+	payload, _, _ := strings.Cut(rest, ".")
+	text, err := base64.RawURLEncoding.DecodeString(payload)
+	if err != nil {
+		return nil, err
+	}
+	claims := &jwt.UserClaims{}
+	return claims, json.Unmarshal(text, claims)
+}
 
 // HasSeed reports whether the credential holds the user's key.
 func (c *Credential) HasSeed() bool { return c.key != nil }

@@ -68,6 +68,8 @@ func (e *DeniedError) Hint() string {
 type Conn struct {
 	nc     *nats.Conn
 	denied chan error
+
+	streamsRead map[string]*streamInfo // the plan of one holder asks for each stream once; nil: nothing is kept
 }
 
 // Dial connects and listens for permission errors, which otherwise look like timeouts.

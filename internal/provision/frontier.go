@@ -58,13 +58,11 @@ func (l *lifecycle) lastSequence(ctx context.Context, resource string) (uint64, 
 	if err != nil {
 		return 0, err
 	}
-	var info struct {
-		State struct {
-			Last uint64 `json:"last_seq"`
-		} `json:"state"`
+	info, err := conn.streamOnce(ctx, stream)
+	if err != nil {
+		return 0, err
 	}
-	err = conn.api(ctx, "STREAM.INFO."+stream, nil, &info)
-	return info.State.Last, err
+	return info.State.Last, nil
 }
 
 // recorded replaces frontiers by those that an existing record holds. The row may have been written by anyone who can place

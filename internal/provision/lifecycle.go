@@ -125,12 +125,17 @@ func (l *lifecycle) conn(ctx context.Context, account string) (*Conn, error) {
 	if c, ok := l.conns[account]; ok {
 		return c, nil
 	}
-	c, err := l.session.space.Connect(ctx, account, l.profile, l.input)
+	c, err := l.sharedConn(ctx, account)
+	if c == nil && err == nil {
+		if c, err = l.session.space.Connect(ctx, account, l.profile, l.input); err == nil {
+			l.session.pinned = append(l.session.pinned, c)
+		}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("connect to account %s as %s: %w", account, l.profile, err)
 	}
+	c.streamsRead = map[string]*streamInfo{}
 	l.conns[account] = c
-	l.session.pinned = append(l.session.pinned, c)
 	return c, nil
 }
 

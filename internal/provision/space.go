@@ -55,8 +55,9 @@ type planner struct {
 // Session holds the connections of its plans, opened when first needed.
 type Session struct {
 	space  *Space
-	conns  map[string]*Conn // of the space itself, by role and account
-	pinned []*Conn          // of single lifecycles
+	conns  map[string]*Conn          // of the space itself, by role and account
+	pinned []*Conn                   // of single lifecycles
+	shared map[[2]string]*sharedConn // by profile and account; nil: see ShareConnections
 }
 
 // Open returns a session; Close it after the plan is applied.
@@ -66,6 +67,9 @@ func (sp *Space) Open() *Session { return &Session{space: sp, conns: map[string]
 func (s *Session) Close() {
 	for _, c := range s.conns {
 		c.Close()
+	}
+	for _, c := range s.shared {
+		c.conn.Close()
 	}
 	s.CloseHolders()
 }

@@ -130,17 +130,29 @@ type streamInfo struct {
 	State   struct {
 		Consumers int64  `json:"consumer_count"`
 		Messages  uint64 `json:"messages"`
+		Last      uint64 `json:"last_seq"`
 	} `json:"state"`
 }
 
 // stream reads a stream's configuration and state; a missing stream is (nil, nil).
 func (c *Conn) stream(ctx context.Context, name string) (*streamInfo, error) {
-	var info streamInfo
-	err := c.api(ctx, "STREAM.INFO."+name, nil, &info)
+	info, err := c.streamOnce(ctx, name)
 	if isCode(err, codeStreamNotFound) {
 		return nil, nil
 	}
-	return &info, err
+	return info, err
+}
+
+func (c *Conn) streamOnce(ctx context.Context, name string) (*streamInfo, error) {
+	if info := c.streamsRead[name]; info != nil {
+		return info, nil
+	}
+	info := &streamInfo{}
+	err := c.api(ctx, "STREAM.INFO."+name, nil, info)
+	if err == nil && c.streamsRead != nil {
+		c.streamsRead[name] = info
+	}
+	return info, err
 }
 
 func (p *planner) write(ctx context.Context, verb, name string, declared shape.Config) error {

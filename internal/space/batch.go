@@ -6,6 +6,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/embedded"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -63,11 +64,19 @@ func (b *Batch) keep(s *Space) {
 	}
 }
 
+func (b *Batch) forSpace() *Env {
+	env := b.env
+	env.judge, env.keys = &issue.Judge{}, map[string]signingKey{}
+	return &env
+}
+
 // Edit calls do with the space that open returns, while the directory is locked.
 func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) error {
 	b.editing.Lock()
 	defer b.editing.Unlock()
-	s, err := open(&b.env)
+	env := b.forSpace()
+	env.keys = nil // it may change them
+	s, err := open(env)
 	if err != nil {
 		return err
 	}
@@ -79,7 +88,7 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()
-	s, err := Open(&b.env, req)
+	s, err := Open(b.forSpace(), req)
 	if err != nil {
 		return nil, err
 	}
@@ -89,6 +98,7 @@ func (b *Batch) Holders(req Request) (*Space, error) {
 			return nil, err
 		}
 	}
+	s.session.ShareConnections()
 	if s.unlocked = true; s.unlock != nil {
 		s.unlock()
 	}

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
@@ -43,7 +42,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, err
 	}
-	claims, err := jwt.DecodeUserClaims(cred.JWT)
+	claims, err := cred.Claims()
 	if err != nil {
 		return nil, err
 	}

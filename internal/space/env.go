@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
@@ -19,7 +20,9 @@ type Env struct {
 
 	Stopping func(consumers int) // hears that a broker in this process begins to stop; may be nil
 
-	batch *Batch // nil: a single command
+	batch *Batch                // nil: a single command
+	judge *issue.Judge          // of a batch, for one space
+	keys  map[string]signingKey // likewise, by account; nil: each is read anew
 }
 
 func (e *Env) applied(a provision.Action) {

@@ -2,6 +2,7 @@ package space
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/nats-io/jwt/v2"
 
@@ -14,21 +15,44 @@ import (
 
 // IssueIn is Issue with the signing key of a space's account.
 func (e *Env) IssueIn(d *trust.Dir, space, account string, o issue.Order) (*mint.Credential, *mint.Issuer, error) {
-	kp, acc, err := d.SigningKey(space, trust.AccountID(o.Topology.Accounts, account))
+	key, err := e.signingKey(d, space, trust.AccountID(o.Topology.Accounts, account))
 	if err != nil {
 		return nil, nil, err
 	}
-	defer kp.Wipe()
+	issuer, acc := key.issuer, key.account
 	if err := checkLogins(o.Profile, acc); err != nil {
 		return nil, nil, err
 	}
-	issuer, err := issue.IssuerFrom(kp, acc.Public)
-	if err != nil {
-		return nil, nil, err
-	}
-	o.Account, o.After = account, acc.Claims.Revocations[jwt.All]
+	o.Account, o.After, o.Judge = account, acc.Claims.Revocations[jwt.All], e.judge
 	cred, err := e.Minter().Issue(o, issuer)
 	return cred, issuer, err
+}
+
+// signingKey is what signs the users of an account.
+type signingKey struct {
+	issuer  *mint.Issuer
+	account *trust.Account
+	read    time.Time
+}
+
+// keyTime is how long a batch signs with what it has read of an account. Another command may replace the key, or revoke all users.
+const keyTime = 250 * time.Millisecond
+
+func (e *Env) signingKey(d *trust.Dir, space, account string) (signingKey, error) {
+	if key, ok := e.keys[account]; ok && time.Since(key.read) < keyTime {
+		return key, nil
+	}
+	kp, acc, err := d.SigningKey(space, account)
+	if err != nil {
+		return signingKey{}, err
+	}
+	defer kp.Wipe()
+	issuer, err := issue.IssuerFrom(kp, acc.Public)
+	key := signingKey{issuer, acc, time.Now()}
+	if err == nil && e.keys != nil {
+		e.keys[account] = key
+	}
+	return key, err
 }
 
 // Issue signs a credential of a profile in its own account, which is put on no record.

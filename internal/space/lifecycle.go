@@ -110,6 +110,7 @@ func (s *Space) mintable(lifecycle string, in compile.Input) error {
 	if err != nil {
 		return err
 	}
-	_, err = issue.Granted(s.contract, s.topology, scope, profile, compile.Accounts(s.contract, s.topology, profile))
+	o := issue.Order{Contract: s.contract, Topology: s.topology, Profile: profile, Judge: s.env.judge}
+	_, err = o.Granted(scope, compile.Accounts(s.contract, s.topology, profile))
 	return err
 }

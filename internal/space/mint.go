@@ -266,7 +266,7 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if err := fitness.takes(cred); err != nil {
 		return nil, err
 	}
-	claims, err := jwt.DecodeUserClaims(cred.JWT)
+	claims, err := cred.Claims()
 	if err != nil {
 		return nil, err
 	}

@@ -81,7 +81,7 @@ func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 		return nil, err
 	}
 	o := m.order(in)
-	o.Account, o.Template, o.After = k.Account, template, acc.Claims.Revocations[jwt.All]
+	o.Account, o.Template, o.After, o.Judge = k.Account, template, acc.Claims.Revocations[jwt.All], m.env.judge
 	cred, err := m.env.Minter().Issue(o, issuer)
 	if err != nil {
 		return nil, err

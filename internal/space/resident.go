@@ -220,7 +220,7 @@ func firstTwice(sign func() (string, error)) func() (string, error) {
 
 // Holders provisions the holders of a lifecycle.
 func (r *Resident) Holders(lifecycle string) provision.Holders {
-	s := &Space{name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
+	s := &Space{env: &r.env, name: r.Name, info: r.record.SpaceInfo, contract: r.Contract, topology: r.Topology}
 	on := s.space()
 	on.Connect = func(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 		return r.dialer(ctx).connect(ctx, account, profile, in)
