@@ -211,6 +211,16 @@ func TestSpaceTransferSteps(t *testing.T) {
 		namesake, _ := newTransferSite(t, "shop", 1)
 		wantTransferRefused(t, namesake.restore(namesake.env(), r, 0), "has another space shop")
 	})
+	t.Run("no room", func(t *testing.T) {
+		cotaltest.Must(js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "M", Storage: jetstream.MemoryStorage, MaxBytes: 1 << 20}))(t)
+		full, _ := newTransferSite(t, "other", 1)
+		_, neighbour := full.user()
+		taker := full.streams(neighbour)
+		for bits := 45; bits >= 19; bits-- { // whatever fits
+			_, _ = taker.CreateStream(t.Context(), jetstream.StreamConfig{Name: fmt.Sprint(bits), Storage: jetstream.MemoryStorage, MaxBytes: 1 << bits})
+		}
+		wantTransferRefused(t, full.of(t, "shop").restore(full.env(), source.of(t, "shop").export(), 0), "no room for stream M")
+	})
 	t.Run("the store is lost", func(t *testing.T) {
 		source := source.of(t, "shop")
 		cotaltest.OK(t, source.admits(stolen))
@@ -248,5 +258,33 @@ func TestSpaceTransferContracts(t *testing.T) {
 			target.settled()
 			target.with(func(s *space.Space) { cotaltest.OK(t, cotaltest.Must(s.AddKey(""))(t).Apply()) })
 		})
+	}
+}
+
+// A server gives up a restore that takes five seconds for a chunk, which so many durables do.
+func TestLongSpaceTransferOfManyDurables(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes a minute")
+	}
+	const durables, messages = 2000, 100_000
+	source, _ := newTransferSite(t, "shop", 1)
+	_, login := source.user()
+	js := source.streams(login)
+	stream := fillTransfer(t, js, jetstream.StreamConfig{Name: "A"})
+	for n := range durables {
+		cotaltest.Must(stream.CreateConsumer(t.Context(), jetstream.ConsumerConfig{Durable: fmt.Sprint("d", n), Replicas: 1}))(t)
+	}
+	for range messages {
+		cotaltest.Must(js.PublishAsync("A", make([]byte, 200), jetstream.WithStallWait(testspace.Patience)))(t)
+	}
+	<-js.PublishAsyncComplete()
+	began := time.Now()
+	r := source.export()
+	t.Logf("backup: %s", time.Since(began))
+	for _, servers := range []int{1, 3} {
+		target, _ := newTransferSite(t, "other", servers)
+		target, began = target.of(t, "shop"), time.Now()
+		cotaltest.OK(t, target.restore(target.env(), r, servers))
+		t.Logf("restore into %d servers: %s", servers, time.Since(began))
 	}
 }

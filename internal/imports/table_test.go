@@ -330,7 +330,7 @@ var table = map[string]rule{
 			"internal/login/setup", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
-	"internal/snapshot": {may: []string{natsGo, semver, "github.com/klauspost/compress/s2"}},
+	"internal/snapshot": {may: []string{natsGo, natsServer, semver, "github.com/klauspost/compress/s2"}},
 	"internal/space": {
 		may: []string{"internal/backup", "internal/snapshot", "internal/apply/jwtplan", "internal/issue", "internal/login/setup",
 			"audit", "compile", "doctor", "internal/apply", "internal/apply/target", "internal/describe", "internal/shape",
@@ -613,6 +613,7 @@ var everywhere = []struct {
 }{
 	{opa, whyNoOPA, []string{"audit/rego", "internal/bench", "cmd/cotalctl"}},
 	{natsServer, whyNoServer, []string{
+		"internal/snapshot", // only the format of its snapshots
 		"audit", "audit/rego", "cmd/cotalctl", "cmd/cotalctl/demo", "internal/login/verify",
 		"internal/answer/ask", "internal/answer/border", "internal/answer/diff", "internal/answer/site", "internal/answer/who",
 		"internal/learn", "internal/learn/sandbox", "internal/learn/unused", "internal/login/loopback", "internal/login/service",

@@ -50,6 +50,7 @@ func (c *Client) prove(ctx context.Context, s Stream) error {
 const (
 	durableChunk = 8 << 10
 	messageChunk = 256 << 10
+	durableSize  = 1 << 10 // about
 )
 
 func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) error {
@@ -64,7 +65,7 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 	if err := c.request(ctx, "STREAM.RESTORE."+s.Name, map[string]any{"config": s.Config, "state": s.State}, &begun, c.patience(s)); err != nil {
 		return err
 	}
-	return inChunks(snapshot, len(s.Durables), int(c.Conn.MaxPayload()), func(chunk []byte) error {
+	return inChunks(snapshot, s, int(c.Conn.MaxPayload()), func(chunk []byte) error {
 		return retry(ctx, c.Timeout, func() (bool, error) {
 			if err := c.Conn.PublishRequest(begun.Subject, answers.Subject, chunk); err != nil {
 				return false, err
@@ -78,41 +79,62 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 	})
 }
 
-// inChunks packs a snapshot anew, so that the server can unpack each chunk by itself, and ends with an empty one.
-func inChunks(snapshot io.Reader, durables, maxPayload int, send func([]byte) error) error {
-	var chunk bytes.Buffer
-	plain, packed := s2.NewReader(snapshot), s2.NewWriter(&chunk, s2.WriterConcurrency(1))
-	small := durables * (2 << 10) / durableChunk
-	buffer := make([]byte, min(messageChunk, maxPayload/2))
-	for ended := false; !ended; small-- {
-		size := len(buffer)
-		if small > 0 {
-			size = min(size, durableChunk)
-		}
-		n, err := fill(plain, buffer[:size])
-		if ended = errors.Is(err, io.EOF); err != nil && !ended {
-			return fmt.Errorf("snapshot: %w", err)
-		}
-		chunk.Reset()
-		_, err = packed.Write(buffer[:n])
-		if err = errors.Join(err, packed.Flush()); err == nil && n > 0 {
-			err = send(chunk.Bytes())
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return send(nil)
+// chunker packs a snapshot anew, so that the server can unpack each chunk by itself.
+type chunker struct {
+	send        func([]byte) error
+	small, size int // how many chunks are still to be small, and the size of the others
+
+	plain  []byte
+	chunk  bytes.Buffer
+	packer *s2.Writer
 }
 
-// fill is io.ReadFull that hands on the reader's own error.
-func fill(r io.Reader, buffer []byte) (n int, err error) {
-	for n < len(buffer) && err == nil {
-		var more int
-		more, err = r.Read(buffer[n:])
-		n += more
+// Write implements io.Writer.
+func (c *chunker) Write(data []byte) (int, error) {
+	for rest := data; len(rest) > 0; {
+		size := c.size
+		if c.small > 0 {
+			size = min(size, durableChunk)
+		}
+		n := min(len(rest), size-len(c.plain))
+		if c.plain, rest = append(c.plain, rest[:n]...), rest[n:]; len(c.plain) == size {
+			if err := c.flush(); err != nil {
+				return 0, err
+			}
+		}
 	}
-	return n, err
+	return len(data), nil
+}
+
+func (c *chunker) flush() error {
+	if len(c.plain) == 0 {
+		return nil
+	}
+	c.chunk.Reset()
+	_, err := c.packer.Write(c.plain)
+	c.plain, c.small = c.plain[:0], c.small-1
+	if err = errors.Join(err, c.packer.Flush()); err != nil {
+		return err
+	}
+	return c.send(c.chunk.Bytes())
+}
+
+// inChunks sends a snapshot, and an empty chunk for its end.
+func inChunks(snapshot io.Reader, s Stream, maxPayload int, send func([]byte) error) (err error) {
+	c := &chunker{send: send, small: len(s.Durables) * durableSize / durableChunk, size: min(messageChunk, maxPayload/2)}
+	c.packer = s2.NewWriter(&c.chunk, s2.WriterConcurrency(1))
+	if plain := s2.NewReader(snapshot); newFormat(s.Server) {
+		err = mend(c, plain, s)
+	} else {
+		_, err = io.Copy(c, plain)
+	}
+	if err == nil {
+		err = c.flush()
+	}
+	if err != nil {
+		return err
+	}
+	return send(nil)
 }
 
 // complete makes the durables that a snapshot lacks. Before 2.15 it has only those that the stream's leader keeps on its disk.
