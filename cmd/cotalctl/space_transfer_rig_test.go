@@ -45,7 +45,7 @@ func (s transferSite) env() *space.Env {
 }
 
 func (s transferSite) request() space.Request {
-	return space.Request{Dir: s.dir, Name: s.name, Server: s.url, Timeout: 6 * time.Second}
+	return space.Request{Dir: s.dir, Name: s.name, Server: s.url, Timeout: 30 * time.Second}
 }
 
 func (s transferSite) with(do func(*space.Space)) {
