@@ -2,5 +2,6 @@ package main
 
 type planeCmd struct {
 	Serve   planeServeCmd   `cmd:"" help:"Run the authority plane of a space: its ledger, its exchange and a callout."`
+	Enable  planeEnableCmd  `cmd:"" help:"Opt spaces in to a plane, so that plane serve --all serves them."`
 	Evictor planeEvictorCmd `cmd:"" help:"Find and drop connections for the plane, with the two system credentials."`
 }

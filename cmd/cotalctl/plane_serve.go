@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/host"
@@ -34,18 +36,31 @@ type planeServeCmd struct {
 
 	Commands  []string     `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`
 	MaxSturdy lifetimeFlag `help:"Longest lifetime of a sturdy handle. Default: 30d." placeholder:"DURATION"`
+
+	All         bool     `help:"Serve every space that has a plane, with its evictor and services. In --url and --server, {space} is its name."`
+	AuthTimeout waitFlag `help:"With --all: longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
+	dutyFlags
 }
 
 func (c *planeServeCmd) Help() string {
 	return "The first start opts the space in for good: from then on agents come from cotalctl principal, not from mint. " +
 		"It prints the URL of the exchange when it is ready, and logs as JSON on standard error. " +
-		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane.\n\n" +
-		examples("cotalctl plane evictor &", "cotalctl plane serve")
+		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane. " +
+		"With --all it opts no space in, and starts each again by itself: see cotalctl explain plane/spaces.\n\n" +
+		examples("cotalctl plane evictor &", "cotalctl plane serve", "cotalctl plane serve --all --listen 127.0.0.1:9464")
 }
 
 func (c *planeServeCmd) Validate() error {
 	if got := c.Lifetime.duration(); got < 5*time.Second || got > time.Hour {
 		return fmt.Errorf("--lifetime, got %s, want 5s to 1h", got)
+	}
+	switch {
+	case c.All && c.Space != "":
+		return errors.New("--all and --space, got both, want one")
+	case !c.All && (c.Programs != "" || c.AuthTimeout != 0):
+		return errors.New("--programs and --auth-timeout need --all")
+	case c.AuthTimeout.duration() > time.Minute:
+		return fmt.Errorf("--auth-timeout, got %s, want at most 1m", c.AuthTimeout.duration())
 	}
 	return nil
 }
@@ -59,6 +74,9 @@ func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	}
 	probes := &probeListener{address: c.Listen, log: config.Log}
 	defer probes.close()
+	if c.All {
+		return c.serveAll(a, config, probes)
+	}
 	watch := host.Watch{Dir: c.Dir, Space: c.Space, Log: config.Log, Away: probes.away,
 		Linger: func(ctx context.Context, _ string) { _ = store.Sleep(ctx, servicesLead) }}
 	return watch.WhileHere(a.ctx, func(ctx context.Context) (err error) {
@@ -80,6 +98,25 @@ func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	})
 }
 
+// serveAll has the machine's name in each lease. One such process serves a directory, so a row of that name is a dead process's.
+func (c *planeServeCmd) serveAll(a *app, config plane.Config, probes *probeListener) (err error) {
+	machine, _ := os.Hostname() // the lease is no fence, so any name is safe
+	config.Space.Server = c.Server
+	parts := host.Parts{Plane: config, Holder: "all on " + machine, AuthTimeout: c.AuthTimeout.duration()}
+	if parts.Services, err = c.services(a); err != nil {
+		return err
+	}
+	all, err := host.New(parts)
+	if err != nil {
+		return err
+	}
+	if err := probes.serve(all.Endpoints()); err != nil {
+		return err
+	}
+	config.Log.Info("started", probes.attrs...)
+	return all.Run(a.ctx, func(url string) { fmt.Fprintln(a.stdout, url) })
+}
+
 // servicesLead lets the services of a space that is away release their lease before the plane stops.
 const servicesLead = 1500 * time.Millisecond
 
@@ -88,7 +125,11 @@ func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.
 		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
 		Lifetime: c.Lifetime.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
 	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
-	if err := config.Web.Check(); err != nil {
+	sample := config.Web
+	if c.All {
+		sample.URL = strings.ReplaceAll(c.URL, plane.SpaceName, "main")
+	}
+	if err := sample.Check(); err != nil {
 		return config, err
 	}
 	config.MaxSturdy = time.Duration(c.MaxSturdy)

@@ -20,6 +20,7 @@ import (
 
 type upCmd struct {
 	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
+	All   bool   `help:"Serve every space that has a plane; see cotalctl plane enable."`
 	dirFlag
 	Listen   string `default:"127.0.0.1:4222" help:"Address of the broker; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
 	Exchange string `help:"Loopback address of the plane. Default: 127.0.0.1:4280, or any free port if the broker has one." placeholder:"HOST:PORT"`
@@ -35,6 +36,13 @@ func (c *upCmd) Help() string {
 
 // upWait bounds each wait of the parts for one another. They share a machine, which may be busy.
 const upWait = 30 * time.Second
+
+func (c *upCmd) Validate() error {
+	if c.All && c.Space != "" {
+		return errors.New("--all and --space, got both, want one")
+	}
+	return nil
+}
 
 func (c *upCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
@@ -56,7 +64,11 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	}
 	if err == nil {
 		parts.Plane.Space.Server = broker.ClientURL()
-		err = c.serveOne(life, a, parts, started)
+		serve := c.serveOne
+		if c.All {
+			serve = c.serveAll
+		}
+		err = serve(life, a, parts, started)
 	}
 	if a.ctx.Err() != nil && broker == nil {
 		err = nil
@@ -94,10 +106,27 @@ func (c *upCmd) serveOne(life context.Context, a *app, parts host.Parts, started
 	})
 }
 
+func (c *upCmd) serveAll(life context.Context, a *app, parts host.Parts, started func()) error {
+	if err := parts.Plane.Web.Check(); err != nil {
+		return err
+	}
+	all, err := host.New(parts)
+	if err != nil {
+		return err
+	}
+	return all.Run(life, func(string) {
+		for _, name := range all.Served() {
+			fmt.Fprintf(a.stdout, "space %s is ready on %s\n", name, parts.Plane.Space.Server)
+		}
+		fmt.Fprintln(a.stderr, "For a further space: cotalctl provision space NAME, then cotalctl plane enable NAME")
+		started()
+	})
+}
+
 // provision leaves a space that has a plane as it is. Any other may be the rest of an interrupted run.
 func (c *upCmd) provision(a *app) error {
 	names, err := space.SpacesIn(c.Dir)
-	if err != nil {
+	if err != nil || c.All && len(names) > 0 {
 		return err
 	} else if c.Space == "" && len(names) == 0 {
 		c.Space = "main"
@@ -110,7 +139,15 @@ func (c *upCmd) provision(a *app) error {
 	if err != nil || record.Plane || record.Away != "" {
 		return err
 	}
-	return provisionQuietly(a, space.Request{Dir: c.Dir, Name: c.Space, Timeout: upWait, Choice: space.Choice{Default: defaultContract}})
+	request := space.Request{Dir: c.Dir, Name: c.Space, Timeout: upWait, Choice: space.Choice{Default: defaultContract}}
+	if err := provisionQuietly(a, request); err != nil || !c.All {
+		return err
+	}
+	made, err := space.Reside(a.env(), request)
+	if err != nil {
+		return err
+	}
+	return plane.Enable(a.ctx, made)
 }
 
 // provisionQuietly makes or completes a space without a plan or a question.

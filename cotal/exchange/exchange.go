@@ -54,19 +54,28 @@ type Identity interface {
 
 // Errors of [CheckURL].
 var (
-	ErrURL         = errors.New("the plane's URL must have the form https://HOST[:PORT]")
+	ErrURL         = errors.New("the plane's URL must have the form https://HOST[:PORT], or that with /spaces/NAME")
 	ErrUnencrypted = errors.New("http would carry secrets unencrypted, and is accepted on loopback only")
 )
 
 // CheckURL accepts the address of a plane: HTTPS, or HTTP on loopback.
 func CheckURL(address string) error {
 	u, err := url.Parse(address)
-	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host {
+	if err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != u.Scheme+"://"+u.Host+spacePath(u) {
 		return ErrURL
 	} else if u.Scheme != "https" && (u.Scheme != "http" || !Loopback(u.Hostname())) {
 		return ErrUnencrypted
 	}
 	return nil
+}
+
+// spacePath returns the path of a URL if it names one of the spaces behind a listener, else "".
+func spacePath(u *url.URL) string {
+	path := strings.TrimSuffix(u.EscapedPath(), "/")
+	if name, ok := strings.CutPrefix(path, "/spaces/"); ok && ep.Space(name).Valid() {
+		return path
+	}
+	return ""
 }
 
 // Loopback reports whether a host is this machine, without resolving it.

@@ -394,7 +394,8 @@ var table = map[string]rule{
 	},
 	"cmd/cotalctl/internal/host": {
 		may: []string{"broker/services", "cmd/cotalctl/internal/evictord", "cmd/cotalctl/internal/plane", "cmd/cotalctl/internal/plane/api",
-			"cmd/cotalctl/internal/servicesd", "cotal/store", "internal/exit", "internal/space", "internal/trust"},
+			"cmd/cotalctl/internal/servicesd", "cotal/store", "internal/connect", "internal/exit", "internal/login/service", "internal/show",
+			"internal/space", "internal/trust", flock, "github.com/prometheus/client_golang"},
 	},
 	"cmd/cotalctl/internal/evictord": {
 		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",

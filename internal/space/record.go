@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -76,7 +77,7 @@ func (r Record) contract() (*contract.Contract, error) {
 				"where it was moved, name its new place: "+point+r.contractNow())
 		}
 	}
-	c, err := LoadContract(r.Contract)
+	c, err := sharedContract(r.Contract)
 	if err != nil {
 		return nil, err
 	}
@@ -86,6 +87,18 @@ func (r Record) contract() (*contract.Contract, error) {
 			"put it back, or name its new place: "+point+"DIR")
 	}
 	return c, nil
+}
+
+// embeddedContracts has each embedded contract that a record has named. No caller changes one.
+var embeddedContracts sync.Map
+
+// sharedContract loads an embedded contract once, for all spaces of a process. Files may change, and are read each time.
+func sharedContract(name string) (*contract.Contract, error) {
+	if !slices.Contains(matrix.EmbeddedNames(), name) {
+		return LoadContract(name)
+	}
+	load, _ := embeddedContracts.LoadOrStore(name, sync.OnceValues(func() (*contract.Contract, error) { return LoadContract(name) }))
+	return load.(func() (*contract.Contract, error))()
 }
 
 // contractFile is in every directory that is a contract.

@@ -17,10 +17,15 @@ func MemoryMB(t testing.TB, pids ...int) float64 {
 
 // CPUPercent watches the processes for a while, and returns how much of one processor they used together. It needs /proc too.
 func CPUPercent(t testing.TB, while time.Duration, pids ...int) float64 {
-	const user, system = 14, 15 // in hundredths of a second
-	before, began := stat(t, pids, user, system), time.Now()
+	before, began := CPUSeconds(t, pids...), time.Now()
 	time.Sleep(while)
-	return (stat(t, pids, user, system) - before) / time.Since(began).Seconds()
+	return 100 * (CPUSeconds(t, pids...) - before) / time.Since(began).Seconds()
+}
+
+// CPUSeconds is the processor time that the processes have used together since they began.
+func CPUSeconds(t testing.TB, pids ...int) float64 {
+	const user, system = 14, 15 // in hundredths of a second
+	return stat(t, pids, user, system) / 100
 }
 
 // stat adds up fields of /proc/PID/stat, numbered as in proc(5).

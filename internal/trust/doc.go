@@ -18,6 +18,7 @@
 //	  server.conf                         a configuration that a stock nats-server runs unchanged
 //	  jetstream/, resolver/               stores of the broker
 //	  lock                                held while the directory is edited
+//	  plane.lock                          held by the process that serves all spaces
 //	  jetstream.lock, broker.json         held by, and describing, the broker that runs on the directory
 //	  nats-server.pid                     written by a stock nats-server, which never removes it; an empty directory while
 //	                                      jetstream.lock is held, so that no stock nats-server can start

@@ -15,6 +15,10 @@ import (
 // pollInterval is how often the registry is asked for new registrations. No profile may watch the records.
 const pollInterval = 200 * time.Millisecond
 
+// With [Env.Registered], so many polls follow each change. Then the registry is asked only after quietInterval, for what the plane
+// has resumed by itself.
+const eagerPolls, quietInterval = 5, 5 * time.Second
+
 // StartFunc starts the work for one endpoint in a group of its own.
 type StartFunc func(ctx context.Context, g *Group, e *Endpoint) error
 
@@ -24,6 +28,10 @@ type endpoints struct {
 	start   StartFunc
 	seen    uint64 // the last revision of a governance head
 	running map[string]*endpointGroup
+
+	registered <-chan struct{}
+	ended      chan struct{} // a group has ended
+	eager      int           // polls that are left
 }
 
 type endpointGroup struct {
@@ -34,15 +42,19 @@ type endpointGroup struct {
 // EachEndpoint calls start for every registered endpoint, now and later. It fails if one that is registered now cannot be
 // started. A later failure is logged, and start is called again.
 func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFunc) error {
-	all := &endpoints{parent: g, start: start, running: map[string]*endpointGroup{}}
+	all := &endpoints{parent: g, start: start, running: map[string]*endpointGroup{}, ended: make(chan struct{}, 1)}
+	if g.Registered != nil {
+		all.registered = g.Registered()
+	}
 	err := all.update(ctx)
 	g.running.Go(func() {
-		for logged := ""; err == nil && store.Sleep(g.ctx, pollInterval) == nil; {
+		for logged := ""; err == nil && all.pause() == nil; {
 			if err := all.update(g.ctx); err != nil && g.ctx.Err() == nil {
 				if g.Count(service, "failed"); err.Error() != logged {
 					logged = err.Error()
 					g.Log.Error("failed", "service", service, "error", logged)
 				}
+				all.eager = eagerPolls
 				_ = store.Sleep(g.ctx, time.Second)
 			}
 		}
@@ -54,6 +66,23 @@ func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFun
 		}
 	})
 	return err
+}
+
+// pause waits until the registry is to be asked again.
+func (all *endpoints) pause() error {
+	g := all.parent
+	if all.eager = max(all.eager-1, 0); g.Registered == nil || all.eager > 0 {
+		return store.Sleep(g.ctx, pollInterval)
+	}
+	select {
+	case <-all.registered:
+		all.registered, all.eager = g.Registered(), eagerPolls
+	case <-all.ended:
+		return store.Sleep(g.ctx, pollInterval)
+	case <-time.After(quietInterval):
+	case <-g.ctx.Done():
+	}
+	return g.ctx.Err()
 }
 
 // update starts what is new, changed or has failed. One endpoint's failure does not hold up the others.
@@ -101,5 +130,11 @@ func (all *endpoints) restart(ctx context.Context, name string) error {
 		return err
 	}
 	all.running[name] = &endpointGroup{group, e.ClusterDigests}
+	context.AfterFunc(group.ctx, func() {
+		select {
+		case all.ended <- struct{}{}:
+		default:
+		}
+	})
 	return nil
 }

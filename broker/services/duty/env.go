@@ -48,6 +48,10 @@ type Env struct {
 	Now      func() time.Time
 	Count    func(service, result string) // counts a piece of work; no client chooses either word
 	Registry *Registry
+
+	// Registered returns a channel that is closed after the next registration. Only a plane in the same process can tell.
+	// If it is nil, the registry is polled.
+	Registered func() <-chan struct{}
 }
 
 // Group is work that ends together: the services of a copy, or those of one endpoint.

@@ -34,7 +34,6 @@ type metrics struct {
 
 func newMetrics(ready func() bool, log *LogBuffer) *metrics {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_callout_", registry))
 	m := &metrics{
 		registry: registry,
@@ -95,11 +94,18 @@ func (m *metrics) fetched(issuer string, err error) {
 }
 
 // Metrics takes further metrics of the process that runs the service.
-func (s *Service) Metrics() prometheus.Registerer { return s.metrics.registry }
+func (s *Service) Metrics() *prometheus.Registry { return s.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz.
 func (s *Service) Endpoints() http.Handler {
-	return Probes(s.metrics.registry, s.healthy, s.Ready)
+	return Probes(WithRuntime(s.metrics.registry), s.healthy, s.Ready)
+}
+
+// WithRuntime adds the metrics of Go and of the process.
+func WithRuntime(metrics prometheus.Gatherer) prometheus.Gatherer {
+	runtime := prometheus.NewRegistry()
+	runtime.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return prometheus.Gatherers{metrics, runtime}
 }
 
 // Probes serves /metrics, /healthz and /readyz of any process.

@@ -1,6 +1,7 @@
 package evictord
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"strconv"
@@ -27,12 +28,13 @@ const (
 type credential struct {
 	profile string
 	file    string // empty if this process minted it
+	path    string // of that file
 	text    []byte
 	claims  *jwt.UserClaims
 }
 
 func readCredential(profile, file string) (credential, error) {
-	c := credential{profile: profile, file: show.Path(file)}
+	c := credential{profile: profile, file: show.Path(file), path: file}
 	text, err := source.ReadFile(file)
 	if err != nil {
 		return c, exit.Failed(err, c.hint())
@@ -59,6 +61,15 @@ func (c credential) account() string { return cmp.Or(c.claims.IssuerAccount, c.c
 // used reports whether this share of the lifetime has passed.
 func (c credential) used(share float64) bool {
 	return c.claims.Expires != 0 && float64(time.Now().Unix()-c.claims.IssuedAt) >= share*float64(c.claims.Expires-c.claims.IssuedAt)
+}
+
+// stale reports whether loading the credential again could give another result. It verifies no signature.
+func (c credential) stale() bool {
+	if c.path == "" {
+		return c.used(0.5)
+	}
+	text, err := source.ReadFile(c.path)
+	return err != nil || !bytes.Equal(text, c.text) || c.used(1)
 }
 
 func (c credential) fail(format string, args ...any) error {

@@ -34,12 +34,15 @@ func (c *Config) fromDirectory() error {
 		return exit.Failed(fmt.Errorf("contract %s of space %s has no profile %s", contract.Name, c.Space, serveProfile),
 			"the plane needs the embedded cotal-v0.5 or an overlay of it")
 	}
-	accounts, err := dir.Accounts()
+	ids, err := dir.AccountIDs(c.Space)
 	if err != nil {
 		return err
 	}
-	for _, a := range accounts {
-		if a.Space == c.Space && !a.Claims.HasExternalAuthorization() { // a callout's account holds only logins in flight
+	for _, id := range ids {
+		a, err := dir.Account(c.Space, id)
+		if err != nil {
+			return err
+		} else if !a.Claims.HasExternalAuthorization() { // a callout's account holds only logins in flight
 			c.Accounts = append(c.Accounts, a.Public)
 		}
 	}

@@ -46,6 +46,9 @@ func newMetrics(p *Process) metrics {
 	return m
 }
 
+// Metrics are those of this evictor.
+func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
+
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
 func (p *Process) Endpoints() http.Handler {
 	mux := http.NewServeMux()

@@ -37,6 +37,9 @@ type Config struct {
 	Log         *slog.Logger
 	LogDropped  func() float64   // optional: the number of lost log lines
 	Reload      <-chan os.Signal // optional: reads the credentials at once
+
+	// Pool is set if the process has an evictor for each of many spaces. Run then does not wait for its first server.
+	Pool *Pool
 }
 
 // Process serves evictions for one space.
@@ -107,7 +110,7 @@ func (p *Process) await(ctx context.Context, servers string) (*session, error) {
 			return nil, err
 		}
 		s, err := p.open(ctx, servers, creds)
-		if !connect.Unreachable(err) {
+		if !connect.Unreachable(err) || p.config.Pool != nil {
 			return s, err
 		}
 		p.warn("waiting for a server", "url", connect.Redacted(servers), "error", err)
@@ -134,6 +137,11 @@ func (p *Process) watch(ctx context.Context, servers string) error {
 			return err
 		case <-tick:
 		case <-p.config.Reload:
+		}
+		if i := slices.IndexFunc(s.conns[1:], (*nats.Conn).IsClosed); i >= 0 { // one of the pool tells no session
+			return errors.Join(nats.ErrConnectionClosed, s.conns[1+i].LastError())
+		} else if s.connected() && !slices.ContainsFunc(s.all(), credential.stale) {
+			continue
 		}
 		if err := p.renew(ctx, servers); err != nil && ctx.Err() == nil {
 			p.warn("credentials not renewed", "error", err)

@@ -27,6 +27,7 @@ const (
 type session struct {
 	credentials
 	conns   []*nats.Conn // in the order of credentials.all
+	closers []func()     // of conns
 	service *evictor.Service
 	closed  chan error // a server has closed a connection for good
 }
@@ -42,13 +43,13 @@ func (p *Process) open(ctx context.Context, servers string, creds credentials) (
 
 func (p *Process) start(ctx context.Context, servers string, s *session) (err error) {
 	for _, c := range s.all() {
-		nc, err := connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, p.options(c, s.closed)...) })
+		nc, closer, err := p.connect(ctx, servers, c, s.closed)
 		if errors.Is(err, nats.ErrAuthorization) {
 			return c.fail("%s refuses it", connect.Redacted(servers))
 		} else if err != nil {
 			return err
 		}
-		s.conns = append(s.conns, nc)
+		s.conns, s.closers = append(s.conns, nc), append(s.closers, closer)
 	}
 	serve, observer, kicker := s.conns[0], s.conns[1], s.conns[2]
 	if p.ledgerUnchecked {
@@ -64,6 +65,18 @@ func (p *Process) start(ctx context.Context, servers string, s *session) (err er
 		s.service, err = evictor.Serve(serve, config)
 	}
 	return err
+}
+
+func (p *Process) connect(ctx context.Context, servers string, c credential, closed chan<- error) (*nats.Conn, func(), error) {
+	dial := func(options []nats.Option) (*nats.Conn, error) {
+		return connect.Interruptible(ctx, func() (*nats.Conn, error) { return nats.Connect(servers, options...) })
+	}
+	if pool := p.config.Pool; pool != nil && c.profile != serveProfile {
+		owner := &Process{config: Config{Log: pool.Log, Options: p.config.Options}} // the connection outlasts this evictor
+		return pool.get(servers+" "+string(c.text), func() (*nats.Conn, error) { return dial(owner.options(c, make(chan error, 1))) })
+	}
+	nc, err := dial(p.options(c, closed))
+	return nc, nc.Close, err
 }
 
 // wait outlasts the auth timeout, whose default is a second longer on a server with TLS.
@@ -144,7 +157,7 @@ func (s *session) close() {
 	if s.service != nil {
 		_ = s.service.Drain()
 	}
-	for _, nc := range s.conns {
-		nc.Close()
+	for _, closer := range s.closers {
+		closer()
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/servicesd"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -26,6 +27,11 @@ type Parts struct {
 	Plane    plane.Config // its request names the space, and its log is that of all three
 	Services []services.Service
 	Holder   string // the name of the services in their lease
+
+	AuthTimeout time.Duration // of the servers; 0 is their default
+
+	pool   *evictord.Pool
+	paused func() // hears that the start waits, and needs no processor
 }
 
 // Space is the running parts of a space.
@@ -88,7 +94,8 @@ func (s *Space) log(part string) *slog.Logger { return s.parts.Plane.Log.With("p
 
 func (s *Space) startEvictor() (err error) {
 	at := s.parts.Plane.Space
-	s.evictor, err = evictord.New(evictord.Config{Dir: at.Dir, Space: at.Name, Timeout: at.Timeout, Options: at.Options, Log: s.log("evictor")})
+	s.evictor, err = evictord.New(evictord.Config{Dir: at.Dir, Space: at.Name, Timeout: at.Timeout, AuthTimeout: s.parts.AuthTimeout,
+		Options: append(slices.Clip(at.Options), connect.Reach(at.Timeout)), Pool: s.parts.pool, Log: s.log("evictor")})
 	if err != nil {
 		return err
 	}
@@ -97,7 +104,7 @@ func (s *Space) startEvictor() (err error) {
 
 func (s *Space) startPlane() (err error) {
 	config, env := s.parts.Plane, *s.parts.Plane.Env
-	config.Env, config.Log = &env, s.log("plane")
+	config.Env, config.Log, config.Buffer = &env, s.log("plane"), nil
 	env.Context, env.Notes = s.life, slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
 	if s.Plane, err = plane.Start(config); err != nil {
 		return err
@@ -109,6 +116,6 @@ func (s *Space) startPlane() (err error) {
 func (s *Space) startServices() error {
 	at := s.parts.Plane.Space
 	s.services = servicesd.New(servicesd.Config{Plane: api.Operator(at.Dir, at.Name), Options: at.Options, Holder: s.parts.Holder,
-		Services: s.parts.Services, Log: s.log("services")})
+		Services: s.parts.Services, Registered: s.Plane.Registered, TakingOver: s.parts.paused, Log: s.log("services")})
 	return s.run(s.services.Run, s.services.Ready)
 }

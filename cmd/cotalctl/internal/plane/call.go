@@ -1,12 +1,10 @@
 package plane
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -19,7 +17,6 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -83,19 +80,23 @@ func (s *Server) answer(c *call, handle func(context.Context) error) (failure *a
 }
 
 func (s *Server) asOperator(r *http.Request, handle func(context.Context) error) *api.Error {
+	if strings.HasPrefix(r.URL.Path, "/v1/endpoint/") {
+		defer s.noteRegistration()
+	}
 	return s.answer(&call{route: r.URL.Path}, handle)
 }
 
-func (s *Server) asHolder(r *http.Request, handle func(context.Context) error) *api.Error {
-	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
-	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
-		c.token = token
-	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
-		c.proof = token
-		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a part fails the signature
-		r.Body = io.NopCloser(bytes.NewReader(c.body))
+// Registered returns a channel that is closed after the operator's next call about endpoints.
+func (s *Server) Registered() <-chan struct{} { return *s.registered.Load() }
+
+func (s *Server) noteRegistration() {
+	if old := s.registered.Swap(new(make(chan struct{}))); old != nil {
+		close(*old)
 	}
-	failure := s.answer(c, handle)
+}
+
+func (s *Server) asHolder(r *http.Request, handle func(context.Context) error) *api.Error {
+	failure := s.answer(callFrom(r), handle)
 	if failure != nil && failure.Status() >= http.StatusInternalServerError { // its text may name servers and files
 		return &api.Error{Code: failure.Code, Message: "the plane cannot finish this now", Hint: "try again; the plane's log has the cause"}
 	}

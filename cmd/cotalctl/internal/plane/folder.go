@@ -28,8 +28,10 @@ const (
 )
 
 // path names a file in the plane's folder.
-func (s *Server) path(name string) string {
-	return filepath.Join(s.space.Dir.Path(), "spaces", s.space.Name, "plane", name)
+func (s *Server) path(name string) string { return folderPath(s.space, name) }
+
+func folderPath(r *space.Resident, name string) string {
+	return filepath.Join(r.Dir.Path(), "spaces", r.Name, "plane", name)
 }
 
 // prepareFolder writes the keys and the logins file. At the first start it also provisions the callout and, last, marks the space.
@@ -41,7 +43,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	if s.rules, err = loader.Load(s.path(loginsName), loader.Options{Dir: s.space.Dir.Path()}); err != nil {
 		return err
 	}
-	if _, err := os.Stat(s.path(keys.KeysFile)); os.IsNotExist(err) && before.Callout {
+	if hasOtherCallout(s.space, before) {
 		return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", s.space.Name),
 			"replace it, which ends its logins: "+s.provisionCommand()+" --rotate")
 	}
@@ -52,7 +54,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	if err := s.provisionCallout(ctx); err != nil {
 		return err
 	}
-	if err := s.space.Edit(ctx, func(info *trust.SpaceInfo) error { info.Plane = true; return nil }); err != nil {
+	if err := Enable(ctx, s.space); err != nil {
 		return err
 	}
 	s.log.Info("from now on only the plane issues credentials to principals", "space", s.space.Name)
@@ -88,7 +90,8 @@ func (s *Server) provisionCallout(ctx context.Context) error {
 	return target.InTurn(rollout.Apply, rollout.Conclude)
 }
 
-// extendCallout lets a callout from before the services place logins in the account of the authority too.
+// extendCallout provisions the callout of a space that was only enabled. It also lets a callout from before the services place
+// logins in the account of the authority.
 func (s *Server) extendCallout(ctx context.Context) error {
 	record, err := s.space.Dir.Callout(s.space.Name)
 	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {

@@ -107,6 +107,11 @@ func (k exchangeKeys) seal(text string) string {
 	return fmt.Sprintf("%s%x", text, mac.Sum(nil))
 }
 
+// sealed reports whether these keys made a secret of either kind.
+func (k exchangeKeys) sealed(secret string) bool {
+	return hmac.Equal([]byte(secret), []byte(k.seal(secret[:strings.LastIndexByte(secret, ':')+1])))
+}
+
 // open returns the incarnation of a secret that these keys made.
 func (k exchangeKeys) open(secret string) (incarnation, bool) {
 	parts := strings.Split(secret, ":")

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"strings"
 	"sync"
@@ -31,6 +32,8 @@ func (w Web) Check() error {
 	case w.Cert == "" && !api.Loopback(host):
 		return exit.Usage(fmt.Errorf("--exchange %s would carry secrets unencrypted", w.Address),
 			"add --exchange-cert and --exchange-key, or listen on 127.0.0.1 behind a proxy with TLS")
+	case strings.Contains(w.URL, spacePath("")):
+		return exit.Usage(fmt.Errorf("--url %s has a path", w.URL), "name only scheme, host and port")
 	case w.URL != "":
 		return api.CheckURL(w.URL)
 	case host == "" || net.ParseIP(host).IsUnspecified():
@@ -39,9 +42,9 @@ func (w Web) Check() error {
 	return nil
 }
 
-// listen opens the port. failed hears of a renewed certificate that cannot be read.
-func (w Web) listen(failed func(error)) (listener net.Listener, url string, err error) {
-	cert := &certificate{files: w, failed: failed}
+// listen opens the port.
+func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err error) {
+	cert := &certificate{files: w, failed: func(err error) { log.Error("the old certificate stays in use", "error", err) }}
 	if w.Cert != "" {
 		if err := cert.load(); err != nil {
 			return nil, "", exit.Failed(err, "--exchange-cert and --exchange-key name a certificate and its key in PEM")

@@ -29,13 +29,7 @@ func (s *Server) openSpace(context.Context) (err error) {
 	if s.space, err = space.Reside(s.config.Env, s.config.Space); err != nil {
 		return err
 	}
-	for _, name := range []string{agentProfile, authProfile, "auth-barrier", readerProfile} {
-		if s.space.Contract.Profiles[name] == nil {
-			return exit.Refused(fmt.Errorf("the contract %s of space %s has no profile %s", s.space.Contract.Name, s.space.Name, name),
-				"a plane needs cotal-v0.5, or a contract that extends it")
-		}
-	}
-	return nil
+	return checkContract(s.space)
 }
 
 // dial connects for a duty. Nothing is buffered while the server is away: a write must not arrive after its caller has given up.

@@ -11,7 +11,10 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
@@ -36,6 +39,7 @@ type Config struct {
 	Env      *space.Env    // the end of its context interrupts Start
 	Space    space.Request // names the servers
 	Web      Web
+	Shared   *Shared          // if set, holders come through it and not through a port of the plane
 	People   *identity.Issuer // nil admits only managed agents
 	Lifetime time.Duration    // of a bearer; 15 minutes if 0
 	Log      *slog.Logger
@@ -54,8 +58,9 @@ type Server struct {
 	plane   *cotal.Plane
 	drainer *drain.Drainer
 
-	registrar *registration.Registrar
-	services  servicesState
+	registrar  *registration.Registrar
+	registered atomic.Pointer[chan struct{}]
+	services   servicesState
 
 	url             string
 	keys            exchangeKeys
@@ -81,7 +86,7 @@ type Server struct {
 
 // Start takes the claim and returns once the plane answers. A plane that does not get the claim changes nothing.
 func Start(c Config) (*Server, error) {
-	if err := c.Web.Check(); err != nil {
+	if err := c.Web.Check(); err != nil && c.Shared == nil {
 		return nil, err
 	}
 	c.Lifetime = cmp.Or(c.Lifetime, defaultLifetime)
@@ -94,8 +99,13 @@ func Start(c Config) (*Server, error) {
 		}
 	}
 	s.routes()
-	s.serve(s.socket, s.operator)
-	s.serve(s.port, s.holders)
+	s.noteRegistration()
+	s.webs[s.socket] = serveHTTP(s.socket, s.operator, s.log, s.end)
+	if c.Shared != nil {
+		s.onClose(c.Shared.add(s))
+	} else {
+		s.webs[s.port] = serveHTTP(s.port, http.HandlerFunc(s.serveHolder), s.log, s.end)
+	}
 	s.sweep("operations", s.plane.Resume)
 	s.sweep("registrations", s.registrar.Resume)
 	s.sweep("sessions", s.plane.SweepSessions)
@@ -114,6 +124,9 @@ func (s *Server) Address() string {
 
 // Endpoints serves /metrics, /healthz and /readyz. The callout ends with the plane, so its readiness is that of both.
 func (s *Server) Endpoints() http.Handler { return s.callout.Endpoints() }
+
+// Metrics are those of the plane and its callout.
+func (s *Server) Metrics() prometheus.Collector { return s.callout.Metrics() }
 
 // Wait returns nil when ctx ends, or the reason why the plane cannot go on. Call Close in both cases.
 func (s *Server) Wait(ctx context.Context) error {
@@ -159,22 +172,23 @@ func (s *Server) listen(ctx context.Context) (err error) {
 	if s.socket, err = api.Listen(ctx, api.SocketPath(s.space.Dir.Path(), s.space.Name)); err != nil {
 		return err
 	}
-	s.port, s.url, err = s.config.Web.listen(func(err error) { s.log.Error("the old certificate stays in use", "error", err) })
-	if err == nil {
+	if shared := s.config.Shared; shared != nil {
+		s.url = shared.urlOf(s)
+	} else if s.port, s.url, err = s.config.Web.listen(s.log); err == nil {
 		s.onClose(func() { s.port.Close() })
 	}
 	return err
 }
 
-func (s *Server) serve(listener net.Listener, handler http.Handler) {
+func serveHTTP(listener net.Listener, handler http.Handler, log *slog.Logger, failed func(error)) *http.Server {
 	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: api.CallTime + closeWait,
-		MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(s.log.Handler(), slog.LevelWarn)}
-	s.webs[listener] = web
+		MaxHeaderBytes: 2 * identity.MaxToken, ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
 	go func() {
 		if err := web.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			s.end(err)
+			failed(err)
 		}
 	}()
+	return web
 }
 
 // sweep runs a job now and then at intervals, until the plane ends. It logs when the job's result changes.

@@ -4,7 +4,6 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/internal/login/service"
@@ -20,7 +19,6 @@ type metrics struct {
 
 func newMetrics(p *Process) metrics {
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_services_", registry))
 	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "working", Help: "1 while this is the copy that works."}, func() float64 {
 		if p.Working() {
@@ -37,7 +35,10 @@ func newMetrics(p *Process) metrics {
 		add.NewGauge(prometheus.GaugeOpts{Name: "epoch", Help: "The last epoch in which this copy has worked."})}
 }
 
+// Metrics are those of this copy.
+func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
+
 // Endpoints serves /metrics, /healthz and /readyz. A copy that waits for another is ready too, so that a rollout goes on.
 func (p *Process) Endpoints() http.Handler {
-	return service.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
+	return service.Probes(service.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready)
 }

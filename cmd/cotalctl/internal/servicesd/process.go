@@ -34,6 +34,9 @@ type Config struct {
 	Services []services.Service
 	Holder   string // names the copy in the lease; random if ""
 
+	Registered func() <-chan struct{} // optional: see [duty.Env]
+	TakingOver func()                 // optional: hears that the copy begins to wait for a takeover
+
 	Log        *slog.Logger
 	LogDropped func() float64 // optional: the number of lost log lines
 }
@@ -159,6 +162,9 @@ func (p *Process) awaitLease(t *term) error {
 // takeOver ends the epoch that was seen, and begins a term in the next one.
 func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error) {
 	p.config.Log.Info("taking over", "epoch", seen.Epoch)
+	if p.config.TakingOver != nil {
+		p.config.TakingOver()
+	}
 	if _, err := api.TakeoverServices.Call(ctx, p.config.Plane, seen.Incarnation); err != nil {
 		return nil, err
 	}

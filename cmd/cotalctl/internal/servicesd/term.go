@@ -40,7 +40,7 @@ func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
 	c.Server = cmp.Or(c.Server, joined.Server)
 	return duty.Env{Space: ep.Space(joined.Space), Self: ep.Caller{ID: registration.Services.Dot(), UID: joined.Instance}, Epoch: joined.Epoch,
 		Connect: logins{c, joined.Incarnation, superseded}.connect, Plane: api.Manager{Client: c.Plane, By: joined.Incarnation},
-		Redeemed: c.dialOnce, Log: c.Log, Now: time.Now, Count: func(string, string) {}}
+		Redeemed: c.dialOnce, Registered: c.Registered, Log: c.Log, Now: time.Now, Count: func(string, string) {}}
 }
 
 func (p *Process) beginTerm(ctx context.Context, joined api.Services) (_ *term, err error) {

@@ -70,7 +70,8 @@ func TestBodies(t *testing.T) {
 func TestCheckURL(t *testing.T) {
 	for url, want := range map[string]bool{"https://plane.test": true, "https://plane.test:8/": true, "http://[::1]:8": true,
 		"http://localhost": true, "http://plane.test": false, "http://127.0.0.1.test": false, "https://u:p@plane.test": false,
-		"https://plane.test/x": false, "plane.test": false, "": false} {
+		"https://plane.test/x": false, "https://plane.test/spaces/main/": true, "https://plane.test/spaces/": false,
+		"https://plane.test/spaces/a/b": false, "https://plane.test/spaces/a?b": false, "plane.test": false, "": false} {
 		if err := CheckURL(url); (err == nil) != want {
 			t.Errorf("%q: got %v, want accepted %t", url, err, want)
 		}

@@ -1,0 +1,49 @@
+package evictord
+
+import (
+	"log/slog"
+	"sync"
+
+	"github.com/nats-io/nats.go"
+)
+
+// Pool lets the evictors of a process share their two connections in the system account. It is safe for concurrent use.
+type Pool struct {
+	Log *slog.Logger // of those connections
+
+	mu    sync.Mutex
+	conns map[string]*pooled // by servers and credential
+}
+
+type pooled struct {
+	*nats.Conn
+	users int
+}
+
+// get dials if no open connection has that key. The last release closes the connection.
+func (p *Pool) get(key string, dial func() (*nats.Conn, error)) (_ *nats.Conn, release func(), err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	c := p.conns[key]
+	if c == nil || c.IsClosed() {
+		c = &pooled{}
+		if c.Conn, err = dial(); err != nil {
+			return nil, nil, err
+		}
+		if p.conns == nil {
+			p.conns = map[string]*pooled{}
+		}
+		p.conns[key] = c
+	}
+	c.users++
+	return c.Conn, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if c.users--; c.users > 0 {
+			return
+		} else if p.conns[key] == c {
+			delete(p.conns, key)
+		}
+		c.Close()
+	}, nil
+}

@@ -1,0 +1,232 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gofrs/flock"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+const (
+	lockName              = "plane.lock"
+	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // between two starts of a space
+	turnTime              = 5 * time.Second                          // after which a space that starts no longer holds up the next
+)
+
+// Host serves every space of a directory that has a plane.
+type Host struct {
+	parts Parts
+	log   *slog.Logger
+	dir   *trust.Dir
+	turns chan struct{} // one for each space that starts: logins that wait for a processor time out
+	ready atomic.Bool
+
+	mu      sync.Mutex
+	waiting bool // for another process
+	spaces  map[string]*entry
+}
+
+// entry is a space of the directory.
+type entry struct {
+	record
+	stop  context.CancelFunc // set while a goroutine serves the space, or tries to
+	tried bool               // the first start has ended, well or not
+	// Under Host.mu, like the two above:
+	running  *Space
+	reason   string // why it does not run
+	hint     string
+	failures int
+}
+
+// New returns a host for the directory that the parts name. Without servers it uses the broker that runs on that directory.
+// [plane.SpaceName] in the servers stands for each space.
+func New(p Parts) (*Host, error) {
+	dir, err := trust.Open(p.Plane.Space.Dir)
+	if errors.Is(err, trust.ErrNotMade) {
+		err = space.NoDir(p.Plane.Space.Dir, trust.ErrNotMade)
+	}
+	p.pool = &evictord.Pool{Log: p.Plane.Log.With("part", "evictor")}
+	return &Host{parts: p, log: p.Plane.Log, dir: dir, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), spaces: map[string]*entry{}}, err
+}
+
+// Run waits until no other process serves the directory, and then serves until ctx ends. It calls ready with the URL of the
+// exchange once it has tried each space. No space can make it fail.
+func (h *Host) Run(ctx context.Context, ready func(url string)) error {
+	lock := flock.New(filepath.Join(h.dir.Path(), lockName), flock.SetPermissions(0o600))
+	defer lock.Close()
+	if err := h.awaitLock(ctx, lock); err != nil || ctx.Err() != nil {
+		return err
+	}
+	life, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	shared, err := plane.Share(h.parts.Plane.Web, h.log, end)
+	if err != nil {
+		return err
+	}
+	defer shared.Close()
+	h.parts.Plane.Shared = shared
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	for told := false; life.Err() == nil; _ = store.Sleep(life, recordInterval) {
+		if h.scan(life, &serving) && !told {
+			told = true
+			h.ready.Store(true)
+			ready(shared.URL())
+		}
+	}
+	if h.ready.Store(false); ctx.Err() != nil {
+		return nil
+	}
+	return context.Cause(life)
+}
+
+// awaitLock keeps two processes from dividing the spaces between two listeners. It is no fence: each space has its claim.
+func (h *Host) awaitLock(ctx context.Context, lock *flock.Flock) error {
+	if ok, err := lock.TryLock(); ok || err != nil {
+		return err
+	}
+	h.log.Warn("waiting", "for", "the process that serves all spaces of "+show.Path(h.dir.Path()))
+	h.setWaiting(true)
+	defer h.setWaiting(false)
+	if _, err := lock.TryLockContext(ctx, recordInterval); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
+
+func (h *Host) setWaiting(waiting bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.waiting = waiting
+	h.ready.Store(waiting) // so that a rollout goes on
+}
+
+// scan starts and stops spaces as their records say. It reports whether every space that is to run has been tried.
+func (h *Host) scan(ctx context.Context, serving *sync.WaitGroup) (tried bool) {
+	folders, _ := os.ReadDir(filepath.Join(h.dir.Path(), "spaces")) // the known spaces are looked at in any case
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, folder := range folders {
+		if h.spaces[folder.Name()] == nil && folder.IsDir() {
+			h.spaces[folder.Name()] = &entry{}
+		}
+	}
+	tried = true
+	for name, e := range h.spaces {
+		err := e.update(h.dir, name)
+		gone := errors.Is(err, fs.ErrNotExist)
+		switch wanted := !gone && e.Plane && e.Away == ""; {
+		case wanted && e.stop == nil:
+			ctx, stop := context.WithCancel(ctx)
+			e.stop, e.reason, e.hint = stop, "it is starting", ""
+			serving.Go(func() { h.keep(ctx, name, e) })
+		case wanted:
+		case e.stop != nil:
+			e.stop()
+		case gone:
+			delete(h.spaces, name)
+		default:
+			h.explain(name, e, err)
+		}
+		tried = tried && (e.stop == nil || e.tried)
+	}
+	return tried
+}
+
+// explain says why a space is not to run.
+func (h *Host) explain(name string, e *entry, unread error) {
+	level, reason, hint := slog.LevelInfo, "it has no plane", "if it is a Cotal space: cotalctl plane enable "+name
+	if unread != nil {
+		level, reason, hint = slog.LevelError, unread.Error(), ""
+	} else if e.Away != "" {
+		level, reason, hint = slog.LevelWarn, "it is away: "+e.Away, ""
+	}
+	h.note(level, name, e, reason, hint)
+}
+
+// note logs a reason once.
+func (h *Host) note(level slog.Level, name string, e *entry, reason, hint string) {
+	if e.reason != reason {
+		h.log.Log(context.Background(), level, "not serving", "space", name, "reason", reason, "hint", hint)
+	}
+	e.reason, e.hint = reason, hint
+}
+
+// keep serves a space until ctx ends, and starts it again whenever it fails.
+func (h *Host) keep(ctx context.Context, name string, e *entry) {
+	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
+		var since time.Time
+		err := h.serve(ctx, name, func(s *Space) {
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			since, e.running, e.tried, e.reason, e.hint = time.Now(), s, true, "", ""
+			h.log.Info("serving", "space", name, "exchange", s.Plane.URL())
+		})
+		if !since.IsZero() && time.Since(since) > lastPause {
+			pause = firstPause
+		}
+		h.ended(name, e, err)
+		_ = store.Sleep(ctx, pause/2+rand.N(pause/2))
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	e.stop()
+	e.stop = nil
+}
+
+func (h *Host) ended(name string, e *entry, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if e.running, e.tried = nil, true; err == nil {
+		h.note(slog.LevelInfo, name, e, "it is released", "")
+		return
+	}
+	e.failures++
+	hint := trust.HintOf(err)
+	if coded, ok := errors.AsType[*exit.Error](err); ok && coded.Hint != "" {
+		hint = coded.Hint
+	}
+	h.note(slog.LevelError, name, e, err.Error(), hint)
+}
+
+// serve waits for a turn to start, and then is [Parts.Serve].
+func (h *Host) serve(ctx context.Context, name string, ready func(*Space)) error {
+	select {
+	case h.turns <- struct{}{}:
+	case <-ctx.Done():
+		return nil
+	}
+	p := h.parts
+	p.paused = sync.OnceFunc(func() { <-h.turns })
+	defer p.paused()
+	defer time.AfterFunc(turnTime, p.paused).Stop()
+	at := &p.Plane.Space
+	at.Name, at.Server, p.Plane.Log = name, strings.ReplaceAll(at.Server, plane.SpaceName, name), h.log.With("space", name)
+	if at.Server == "" {
+		running := h.dir.Announced(ctx)
+		if running == nil {
+			return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(at.Dir)), "start cotalctl broker run, or name the servers with --server")
+		}
+		at.Server = running.URL
+	}
+	return p.Serve(ctx, func(s *Space) { p.paused(); ready(s) })
+}

@@ -1,0 +1,49 @@
+package plane
+
+import (
+	"context"
+	"fmt"
+	"os"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/login/keys"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+func checkContract(r *space.Resident) error {
+	for _, name := range []string{agentProfile, authProfile, "auth-barrier", readerProfile} {
+		if r.Contract.Profiles[name] == nil {
+			return exit.Refused(fmt.Errorf("the contract %s of space %s has no profile %s", r.Contract.Name, r.Name, name),
+				"a plane needs cotal-v0.5, or a contract that extends it")
+		}
+	}
+	return nil
+}
+
+// hasOtherCallout reports whether the space has a callout whose keys the plane lacks.
+func hasOtherCallout(r *space.Resident, info trust.SpaceInfo) bool {
+	_, err := os.Stat(folderPath(r, keys.KeysFile))
+	return os.IsNotExist(err) && info.Callout
+}
+
+// CanEnable refuses a space whose plane could not start.
+func CanEnable(r *space.Resident) error {
+	info, err := r.Dir.Space(r.Name)
+	if err != nil {
+		return err
+	} else if err := checkContract(r); err != nil || !hasOtherCallout(r, info) {
+		return err
+	}
+	return exit.Refused(fmt.Errorf("space %s has a callout, and the plane does not have its keys", r.Name),
+		fmt.Sprintf("cotalctl plane serve --space %s --dir %s prints the command that replaces it", r.Name, show.Path(r.Dir.Path())))
+}
+
+// Enable opts a space in, for good. The next start of its plane provisions what is missing of the callout.
+func Enable(ctx context.Context, r *space.Resident) error {
+	return r.Edit(ctx, func(info *trust.SpaceInfo) error {
+		info.Plane = true
+		return space.Record{SpaceInfo: *info, Dir: r.Dir.Path(), Space: r.Name}.Here()
+	})
+}

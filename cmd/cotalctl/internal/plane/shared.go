@@ -1,0 +1,178 @@
+package plane
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
+)
+
+// SpaceName stands for the name of each space in the URL of a [Shared] exchange.
+const SpaceName = "{space}"
+
+// spacePath is the path of a space's exchange. Every plane answers below it, so a space keeps it when it moves.
+func spacePath(name string) string { return "/spaces/" + name }
+
+// Shared is one listener for the holders of many planes. It only chooses the plane, which then judges the request with its own keys.
+type Shared struct {
+	url string
+	web *http.Server
+
+	mu     sync.RWMutex
+	planes map[string]*Server // that answer now
+	bare   string             // the space that had the URL before it was shared, and keeps it
+}
+
+// Share opens the port. failed hears why it no longer answers.
+func Share(w Web, log *slog.Logger, failed func(error)) (*Shared, error) {
+	listener, url, err := w.listen(log)
+	if err != nil {
+		return nil, err
+	}
+	e := &Shared{url: url, planes: map[string]*Server{}}
+	e.web = serveHTTP(listener, e, log, failed)
+	return e, nil
+}
+
+// URL is where holders reach the listener. It may contain [SpaceName].
+func (e *Shared) URL() string { return e.url }
+
+// Close frees the port. Close the planes first.
+func (e *Shared) Close() { e.web.Close() }
+
+// urlOf returns the URL of a plane, which is also the issuer of its bearers.
+func (e *Shared) urlOf(s *Server) string {
+	name := s.space.Name
+	if strings.Contains(e.url, SpaceName) {
+		return strings.ReplaceAll(e.url, SpaceName, name)
+	}
+	before, _ := os.ReadFile(s.path(loginsName)) // a space without one has had no URL
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.bare == "" && bytes.Contains(before, fmt.Appendf(nil, "oidc: %q", e.url)) {
+		e.bare = name
+	}
+	if e.bare == name {
+		return e.url
+	}
+	return e.url + spacePath(name)
+}
+
+func (e *Shared) add(s *Server) (remove func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.planes[s.space.Name] = s
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		delete(e.planes, s.space.Name)
+	}
+}
+
+// ServeHTTP answers "unavailable" if it finds no plane: the right one may be about to start, and a refusal would end its holders.
+func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s := e.choose(r); s != nil {
+		s.serveHolder(w, r)
+		return
+	}
+	failure := api.Error{Code: api.Unavailable, Message: "the request is for no space that is served here now",
+		Hint: "try again, or name the space: " + spacePath("NAME") + " follows host and port in the plane's URL"}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(failure.Status())
+	_ = json.NewEncoder(w).Encode(failure) // fails only if the client has left
+}
+
+// choose goes by the path, else by the host, else by what the holder presents: files and secrets from before name no space.
+func (e *Shared) choose(r *http.Request) *Server {
+	e.mu.RLock()
+	if rest, ok := strings.CutPrefix(r.URL.Path, spacePath("")); ok {
+		defer e.mu.RUnlock()
+		name, _, _ := strings.Cut(rest, "/")
+		return e.planes[name]
+	}
+	planes, bare := slices.Collect(maps.Values(e.planes)), e.planes[e.bare]
+	e.mu.RUnlock()
+	if strings.Contains(e.url, SpaceName) {
+		if s := find(planes, func(s *Server) bool { return s.hasHost(r.Host) }); s != nil {
+			return s
+		}
+	}
+	c := callFrom(r)
+	if c.proof != "" || strings.HasPrefix(c.token, api.SecretPrefix) || strings.HasPrefix(c.token, api.ServicesSecretPrefix) {
+		return find(planes, func(s *Server) bool { return s.knows(c) })
+	} else if c.token != "" && c.route != string(api.Exchange) {
+		named := audienceOf(c.token)
+		return find(planes, func(s *Server) bool { return audience(s.space.Name) == named })
+	}
+	return bare // a person's token names no space
+}
+
+func find(planes []*Server, fits func(*Server) bool) *Server {
+	if i := slices.IndexFunc(planes, fits); i >= 0 {
+		return planes[i]
+	}
+	return nil
+}
+
+func (s *Server) hasHost(host string) bool {
+	if name, _, err := net.SplitHostPort(host); err == nil {
+		host = name
+	}
+	own, err := url.Parse(s.url)
+	return err == nil && own.Path == "" && strings.EqualFold(own.Hostname(), host)
+}
+
+// knows reports whether a secret was made by this plane, or a proof was signed for its space.
+func (s *Server) knows(c *call) bool {
+	if c.proof == "" {
+		return s.keys.sealed(c.token)
+	}
+	_, refusal := exchange.Verify(c.proof, s.space.Name, c.route, c.body, s.config.Env.Now())
+	return refusal == nil || string(refusal.Code) == api.Expired
+}
+
+// audienceOf reads a bearer without verifying it.
+func audienceOf(token string) string {
+	_, rest, _ := strings.Cut(token, ".")
+	payload, _, _ := strings.Cut(rest, ".")
+	var claims struct{ Aud string }
+	if json.NewDecoder(base64.NewDecoder(base64.RawURLEncoding, strings.NewReader(payload))).Decode(&claims) != nil {
+		return ""
+	}
+	return claims.Aud
+}
+
+// callFrom reads what a holder presents. The request keeps its body.
+func callFrom(r *http.Request) *call {
+	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		c.token = token
+	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
+		c.proof = token
+		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a part fails the signature
+		r.Body = io.NopCloser(bytes.NewReader(c.body))
+	}
+	return c
+}
+
+// serveHolder takes a request with or without the path of the space.
+func (s *Server) serveHolder(w http.ResponseWriter, r *http.Request) {
+	if prefix := spacePath(s.space.Name); strings.HasPrefix(r.URL.Path, prefix+"/") {
+		http.StripPrefix(prefix, s.holders).ServeHTTP(w, r)
+		return
+	}
+	s.holders.ServeHTTP(w, r)
+}
