@@ -235,7 +235,7 @@ func (r *batchRun) finish(l *batchLine, changed bool, err error) {
 	case errors.Is(err, space.ErrStopped) || err != nil && r.app.ctx.Err() != nil:
 		result.Status = batch.Skipped
 	case err != nil:
-		result.Status, result.Servers = batch.Failed, nil
+		*result = batch.Result{Line: result.Line, Status: batch.Failed, Command: result.Command, Space: result.Space, Out: result.Out}
 		if codeOf(err) == exit.CodeFindings {
 			result.Status = batch.Refused
 		}
