@@ -130,7 +130,7 @@ func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust
 	if err != nil {
 		t.Fatal(err)
 	}
-	broker := exec.CommandContext(t.Context(), "cotalctl", "broker", "run", "--dir", f.dir(), "--listen", "127.0.0.1:0")
+	broker := exec.CommandContext(t.Context(), "cotalctl", "broker", "run", "--dir", f.dir(), "--listen", "127.0.0.1:-1")
 	out, err := broker.StdoutPipe()
 	if err := errors.Join(err, broker.Start()); err != nil {
 		t.Fatal(err)
