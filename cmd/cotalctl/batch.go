@@ -43,9 +43,8 @@ func (c *batchCmd) Run(a *app) error {
 	// Little stays on the heap, so that collecting would take a fifth of the time. This is never touched, and costs no memory.
 	defer runtime.KeepAlive(make([]byte, 64<<20))
 	notes := &batchNotes{to: a.stderr, line: progressOf(a.stderr, os.Getenv)}
-	quiet := *a // the single commands print nothing here
-	quiet.stdout, quiet.stderr = io.Discard, notes
-	r := &batchRun{batchCmd: c, app: &quiet, shared: space.NewBatch(quiet.env()), report: &batch.Report{Out: a.stdout}}
+	quiet := &app{ctx: a.ctx, stdout: io.Discard, stderr: notes, now: a.now, rand: a.rand, files: a.files, given: a.given} // for single commands
+	r := &batchRun{batchCmd: c, app: quiet, shared: space.NewBatch(quiet.env()), report: &batch.Report{Out: a.stdout}}
 	defer r.shared.Rest()
 	rounds, total := batch.Stream(a.ctx, batch.Lines("stdin", a.stdin)), 0
 	if c.File != source.StdinPath {

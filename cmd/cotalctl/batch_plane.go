@@ -218,9 +218,7 @@ func (p *batchPlane) retire(l *batchLine, c *principalRetireCmd) (bool, error) {
 }
 
 func (p *batchPlane) addEndpoint(l *batchLine, c *endpointAddCmd) (bool, error) {
-	own := *p.app
-	own.files = &source.Files{} // other spaces read theirs at the same time
-	in, err := c.registration(&own)
+	in, err := c.registration(&app{files: &source.Files{}}) // other spaces read their files at the same time
 	if err != nil {
 		return false, err
 	}

@@ -154,7 +154,9 @@ func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust
 func TestLongBatch(t *testing.T) {
 	const spaces, agents = 100, 100
 	for name, killAfter := range map[string]int{"whole": 0, "killed": spaces * agents} {
-		t.Run(name, func(t *testing.T) { fleet{t.TempDir(), spaces, agents}.fill(t, killAfter, func(string, *trust.Dir, string) {}) })
+		t.Run(name, func(t *testing.T) {
+			fleet{t.TempDir(), spaces, agents}.fill(t, killAfter, func(string, *trust.Dir, string) {})
+		})
 	}
 }
 
