@@ -1,4 +1,4 @@
-# Every target needs Go, git, bash and make; clients and bench also need Node.js and Chromium.
+# Every target needs Go, git, bash and make; clients and bench also need Node.js and Chromium, and clients SeaweedFS.
 GO       ?= go
 BIN      ?= bin/cotalctl
 FUZZTIME ?= 10s
@@ -101,12 +101,15 @@ interop: build
 # Repeats the calls of docs/client-calls.md with the nats command and with nats.js. The Go calls are part of test-long.
 # Then runs the JavaScript of docs/callout/clients.md, and its Python where nats-py is installed.
 # The ten programs of docs/learn/lines.md are learned and run again here too.
+# A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
+WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
 JS := internal/clientcalls/testdata/js
 clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
 	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
+	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestSpaceLostBroker -weed "$(WEED)"
 	cd interop && $(GO) test -count=1 -v -run TestScriptClients . -node-modules "$(CURDIR)/$(JS)/node_modules"
 
 # Checks the types of the scripts of the report and of the AEP page, lints them, and tests both in the chromium of PATH or CHROMIUM.
