@@ -28,6 +28,7 @@ type spaceRestoreCmd struct {
 	Undo     bool     `help:"Remove what an unfinished restore of the named space has made."`
 	backupFlags
 	planFlags
+	fitFlags
 }
 
 // Help is the example under the flags.
@@ -66,7 +67,7 @@ func (c *spaceRestoreCmd) check(a *app) error {
 	case slices.ContainsFunc(c.Operator, func(key string) bool { return !nkeys.IsValidPublicOperatorKey(key) }):
 		return exit.Usage(errors.New("--operator is not the public key of an operator"), "it begins with O, and space backup prints it")
 	}
-	return nil
+	return c.fitFlags.check(a)
 }
 
 func (c *spaceRestoreCmd) Run(a *app) (err error) {
@@ -207,11 +208,10 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 	if c.Identity == "" {
 		return nil
 	}
-	req, err := c.request(r.Space)
+	req, err := c.target(a, r.Space)
 	if err != nil {
 		return err
 	}
-	req.Replicas, req.PlanOnly = c.Replicas, c.Plan
 	change, release, err := space.Import(a.env(), space.ImportRequest{Request: req}, r.reader)
 	if err != nil {
 		return err
@@ -237,8 +237,15 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 	return nil
 }
 
+func (c *spaceRestoreCmd) target(a *app, name string) (space.Request, error) {
+	req, err := c.request(name)
+	fit := c.before(a, "space restore", c.Timeout)
+	req.Replicas, req.PlanOnly, req.Fit = c.Replicas, c.Plan, &fit
+	return req, err
+}
+
 func (c *spaceRestoreCmd) undo(a *app) error {
-	req, err := c.request(c.Name)
+	req, err := c.target(a, c.Name)
 	if err == nil {
 		err = space.GiveUpImport(a.env(), req)
 	}

@@ -48,6 +48,7 @@ func startSeaweed(t *testing.T) (stop func()) {
 		"-s3 -s3.config=s3.json -s3.iam=false -s3.port.iceberg=0 -s3.localSocket=s3.sock")
 	for i, name := range []string{"s3", "master", "volume", "filer"} {
 		args = append(args, fmt.Sprintf("-%s.port=%d", name, ports[2*i]), fmt.Sprintf("-%s.port.grpc=%d", name, ports[2*i+1]))
+		t.Cleanup(func() { os.Remove(fmt.Sprintf("/tmp/seaweedfs-%s-grpc-%d.sock", name, ports[2*i+1])) }) // no flag moves these
 	}
 	var log bytes.Buffer
 	cmd := exec.Command(program, args...)
@@ -56,7 +57,7 @@ func startSeaweed(t *testing.T) (stop func()) {
 	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
 	t.Cleanup(func() {
 		if stop(); t.Failed() {
-			t.Logf("the end of the log of weed:\n%s", log.Bytes()[max(0, log.Len()-3000):])
+			t.Logf("the end of the log of weed:\n%s", log.Bytes()[max(0, log.Len()-1000):])
 		}
 	})
 	address := fmt.Sprintf("127.0.0.1:%d", ports[0])
@@ -94,29 +95,29 @@ func TestSpaceLostBroker(t *testing.T) {
 	if len(blocks) != 2 || serve != "\n" {
 		t.Fatalf("got %q, want a block that backs up, and one that restores and ends with the broker", blocks)
 	}
-	paste(t, ".", "cotalctl init shop.yaml; cotalctl apply shop.yaml --yes; cotalctl mint orders -o orders.creds; "+
-		"cotalctl mint billing -o billing.creds\ncotalctl provision space main; cotalctl provision principal --space main "+exampleAgent+
+	paste(t, ".", "cotalctl init shop.yaml; cotalctl apply shop.yaml --yes; cotalctl mint billing -o billing.creds\n"+
+		"cotalctl provision space main; cotalctl provision principal --space main "+exampleAgent+
 		"\ncotalctl mint agent --space main -o alice.creds "+exampleAgent)
 
 	var before map[string]string
 	visit(t, ".cotal", func(d *trust.Dir, url string) {
 		t.Setenv("OPERATOR", d.OperatorKey())
-		publishOrders(t, url, "1", "2", "3")
+		publishOrders(t, d, url, "1", "2", "3")
 		wantOrders(t, url, "1")
 		before = wholeInventory(t, d, url)
 		paste(t, ".", blocks[0][2])
-		publishOrders(t, url, "lost")
+		publishOrders(t, d, url, "lost")
 	})
 	readmeOK(t, os.RemoveAll(".cotal"))
 	readmeOK(t, os.Remove("shop.yaml"))
 
 	paste(t, ".", restore)
-	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
-	publishOrders(t, url, "4")
-	wantOrders(t, url, "2", "3", "4")
-	withCreds(t, url, "alice.creds")
 	d, err := trust.Open(".cotal")
 	readmeOK(t, err)
+	url := runBroker(t, ".", "cotalctl broker run --listen 127.0.0.1:-1")
+	publishOrders(t, d, url, "4")
+	wantOrders(t, url, "2", "3", "4")
+	withCreds(t, url, "alice.creds")
 	if diff := cmp.Diff(before, wholeInventory(t, d, url)); diff != "" {
 		t.Errorf("the Cotal space differs:\n%s", diff)
 	}
@@ -142,11 +143,11 @@ func TestSpaceLostBroker(t *testing.T) {
 	fails("s3://backups", "does not answer")
 }
 
-func withCreds(t *testing.T, url, file string) jetstream.JetStream {
+func withCreds(t *testing.T, url, file string, more ...nats.Option) jetstream.JetStream {
 	t.Helper()
 	opts, _, err := connect.File(file)
 	readmeOK(t, err)
-	nc, err := nats.Connect(url, append(opts, nats.Timeout(patience), nats.NoReconnect())...)
+	nc, err := nats.Connect(url, append(append(opts, more...), nats.Timeout(patience), nats.NoReconnect())...)
 	readmeOK(t, err)
 	t.Cleanup(nc.Close)
 	js, err := jetstream.New(nc)
@@ -154,11 +155,11 @@ func withCreds(t *testing.T, url, file string) jetstream.JetStream {
 	return js
 }
 
-func publishOrders(t *testing.T, url string, orders ...string) {
+func publishOrders(t *testing.T, d *trust.Dir, url string, orders ...string) {
 	t.Helper()
-	js := withCreds(t, url, "orders.creds")
+	js := admin(t, d, url, "shop", "")
 	for _, order := range orders {
-		_, err := js.Publish(bounded(t), "orders.events.created", []byte(order))
+		_, err := js.Publish("orders.events.created", []byte(order))
 		readmeOK(t, err)
 	}
 }
@@ -166,7 +167,8 @@ func publishOrders(t *testing.T, url string, orders ...string) {
 // wantOrders takes and acknowledges the next messages of the durable of billing.
 func wantOrders(t *testing.T, url string, orders ...string) {
 	t.Helper()
-	durable, err := withCreds(t, url, "billing.creds").Consumer(bounded(t), "ORDERS", "billing")
+	durable, err := withCreds(t, url, "billing.creds", nats.CustomInboxPrefix("_INBOX_billing")).CreateConsumer(bounded(t), "ORDERS",
+		jetstream.ConsumerConfig{Durable: "billing", FilterSubject: "orders.events.created"})
 	readmeOK(t, err)
 	for _, want := range orders {
 		msg, err := durable.Next(jetstream.FetchMaxWait(patience))
