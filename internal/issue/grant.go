@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
@@ -20,21 +21,31 @@ func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, p
 	return Order{Contract: c, Topology: t, Profile: profile}.Granted(scope, accounts)
 }
 
-// Judge keeps the resolved invariants of one space from one credential to the next. The zero value is ready; one goroutine uses it.
-type Judge struct{ kept *audit.Judge }
+// Judge keeps the resolved invariants of a space from one credential to the next, until they are collected as garbage. The zero value is
+// ready, and safe for concurrent use.
+type Judge struct{ idle sync.Pool }
 
-func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Profile, set *compile.PermissionSet) (found []audit.Finding, err error) {
+type keptJudge struct {
+	*audit.Judge
+	contract        *contract.Contract
+	topology, space string
+}
+
+func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Profile, set *compile.PermissionSet) ([]audit.Finding, error) {
 	if j == nil {
 		return audit.Compiled(cfg, scope, p, set)
 	}
-	if j.kept == nil {
-		j.kept, err = audit.NewJudge(cfg)
+	kept, _ := j.idle.Get().(*keptJudge)
+	if kept == nil || kept.contract != cfg.Contract || kept.topology != cfg.Topology || kept.space != cfg.Space {
+		judge, err := audit.NewJudge(cfg)
+		if err != nil {
+			return nil, err
+		}
+		kept = &keptJudge{judge, cfg.Contract, cfg.Topology, cfg.Space}
 	}
-	if err == nil {
-		found, err = j.kept.Compiled(scope, p, set)
-	}
-	if err != nil { // it reports a problem only once
-		j.kept = nil
+	found, err := kept.Compiled(scope, p, set)
+	if err == nil { // it reports a problem only once
+		j.idle.Put(kept)
 	}
 	return found, err
 }

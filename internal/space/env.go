@@ -21,8 +21,8 @@ type Env struct {
 	Stopping func(consumers int) // hears that a broker in this process begins to stop; may be nil
 
 	batch *Batch                // nil: a single command
-	judge *issue.Judge          // of a batch, for one space
-	keys  map[string]signingKey // likewise, by account; nil: each is read anew
+	judge *issue.Judge          // of a batch or a resident, for one space
+	keys  map[string]signingKey // of a batch, by account; nil: each is read anew
 }
 
 func (e *Env) applied(a provision.Action) {

@@ -41,7 +41,7 @@ type Resident struct {
 // Reside opens a provisioned space; one that is away is [ErrAway]. The request must name its servers.
 func Reside(env *Env, req Request) (r *Resident, err error) {
 	r = &Resident{env: *env, req: req}
-	r.env.Applied = nil
+	r.env.Applied, r.env.judge = nil, &issue.Judge{}
 	if r.Dir, r.record, err = OpenRecorded(req.Dir, req.Name); err != nil {
 		return nil, err
 	}
