@@ -3,12 +3,14 @@
 package main
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -133,6 +135,45 @@ func (s *planeShell) checkSharedExchange() {
 				s.Errorf("at %q: got %v, want the holder refused: %t", path, err, refused)
 			}
 		}
+	}
+}
+
+// TestHostServicesOutlastAShutAccount shuts a space as a move does, and undoes that.
+func TestHostServicesOutlastAShutAccount(t *testing.T) {
+	const folder = ".cotal/spaces/main/plane/"
+	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0", "cbqs": "cbqs serve --listen 127.0.0.1:0",
+		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --listen 127.0.0.1:0"} {
+		t.Run(name, func(t *testing.T) {
+			s := newPlaneShell(t)
+			if name == "callout" {
+				up := s.start("cotalctl up --all --listen 127.0.0.1:-1")
+				s.await(`^space main is ready`, up.output)
+			}
+			job := hostJob{shellJob: s.start("cotalctl " + line), s: s}
+			job.probes = "http://" + regexp.MustCompile(`127\S+`).FindString(s.await(`( on (http|wss)://|"listen":")[\d.:]+`, job.output))
+			ready := func(want bool) {
+				t.Helper()
+				cotaltest.Await(t, fmt.Sprint("ready to be ", want), func() bool {
+					if name == "cbqs" { // its probes need the trial's certificate
+						return !want || s.start("cotalctl cbqs stream create").Wait() == nil
+					}
+					return strings.HasPrefix(string(job.get("/readyz")), "ok") == want
+				})
+			}
+			if name != "cbqs" { // it is ready when it prints its URL
+				ready(true)
+			}
+			s.setAway("main", "a test")
+			env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
+			moving := cotaltest.Must(space.OpenTrust(env, space.Request{Dir: filepath.Join(s.work, ".cotal"), Away: true, Timeout: patience}, 0))(t)
+			defer moving.Close()
+			s.ok(moving.Shut())
+			ready(false)
+			time.Sleep(time.Second) // several attempts to reconnect are refused
+			s.ok(moving.Reopen())
+			ready(true)
+			job.stop()
+		})
 	}
 }
 

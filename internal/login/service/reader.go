@@ -33,8 +33,10 @@ type reader struct {
 	mu      sync.Mutex
 	dial    func(login []nats.Option) (*nats.Conn, error) // set while Run runs
 	conn    *nats.Conn
-	text    []byte // the credential of conn
-	failure string // that was logged last
+	text    []byte       // the credential of conn
+	rules   *login.Rules // that text was checked against
+	expires time.Time    // of text
+	failure string       // that was logged last
 }
 
 // ReadWith gives a service that is not run by [Service.Run] its connection for required rows. The caller closes it.
@@ -128,11 +130,16 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 	if err != nil {
 		return failed(err)
 	}
+	same := bytes.Equal(text, r.text) && !r.conn.IsClosed()
+	if same && rules == r.rules && (r.expires.IsZero() || time.Now().Before(r.expires)) {
+		return nil
+	}
 	credential, err := rows.ParseCredential(rules, text, time.Now())
 	if err != nil {
 		return failed(err)
 	}
-	if bytes.Equal(text, r.text) && !r.conn.IsClosed() {
+	if same {
+		r.rules = rules
 		return nil
 	}
 	conn, err := r.dial(credential.Options)
@@ -148,7 +155,7 @@ func (s *Service) connectReader(ctx context.Context, rules *login.Rules) error {
 		time.AfterFunc(cmp.Or(s.config.Timeout, callout.DefaultTimeout), r.conn.Close) // after the logins that use it
 		s.log.Info("reader renewed")
 	}
-	r.conn, r.text = conn, text
+	r.conn, r.text, r.rules, r.expires = conn, text, rules, credential.Expires
 	r.rows.Store(next)
 	s.metrics.readerExpiry.Set(float64(max(credential.Expires.Unix(), 0)))
 	return nil

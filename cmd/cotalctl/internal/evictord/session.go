@@ -138,6 +138,7 @@ func (p *Process) options(c credential, closed chan<- error) []nats.Option {
 	return append([]nats.Option{
 		nats.UserCredentialBytes(c.text), connect.AllowedInbox, nats.Name("cotalctl evictor"), nats.PingInterval(pingInterval),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.NoCallbacksAfterClientClose(),
+		nats.SyncQueueLen(1024),   // one answer of each server; the default allocates 512 KiB for every request
 		nats.ReconnectBufSize(-1), // a buffered verdict would arrive out of date
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(nc *nats.Conn) { log.Info("reconnected", "url", connect.Redacted(nc.ConnectedUrl())) }),

@@ -29,7 +29,7 @@ import (
 const (
 	lockName              = "plane.lock"
 	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // between two starts of a space
-	turnTime              = 5 * time.Second                          // after which a space that starts no longer holds up the next
+	turnTime              = 15 * time.Second                         // after which a space that starts no longer holds up the next
 )
 
 // Host serves every space of a directory that has a plane.

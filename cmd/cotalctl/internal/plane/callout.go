@@ -2,6 +2,8 @@ package plane
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -73,7 +75,11 @@ func (r *readerFile) current() ([]byte, error) {
 		return nil, err
 	}
 	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
-	if err := trust.ReplaceFile(s.path(keys.ReaderFile), r.text); err != nil {
+	err = fs.ErrNotExist
+	for tries := 0; tries < 3 && errors.Is(err, fs.ErrNotExist); tries++ { // whoever locks the directory removes temporary files
+		err = trust.ReplaceFile(s.path(keys.ReaderFile), r.text)
+	}
+	if err != nil {
 		r.due = s.config.Env.Now().Add(time.Minute)
 		s.log.Error("further callouts get no renewed credential", "error", err)
 	}

@@ -36,6 +36,14 @@ func folderPath(r *space.Resident, name string) string {
 
 // prepareFolder writes the keys and the logins file. At the first start it also provisions the callout and, last, marks the space.
 func (s *Server) prepareFolder(ctx context.Context) (err error) {
+	if shared := s.config.Shared; shared != nil { // waiting here has no timeout, unlike waiting for the directory
+		select {
+		case shared.editing <- struct{}{}:
+			defer func() { <-shared.editing }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	var before trust.SpaceInfo
 	if err := s.space.Edit(ctx, func(info *trust.SpaceInfo) error { before = *info; return s.writeFiles() }); err != nil {
 		return err

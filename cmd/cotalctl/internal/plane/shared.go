@@ -28,8 +28,9 @@ func spacePath(name string) string { return "/spaces/" + name }
 
 // Shared is one listener for the holders of many planes. It only chooses the plane, which then judges the request with its own keys.
 type Shared struct {
-	url string
-	web *http.Server
+	url     string
+	web     *http.Server
+	editing chan struct{} // held by the plane that edits the directory at its start
 
 	mu     sync.RWMutex
 	planes map[string]*Server // that answer now
@@ -42,7 +43,7 @@ func Share(w Web, log *slog.Logger, failed func(error)) (*Shared, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &Shared{url: url, planes: map[string]*Server{}}
+	e := &Shared{url: url, editing: make(chan struct{}, 1), planes: map[string]*Server{}}
 	e.web = serveHTTP(listener, e, log, failed)
 	return e, nil
 }
