@@ -15,7 +15,7 @@ type planeEnableCmd struct {
 func (planeEnableCmd) Help() string {
 	return "It is for good: from then on agents come from cotalctl principal, not from mint. It changes only the directory. " +
 		"A running plane serve --all or up --all takes the spaces up at once. See cotalctl explain plane/spaces.\n\n" +
-		examples("cotalctl provision space acme", "cotalctl plane enable acme")
+		examples("cotalctl provision space acme --dir many", "cotalctl plane enable acme --dir many")
 }
 
 // Run checks all spaces before it changes one.
