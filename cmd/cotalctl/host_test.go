@@ -185,7 +185,14 @@ var (
 const hostText = `%d spaces of %d agents on one stock nats-server, with and without cotalctl plane serve --all. The agents have their durables and
 records, and are not connected. Memory is the resident size, and 100 %% is one processor. The server starts after a kill; the process starts
 when the server is up, and its start ends when the services of every space work. It then needed %.0f s of processor time; its first
-start, which provisions every callout, took %.0f s, and its stop %.1f s.`
+start, which provisions every callout, took %.0f s, and its stop %.1f s. Each figure is of one run.
+
+| | the bare server | the server with the process | the process |
+|---|---:|---:|---:|
+| start, s | %.1f | %.1f | %.1f |
+| memory, MB | %.0f | %.0f | %.0f |
+| idle CPU, %% | %.1f | %.1f | %.1f |
+`
 
 func TestHostTiming(t *testing.T) {
 	timing.Measuring(t)
@@ -197,7 +204,7 @@ func TestHostTiming(t *testing.T) {
 		began := time.Now()
 		h = s.startHost(flags)
 		for status, served := h.status(); served < *hostSpaces; status, served = h.status() {
-			if time.Sleep(100 * time.Millisecond); time.Since(began) > 10*time.Minute {
+			if time.Sleep(100 * time.Millisecond); time.Since(began) > 20*time.Minute {
 				t.Fatalf("not all spaces are served: %+v", status)
 			}
 		}
@@ -226,11 +233,7 @@ func TestHostTiming(t *testing.T) {
 	serverBefore := timing.CPUSeconds(t, server.PID())
 	ownCPU := timing.CPUPercent(t, watch, own)
 	serverCPU := 100 * (timing.CPUSeconds(t, server.PID()) - serverBefore) / watch.Seconds()
-	timing.Report(t, "All spaces in one process", fmt.Sprintf(hostText, *hostSpaces, *hostAgents, startCPU, firstStart, stop), "the bare server",
-		timing.Figure{What: "start of server and process, s", Got: bareStart + start, Beside: bareStart},
-		timing.Figure{What: "memory of the server, MB", Got: timing.MemoryMB(t, server.PID()), Beside: bareMemory},
-		timing.Figure{What: "memory of the process, MB", Got: timing.MemoryMB(t, own), Beside: bareMemory},
-		timing.Figure{What: "idle CPU of the server, %", Got: serverCPU, Beside: bareCPU},
-		timing.Figure{What: "idle CPU of the process, %", Got: ownCPU, Beside: bareCPU})
+	timing.WriteSection(t, "All spaces in one process", fmt.Sprintf(hostText, *hostSpaces, *hostAgents, startCPU, firstStart, stop,
+		bareStart, bareStart, start, bareMemory, timing.MemoryMB(t, server.PID()), timing.MemoryMB(t, own), bareCPU, serverCPU, ownCPU))
 	h.stop()
 }

@@ -38,7 +38,7 @@ func TestSocket(t *testing.T) {
 	check("the folder", os.MkdirAll(filepath.Dir(path), 0o700) == nil, nil)
 	killed, err := Listen(t.Context(), path)
 	check("a long path", err == nil, err)
-	killed.(socket).Listener.Close() // leaves the file
+	killed.(*socket).Listener.Close() // leaves the file
 	_, err = echo.Call(t.Context(), client, Who{})
 	check("a stale socket is no plane", errors.Is(err, ErrNoPlane), err)
 	listener, err := Listen(t.Context(), path)
