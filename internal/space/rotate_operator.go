@@ -35,7 +35,7 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 			"stop it first: it would go on trusting the old operator, and refuse every account that the new one signs")
 	}
 	if err == nil {
-		err = s.unheard("")
+		err = errors.Join(s.unheard(""), allHere(d))
 	}
 	if err != nil {
 		s.unlock()

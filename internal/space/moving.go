@@ -1,0 +1,127 @@
+package space
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// OpenRunning is OpenTrust for work that needs every server of a broker that runs.
+func OpenRunning(env *Env, req Request, servers int) (*Space, error) {
+	if err := checkRunning(env, req); err != nil {
+		return nil, err
+	}
+	s, err := OpenTrust(env, req, servers)
+	if err == nil && s.unproven != nil {
+		s.Close()
+		return nil, s.unproven
+	}
+	return s, err
+}
+
+func checkRunning(env *Env, req Request) error {
+	if req.Server != "" {
+		return nil
+	}
+	d, err := trust.OpenRecords(req.Dir)
+	if err != nil {
+		return err
+	}
+	lock, _, err := d.AcquireBroker(env.Context, 0)
+	if lock == nil {
+		return err
+	}
+	return errors.Join(exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers"), lock.Release())
+}
+
+// Servers are the names of the servers that were counted, by their ids.
+func (s *Space) Servers() map[string]string {
+	names := map[string]string{}
+	for _, server := range s.servers {
+		names[server.ID] = server.Name
+	}
+	return names
+}
+
+// FitsOn judges a broker as Import would, before there is a backup, and returns its servers. It changes nothing, and s may be closed.
+func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error) {
+	if err := checkRunning(s.env, to); err != nil {
+		return nil, err
+	}
+	bundle, err := s.dir.Bundle(s.name)
+	if err != nil {
+		return nil, err
+	}
+	to.PlanOnly, to.Away = true, true
+	there := &Space{env: s.env, req: to, name: s.name, contract: s.contract, topology: s.topology, info: s.info}
+	defer there.Close()
+	i := &importer{Space: there, contents: contents{bundle, streams}, note: new(trust.Restoring)}
+	if rec, err := Recorded(to.Dir, s.name); err != nil {
+		return nil, err
+	} else if rec.Contract != "" {
+		i.note.Before = &rec.SpaceInfo // its streams hold the reservations
+	}
+	accounts := func() error { _, err := i.compareAccounts(); return err }
+	for _, step := range []func() error{i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return there.Servers(), nil
+}
+
+// Drop deletes the streams, keys and files of a space that is away. Its accounts stay on the servers, shut. It may be repeated.
+func (s *Space) Drop() error {
+	if s.info.Away == "" {
+		return fmt.Errorf("space %s is in use", s.name)
+	}
+	note, err := s.dir.Restoring(s.name)
+	if err != nil {
+		return err
+	}
+	if note == nil {
+		bundle, err := s.dir.Bundle(s.name)
+		if err != nil {
+			return err
+		}
+		note = &trust.Restoring{Mark: s.info.Away, Stage: trust.RestoreProven, Seeds: contract.SortedKeys(bundle.Seeds)}
+	}
+	return s.giveUp(note)
+}
+
+// Mark changes the mark Away of a space, and refuses one that has a third.
+func Mark(env *Env, req Request, was, why string) error {
+	d, err := trust.Open(req.Dir)
+	if err != nil {
+		return err
+	}
+	s := &Space{env: env, req: req, dir: d}
+	if err := s.lock(); err != nil {
+		return err
+	}
+	defer s.unlock()
+	info, err := d.Space(req.Name)
+	if err == nil && info.Away != was && info.Away != why {
+		err = Record{info, req.Dir, req.Name}.Here()
+	}
+	if err != nil {
+		return err
+	}
+	return SetAway(d, req.Name, why)
+}
+
+// allHere refuses to sign the accounts of a directory anew: servers would take them in place of those that shut a space.
+func allHere(d *trust.Dir) error {
+	names, err := d.Spaces()
+	for _, name := range names {
+		if info, _ := d.Space(name); info.Away != "" { // a record that cannot be read has no mark
+			return exit.Refused(fmt.Errorf("space %s is away, and its accounts would be opened: %s", name, info.Away),
+				"end its move or restore; drop an old copy with cotalctl space move "+name+" --drop")
+		}
+	}
+	return err
+}
