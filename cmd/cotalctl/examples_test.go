@@ -70,6 +70,7 @@ func TestExamples(t *testing.T) {
 		case "cotalctl cbqs stream create", "cotalctl cbqs stream show", "cotalctl cbqs stream revoke", "cotalctl cbqs stream close",
 			"cotalctl cbqs stream topup", "cotalctl cbqs grant sign", "cotalctl cbqs grant show": // they need a chain; cbqs_owner.txtar runs them
 		case "cotalctl cbqs serve", "cotalctl cbqs creds": // cbqs_serve.txtar and cbqs_creds.txtar run them
+		case "cotalctl space move": // it needs a second broker; space_move.txtar runs it
 		case "cotalctl learn": // it needs a program; TestLearnDoc runs it
 		case "cotalctl demo", "cotalctl aep demo", "cotalctl cbqs demo": // demo.txtar, aep_demo.txtar and cbqs_demo.txtar run them
 		case "cotalctl callout verify": // it needs a callout; testdata/script/callout_verify.txtar runs it

@@ -70,6 +70,9 @@ func (k *killer) run(a *app, op, dir string) error {
 	if op == "space" {
 		return k.space(env, req)
 	}
+	if op == "move" {
+		return k.move(a, dir)
+	}
 	principal, endpoint := space.Params{Set: principalSet}, space.Params{Params: []string{serveFile}}
 	change := map[string]func(*space.Space) (*space.Change, error){
 		"scoped": func(s *space.Space) (*space.Change, error) {

@@ -330,6 +330,8 @@ var table = map[string]rule{
 			"internal/login/setup", jwt, nkeys, natsGo},
 		never: map[string]string{opa: whyNoOPA},
 	},
+	"internal/move": {may: []string{"internal/backup", "internal/connect", "internal/exit", "internal/provision", "internal/show",
+		"internal/source", "internal/space", "internal/trust", flock, natsGo}},
 	"internal/snapshot": {may: []string{natsGo, natsServer, semver, "github.com/klauspost/compress/s2"}},
 	"internal/space": {
 		may: []string{"internal/backup", "internal/snapshot", "internal/apply/jwtplan", "internal/issue", "internal/login/setup",

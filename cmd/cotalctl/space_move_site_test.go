@@ -1,0 +1,121 @@
+//go:build unix
+
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// moveSite is the brokers of two operators, and a name for the space main, which begins in .cotal.
+type moveSite struct {
+	*planeShell
+	url     string            // the name
+	brokers map[string]string // URLs by directory
+	jobs    map[string]shellJob
+}
+
+const moveFrom, moveTo = ".cotal", "B"
+
+func newMoveSite(t *testing.T) *moveSite {
+	s := &moveSite{planeShell: newPlaneShell(t), brokers: map[string]string{}, jobs: map[string]shellJob{}}
+	s.run("cotalctl provision space main")
+	s.run("cotalctl provision space other --dir " + moveTo)
+	s.url = "nats://" + s.forward("name")
+	s.put("url", s.url)
+	s.startBroker(moveTo)
+	s.startBroker(moveFrom)
+	s.put("name", s.brokers[moveFrom])
+	return s
+}
+
+func (s *moveSite) put(file, text string) {
+	s.ok(trust.ReplaceFile(filepath.Join(s.work, file), []byte(text)))
+}
+
+func (s *moveSite) startBroker(dir string) {
+	s.jobs[dir] = s.service("cotalctl broker run --dir " + dir)
+	s.brokers[dir] = s.broker
+	s.put(dir+".name", s.broker)
+}
+
+// forward stands for a name: it leads each new connection to the URL that a file has then.
+func (s *moveSite) forward(file string) (address string) {
+	l := cotaltest.Must(net.Listen("tcp", "127.0.0.1:0"))(s.T)
+	s.Cleanup(func() { l.Close() })
+	relay := func(client net.Conn) {
+		defer client.Close()
+		url, _ := os.ReadFile(filepath.Join(s.work, file))
+		_, address, _ := strings.Cut(string(url), "://")
+		if server, err := net.Dial("tcp", address); err == nil {
+			go func() { _, _ = io.Copy(server, client); server.Close() }()
+			_, _ = io.Copy(client, server)
+		}
+	}
+	go func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			go relay(client)
+		}
+	}()
+	return l.Addr().String()
+}
+
+// switchTo is the shell command that leads the names of broker and plane to a directory's.
+func switchTo(work, dir string) string {
+	return "cd " + work + " && cp " + dir + ".name n && mv n name && { ! cp " + dir + ".plane n 2>/dev/null || mv n plane; }"
+}
+
+func (s *moveSite) moveLine(from, to string) string {
+	return "cotalctl space move main --timeout 30s --wait 1m --dir " + from + " --to " + to + " --url " + s.url + " --switch '" + switchTo(s.work, to) + "'"
+}
+
+// move is the command in a folder of a moveSite. Its events are the end of a step, and the record of the next.
+func (k *killer) move(a *app, work string) error {
+	url, err := os.ReadFile(filepath.Join(work, "url"))
+	if err != nil {
+		return err
+	}
+	c := spaceMoveCmd{Name: "main", dirFlag: dirFlag{filepath.Join(work, moveFrom)}, To: filepath.Join(work, moveTo), URL: string(url),
+		Switch: switchTo(work, moveTo), Wait: waitFlag(2 * patience), Timeout: waitFlag(patience)}
+	env := a.env()
+	env.Wrote = func(rel string) error {
+		if strings.HasPrefix(rel, "moves/") {
+			k.event(rel)
+		}
+		return nil
+	}
+	return c.run(a, env)
+}
+
+// next is the step that the record names, or "".
+func (s *moveSite) next() string {
+	var record struct{ Next string }
+	if text, err := os.ReadFile(filepath.Join(s.work, moveFrom, "moves", "main.json")); err == nil {
+		s.ok(json.Unmarshal(text, &record))
+	}
+	return record.Next
+}
+
+func (s *moveSite) trustDir(dir string) *trust.Dir {
+	return cotaltest.Must(trust.Open(filepath.Join(s.work, dir)))(s.T)
+}
+
+// admitting names the directories whose brokers let the holder of a file in.
+func (s *moveSite) admitting(creds string) (dirs string) {
+	for _, dir := range []string{moveFrom, moveTo} {
+		s.broker = s.brokers[dir]
+		if nc, err := s.connect(creds); err == nil {
+			nc.Close()
+			dirs += dir
+		}
+	}
+	return dirs
+}
