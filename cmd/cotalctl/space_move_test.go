@@ -23,6 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
 func TestSpaceMoveUnderLoad(t *testing.T)     { moveUnderLoad(t, 3, 30, false) }
@@ -190,7 +191,7 @@ func chatText(n int) string { return fmt.Sprintf("number-%d-end", n) }
 func sendUntilStored(ctx context.Context, from *cotal.Conn, to string, n int) bool {
 	for {
 		try, cancel := context.WithTimeout(ctx, time.Second)
-		err := from.Send(try, cotal.Peer(to), chatText(n), cotal.MessageID(fmt.Sprint(to, n)))
+		err := from.Send(try, cotal.Peer(to), chatText(n), func(m *wire.CotalMessage) { m.ID = fmt.Sprint(to, n) })
 		if cancel(); err == nil || store.Sleep(ctx, 50*time.Millisecond) != nil {
 			return err == nil
 		}
