@@ -30,15 +30,19 @@ func TestSpaceMoveUnderLoad(t *testing.T)     { moveUnderLoad(t, 3, 30, false) }
 func TestLongSpaceMoveUnderLoad(t *testing.T) { moveUnderLoad(t, 1000, 100_000, true) }
 
 // moveUnderLoad moves a space with its plane and services, killed before every step. A long run is also killed between each step and
-// its record, and moves the space back without a kill.
+// its record, has actions beside the messages, and moves the space back without a kill.
 func moveUnderLoad(t *testing.T, agents, messages int, long bool) {
 	s := newMoveSite(t)
 	want := s.fill(agents, messages)
 	exchange := "http://" + s.forward("plane")
 	s.serve(moveFrom, exchange)
 	s.put("plane", s.awaitPlane(moveFrom))
-	chat, actions := s.startChat(exchange), s.startLoad()
-	s.goesOn(actions)
+	chat := s.startChat(exchange)
+	var actions *load
+	if long { // one that the move has cut off waits until it is delivered again
+		actions = s.startLoad()
+		s.goesOn(actions)
+	}
 
 	child(t, "move", s.work, 1)
 	for step := s.next(); step != "done"; step = s.next() {
@@ -50,27 +54,28 @@ func moveUnderLoad(t *testing.T, agents, messages int, long bool) {
 			child(t, "move", s.work, events-1)
 		}
 		child(t, "move", s.work, events)
-		if got := s.admitting("alice.creds"); got == moveFrom+moveTo || got == "" && (step == "release" || step == "open") {
+		if got := s.admitting("dave.creds"); got == moveFrom+moveTo || got == "" && (step == "release" || step == "open") {
 			t.Fatalf("after %s: the brokers of %q take clients", step, got)
 		}
 	}
-	s.arrived(moveTo, want, chat, actions, "killed before every step")
+	s.arrived(moveTo, want, chat, "killed before every step")
 	if long {
+		s.goesOn(actions)
 		s.Log(s.run(s.moveLine(moveTo, moveFrom)))
-		s.arrived(moveFrom, want, chat, actions, "back, without a kill")
+		s.arrived(moveFrom, want, chat, "back, without a kill")
+		s.goesOn(actions)
+		actions.stop()
+		s.ranOnce(actions)
 	}
-	actions.stop()
-	s.ranOnce(actions)
 	chat.check(s)
 }
 
-func (s *moveSite) arrived(dir string, want map[string]uint64, c *moveChat, actions *load, how string) {
+func (s *moveSite) arrived(dir string, want map[string]uint64, c *moveChat, how string) {
 	s.Helper()
-	s.goesOn(actions)
 	before := c.sent.Load()
 	cotaltest.Await(s.T, "messages to flow", func() bool { return c.sent.Load() > before+2 && c.plain.IsConnected() })
 	s.Logf("%s: a sender was away for %s", how, time.Duration(c.longest.Swap(0)).Round(100*time.Millisecond))
-	if got := s.admitting("alice.creds"); got != dir {
+	if got := s.admitting("dave.creds"); got != dir {
 		s.Errorf("the brokers of %q take clients, want that of %s", got, dir)
 	}
 	if d := cmp.Diff(want, s.waiting(dir)); d != "" {

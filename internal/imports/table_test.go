@@ -627,7 +627,7 @@ var everywhere = []struct {
 		"internal/login/access",
 		"internal/page", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
-		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "cmd/cotalctl/internal/host", "internal/cutover",
+		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "cmd/cotalctl/internal/host", "internal/cutover", "internal/move",
 		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
 		"cmd/cotalctl/internal/testspace", "cmd/cotalctl/internal/cbqsd", "cmd/cotalctl/cbqstest",
 	}},
