@@ -26,7 +26,7 @@ SLOW    := $(SLOW)|SettingsOfRealServers|DigestsOfProcesses|Measure(Mint|Callout
 SLOW    := $(SLOW)|Processes(FormOneCluster|OfSuperclusterWithLeaf)|WhatServersSay|BlastRadius|Redirects|DoctorChangesNothing
 SLOW_IN  = $(sort $(dir $(shell grep -rlE '^func Test($(SLOW))[^[:alnum:]_]' --include='*_test.go' --exclude-dir=interop .)))
 # The scripts that skip under -short, and that test-services runs.
-SCRIPTS := aep_demo_page|cbqs_|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
+SCRIPTS := aep_demo_page|cbqs_|batch_|space_|host_|login|plane_|handle_plane|call$$|chat|endpoint_traits|manager$$|registration
 
 # The tests of every push. The long differential runs skip themselves under -short and belong to test-long.
 # Vet is left to lint, which vets more. GOGC trades memory for time: a fifth of what the tests work is collecting garbage.
@@ -40,7 +40,7 @@ test-services:
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./cmd/cotalctl/internal/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/... ./broker/cbqs/store
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|TestScripts/^($(SCRIPTS))'
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|TestScripts/^($(SCRIPTS))'
 
 test-long:
 	$(GO) test -timeout 180m ./...
@@ -72,6 +72,7 @@ bench: $(PAGE)/node_modules
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/aep/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off ./broker/cbqs/bench -run Timing -rounds 5 -timing "$(CURDIR)/docs/performance.md"
+	$(GO) test -count=1 -vet=off -timeout 40m ./cmd/cotalctl -run TestHostTiming -timing "$(CURDIR)/docs/performance.md"
 
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
