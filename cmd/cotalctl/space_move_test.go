@@ -270,3 +270,15 @@ func TestLongSpaceMoveBrokersDie(t *testing.T) {
 		t.Errorf("the brokers of %q take clients, and the target has %v, want %v", got, s.waiting(moveTo), want)
 	}
 }
+
+// TestSpaceMoveWithoutRoom: the refusal comes before anything is marked. Another directory's broker has room.
+func TestSpaceMoveWithoutRoom(t *testing.T) {
+	s := newMoveSite(t)
+	s.fill(1, 100)
+	s.run("cotalctl provision space other --dir small")
+	config := s.run("cotalctl broker config --dir small --listen 127.0.0.1:-1 --name small --store store 2>/dev/null")
+	s.put("small.conf", strings.Replace(config, "store_dir", "max_file_store: 10KB, store_dir", 1))
+	small := natstest.StartConfigured(t, filepath.Join(s.work, "small.conf"))
+	s.ends(s.start(s.moveLine(moveFrom, "small")+" --to-server "+small.ClientURL()), 3, "no room")
+	s.run(s.moveLine(moveFrom, moveTo) + " --plan")
+}
