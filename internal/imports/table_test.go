@@ -313,7 +313,7 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyAuthPath},
 	},
 	"internal/login/explain": {may: []string{"internal/login/rows", "compile", "internal/contract", "internal/identity", "internal/login"}},
-	"internal/batch": {may: []string{"internal/contract", "internal/describe", "internal/exit", "internal/source"}},
+	"internal/batch":         {may: []string{"internal/contract", "internal/describe", "internal/exit", "internal/source"}},
 	"internal/issue": {
 		may: []string{"audit", "compile", "internal/contract", "internal/exit", "internal/mint", "internal/show", "internal/source",
 			"internal/trust", jwt, nkeys},
