@@ -3,7 +3,9 @@ package main
 import (
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -37,5 +39,15 @@ func (c *planeEnableCmd) Run(a *app) error {
 		}
 		fmt.Fprintf(a.stdout, "space %s: only its plane issues credentials to principals\n", s.Name)
 	}
+	warnOfSystemCreds(a, c.Spaces[0], c.Dir, c.Dir)
 	return nil
+}
+
+// warnOfSystemCreds warns if a space that has a plane in from could not be served in dir. A directory has the system credentials of the
+// contract that it was made for, and those of a policy do not suffice.
+func warnOfSystemCreds(a *app, name, from, dir string) {
+	if record, _ := space.Recorded(from, name); record.Plane && !evictord.HasCreds(dir) {
+		printLines(a.stderr, fmt.Sprintf("cotalctl: warning: %s lacks the system credentials of a plane; with the space there, run "+
+			"cotalctl rotate system --space %s --dir %s", show.Path(dir), name, show.Arg(dir)))
+	}
 }

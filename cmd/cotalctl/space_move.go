@@ -5,28 +5,31 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
+	"path/filepath"
 	"runtime"
+	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/move"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 type spaceMoveCmd struct {
 	Name     string   `arg:"" help:"Name of the space."`
-	To       string   `type:"path" help:"Space directory of the new broker." placeholder:"D"`
-	ToServer string   `help:"Server URLs of the new broker. Default: the one that runs on that directory." placeholder:"URL[,URL…]"`
-	URL      string   `help:"The name that clients connect to. The move goes on when it leads to the new broker." placeholder:"URL[,URL…]"`
-	Switch   string   `help:"Shell command that leads the name to the new broker. Default: you are told when to do it." placeholder:"COMMAND"`
+	To       string   `type:"path" help:"The target: the space directory of the new broker." placeholder:"D"`
+	ToServer string   `help:"Server URLs of the target. Default: the one that runs on that directory." placeholder:"URL[,URL…]"`
+	URL      string   `help:"What clients connect to: a DNS name that you switch, else the target's own URL. The move goes on when it leads to the target." placeholder:"URL[,URL…]"`
+	Switch   string   `help:"Shell command that leads --url to the target. Default: you are told when to do it." placeholder:"COMMAND"`
 	Via      string   `type:"path" help:"Folder for the encrypted copy. Default: in the space directory." placeholder:"FOLDER"`
-	Replicas int      `help:"Replicas of every stream at the new broker, 1 to 5. Default: as they are." placeholder:"N"`
-	Wait     waitFlag `default:"10m" help:"Longest wait for the name, and for a plane. Default: ${default}." placeholder:"DURATION"`
-	Undo     bool     `xor:"verb" help:"Open the old broker again. Refused once the name was seen to lead to the new one."`
+	Replicas int      `help:"Replicas of every stream at the target, 1 to 5. Default: as they are." placeholder:"N"`
+	Wait     waitFlag `default:"10m" help:"Longest wait for --url, and for a plane. Default: ${default}." placeholder:"DURATION"`
+	Undo     bool     `xor:"verb" help:"Open the source again. Refused once --url was seen to lead to the target."`
 	Drop     bool     `xor:"verb" help:"Delete the old streams and keys of a space that has moved."`
 	dirFlag
-	Server  string   `help:"Server URLs of the old broker. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
+	Server  string   `help:"Server URLs of the source. Default: the one that runs on the directory." placeholder:"URL[,URL…]"`
 	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
 	tlsFlags
 	fitFlags
@@ -34,8 +37,8 @@ type spaceMoveCmd struct {
 }
 
 func (spaceMoveCmd) Help() string {
-	return "Clients keep their credentials, and retry until the new broker lets them in. After a failure, run the same command again, " +
-		"or add --undo. See cotalctl explain move.\n\n" +
+	return "The source is the broker of --dir. Connected clients retry until the target lets them in. After a failure, run the same " +
+		"command again, or add --undo. See cotalctl explain move.\n\n" +
 		examples("cotalctl space move main --to ../b/.cotal --url nats://main.example.com --plan")
 }
 
@@ -59,7 +62,26 @@ func (c *spaceMoveCmd) run(a *app, env *space.Env) error {
 		plan = m.Drop
 	}
 	change, err := plan()
-	return c.carryOut(a, change, err)
+	if err != nil || c.Undo || c.Drop {
+		return c.carryOut(a, change, err)
+	}
+	warnOfSystemCreds(a, c.Name, c.Dir, c.To)
+	if c.Plan || c.json() {
+		return c.carryOut(a, change, nil)
+	}
+	if err := change.Apply(); err != nil {
+		return err
+	}
+	printLines(a.stdout, fmt.Sprintf("space %s has moved to %s, and is in force on %s", c.Name, show.Path(c.To), strings.Join(change.Told(), ", ")),
+		fmt.Sprintf("its old streams and keys stay until: cotalctl space move %s --drop --dir %s", c.Name, show.Arg(c.Dir)))
+	return nil
+}
+
+// holdsSpaceDir reports whether a path is the folder around a space directory, and is none itself.
+func holdsSpaceDir(path string) bool {
+	inner, _ := space.OpenIfMade(filepath.Join(path, ".cotal"))
+	outer, _ := space.OpenIfMade(path)
+	return inner != nil && outer == nil
 }
 
 func (c *spaceMoveCmd) request(a *app) (r move.Request, err error) {
@@ -67,8 +89,10 @@ func (c *spaceMoveCmd) request(a *app) (r move.Request, err error) {
 	switch {
 	case c.Drop && c.To != "":
 		return r, exit.Usage(errors.New("--drop and --to, got both, want one"), "the old copy is in --dir")
-	case !c.Drop && c.To == "":
+	case !c.Drop && !c.Undo && c.To == "":
 		return r, exit.Usage(errors.New("--to is missing"), hint)
+	case c.To != "" && holdsSpaceDir(c.To):
+		return r, exit.Usage(fmt.Errorf("--to, got %s, want the space directory in it", show.Path(c.To)), "--to "+show.Arg(filepath.Join(c.To, ".cotal")))
 	case a.given["replicas"] && (c.Replicas < 1 || c.Replicas > 5):
 		return r, exit.Usage(fmt.Errorf("--replicas, got %d, want 1 to 5", c.Replicas), "")
 	case c.URL != "":

@@ -234,6 +234,7 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 	if !c.json() {
 		printLines(a.stdout, "space "+r.Space+" "+result)
 	}
+	warnOfSystemCreds(a, r.Space, c.Dir, c.Dir)
 	return nil
 }
 

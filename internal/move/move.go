@@ -55,6 +55,7 @@ func Open(env *space.Env, req Request) (m *Move, err error) {
 		m.Close()
 		return nil, err
 	}
+	m.To.Dir = cmp.Or(m.To.Dir, m.record.To) // an undo need not name it
 	return m, nil
 }
 

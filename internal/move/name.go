@@ -30,7 +30,7 @@ func (m *Move) switchName() error {
 			asked = time.Now()
 		}
 		if err := m.leadsTo(servers, "the target"); err != nil {
-			return exit.Failed(err, "lead it there")
+			return exit.Failed(err, "change its DNS record or proxy; if clients have no such name, give the target's URL as --url")
 		}
 		return nil
 	}

@@ -33,7 +33,7 @@ func steps() []step {
 		{"shut", "the source drops its clients, which keep retrying", (*Move).shut},
 		{stepCopy, "accounts, keys, streams and durables go to the target, which stays shut", (*Move).copy},
 		{stepProve, "compare every stream and durable with the source", (*Move).prove},
-		{stepSwitch, "see that the name leads to the target; after this there is no undo", (*Move).switchName},
+		{stepSwitch, "see that --url leads to the target; after this there is no undo", (*Move).switchName},
 		{stepOpen, "the target takes clients", (*Move).open},
 		{stepMark, "the source stays shut, and says where the space went", (*Move).mark},
 		{"take-up", "plane and services take the space up at the target", (*Move).takeUp},
@@ -61,6 +61,9 @@ func (m *Move) clear() error {
 
 // arriving reports whether the target has the space from this source, and has not opened it.
 func (m *Move) arriving() (bool, error) {
+	if m.To.Dir == "" {
+		return false, nil
+	}
 	found, err := space.Recorded(m.To.Dir, m.name)
 	return found.Away == movingFrom(m.From.Dir), err
 }
@@ -136,7 +139,8 @@ func (m *Move) mark() error {
 func (m *Move) takeUp() error {
 	return m.await(m.Wait, func() error {
 		if m.record.Served && !m.Served(m.To.Dir) {
-			return exit.Failed(fmt.Errorf("no plane runs for space %s in %s", m.name, show.Path(m.To.Dir)), "start plane and services there")
+			return exit.Failed(fmt.Errorf("no plane runs for space %s in %s", m.name, show.Path(m.To.Dir)),
+				"start cotalctl plane serve --all there; if it runs, its log says why")
 		}
 		return nil
 	})

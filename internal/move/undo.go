@@ -24,7 +24,7 @@ func (m *Move) Undo() (*space.Change, error) {
 		return nil, exit.Refused(fmt.Errorf("space %s is not being moved from %s", m.name, show.Path(m.From.Dir)), "")
 	}
 	if m.record.past(stepSwitch) {
-		return nil, exit.Refused(fmt.Errorf("the name of space %s has led to the target, which may have messages that the source lacks", m.name),
+		return nil, exit.Refused(fmt.Errorf("the URL of space %s has led to the target, which may have messages that the source lacks", m.name),
 			fmt.Sprintf("end this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
 	}
 	return m.change(m.undo, action(stepOpen, provision.Update, "the source takes clients, and plane and services take the space up"), clear), nil
@@ -48,7 +48,7 @@ func (m *Move) undo() error {
 		return err
 	}
 	if err := m.giveUp(); err != nil {
-		m.note("warning: the target keeps a shut copy until this command is run again: %s", err)
+		m.note("warning: the target keeps a shut copy until this command is run again with --to %s: %s", show.Arg(m.To.Dir), err)
 	}
 	return remove(m.files.path(".json"))
 }

@@ -83,7 +83,7 @@ func (c credential) hint() string {
 	case c.profile == serveProfile:
 		return "cotalctl mint evictor --set instance=ID --set epoch=0 -o FILE makes this credential"
 	}
-	return "cotalctl rotate system writes a current creds/" + c.profile + ".creds into the space directory"
+	return "cotalctl rotate system writes a current creds/" + c.profile + ".creds into the space directory; give it a Cotal space as --space"
 }
 
 // mayRequest finds a missing grant at the start. The server would only leave the request unanswered.

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -18,6 +19,12 @@ import (
 
 // FilesOnly reports whether the process needs no directory.
 func (c Config) FilesOnly() bool { return c.Creds != "" && c.Observer != "" && c.Kicker != "" }
+
+// HasCreds reports whether a space directory has the system credentials of an evictor.
+func HasCreds(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, "creds", observerProfile+".creds"))
+	return err == nil
+}
 
 // fromDirectory fills in the space, its accounts, and the system credentials that were not named.
 func (c *Config) fromDirectory() error {

@@ -155,7 +155,8 @@ func (c *Client) unanswered(err error) error {
 		return nil
 	}
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
-		return exit.Failed(fmt.Errorf("%w %s: %v", ErrNoPlane, c.where, op.Err), "start it with cotalctl plane serve, or the whole space with cotalctl up")
+		return exit.Failed(fmt.Errorf("%w %s: %v", ErrNoPlane, c.where, op.Err),
+			"start it with cotalctl plane serve, or the whole space with cotalctl up; with --all, they serve it after cotalctl plane enable NAME")
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return exit.Failed(err, "trust the CA of the plane's certificate")
