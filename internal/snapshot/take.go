@@ -1,9 +1,11 @@
 package snapshot
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -34,7 +36,10 @@ func (s Stream) ReadBy(version string) error {
 	return nil
 }
 
-// Take writes the snapshot of a stream. The server gives up when w takes nothing for five seconds.
+// ErrStalled says that the server gave a snapshot up because it was not taken.
+var ErrStalled = errors.New("the server gave up: the store or this machine stalled")
+
+// Take writes the snapshot of a stream. It fails with ErrStalled when w takes nothing for minutes.
 func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, error) {
 	s, err := c.Inspect(ctx, name)
 	if err != nil {
@@ -46,7 +51,8 @@ func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, er
 		s.Bare = true
 		return s, nil
 	}
-	if err := c.receive(ctx, &s, w); err != nil {
+	out := newBuffer(w, bufferedChunks, stallPace)
+	if err := cmp.Or(c.receive(ctx, &s, out), out.close()); err != nil {
 		return s, fmt.Errorf("snapshot of stream %s: %w", name, err)
 	}
 	after, err := c.Inspect(ctx, name)
@@ -62,7 +68,7 @@ func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, er
 	return s, err
 }
 
-func (c *Client) receive(ctx context.Context, s *Stream, w io.Writer) error {
+func (c *Client) receive(ctx context.Context, s *Stream, out *buffer) error {
 	sub, err := c.Conn.SubscribeSync(delivery + rand.Text())
 	if err != nil {
 		return err
@@ -81,12 +87,9 @@ func (c *Client) receive(ctx context.Context, s *Stream, w io.Writer) error {
 			return err
 		}
 		if len(msg.Data) == 0 {
-			if status := msg.Header.Get("Status"); status != "" && status != "204" {
-				return fmt.Errorf("the server gave up: %q", status+" "+msg.Header.Get("Description"))
-			}
-			return nil
+			return ending(msg.Header)
 		}
-		if _, err := w.Write(msg.Data); err != nil {
+		if err := out.add(msg.Data); err != nil {
 			return err
 		}
 		if msg.Reply != "" {
@@ -94,6 +97,18 @@ func (c *Client) receive(ctx context.Context, s *Stream, w io.Writer) error {
 				return err
 			}
 		}
+	}
+}
+
+// ending is what the last message of a snapshot says.
+func ending(h nats.Header) error {
+	switch status := h.Get("Status") + " " + h.Get("Description"); {
+	case h.Get("Status") == "" || h.Get("Status") == "204":
+		return nil
+	case status == "408 No Flow Response":
+		return ErrStalled
+	default:
+		return fmt.Errorf("the server gave up: %q", status)
 	}
 }
 

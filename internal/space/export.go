@@ -185,7 +185,7 @@ func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 		return m, err
 	}
 	_, err = part.Write(text)
-	if err := errors.Join(err, part.Close()); err != nil {
+	if err := cmp.Or(err, part.Close()); err != nil {
 		return m, err
 	}
 	operator, err := s.dir.OperatorSigner()
@@ -212,10 +212,13 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 			return err
 		}
 		*stream, err = c.Take(ctx, stream.Name, part)
-		return errors.Join(err, part.Close())
+		return cmp.Or(err, part.Close())
 	})
 	if errors.Is(err, snapshot.ErrGone) {
 		return nil, exit.Failed(err, "it was deleted meanwhile: run it again")
+	}
+	if errors.Is(err, snapshot.ErrStalled) {
+		return nil, exit.Failed(err, "run it again, or write to a local folder and copy that")
 	}
 	if err == nil && free {
 		err = s.lock()
