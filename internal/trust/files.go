@@ -80,7 +80,11 @@ func Stage(path string, data []byte) error {
 	if err := os.Remove(tempOf(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("leftover: %w", err)
 	}
-	return notWritten(path, writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false))
+	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
+	if err != nil {
+		_ = os.Remove(tempOf(path)) // it may hold a part of a seed
+	}
+	return notWritten(path, err)
 }
 
 // Leftover names the temporary file of path, if a killed run has left one that is private to this user.
