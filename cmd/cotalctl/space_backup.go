@@ -43,7 +43,9 @@ type backupFlags struct {
 }
 
 func (f backupFlags) request(name string) (space.Request, error) {
-	return serverFlags{Server: f.Server, Timeout: f.Timeout, tlsFlags: f.tlsFlags}.request(f.Dir, name)
+	req, err := serverFlags{Server: f.Server, Timeout: f.Timeout, tlsFlags: f.tlsFlags}.request(f.Dir, name)
+	req.Streams = true
+	return req, err
 }
 
 // choose returns the named space, or those that a place has.

@@ -213,6 +213,12 @@ func (c *spaceRestoreCmd) restore(a *app, r *restoration) error {
 		return err
 	}
 	change, release, err := space.Import(a.env(), space.ImportRequest{Request: req}, r.reader)
+	if c.All && errors.Is(err, space.ErrRestored) { // an earlier run came so far
+		if r.Restored = true; !c.json() {
+			printLines(a.stdout, fmt.Sprintf("space %s %s, and stays as it is", r.Space, space.ErrRestored))
+		}
+		return nil
+	}
 	if err != nil {
 		return err
 	}

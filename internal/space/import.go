@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/backup"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -41,7 +42,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
 	s.req.Away = true // the mark is judged with the note
 	i := &importer{Space: s, want: req, backup: r}
-	for _, step := range []func() error{i.read, i.loadContract, i.setReplicas, s.trustable, s.openDir, i.checkDirectory, i.connect,
+	for _, step := range []func() error{i.read, i.loadContract, i.setReplicas, i.trustable, s.openDir, i.checkDirectory, i.connect,
 		i.checkAccounts, i.checkServers} {
 		if err := step(); err != nil {
 			s.Close()
@@ -141,12 +142,29 @@ func (i *importer) setReplicas() error {
 	return nil
 }
 
+// trustable has a hint of its own: a space that is provisioned under the name of the backup would be another.
+func (i *importer) trustable() error {
+	if err := i.Space.trustable(); err != nil {
+		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
+			"and run the server on what cotalctl broker config prints")
+	}
+	return nil
+}
+
+func (i *importer) checkEmbedded() error {
+	if i.broker == nil || i.info.Replicas <= 1 {
+		return nil
+	}
+	return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s", i.name, i.info.Replicas, show.Path(i.req.Dir)),
+		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
+}
+
 // connect finds the broker, has the doctor look at it, and counts the servers that must shut the accounts.
 func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil
 	}
-	for _, step := range []func() error{i.start, i.beFit, i.present, i.greet} {
+	for _, step := range []func() error{i.start, i.checkEmbedded, i.beFit, i.present, i.greet} {
 		if err := step(); err != nil {
 			return err
 		}

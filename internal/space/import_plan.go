@@ -141,7 +141,33 @@ func (i *importer) checkAccounts() error {
 	if !known || i.note.Before == nil {
 		return nil
 	}
-	return i.checkEmpty()
+	err := i.checkEmpty()
+	if errors.Is(err, errHoldsMessages) && i.restoredBefore() {
+		return exit.Refused(fmt.Errorf("space %s %w: a restore would replace its messages", i.name, ErrRestored),
+			"to go back to the backup once more, restore into another directory")
+	}
+	return err
+}
+
+// ErrRestored refuses a backup that is in force already.
+var ErrRestored = errors.New("was restored from this backup before")
+
+// restoredBefore reports whether this backup was restored here, and the servers have gone on from it: the store may have been lost since.
+func (i *importer) restoredBefore() bool {
+	if id, err := i.dir.RestoredFrom(i.name); err != nil || id != i.note.Backup {
+		return false
+	}
+	return i.eachAccount(snapshot.Reading(), nil, func(a *trust.Account, c *snapshot.Client) error {
+		for _, want := range i.Streams[a.Name] {
+			if want.Settings().Storage == "memory" {
+				continue
+			}
+			if got, err := c.Info(i.env.Context, want.Name); err != nil || got.State.LastSeq < want.State.LastSeq {
+				return cmp.Or(err, errHoldsMessages)
+			}
+		}
+		return nil
+	}) == nil
 }
 
 var errHoldsMessages = errors.New("a restore would replace them")

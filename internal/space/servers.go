@@ -170,6 +170,10 @@ func (s *Space) unheard(by string) error {
 		return nil
 	}
 	err = fmt.Errorf("no server runs on %s, and these would not be told: %s", show.Path(s.req.Dir), strings.Join(at, ", "))
+	if s.req.Streams {
+		return exit.Refused(fmt.Errorf("no server runs on %s, and its streams are on %s", show.Path(s.req.Dir), strings.Join(at, ", ")),
+			"name them with --server URL[,URL…]")
+	}
 	if s.applying {
 		return exit.Refused(err, "name them with --server URL[,URL…], or change the directory alone with --offline")
 	}

@@ -116,6 +116,9 @@ func (s *Space) Reopen() error {
 		return err
 	}
 	s.info.Away = ""
+	if note != nil {
+		return s.dir.NoteRestored(s.name, note.Backup)
+	}
 	return s.dir.NoteRestoring(s.name, nil)
 }
 

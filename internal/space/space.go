@@ -32,6 +32,7 @@ type Request struct {
 	Options  []nats.Option     // of every connection, beside its credential
 	Creds    string            // system credential for pushing claims; "" is the directory's
 	PlanOnly bool              // nothing may change, not even the directory
+	Streams  bool              // the command is about what the servers store, so it cannot be offline
 	Offline  bool              // the directory alone is to change, though it has servers elsewhere
 	Restart  bool              // a running server cannot be told later of what changed offline
 	Fit      *FitRequest       // the doctor is asked first; nil: it is not

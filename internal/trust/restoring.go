@@ -55,6 +55,20 @@ func (d *Dir) NoteRestoring(space string, r *Restoring) error {
 	return d.writeNote(restoringRel(space), r)
 }
 
+// NoteRestored replaces the note of a restore that has ended with one that only names its backup.
+func (d *Dir) NoteRestored(space, backup string) error {
+	return d.NoteRestoring(space, &Restoring{Backup: backup, Mark: "it was restored", Stage: RestoreOpening})
+}
+
+// RestoredFrom names the backup of the last restore of a space, if that came as far as to let clients in.
+func (d *Dir) RestoredFrom(space string) (string, error) {
+	var r Restoring
+	if _, err := d.readNote(restoringRel(space), &r); err != nil || r.Stage != RestoreOpening {
+		return "", err
+	}
+	return r.Backup, nil
+}
+
 // DropUnpacked removes a space that a restore brought into the directory. Its record goes last, so that a killed run can be repeated.
 func (d *Dir) DropUnpacked(space string, r *Restoring) error {
 	if !d.held.Load() {
