@@ -27,7 +27,7 @@ type Conn struct {
 	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
 	Tags    []string // of the user JWT
 
-	Subscriptions []string // only from [Evictor.Subscribers]
+	Subscriptions []string // only from [Evictor.Subscribers] and [Evictor.Listeners]
 
 	// TagsUnknown is set if this may be a login through a callout, on a server release that drops the tags of those.
 	TagsUnknown bool
@@ -55,13 +55,21 @@ type connInfo struct {
 	Subs                []string `json:"subscriptions_list"`
 }
 
+// query is a request for CONNZ.
+type query struct {
+	User  string `json:"user"`
+	Auth  bool   `json:"auth"` // users and tags too, for which the server verifies each JWT again
+	Subs  bool   `json:"subscriptions"`
+	Limit int    `json:"limit"`
+}
+
 // connections lists the accounts on the servers, for one user name or for all. It asks for a single page: paging by offset skips
 // connections when others close in between.
-func (e *Evictor) connections(ctx context.Context, servers []server, user string, subs bool) (conns []Conn, failure error) {
+func (e *Evictor) connections(ctx context.Context, servers []server, ask query) (conns []Conn, failure error) {
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
 	}
-	if user == "" {
+	if ask.User == "" {
 		select {
 		case e.scans <- struct{}{}:
 			defer func() { <-e.scans }()
@@ -69,7 +77,8 @@ func (e *Evictor) connections(ctx context.Context, servers []server, user string
 			return nil, fmt.Errorf("%w: %w", ErrIncomplete, ctx.Err())
 		}
 	}
-	body, err := json.Marshal(map[string]any{"auth": true, "limit": math.MaxInt32, "user": user, "subscriptions": subs})
+	ask.Limit = math.MaxInt32
+	body, err := json.Marshal(ask)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +87,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, user string
 		failure = cmp.Or(failure, err)
 		for _, s := range servers {
 			if r := got[s.ID]; r != nil {
-				page, err := r.page(account, user != "")
+				page, err := r.page(account, ask.User != "")
 				conns, failure = append(conns, page...), cmp.Or(failure, err)
 			}
 		}

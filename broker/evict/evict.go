@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -49,9 +50,10 @@ type Config struct {
 
 // Evictor scans the connections of some accounts. It is safe for concurrent use.
 type Evictor struct {
-	config Config
-	scans  chan struct{}
-	pause  func(context.Context, time.Duration) error
+	config    Config
+	listeners atomic.Pointer[map[connID]Conn] // as last listed with their users
+	scans     chan struct{}
+	pause     func(context.Context, time.Duration) error
 }
 
 // New checks the configuration. It sends nothing.
@@ -78,7 +80,7 @@ func New(c Config) (*Evictor, error) {
 // come those that were seen. A match that reads tags must heed [Conn.TagsUnknown], as [Evictor.Find] does.
 func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, error) {
 	servers, rosterErr := e.roster(ctx)
-	conns, err := e.connections(ctx, servers, "", false)
+	conns, err := e.connections(ctx, servers, query{Auth: true})
 	if match != nil {
 		conns = slices.DeleteFunc(conns, func(c Conn) bool { return !match(c) })
 	}
@@ -88,7 +90,7 @@ func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, err
 // Subscribers returns all connections with their subscriptions. With an error come those that were seen.
 func (e *Evictor) Subscribers(ctx context.Context) ([]Conn, error) {
 	servers, rosterErr := e.roster(ctx)
-	conns, err := e.connections(ctx, servers, "", true)
+	conns, err := e.connections(ctx, servers, query{Subs: true, Auth: true})
 	return conns, cmp.Or(rosterErr, err)
 }
 

@@ -196,7 +196,7 @@ start, which provisions every callout, took %.0f s, and its stop %.1f s. Each fi
 
 func TestHostTiming(t *testing.T) {
 	timing.Measuring(t)
-	const rest, watch = 5 * time.Second, 10 * time.Second
+	const rest, watch = 12 * time.Second, 10 * time.Second // an idle pull is long after 10 s
 	s, b := &planeShell{loginSite: newLoginSite(t)}, cotaltest.NewBroker(t, 1)
 	b.Grow(*hostSpaces, *hostAgents)
 	server, flags := b.Processes[0], fmt.Sprintf("--dir %s --server %s --exchange 127.0.0.1:0", b.Dir, b.URL)
@@ -225,7 +225,7 @@ func TestHostTiming(t *testing.T) {
 	began = time.Now()
 	server.Restart()
 	bareStart := time.Since(began).Seconds()
-	time.Sleep(rest)
+	time.Sleep(rest / 2)
 	bareCPU, bareMemory := timing.CPUPercent(t, watch, server.PID()), timing.MemoryMB(t, server.PID())
 	h, start := serve()
 	own, startCPU := h.Process.Pid, timing.CPUSeconds(t, h.Process.Pid)

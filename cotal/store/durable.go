@@ -20,6 +20,8 @@ const (
 	maxBatchBytes = 8 << 20
 	maxGiveBack   = 100_000 // sequences; what lies further back returns after ack_wait
 
+	shortPull, longPull = 2 * time.Second, 30 * time.Second // of [Durable.Consume]: after work, and when there is none
+
 	// CodeNoConsumer is JetStream's number for a consumer that does not exist.
 	CodeNoConsumer = 10014
 )
@@ -94,8 +96,15 @@ func (d *Durable) Ensure(ctx context.Context) error {
 // Only its sole reader may call it, while it holds no message.
 func (d *Durable) GiveBack(ctx context.Context) error {
 	info, err := d.Info(ctx)
-	if err != nil || info.NumAckPending == 0 {
+	if err != nil {
 		return err
+	}
+	return d.giveBack(ctx, info)
+}
+
+func (d *Durable) giveBack(ctx context.Context, info *nats.ConsumerInfo) error {
+	if info.NumAckPending == 0 {
+		return nil
 	}
 	// The info does not say which sequences are pending. The server ignores the others.
 	last := info.Delivered.Stream
@@ -146,6 +155,11 @@ func (m *Delivery) Answer(ctx context.Context, answer string) error {
 // Fetch waits for a first message, and returns it with those that are there already, at most limit. It returns none after
 // wait, or at once if wait is 0. It also serves a consumer without acknowledgements. Only one Fetch may run at a time.
 func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (batch []*Delivery, err error) {
+	return d.fetch(ctx, limit, wait, nil)
+}
+
+// fetch gives its pull up, with all that came of it, when the connection changes.
+func (d *Durable) fetch(ctx context.Context, limit int, wait time.Duration, changed <-chan nats.Status) (batch []*Delivery, err error) {
 	if d.sub == nil {
 		d.inbox, d.msgs = d.Conn.NewInbox()+".", make(chan *nats.Msg, 2*MaxBatch)
 		if d.sub, err = d.Conn.ChanSubscribe(d.inbox+"*", d.msgs); err != nil {
@@ -170,6 +184,9 @@ func (d *Durable) Fetch(ctx context.Context, limit int, wait time.Duration) (bat
 			return batch, ctx.Err()
 		case <-silence.C:
 			return batch, nil
+		case <-changed:
+			d.Close() // the server drops a pull that nobody listens to
+			return nil, nil
 		case msg := <-d.msgs:
 			if m := d.delivery(msg); m != nil {
 				batch = append(batch, m)
@@ -221,14 +238,26 @@ func (d *Durable) Close() {
 // Consume hands batches in stream order to handle, which answers each message, until ctx ends or handle fails. It is for
 // the consumer's sole reader: at its start, and whenever nothing arrives, it gives back what is pending.
 func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Context, []*Delivery) error) error {
-	const idle = 2 * time.Second
 	defer d.Close()
-	for {
-		if err := d.GiveBack(ctx); err != nil {
+	changed := d.Conn.StatusChanged(nats.CONNECTED, nats.CLOSED)
+	defer d.Conn.RemoveStatusListener(changed)
+	for wait := shortPull; ; {
+		info, err := d.Info(ctx)
+		if err != nil {
+			return err
+		} else if err := d.giveBack(ctx, info); err != nil {
 			return err
 		}
-		for {
-			batch, err := d.Fetch(ctx, limit, idle)
+		// A cluster loses a pull with its leader, and says nothing. A single server loses it only with the connection.
+		if info.Cluster != nil || info.Config.MaxRequestExpires != 0 || info.NumAckPending > 0 || d.sub == nil {
+			wait = shortPull
+		}
+		for ; ; wait = shortPull {
+			var giveUp <-chan nats.Status
+			if wait > shortPull {
+				giveUp = changed
+			}
+			batch, err := d.fetch(ctx, limit, wait, giveUp)
 			if err != nil {
 				return err
 			} else if len(batch) == 0 {
@@ -239,5 +268,6 @@ func (d *Durable) Consume(ctx context.Context, limit int, handle func(context.Co
 				return err
 			}
 		}
+		wait = min(4*wait, longPull)
 	}
 }

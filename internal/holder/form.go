@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,9 +25,7 @@ type Forms struct {
 func NewForms(c *contract.Contract) *Forms {
 	known := &Contract{Contract: c}
 	known.findPrefixes()
-	f := &Forms{map[string]bool{}, known.spacePrefixes}
-	collectWords(f.words, reflect.ValueOf(c), map[uintptr]bool{})
-	return f
+	return &Forms{wordsOf(c), known.spacePrefixes}
 }
 
 // mostNames bounds the renamed words of a set. The others stay as they are.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
@@ -109,8 +110,7 @@ func (h *Holder) meaningful(word string) bool {
 	}
 	c := h.Contract
 	if c != nil && c.words == nil {
-		c.words = map[string]bool{}
-		collectWords(c.words, reflect.ValueOf(c.Contract), map[uintptr]bool{})
+		c.words = wordsOf(c.Contract)
 	}
 	return c != nil && (c.words[anyWord] || c.words[word] || strings.Contains(h.Space, word) || strings.Contains(h.Spaces[0], word))
 }
@@ -172,6 +172,25 @@ var glued = regexp.MustCompile(`[\pL\d}]\{|\}[\pL\d]`)
 
 // anyWord is among the words of a contract with a glued placeholder. Such a contract gets no masks.
 const anyWord = "*"
+
+type contractWords struct {
+	of    *contract.Contract
+	words map[string]bool
+}
+
+// lastWords lets the spaces of a process share the words of their contract.
+var lastWords atomic.Pointer[contractWords]
+
+// wordsOf returns a map that must not be changed.
+func wordsOf(c *contract.Contract) map[string]bool {
+	last := lastWords.Load()
+	if last == nil || last.of != c {
+		last = &contractWords{c, map[string]bool{}}
+		collectWords(last.words, reflect.ValueOf(c), map[uintptr]bool{})
+		lastWords.Store(last)
+	}
+	return last.words
+}
 
 // collectWords adds the words of every string below a value.
 func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool) {

@@ -18,6 +18,8 @@ type Rule struct {
 	QueueName string
 
 	kind     *Kind
+	number   int                // in [Rules.All]
+	indexed  bool               // a selection has wanted it
 	within   []compile.Boundary // boundaries of a confined rule that name no parameter
 	ofHolder []contract.Bound   // those that do
 }
@@ -55,6 +57,7 @@ type Rules struct {
 
 	binding    map[*contract.Profile]*selection // the rules that bind each profile, once it is met
 	identities *selection                       // the rules that say which tokens carry parameters
+	indexed    families
 	families   int
 	bounds     map[boundsKey][]compile.Boundary // of confined rules, for holders that were compiled here
 }
@@ -103,7 +106,7 @@ func (r *Rule) addStated(patterns ...subject.Pattern) {
 }
 
 func (rules *Rules) add(r *Rule) {
-	rules.All = append(rules.All, r)
+	r.number, rules.All = len(rules.All), append(rules.All, r)
 	for _, f := range r.Subjects {
 		rules.families++
 		f.order = rules.families

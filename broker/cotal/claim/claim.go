@@ -17,9 +17,6 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// watchEvery is how often the holder reads its claim.
-const watchEvery = time.Second
-
 // Claim is a claim that [Take] has won. It is safe for concurrent use. Call [Claim.Release] also after a fence.
 type Claim struct {
 	space           string
@@ -101,16 +98,19 @@ func (c *Claim) read(ctx context.Context) (row ledger.Row, r rows.Plane, err err
 }
 
 // watch lets an idle plane notice that it was displaced.
-func (c *Claim) watch() {
-	tick := time.NewTicker(watchEvery)
+func (c *Claim) watch(every time.Duration) {
+	tick := time.NewTicker(every)
 	defer tick.Stop()
+	ledgerClosed, recordsClosed := c.ledger.conn.StatusChanged(nats.CLOSED), c.records.conn.StatusChanged(nats.CLOSED)
 	for {
 		select {
 		case <-c.Done():
 			return
+		case <-ledgerClosed:
+		case <-recordsClosed:
 		case <-tick.C:
-			_ = c.Check(c.alive) // a lost claim shows in Err, and a failed read is repeated
 		}
+		_ = c.Check(c.alive) // a lost claim shows in Err, and a failed read is repeated
 	}
 }
 

@@ -1,6 +1,7 @@
 package claim
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -27,6 +28,7 @@ type Oracle interface {
 type Config struct {
 	Space  string
 	Oracle Oracle
+	Watch  time.Duration // how often the holder reads its claim unasked; each second if 0
 
 	// Dial opens a new connection with a credential of the profile, applying the options after its own. The claim owns the
 	// connection. The credentials of auth-scanner and records-scanner must not expire or leave the process. Those of auth-barrier
@@ -58,7 +60,7 @@ func Take(ctx context.Context, config Config) (*Claim, error) {
 	if err := c.Err(); err != nil {
 		return nil, errors.Join(err, c.Release(ctx))
 	}
-	go c.watch()
+	go c.watch(cmp.Or(config.Watch, time.Second))
 	return c, nil
 }
 

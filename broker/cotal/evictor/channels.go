@@ -61,7 +61,8 @@ func (c *Client) LiveChannels(ctx context.Context) (map[string][]string, error) 
 
 // liveChannels tells only the subscriptions to chat: others hold inboxes and the nonces of calls.
 func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome) (any, *ep.Error) {
-	conns, err := s.config.Evictor.Subscribers(ctx)
+	chat := "cotal." + s.config.Space + ".chat.*.*."
+	conns, err := s.config.Evictor.Listeners(ctx, chat)
 	if err != nil {
 		return nil, ep.Refuse(ep.Unavailable, "%.300v", err)
 	}
@@ -69,7 +70,7 @@ func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome)
 	for _, conn := range conns {
 		principal := conn.Tag("principal")
 		for _, subject := range conn.Subscriptions {
-			channel, ok := strings.CutPrefix(subject, "cotal."+s.config.Space+".chat.*.*.")
+			channel, ok := strings.CutPrefix(subject, chat)
 			if ok && principal > q.After && wire.ValidateChannelPattern(channel) == nil {
 				live[principal] = append(live[principal], channel)
 			}

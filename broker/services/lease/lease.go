@@ -3,6 +3,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -33,7 +34,8 @@ type row struct {
 // Lease is one copy's view of the row. It is not safe for concurrent use. Its methods take a connection of the profile supervisor.
 type Lease struct {
 	Space  ep.Space
-	Holder string // no two copies that run at one time have the same
+	Holder string        // no two copies that run at one time have the same
+	Renew  time.Duration // between two renewals; a second if 0
 
 	revision uint64 // of this copy's last write
 }
@@ -96,7 +98,7 @@ func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 // again: whoever has had it meanwhile ends this copy's epoch before working.
 func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	for {
-		if err := store.Sleep(ctx, renewInterval); err != nil {
+		if err := store.Sleep(ctx, cmp.Or(l.Renew, renewInterval)); err != nil {
 			return err
 		} else if err := l.set(ctx, nc, ep.Incarnation{}); err != nil {
 			return err

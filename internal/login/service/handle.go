@@ -45,6 +45,10 @@ func (s *Service) admit(ctx context.Context, request *jwt.AuthorizationRequest) 
 	if err := checkLimits(grant.Profile, request); err != nil {
 		return answer, err
 	}
+	select {
+	case s.reader.used <- struct{}{}:
+	default:
+	}
 	user, err := grant.Mint(ctx, s.reader.rows.Load(), s.signers[grant.Account])
 	if err != nil {
 		return answer, err

@@ -29,6 +29,7 @@ const (
 // reader is the second connection of the service, with which it reads required rows.
 type reader struct {
 	rows atomic.Pointer[rows.Reader]
+	used chan struct{} // a login has come
 
 	mu      sync.Mutex
 	dial    func(login []nats.Option) (*nats.Conn, error) // set while Run runs
@@ -67,16 +68,33 @@ func (s *Service) startReader(ctx context.Context, dial func([]nats.Option) (*na
 		return nil, err
 	}
 	group.Go(func() {
-		for ticks := time.Tick(readerInterval); ; {
-			select {
-			case <-ctx.Done():
-				return
-			case <-ticks:
-				_ = s.tendReader(ctx) // logged
-			}
+		for s.pauseReader(ctx) {
+			_ = s.tendReader(ctx) // logged
 		}
 	})
 	return stop, nil
+}
+
+// pauseReader waits until the reader is to be tended. One that works may rest until a login comes.
+func (s *Service) pauseReader(ctx context.Context) bool {
+	r := &s.reader
+	r.mu.Lock()
+	works := r.failure == ""
+	r.mu.Unlock()
+	soonest := time.After(readerInterval)
+	if works && s.config.Rest > 0 {
+		select {
+		case <-ctx.Done():
+		case <-r.used:
+		case <-time.After(s.config.Rest):
+		}
+	}
+	select {
+	case <-ctx.Done():
+		return false
+	case <-soonest:
+		return true
+	}
 }
 
 // tendReader takes up a new credential, proves the buckets again, and logs when the result changes.

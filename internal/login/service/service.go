@@ -30,6 +30,7 @@ type Config struct {
 	// Reader returns the credential that reads required rows, as the text of its file. Run asks again every few seconds,
 	// and connects anew when the text has changed.
 	Reader func() ([]byte, error)
+	Rest   time.Duration // how long Run may leave that out, and the proof of the buckets, while nobody logs in
 
 	// As in [callout.Config].
 	Workers, Queue int
@@ -50,6 +51,7 @@ type Service struct {
 // New loads the rules and checks that the keys can sign for them. End the service with Drain, also if it was not started.
 func New(c Config) (*Service, error) {
 	s := &Service{config: c, log: c.Log, signers: map[string]*mint.Issuer{}}
+	s.reader.used = make(chan struct{}, 1)
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/evictord"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane"
 	"github.com/cotalctl/cotalctl/cotal/store"
+	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
@@ -29,6 +31,9 @@ import (
 const (
 	lockName              = "plane.lock"
 	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // between two starts of a space
+	scanInterval          = 500 * time.Millisecond                   // between two looks at the records of all spaces
+	recheck               = 10 * time.Second                         // see [plane.Config]
+	renewInterval         = 2 * time.Second                          // of a lease
 	turnTime              = 15 * time.Second                         // after which a space that starts no longer holds up the next
 )
 
@@ -64,6 +69,9 @@ func New(p Parts) (*Host, error) {
 	if errors.Is(err, trust.ErrNotMade) {
 		err = space.NoDir(p.Plane.Space.Dir, trust.ErrNotMade)
 	}
+	p.Plane.Pings, p.Plane.Recheck = (&connect.Pings{Every: time.Second}).Share, recheck
+	p.Plane.Space.Options = append(slices.Clip(p.Plane.Space.Options), p.Plane.Pings)
+	p.renew = renewInterval
 	p.pool = &evictord.Pool{Log: p.Plane.Log.With("part", "evictor")}
 	return &Host{parts: p, log: p.Plane.Log, dir: dir, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), spaces: map[string]*entry{}}, err
 }
@@ -86,7 +94,7 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 	h.parts.Plane.Shared = shared
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	for told := false; life.Err() == nil; _ = store.Sleep(life, recordInterval) {
+	for told := false; life.Err() == nil; _ = store.Sleep(life, scanInterval) {
 		if h.scan(life, &serving) && !told {
 			told = true
 			h.ready.Store(true)

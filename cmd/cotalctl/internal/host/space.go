@@ -31,7 +31,8 @@ type Parts struct {
 	AuthTimeout time.Duration // of the servers; 0 is their default
 
 	pool   *evictord.Pool
-	paused func() // hears that the start waits, and needs no processor
+	renew  time.Duration // of the lease
+	paused func()        // hears that the start waits, and needs no processor
 }
 
 // Space is the running parts of a space.
@@ -115,7 +116,7 @@ func (s *Space) startPlane() (err error) {
 
 func (s *Space) startServices() error {
 	at := s.parts.Plane.Space
-	s.services = servicesd.New(servicesd.Config{Plane: api.Operator(at.Dir, at.Name), Options: at.Options, Holder: s.parts.Holder,
+	s.services = servicesd.New(servicesd.Config{Plane: api.Operator(at.Dir, at.Name), Options: at.Options, Holder: s.parts.Holder, Renew: s.parts.renew,
 		Services: s.parts.Services, Registered: s.Plane.Registered, TakingOver: s.parts.paused, Log: s.log("services")})
 	return s.run(s.services.Run, s.services.Ready)
 }

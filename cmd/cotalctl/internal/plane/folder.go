@@ -36,16 +36,9 @@ func folderPath(r *space.Resident, name string) string {
 
 // prepareFolder writes the keys and the logins file. At the first start it also provisions the callout and, last, marks the space.
 func (s *Server) prepareFolder(ctx context.Context) (err error) {
-	if shared := s.config.Shared; shared != nil { // waiting here has no timeout, unlike waiting for the directory
-		select {
-		case shared.editing <- struct{}{}:
-			defer func() { <-shared.editing }()
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 	var before trust.SpaceInfo
-	if err := s.space.Edit(ctx, func(info *trust.SpaceInfo) error { before = *info; return s.writeFiles() }); err != nil {
+	write := func(info *trust.SpaceInfo) error { before = *info; return s.writeFiles() }
+	if err := s.inTurn(ctx, func(ctx context.Context) error { return s.space.Edit(ctx, write) }); err != nil {
 		return err
 	}
 	if s.rules, err = loader.Load(s.path(loginsName), loader.Options{Dir: s.space.Dir.Path()}); err != nil {
@@ -59,14 +52,27 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	if before.Plane {
 		return s.extendCallout(ctx)
 	}
-	if err := s.provisionCallout(ctx); err != nil {
+	if err := s.inTurn(ctx, s.provisionCallout); err != nil {
 		return err
 	}
-	if err := Enable(ctx, s.space); err != nil {
+	if err := s.inTurn(ctx, func(ctx context.Context) error { return Enable(ctx, s.space) }); err != nil {
 		return err
 	}
 	s.log.Info("from now on only the plane issues credentials to principals", "space", s.space.Name)
 	return nil
+}
+
+// inTurn lets one plane of a process at a time edit the directory. Waiting here has no timeout, unlike waiting for the directory.
+func (s *Server) inTurn(ctx context.Context, edit func(context.Context) error) error {
+	if shared := s.config.Shared; shared != nil {
+		select {
+		case shared.editing <- struct{}{}:
+			defer func() { <-shared.editing }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return edit(ctx)
 }
 
 func (s *Server) writeFiles() (err error) {
@@ -105,7 +111,7 @@ func (s *Server) extendCallout(ctx context.Context) error {
 	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {
 		return err
 	}
-	return s.provisionCallout(ctx)
+	return s.inTurn(ctx, s.provisionCallout)
 }
 
 // provisionCommand writes the callout's files again.

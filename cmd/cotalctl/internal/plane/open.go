@@ -35,7 +35,7 @@ func (s *Server) openSpace(context.Context) (err error) {
 // dial connects for a duty. Nothing is buffered while the server is away: a write must not arrive after its caller has given up.
 func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*nats.Conn, error) {
 	log := s.log.With("connection", d.Profile)
-	return s.space.Dial(ctx, d, append([]nats.Option{nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
+	return s.space.Dial(ctx, d, append([]nats.Option{nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval), s.config.Pings,
 		nats.ReconnectHandler(func(*nats.Conn) { log.Info("reconnected") }),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			if !errors.Is(err, nats.ErrAuthExpired) { // the reconnect renews it
@@ -79,7 +79,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 }
 
 func (s *Server) takeClaim(ctx context.Context, oracle *evictor.Client) (err error) {
-	s.claim, err = claim.Take(ctx, claim.Config{Space: s.space.Name, Oracle: oracle,
+	s.claim, err = claim.Take(ctx, claim.Config{Space: s.space.Name, Oracle: oracle, Watch: s.config.Recheck,
 		Dial: func(ctx context.Context, profile string, options ...nats.Option) (*nats.Conn, error) {
 			return s.space.Dial(ctx, space.Duty{Profile: profile}, options...)
 		}})

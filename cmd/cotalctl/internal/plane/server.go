@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -44,6 +45,10 @@ type Config struct {
 	Lifetime time.Duration    // of a bearer; 15 minutes if 0
 	Log      *slog.Logger
 	Buffer   *service.LogBuffer // the one that Log writes to, if any
+
+	// For a process with many planes:
+	Pings   nats.Option   // follows the ping interval of a connection that reconnects
+	Recheck time.Duration // between two looks at the claim, and at the ledger's shape while nobody logs in; 0 is 1 s and 2 s
 
 	Commands  wire.Registry // that handles may grant
 	MaxSturdy time.Duration // of a sturdy handle; 30 days if 0

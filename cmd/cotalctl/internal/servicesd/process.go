@@ -32,7 +32,8 @@ type Config struct {
 	Server   string // URLs of the broker; "" is those that the plane has
 	Options  []nats.Option
 	Services []services.Service
-	Holder   string // names the copy in the lease; random if ""
+	Holder   string        // names the copy in the lease; random if ""
+	Renew    time.Duration // of the lease; each second if 0
 
 	Registered func() <-chan struct{} // optional: see [duty.Env]
 	TakingOver func()                 // optional: hears that the copy begins to wait for a takeover
@@ -58,7 +59,7 @@ const starting, waiting, working = "starting", "waiting", "working"
 
 // New returns a process. It connects to nothing.
 func New(c Config) *Process {
-	p := &Process{config: c, lease: lease.Lease{Holder: cmp.Or(c.Holder, rand.Text())}}
+	p := &Process{config: c, lease: lease.Lease{Holder: cmp.Or(c.Holder, rand.Text()), Renew: c.Renew}}
 	p.state.Store(starting)
 	p.metrics = newMetrics(p)
 	return p
