@@ -27,7 +27,7 @@ type Conn struct {
 	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
 	Tags    []string // of the user JWT
 
-	Subscriptions []string // only from [Evictor.Subscribers] and [Evictor.Listeners]
+	Subscriptions []string // only from [Evictor.Listeners]
 
 	// TagsUnknown is set if this may be a login through a callout, on a server release that drops the tags of those.
 	TagsUnknown bool

@@ -87,13 +87,6 @@ func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, err
 	return conns, cmp.Or(rosterErr, err)
 }
 
-// Subscribers returns all connections with their subscriptions. With an error come those that were seen.
-func (e *Evictor) Subscribers(ctx context.Context) ([]Conn, error) {
-	servers, rosterErr := e.roster(ctx)
-	conns, err := e.connections(ctx, servers, query{Subs: true, Auth: true})
-	return conns, cmp.Or(rosterErr, err)
-}
-
 // Find is a sweep for the connections tagged "principal:" + principal. Tags in only, such as "uid:abc", narrow it: a connection is
 // left out if it has a tag of such a name and none of the listed values. One without a tag of that name is included.
 func (e *Evictor) Find(ctx context.Context, principal string, only ...string) ([]Conn, error) {

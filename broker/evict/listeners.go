@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Listeners is [Evictor.Subscribers] for the connections with a subscription that begins with prefix. It is cheaper to repeat: such
-// a connection has finished its login and keeps its user and tags, so the servers are asked for those only when one is new.
+// Listeners returns the connections that have a subscription that begins with prefix. With an error come those that were seen.
+// Such a connection has finished its login and keeps its user and tags, so the servers are asked for those only when one is new.
 func (e *Evictor) Listeners(ctx context.Context, prefix string) ([]Conn, error) {
 	deaf := func(c Conn) bool {
 		return !slices.ContainsFunc(c.Subscriptions, func(subject string) bool { return strings.HasPrefix(subject, prefix) })

@@ -136,7 +136,7 @@ func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user str
 	if err != nil {
 		return "", err
 	}
-	sets, err := issue.Granted(r.Contract, r.Topology, scope, p, []string{name})
+	sets, err := issue.Order{Contract: r.Contract, Topology: r.Topology, Profile: p, Judge: r.env.judge}.Granted(scope, []string{name})
 	if err != nil {
 		return "", err
 	}

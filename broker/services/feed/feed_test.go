@@ -55,6 +55,7 @@ func TestFeed(t *testing.T) {
 		})
 	}
 	round("KeyValuePutOp [team.>] [ops team.>] true")
+	round("KeyValuePutOp [team.>] [ops team.>] true")            // the evictor knows the connection by now
 	round("KeyValuePutOp [] [ops team.>] true", "local.unknown") // the evictor does not answer this caller
 
 	stop = s.Services(delivery.Start)
