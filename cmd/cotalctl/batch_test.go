@@ -152,6 +152,9 @@ func (f fleet) fill(t *testing.T, killAfter int, then func(file string, d *trust
 }
 
 func TestLongBatch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes minutes")
+	}
 	const spaces, agents = 100, 100
 	for name, killAfter := range map[string]int{"whole": 0, "killed": spaces * agents} {
 		t.Run(name, func(t *testing.T) {
