@@ -50,7 +50,9 @@ func (s *Store) standBy(ctx context.Context, c Config) error {
 		before := s.last
 		err := s.checkFormat(ctx, c.Space)
 		if err == nil {
-			s.last, err = s.lastSequence(ctx)
+			var last message
+			last, err = s.lastMessage(ctx)
+			s.last = last.stored
 		}
 		if errors.Is(err, ErrFormat) || ctx.Err() != nil {
 			return cmp.Or(context.Cause(ctx), err)
@@ -104,19 +106,20 @@ func (s *Store) checkFormat(ctx context.Context, space string) error {
 	return nil
 }
 
-func (s *Store) lastSequence(ctx context.Context) (uint64, error) {
+// lastMessage asks the leader how the stream ends. Of an empty stream it gives only the last sequence.
+func (s *Store) lastMessage(ctx context.Context) (message, error) {
 	m, err := s.get(ctx, getRequest{LastFor: ">"})
 	if err != nil {
-		return 0, err
+		return message{}, err
 	}
 	if m != nil {
-		return m.stored, nil
+		return *m, nil
 	}
 	info, err := s.info(ctx)
 	if err != nil {
-		return 0, err
+		return message{}, err
 	}
-	return info.State.LastSeq, nil
+	return message{stored: info.State.LastSeq}, nil
 }
 
 // takeOver answers pings before it writes, so that no standby sees its write and nobody behind it.

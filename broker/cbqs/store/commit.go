@@ -119,32 +119,23 @@ func (s *Store) commit(messages []message) error {
 
 // isStored asks the leader, for as long as it takes, how the stream ends: as before the commit, with it, or otherwise (ErrFenced).
 func (s *Store) isStored(count int, id string) (bool, error) {
-	for {
-		m, err := s.get(s.life, getRequest{LastFor: ">"})
-		switch {
-		case err != nil && !pause(s.life, retryEvery):
+	m, err := s.lastMessage(s.life)
+	for ; err != nil; m, err = s.lastMessage(s.life) {
+		if !pause(s.life, retryEvery) {
 			return false, s.Err()
-		case err != nil:
-			continue
-		case m == nil:
-			last, err := s.lastSequence(s.life)
-			if err != nil || last == s.last {
-				return false, nil
-			}
-			m = &message{stored: last}
 		}
-		switch {
-		case m.stored == s.last:
-			return false, nil
-		case m.stored == s.last+uint64(count) && m.header.Get(commitHeader) == id:
-			return true, nil
-		case m.stored < s.last:
-			return false, fmt.Errorf("%w: it has lost acknowledged messages, and ends at %d instead of %d", ErrFenced, m.stored, s.last)
-		case m.header.Get(commitHeader) == id:
-			return false, fmt.Errorf("%w: the server has stored a part of a batch, as it does when it gets full", ErrFenced)
-		}
-		return false, errReplaced
 	}
+	switch ours := m.header.Get(commitHeader) == id; {
+	case m.stored == s.last:
+		return false, nil
+	case m.stored == s.last+uint64(count) && ours:
+		return true, nil
+	case m.stored < s.last:
+		return false, fmt.Errorf("%w: it has lost acknowledged messages, and ends at %d instead of %d", ErrFenced, m.stored, s.last)
+	case ours:
+		return false, fmt.Errorf("%w: the server has stored a part of a batch, as it does when it gets full", ErrFenced)
+	}
+	return false, errReplaced
 }
 
 // send publishes the messages as one atomic batch, and waits for the server's answer to each.
