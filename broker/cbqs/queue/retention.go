@@ -16,7 +16,8 @@ func (q *Queue) trim(ctx context.Context) (floor uint64, err error) {
 	return q.log.Trim(ctx, q.durableSettings())
 }
 
-// showsFloor reports whether a refusal may tell that the floor has moved. It must not move back after that, even over a restart.
+// showsFloor reports whether a refusal can reveal that retention has dropped a record. The floor must be durable before a client
+// gets such a refusal, or a restart could bring the record back.
 func showsFloor(refusal error) bool {
 	return errors.Is(refusal, cbqs.CursorTooOld) || errors.Is(refusal, cbqs.LeaseStale) || errors.Is(refusal, cbqs.CheckpointNotFound)
 }
