@@ -57,7 +57,7 @@ lint:
 
 # Checks the types of every package for Windows and macOS.
 platforms:
-	$(GO) test -count=1 -vet=off ./internal/imports -run TestPlatforms
+	$(GO) test -count=1 -vet=off ./internal/test/imports -run TestPlatforms
 
 # Every Fuzz target of the module for FUZZTIME each; it fails when it finds no target, or fuzzed nothing.
 fuzz:
@@ -66,7 +66,7 @@ fuzz:
 # Mints, compiles and provisions beside what they are made of, in one run; BENCH takes flags, such as BENCH='-d 1m'.
 # The doctor and apply are measured with the stock programs, which the other module has.
 bench: $(PAGE)/node_modules
-	$(GO) run ./internal/bench -o docs/performance.md $(BENCH)
+	$(GO) run ./internal/tools/bench -o docs/performance.md $(BENCH)
 	cd interop && $(GO) test -count=1 -run Timing -timing ../docs/performance.md .
 	$(GO) test -count=1 -vet=off ./internal/report -run TestTiming -node node -timing "$(CURDIR)/docs/performance.md"
 	$(GO) test -count=1 -vet=off -timeout 40m ./cotal/bench -run Timing -timing "$(CURDIR)/docs/performance.md"
@@ -77,11 +77,11 @@ bench: $(PAGE)/node_modules
 # Puts one fault at a time into what the contracts give and counts those that the audit finds; it fails where one survives.
 # MUTANTS takes flags, such as MUTANTS='-class token-widened -v'.
 mutants:
-	$(GO) run ./internal/mutants $(MUTANTS)
+	$(GO) run ./internal/tools/mutants $(MUTANTS)
 
 # An archive for each platform and SHA256SUMS, in dist. RELEASE takes flags, such as RELEASE='-platforms host'.
 release:
-	$(GO) run ./internal/release $(RELEASE)
+	$(GO) run ./internal/tools/release $(RELEASE)
 
 # Installs HEAD in each way that the README names, and takes the first steps in an empty directory.
 installed:
@@ -104,10 +104,10 @@ interop: build
 # The ten programs of docs/learn/lines.md are learned and run again here too.
 # A lost broker is brought back from SeaweedFS; naming its program keeps that test from skipping.
 WEED ?= $(or $(shell command -v weed),$(CURDIR)/bin/seaweedfs/bin/weed)
-JS := internal/clientcalls/testdata/js
+JS := internal/test/clientcalls/testdata/js
 clients: $(JS)/node_modules browser
 	cd interop && $(GO) build -buildvcs=false -o bin/ github.com/nats-io/natscli/nats
-	$(GO) test -count=1 -vet=off ./internal/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
+	$(GO) test -count=1 -vet=off ./internal/test/clientcalls -skip TestGoCalls -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestLearnedPolicy -nats "$(CURDIR)/interop/bin/nats" -node node
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run 'TestScripts/call_python$$'
 	$(GO) test -count=1 -vet=off -v ./cmd/cotalctl -run TestSpaceLostBroker -weed "$(WEED)"

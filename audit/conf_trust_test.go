@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestConfVouches: a user is joined to the account that a configuration preloads, and that to the operator that it names, in its text or

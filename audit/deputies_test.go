@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestDeputiesAreDeclared: every power of every profile is declared by a residual of each row that confers it, and no residual

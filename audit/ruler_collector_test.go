@@ -7,7 +7,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestPrintedInputHides: no seed and no password of a configuration is in the input that is printed, wherever it stands.

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestInvariantsOfTheTopology: only invariants that hold in the judged topology are counted.

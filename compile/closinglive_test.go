@@ -12,7 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const (

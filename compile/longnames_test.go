@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // maxBrokerName is the server's bound of a stream's or consumer's name (JSMaxNameLen): a file name holds no more.

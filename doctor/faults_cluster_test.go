@@ -15,9 +15,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

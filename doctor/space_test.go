@@ -12,7 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

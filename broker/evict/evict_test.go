@@ -14,7 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/login/loopback"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestWhoseConnection(t *testing.T) {

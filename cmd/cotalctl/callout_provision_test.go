@@ -19,8 +19,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/loader"
 	"github.com/cotalctl/cotalctl/internal/login/service"
 	"github.com/cotalctl/cotalctl/internal/login/setup"
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/space"
-	"github.com/cotalctl/cotalctl/internal/timing"
+	"github.com/cotalctl/cotalctl/internal/test/timing"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestClusterReplicas: a space that was made with one replica gets three in place, everything in it at once but an agent's own

@@ -18,7 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/aep/inbox"
 	"github.com/cotalctl/cotalctl/docs"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestAEPPage(t *testing.T) { followPage(t, "aep.md") }

@@ -23,7 +23,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestUp starts a command together with up, and comes up again after a clean stop and after a kill.

@@ -25,7 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/docs"
 	"github.com/cotalctl/cotalctl/internal/backup"
 	"github.com/cotalctl/cotalctl/internal/connect"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cotaltest"
 	"github.com/cotalctl/cotalctl/cotal"
-	"github.com/cotalctl/cotalctl/internal/natstest"
-	"github.com/cotalctl/cotalctl/internal/timing"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/timing"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 

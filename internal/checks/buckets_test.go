@@ -6,7 +6,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var bucketsFixtures = []Fixture{

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var contractFixtures = []Fixture{

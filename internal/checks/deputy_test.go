@@ -9,11 +9,11 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // deputyCodes lists the distinct codes of a report that are about the confused deputy.

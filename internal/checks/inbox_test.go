@@ -6,8 +6,8 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	. "github.com/cotalctl/cotalctl/internal/audittest"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var inboxFixtures = []Fixture{

@@ -6,9 +6,9 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var jetstreamFixtures = []Fixture{

@@ -13,9 +13,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var update = flag.Bool("update", false, "rewrite the generated pages in docs")

@@ -12,8 +12,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 

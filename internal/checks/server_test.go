@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/audit"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestConfLeafRemotes(t *testing.T) {

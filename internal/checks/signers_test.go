@@ -9,9 +9,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var signersCases = []accountCase{

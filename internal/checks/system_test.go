@@ -14,8 +14,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var systemFixtures = []Fixture{

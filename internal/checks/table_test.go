@@ -9,10 +9,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var ownInbox = []string{"_INBOX_u.>"}

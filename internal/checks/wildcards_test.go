@@ -8,10 +8,10 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/checks"
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var wildcardsFixtures = []Fixture{

@@ -8,8 +8,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // A stream share carries messages to the importer, a service share to the exporter. The importer gets the acknowledgement.

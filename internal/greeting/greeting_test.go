@@ -15,7 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/greeting"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const patience = 30 * time.Second

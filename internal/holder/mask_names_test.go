@@ -12,11 +12,11 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/deputy"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // confOf is a configuration with one user for each name. NAME in its permissions stands for the name.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // Masks change no report, for random holders of the shipped profiles with awkward names and damaged entries.

@@ -15,10 +15,10 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // Where a contract glues a name to other text, an entry that spells a stand-in there must not pass as the user's own.

@@ -6,10 +6,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestShippedRowsAreReached: some input of each profile's parameters makes an entry of each of its rows, in some account, and

@@ -5,9 +5,9 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // postRule confines a worker to its rooms, and to a verb of two on the log.

@@ -10,9 +10,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestContractViolations breaks one row or profile at a time; every kind must show it at the row.

@@ -7,12 +7,12 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/checks"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/invariants"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestIndex compares the tree with the algebra, for random families and entries in both directions.

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // subjectsOf are the subjects of a report's findings above a note, each with its code.

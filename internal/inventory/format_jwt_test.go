@@ -15,8 +15,8 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // TestBadJWTs: each bad file is named with its place, the rest is still judged, and nothing of it is printed.

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // nscStore writes the JWTs, keys and .creds file in the layout of nsc.

@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/audit"
-	. "github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestAccountOrder: the order of files decides nothing, and the system account is known wherever it stands.

@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // scaled is a contract with a profile that may raise the replicas of the table, which takes no other update.

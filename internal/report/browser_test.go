@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/audittest"
+	"github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 var (

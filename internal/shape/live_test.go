@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/shape"
-	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
 // broker asks a real one as an allow-all user of each account.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // TestGateJudges: what is no floor refuses nothing, and is said; what could not look is no pass; every id is one of the doctor's.

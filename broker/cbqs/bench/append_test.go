@@ -11,7 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cbqs/client"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
-	"github.com/cotalctl/cotalctl/internal/timing"
+	"github.com/cotalctl/cotalctl/internal/test/timing"
 )
 
 const windowMS = 20

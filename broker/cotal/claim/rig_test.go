@@ -23,8 +23,8 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
-	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 	"github.com/cotalctl/cotalctl/matrix"
 	"github.com/cotalctl/cotalctl/wire"
 )

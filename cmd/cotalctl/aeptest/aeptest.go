@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/aep"
 )
 

@@ -26,7 +26,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/testspace"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 	"github.com/cotalctl/cotalctl/wire/cbqs/dial"
 )

@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/natstest"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // mended applies the change that the answer suggests.

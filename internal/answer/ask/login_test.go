@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/calls"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func must[T any](v T, err error) T {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/answer"
 	"github.com/cotalctl/cotalctl/internal/answer/border"
 	"github.com/cotalctl/cotalctl/internal/inventory"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func must[T any](v T, err error) T {

@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/answer/site"
-	"github.com/cotalctl/cotalctl/internal/audittest"
 	"github.com/cotalctl/cotalctl/internal/subject"
+	"github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
 // For a subject that some holder of a profile may use, the search finds parameters. Each row is tried once.

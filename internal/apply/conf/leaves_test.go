@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestLeafNodeWithOldGrantsIsNamed(t *testing.T) {

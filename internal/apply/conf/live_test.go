@@ -16,7 +16,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // randomPolicy has users in each account of the site, and lists those of them who may publish on their own subject.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestFileKeepsModeOwnerAndLink(t *testing.T) {

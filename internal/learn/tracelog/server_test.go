@@ -18,7 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/learn/record"
 	"github.com/cotalctl/cotalctl/internal/learn/relay"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const patience = 30 * time.Second

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login"
 	"github.com/cotalctl/cotalctl/internal/login/keys"
 	"github.com/cotalctl/cotalctl/internal/login/loader"
-	"github.com/cotalctl/cotalctl/internal/spacetest"
+	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
 func must[T any](v T, err error) T {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/internal/login"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func must[T any](v T, err error) T {

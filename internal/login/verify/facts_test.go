@@ -18,7 +18,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/callout"
 	"github.com/cotalctl/cotalctl/internal/login/verify"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const violation = "nats: Authorization Violation"

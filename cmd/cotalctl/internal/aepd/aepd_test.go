@@ -19,7 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/aeptest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/aepd"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/daemon"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const patience = time.Minute

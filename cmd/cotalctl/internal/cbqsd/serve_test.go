@@ -25,7 +25,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/cbqstest"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/cbqsd"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/wire/cbqs"
 )

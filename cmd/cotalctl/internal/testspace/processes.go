@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cotalctl/cotalctl/internal/natstest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
