@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/page"
+	"github.com/cotalctl/cotalctl/internal/reference"
 	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -252,15 +252,15 @@ func (c *matrixShowCmd) markdown(a *app, ct *contract.Contract) error {
 	var err error
 	switch {
 	case c.Deputies:
-		text, err = page.Deputies(ct)
+		text, err = reference.Deputies(ct)
 	case c.Scoped:
-		text, err = page.Scoped(ct)
+		text, err = reference.Scoped(ct)
 	case c.Invariants:
-		text, err = page.Invariants(ct)
+		text, err = reference.Invariants(ct)
 	case c.Profile != "":
-		text, err = page.Profile(ct, ct.Profiles[c.Profile])
+		text, err = reference.Profile(ct, ct.Profiles[c.Profile])
 	default:
-		text, err = page.Matrix(ct)
+		text, err = reference.Matrix(ct)
 	}
 	if err != nil {
 		return err

@@ -224,7 +224,7 @@ var table = map[string]rule{
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/test/audittest": {may: []string{all}, test: true},
-	"internal/page": {
+	"internal/reference": {
 		may: []string{"audit", "compile", "internal/contract", "internal/describe", "internal/subject", "matrix"},
 		never: map[string]string{opa: whyNoOPA,
 			natsGo:                     "a page says what a contract declares; what a broker holds is for the doctor",
@@ -625,7 +625,7 @@ var everywhere = []struct {
 		"internal/invariants", "internal/inventory", "internal/issue", "internal/tools/mutants", "internal/natsconf", "internal/test/natstest",
 		"broker/cotal/internal/planetest",
 		"internal/login/access",
-		"internal/page", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/test/spacetest",
+		"internal/reference", "cmd/cotalctl/internal/plane", "internal/probe/sandbox", "internal/report", "internal/space", "internal/test/spacetest",
 		"internal/login", "internal/login/check", "internal/login/explain", "internal/login/loader", "internal/login/rows",
 		"cmd/cotalctl/cotaltest", "cmd/cotalctl/internal/servicesd", "cmd/cotalctl/internal/host", "internal/cutover", "internal/move",
 		"cmd/cotalctl/aeptest", "cmd/cotalctl/internal/aepd", "internal/login/inforce",
