@@ -299,7 +299,7 @@ func testContexts(t *testing.T, built programs) {
 			}
 			h.save(t, c.name, fields)
 			stock := h.run(t, c.env, built.nats, "--context", c.name, "--timeout", "5s", "pub", "contexts.try", "x")
-			connected, servers, r := h.doctor(t, c.env, "--context", c.name, "--snapshot", h.path(c.name+".snapshot"))
+			connected, servers, r := h.doctor(t, c.env, "--context", c.name, "--save", h.path(c.name+".snapshot"))
 			said := r.stdout + r.stderr
 			if text, err := os.ReadFile(h.path(c.name + ".snapshot")); err == nil {
 				said += string(text)

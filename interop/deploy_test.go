@@ -101,7 +101,7 @@ func (p deployPage) kubernetes() deployed {
 	p.want("selectors of the pod", maps.Equal(d.Spec.Selector.MatchLabels, pod.Labels) &&
 		maps.Equal(budget.Spec.Selector.MatchLabels, pod.Labels))
 	c := pod.Spec.Containers[0]
-	p.want("--listen on the port", slices.Contains(c.Args, fmt.Sprint("--listen=:", c.Ports[0].ContainerPort)))
+	p.want("--metrics on the port", slices.Contains(c.Args, fmt.Sprint("--metrics=:", c.Ports[0].ContainerPort)))
 	out := deployed{args: c.Args}
 	for _, probe := range []*corev1.Probe{c.ReadinessProbe, c.LivenessProbe} {
 		p.want("probes on the port", probe.HTTPGet.Port.StrVal == c.Ports[0].Name)
@@ -136,7 +136,7 @@ func (p deployPage) local(d deployed, url string) (args []string) {
 		switch {
 		case flag == "--server=":
 			value = url
-		case flag == "--listen=":
+		case flag == "--metrics=":
 			value = "127.0.0.1:0"
 		case strings.Contains(value, "/"):
 			p.want("a file at "+value, slices.Contains(d.files, value))

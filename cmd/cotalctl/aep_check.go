@@ -17,7 +17,7 @@ type aepCheckCmd struct {
 func (aepCheckCmd) Help() string {
 	return "Checks each file by itself: envelopes, payloads, capture levels, and the rules between events, such as their order. " +
 		"Prints one line for each event that breaks a rule; with -o json, one JSON object a line. The exit code is 3 if there is one.\n\n" +
-		examples("cotalctl aep emit --type session.started --session s1 --dry-run > s1.jsonl", "cotalctl aep check s1.jsonl")
+		examples("cotalctl aep emit --type session.started --session s1 --plan > s1.jsonl", "cotalctl aep check s1.jsonl")
 }
 
 // aepFinding is the JSON form of a line that breaks a rule.

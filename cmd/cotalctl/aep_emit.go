@@ -38,7 +38,7 @@ type aepEmitCmd struct {
 	Source   string       `help:"Its source. Default: aep://HOST/agent/AGENT/session/SESSION." placeholder:"URI"`
 	Seq      int64        `help:"Its seq, if the caller counts. Default: 0, in an epoch of its own." placeholder:"N"`
 	Epoch    int64        `help:"Its epoch. Default: 0 with --seq, else the time in microseconds." placeholder:"N"`
-	DryRun   bool         `help:"Print it, and send nothing."`
+	Plan     bool         `aliases:"dry-run" help:"Print it, and send nothing."`
 }
 
 func (aepEmitCmd) Help() string {
@@ -84,7 +84,7 @@ func (c *aepEmitCmd) emitOne(a *app) error {
 	if err != nil {
 		return exit.Usage(err, aepEmitHint)
 	}
-	if !c.DryRun {
+	if !c.Plan {
 		client, err := c.client(a)
 		if err != nil {
 			return err

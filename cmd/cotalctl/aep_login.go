@@ -79,7 +79,7 @@ type aepLoginAddCmd struct {
 	Party     []string `help:"See and command only this party; repeatable. Default: everybody." placeholder:"NAME"`
 	May       []string `enum:"respond,cancel,pause,resume,rules,any" help:"Commands of a controller: respond, cancel, pause, resume, rules. Default: any." placeholder:"VERB"`
 	Emit      bool     `help:"The controller also sends events."`
-	TokenFile string   `help:"Where the token goes; - is standard output. Default: NAME.token beside the logins file." placeholder:"FILE"`
+	TokenFile string   `name:"out" aliases:"token-file" help:"Where the token goes; - is standard output. Default: NAME.token beside the logins file." placeholder:"FILE"`
 	aepLoginsFlags
 }
 

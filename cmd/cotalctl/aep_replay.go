@@ -14,13 +14,13 @@ import (
 type aepReplayCmd struct {
 	aepSelectFlags
 	Sessions []string `arg:"" optional:"" name:"session" help:"Sessions to replay. Default: those of --from, else all."`
-	Root     string   `help:"Add the events to DIR/AGENT/SESSION.jsonl, and print the names of these files." placeholder:"DIR"`
+	Out      string   `aliases:"root" help:"Add the events to DIR/AGENT/SESSION.jsonl, and print the names of these files." placeholder:"DIR"`
 }
 
 func (aepReplayCmd) Help() string {
-	return "Prints what the endpoint holds as JSONL, with the bytes that were stored, and ends. With --root an event that its file " +
+	return "Prints what the endpoint holds as JSONL, with the bytes that were stored, and ends. With --out an event that its file " +
 		"has already is not added again. The exit code is 3 if the login is refused, or events that were asked for are missing.\n\n" +
-		examples("cotalctl aep replay s1 > s1.jsonl", "cotalctl aep replay --root sessions")
+		examples("cotalctl aep replay s1 > s1.jsonl", "cotalctl aep replay --out sessions")
 }
 
 func (c *aepReplayCmd) Run(a *app) error {
@@ -38,8 +38,8 @@ func (c *aepReplayCmd) Run(a *app) error {
 		}
 	}
 	request.All, request.ReplayOnly = len(request.From) == 0, true
-	write, archive, events := aep.NewWriter(a.stdout).Write, &aepclient.Archive{Root: c.Root}, 0
-	if c.Root != "" {
+	write, archive, events := aep.NewWriter(a.stdout).Write, &aepclient.Archive{Root: c.Out}, 0
+	if c.Out != "" {
 		write = archive.Add
 	}
 	missing, err := c.read(a, request, func(e *aep.Event) error {
@@ -50,7 +50,7 @@ func (c *aepReplayCmd) Run(a *app) error {
 		return err
 	}
 	for _, file := range archive.Files() {
-		fmt.Fprintln(a.stdout, filepath.Join(c.Root, file))
+		fmt.Fprintln(a.stdout, filepath.Join(c.Out, file))
 	}
 	if events == 0 {
 		fmt.Fprintln(a.stderr, "cotalctl: no event matches")

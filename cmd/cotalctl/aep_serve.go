@@ -30,8 +30,8 @@ type aepServeCmd struct {
 	Logins string `arg:"" optional:"" help:"Logins file. Default: logins.yaml, which is written if there is none." placeholder:"FILE"`
 
 	Listen      string `default:"127.0.0.1:8787" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
-	Cert        string `name:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
-	Key         string `name:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
+	Cert        string `name:"https-cert" aliases:"tls-cert" type:"path" and:"https" help:"Serve HTTPS with this certificate chain." placeholder:"FILE"`
+	Key         string `name:"https-key" aliases:"tls-key" type:"path" and:"https" help:"Key of that certificate." placeholder:"FILE"`
 	BehindProxy bool   `xor:"local" help:"A proxy in front ends TLS, so plain HTTP may listen on any address."`
 	Anonymous   string `xor:"local" help:"Give local requests without a token this login, without its commands." placeholder:"LOGIN"`
 	Replay      int    `default:"10000" help:"Positions of a session that are replayed. Default: ${default}." placeholder:"N"`
@@ -53,7 +53,7 @@ func (c *aepServeCmd) Help() string {
 	return "In an empty folder it makes a space, a broker and two logins. Several instances on one broker behave as one. " +
 		"It follows changes of the logins file, and serves until SIGTERM. See cotalctl explain aep/serve.\n\n" +
 		examples("cotalctl aep serve", "cotalctl aep serve logins.yaml --keys callout/keys.json --server tls://nats.example.com \\\n"+
-			"  --listen 0.0.0.0:8787 --tls-cert site.pem --tls-key site.key")
+			"  --listen 0.0.0.0:8787 --https-cert site.pem --https-key site.key")
 }
 
 func (c *aepServeCmd) Validate() error {
@@ -114,7 +114,7 @@ func (c *aepServeCmd) config(a *app, buffer *service.LogBuffer) (config aepd.Con
 		}
 	}
 	if c.Cert != "" {
-		if config.TLS, err = daemon.ServerTLS(c.Cert, c.Key, "--tls-cert and --tls-key", config.Log); err != nil {
+		if config.TLS, err = daemon.ServerTLS(c.Cert, c.Key, "--https-cert and --https-key", config.Log); err != nil {
 			return config, err
 		}
 	}
@@ -144,7 +144,7 @@ func (c *aepServeCmd) address() (string, error) {
 		return "", exit.Usage(fmt.Errorf("--anonymous on %s, which other machines reach", host), "listen on 127.0.0.1, or leave it out")
 	case c.Cert == "" && !c.BehindProxy:
 		return "", exit.Usage(fmt.Errorf("--listen %s would take tokens from other machines without TLS", c.Listen),
-			"give --tls-cert and --tls-key, or --behind-proxy if a proxy ends TLS")
+			"give --https-cert and --https-key, or --behind-proxy if a proxy ends TLS")
 	}
 	return address, nil
 }

@@ -34,7 +34,7 @@ func (c *calloutProvisionCmd) planReader(a *app, plan *setup.Plan) (mint bool, e
 	path, profile := filepath.Join(c.Out, keys.ReaderFile), c.rules.Reader.Profile.Name
 	switch had, err := readerCredential(a, c.rules, path); {
 	case c.Conf != "" || c.Nsc != "":
-		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader")
+		plan.Note("the rules require rows: list a user of profile " + profile + " in the policy, and give its file to callout serve --reader-creds")
 		return false, nil
 	case err != nil:
 		plan.Change("+ %s: profile %s, which reads the required rows", path, profile)

@@ -24,9 +24,9 @@ import (
 type calloutServeCmd struct {
 	loginsFlags
 	Keys    string        `default:"callout/keys.json" help:"Keys from callout provision. Default: ${default}." placeholder:"FILE"`
-	Reader  string        `help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
+	Reader  string        `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows under must. Default: reader.creds beside the keys." placeholder:"FILE"`
 	Server  string        `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
-	Listen  string        `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Metrics string        `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Workers int           `default:"64" help:"Logins that are decided at once. Default: ${default}." placeholder:"N"`
 	Queue   int           `default:"1024" help:"Logins that may wait for a worker. Default: ${default}." placeholder:"N"`
 	Timeout waitFlag      `default:"1.5s" help:"Refuse a login that is undecided after this time. Default: ${default}." placeholder:"DURATION"`
@@ -73,7 +73,7 @@ func (c *calloutServeCmd) serve(a *app, buffer *service.LogBuffer) error {
 	if err != nil {
 		return err
 	}
-	attrs, stop, err := listenForProbes(c.Listen, s.Endpoints(), log)
+	attrs, stop, err := listenForProbes(c.Metrics, s.Endpoints(), log)
 	if err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ type servedProcess struct {
 
 func startServed(t *testing.T, dir, watch string) *servedProcess {
 	p := &servedProcess{t: t, lines: make(chan servedLine, 1<<16),
-		Cmd: exec.CommandContext(t.Context(), "cotalctl", "callout", "serve", "logins.yaml", "--listen", "127.0.0.1:0", "--watch", watch)}
+		Cmd: exec.CommandContext(t.Context(), "cotalctl", "callout", "serve", "logins.yaml", "--metrics", "127.0.0.1:0", "--watch", watch)}
 	p.Dir = dir
 	log, err := p.StderrPipe()
 	if err == nil {

@@ -16,7 +16,7 @@ import (
 
 type cbqsJSONFlag struct {
 	outputFlag
-	JSON bool `name:"json" help:"The same as -o json."`
+	JSON bool `name:"json" hidden:"" help:"The same as -o json."`
 }
 
 func (f cbqsJSONFlag) json() bool { return f.JSON || f.outputFlag.json() }
@@ -199,7 +199,7 @@ func (f cbqsJSONFlag) printSettings(w io.Writer, s *cbqs.Settings) error {
 type cbqsSettingsSetCmd struct {
 	Retention     *cbqsMillis    `help:"How long records are kept, such as 36h or 7d." placeholder:"DURATION"`
 	RetainedBytes *cbqsByteCount `help:"How many bytes of records and receipts are kept, such as 512MiB." placeholder:"SIZE"`
-	MessageBytes  *cbqsByteCount `help:"The largest payload." placeholder:"SIZE"`
+	MessageBytes  *cbqsByteCount `name:"max-message-bytes" aliases:"message-bytes" help:"The largest payload." placeholder:"SIZE"`
 	AppendRate    *cbqsByteCount `help:"Bytes a second that all producers may append." placeholder:"SIZE"`
 	DeliveredRate *cbqsByteCount `help:"Bytes a second that the broker sends to all holders." placeholder:"SIZE"`
 	Yes           bool           `help:"Lower --retention or --retained-bytes, which drops records at once and for good."`
@@ -209,7 +209,7 @@ type cbqsSettingsSetCmd struct {
 
 func (cbqsSettingsSetCmd) Help() string {
 	return "It reads the settings, changes those that are named, writes all back and prints them.\n\n" +
-		examples("cotalctl cbqs settings set --message-bytes 64KiB")
+		examples("cotalctl cbqs settings set --max-message-bytes 64KiB")
 }
 
 func (c *cbqsSettingsSetCmd) Run(a *app) error {
@@ -218,7 +218,7 @@ func (c *cbqsSettingsSetCmd) Run(a *app) error {
 	case c.Retention == nil && c.RetainedBytes == nil && c.MessageBytes == nil && c.AppendRate == nil && c.DeliveredRate == nil:
 		return exit.Usage(errors.New("no setting is named"), hint)
 	case c.MessageBytes != nil && *c.MessageBytes > math.MaxUint32:
-		return exit.Usage(errors.New("--message-bytes: want less than 4GiB"), hint)
+		return exit.Usage(errors.New("--max-message-bytes: want less than 4GiB"), hint)
 	}
 	return c.withSession(a, func(h *cbqsHolder) error {
 		current, err := cbqsAsk[*cbqs.Settings](h, &cbqs.GetStreamSettings{})

@@ -48,7 +48,7 @@ func appendToPeer(t *testing.T, plan, input string, flags ...string) (code int, 
 		}
 	}
 	var out, notes strings.Builder
-	args := append([]string{"cbqs", "append", "--endpoint", s.Endpoint, "--allow-loopback", "--ca", ca, "--key", key, "--grant", grant}, flags...)
+	args := append([]string{"cbqs", "append", "--url", s.Endpoint, "--allow-loopback", "--tlsca", ca, "--key", key, "--grant", grant}, flags...)
 	code = run(args, strings.NewReader(input), &out, &notes)
 	for len(log) > 0 {
 		stored += <-log + ","

@@ -67,11 +67,11 @@ func (f cbqsSessionFlags) connect(a *app, stream cbqs.ID) (*client.Conn, error) 
 	case errors.Is(err, client.ErrUnavailable):
 		return nil, exit.Failed(err, "a standby answers so until it takes over: try again in a few seconds")
 	case errors.As(err, &certificate):
-		return nil, exit.Failed(err, "name the authority of the provider's certificate with --ca")
+		return nil, exit.Failed(err, "name the authority of the provider's certificate with --tlsca")
 	case errors.Is(err, dial.ErrRefused):
 		return nil, exit.Refused(err, "an endpoint is wss:// at a public address; --allow-loopback admits a provider on this machine")
 	}
-	return nil, exit.Failed(err, "check that the provider runs, or name another endpoint with --endpoint")
+	return nil, exit.Failed(err, "check that the provider runs, or name another endpoint with --url")
 }
 
 func (h *cbqsHolder) patiently() (context.Context, context.CancelFunc) {
@@ -159,7 +159,7 @@ func cbqsRefusalHint(e *cbqs.Error) string {
 	case cbqs.SlowConsumer:
 		return "read faster, and go on from the last sequence with --from"
 	case cbqs.StreamUnknownToBroker, cbqs.ChainInstanceMismatch:
-		return "the endpoint is of another provider or chain, or the stream is a few seconds old: check --endpoint and --chain"
+		return "the endpoint is of another provider or chain, or the stream is a few seconds old: check --url and --chain"
 	}
 	if !e.Code.Known() {
 		return fmt.Sprintf("this version does not know the code: ask the provider; the details are %q", e.Details)

@@ -38,7 +38,7 @@ func (cbqsConsumeCmd) Help() string {
 		"record. A group shares its records among its consumers, and gives each at least once. A command gets CBQS_SEQUENCE, CBQS_LANE " +
 		"and CBQS_STREAM; if it exits 0 the record is acknowledged, else it comes again after the group's visibility time, and the exit " +
 		"code is 3. Nothing here checks the provider's receipts: cotalctl cbqs verify does.\n\n" +
-		examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --json", "cotalctl cbqs consume --group 1 -- wc -c")
+		examples("cotalctl cbqs consume", "cotalctl cbqs consume --from 2 --output json", "cotalctl cbqs consume --group 1 -- wc -c")
 }
 
 // cbqsStartFlag is floor, head or a sequence.
@@ -84,7 +84,7 @@ func (c *cbqsConsumeCmd) misuse(a *app) string {
 	case !grouped && (len(c.Command) > 0 || a.given["idle"]):
 		return "a command and --idle need --group"
 	case len(c.Command) > 0 && (c.json() || c.Raw):
-		return "a command gets the payload as it is; --json and --raw are for printing"
+		return "a command gets the payload as it is; --output json and --raw are for printing"
 	case c.Raw && c.json():
 		return "--raw and JSON, got both, want one"
 	case c.NoNewline && !c.Raw:

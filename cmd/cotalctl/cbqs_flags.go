@@ -90,8 +90,8 @@ func (f cbqsChainFlag) location() (string, error) {
 // cbqsDialFlags reach a stream's provider.
 type cbqsDialFlags struct {
 	cbqsChainFlag
-	Endpoint      string `help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
-	CA            string `name:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
+	Endpoint      string `name:"url" aliases:"endpoint" help:"The provider's wss:// endpoint. Default: those on the chain." placeholder:"URL"`
+	CA            string `name:"tlsca" aliases:"ca" type:"path" help:"CA certificates that the provider is checked against. Default: that of cbqs.json, else the system's." placeholder:"FILE"`
 	AllowLoopback bool   `help:"Admit a provider on this machine. Default: as in cbqs.json."`
 }
 
@@ -100,7 +100,7 @@ func (f cbqsDialFlags) policy() (dial.Policy, error) {
 	if err != nil {
 		return dial.Policy{}, err
 	}
-	roots, err := readCAs(cmp.Or(f.CA, d.CA), "--ca")
+	roots, err := readCAs(cmp.Or(f.CA, d.CA), "--tlsca")
 	return dial.Policy{AllowLoopback: f.AllowLoopback || d.AllowLoopback, TLS: &tls.Config{RootCAs: roots}}, err
 }
 

@@ -34,12 +34,12 @@ type cbqsGrantSignCmd struct {
 	Out       string         `short:"o" default:"holder.grant" help:"Where the grant goes; it replaces only a grant. Default: holder.grant." placeholder:"FILE"`
 
 	Verbs                cbqsVerbs `default:"append,consume,acknowledge,replay" help:"Of append, consume, acknowledge, replay, group-admin, lane-admin and stream-admin; or all. Default: the first four." placeholder:"VERB,…"`
-	Lanes                []uint64  `help:"Only these lanes; 0 is the default lane. Default: all." placeholder:"N"`
+	Lanes                []uint64  `name:"lane" aliases:"lanes" help:"Only these lanes; 0 is the default lane. Default: all." placeholder:"N"`
 	Group                *uint64   `help:"Only this consumer group. Default: all." placeholder:"N"`
 	TTL                  waitFlag  `name:"ttl" help:"How long the grant lasts. Default: 1h, or the chain's limit if that is lower." placeholder:"DURATION"`
 	NotBefore            time.Time `help:"When it begins, such as 2027-01-31T08:00:00Z. Default: now." placeholder:"TIME"`
 	MaxMessageBytes      *uint32   `help:"The largest payload. Default: the chain's limit." placeholder:"N"`
-	MaxAppendBytesPerSec *uint64   `help:"The holder's append rate. Default: the chain's limit." placeholder:"N"`
+	MaxAppendBytesPerSec *uint64   `name:"append-rate" aliases:"max-append-bytes-per-sec" help:"The holder's append rate. Default: the chain's limit." placeholder:"N"`
 
 	ChainInstance cbqs.ID `help:"With --generation, sign without reading the chain: its instance id." placeholder:"ID"`
 	Generation    *uint64 `help:"With --chain-instance: the stream's authorization generation." placeholder:"N"`
@@ -49,7 +49,7 @@ func (cbqsGrantSignCmd) Help() string {
 	return "A grant is of no use without the holder's private key, so it may travel in the open. It holds until it expires, or until " +
 		"cbqs stream revoke ends all grants of the stream. Exit 3 if no broker would accept it.\n\n" +
 		examples("cotalctl cbqs grant", "cotalctl cbqs grant sign --holder $(cotalctl cbqs key new sensor.key) \\\n"+
-			"  --verbs append --lanes 0 --ttl 10m --max-message-bytes 1024 -o sensor.grant")
+			"  --verbs append --lane 0 --ttl 10m --max-message-bytes 1024 -o sensor.grant")
 }
 
 func (c *cbqsGrantSignCmd) Run(a *app) error {
@@ -92,8 +92,8 @@ func (c *cbqsGrantSignCmd) checkFlags(a *app) error {
 		return errors.New("--holder and --holder-key, got both, want one")
 	case (c.Generation == nil) != (c.ChainInstance == cbqs.ID{}):
 		return errors.New("--generation and --chain-instance, got one of them, want both or neither")
-	case a.given["lanes"] && len(c.Lanes) == 0, len(cbqs.ScopeOf(c.Lanes...).IDs) > cbqs.MaxLaneIDs:
-		return fmt.Errorf("--lanes: got %d lanes, want 1 to %d", len(c.Lanes), cbqs.MaxLaneIDs)
+	case a.given["lane"] && len(c.Lanes) == 0, len(cbqs.ScopeOf(c.Lanes...).IDs) > cbqs.MaxLaneIDs:
+		return fmt.Errorf("--lane: got %d lanes, want 1 to %d", len(c.Lanes), cbqs.MaxLaneIDs)
 	case c.Group != nil && *c.Group == 0:
 		return errors.New("--group: got 0, want the id of a group; they begin at 1")
 	case cbqs.Verbs(c.Verbs)&cbqs.VerbAppend != 0 && c.MaxAppendBytesPerSec != nil && *c.MaxAppendBytesPerSec == 0,

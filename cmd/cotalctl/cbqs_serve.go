@@ -28,8 +28,8 @@ type cbqsServeCmd struct {
 	BlockTime     time.Duration `help:"Time of one block, by which snapshots age while the chain is silent. Default: measured." placeholder:"DURATION"`
 
 	Listen      string        `default:"127.0.0.1:8739" help:"Address to serve; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
-	Cert        string        `type:"path" and:"tls" xor:"plain" help:"Serve TLS with this certificate chain." placeholder:"FILE"`
-	CertKey     string        `type:"path" and:"tls" help:"Key of that certificate." placeholder:"FILE"`
+	Cert        string        `name:"https-cert" aliases:"cert" type:"path" and:"tls" xor:"plain" help:"Serve TLS with this certificate chain." placeholder:"FILE"`
+	CertKey     string        `name:"https-key" aliases:"cert-key" type:"path" and:"tls" help:"Key of that certificate." placeholder:"FILE"`
 	BehindProxy bool          `xor:"plain" help:"Serve plain HTTP, because a proxy in front ends TLS."`
 	Connections int           `default:"4096" help:"WebSocket connections that may be open. Default: ${default}." placeholder:"N"`
 	Takeover    time.Duration `default:"3s" help:"Silence of the writer after which a standby takes over. Default: ${default}." placeholder:"DURATION"`
@@ -55,7 +55,7 @@ func (c *cbqsServeCmd) Help() string {
 		"It serves until SIGTERM. See cotalctl explain cbqs/serve.\n\n" +
 		examples("cotalctl cbqs serve", "cotalctl cbqs serve --chain https://node.example.com --key provider.key \\\n"+
 			"  --provider 0xb2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2b2 --server tls://nats.example.com \\\n"+
-			"  --listen 0.0.0.0:443 --cert site.pem --cert-key site.key")
+			"  --listen 0.0.0.0:443 --https-cert site.pem --https-key site.key")
 }
 
 func (c *cbqsServeCmd) Validate() error {
@@ -161,7 +161,7 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 	case len(c.Key) == 0:
 		return exit.Usage(errors.New("a provider needs its signing key"), "give --key; cotalctl cbqs key makes one")
 	case c.Cert == "" && !c.BehindProxy:
-		return exit.Usage(errors.New("clients connect only with TLS"), "give --cert and --cert-key, or --behind-proxy if a proxy ends TLS")
+		return exit.Usage(errors.New("clients connect only with TLS"), "give --https-cert and --https-key, or --behind-proxy if a proxy ends TLS")
 	case c.Provider == cbqs.Address{}: // anyone can register a public key under another address
 		return exit.Usage(errors.New("a provider needs its address on the chain"), "give --provider 0x…")
 	}
@@ -180,7 +180,7 @@ func (c *cbqsServeCmd) configureProvider(config *cbqsd.Config) error {
 		config.Keys = append(config.Keys, key)
 	}
 	if c.Cert != "" {
-		if config.TLS, err = daemon.ServerTLS(c.Cert, c.CertKey, "--cert and --cert-key", config.Log); err != nil {
+		if config.TLS, err = daemon.ServerTLS(c.Cert, c.CertKey, "--https-cert and --https-key", config.Log); err != nil {
 			return err
 		}
 	}

@@ -52,7 +52,7 @@ func (c *cbqsServeCmd) isTrial() (bool, error) {
 // checkTrialFlags keeps a provider that has forgotten --chain from serving a chain that believes everyone.
 func checkTrialFlags(a *app, host string) error {
 	const hint = "name the chain with --chain; without one, cbqs serve is for trying out on this machine"
-	for _, flag := range []string{"key", "provider", "chain-instance", "cert", "behind-proxy", "server"} {
+	for _, flag := range []string{"key", "provider", "chain-instance", "https-cert", "behind-proxy", "server"} {
 		if a.given[flag] {
 			return exit.Usage(fmt.Errorf("--%s needs --chain", flag), hint)
 		}

@@ -39,7 +39,7 @@ func (cbqsVerifyCmd) Help() string {
 }
 
 func (c *cbqsVerifyCmd) Run(a *app) error {
-	for _, flag := range []string{"save", "all", "endpoint", "grant", "key"} {
+	for _, flag := range []string{"save", "all", "url", "grant", "key"} {
 		if c.File != "" && a.given[flag] {
 			return exit.Usage(fmt.Errorf("--%s is for asking the provider, not for a file", flag), "cotalctl cbqs verify --help")
 		}

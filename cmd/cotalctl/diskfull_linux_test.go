@@ -110,7 +110,7 @@ func TestFullDiskEndsUp(t *testing.T) {
 	disk := smallDisk(t, 16<<10)
 	dir, fill := " --dir "+filepath.Join(disk, "D"), filepath.Join(disk, "fill")
 	start := func() shellJob {
-		up := s.start("cotalctl up --listen 127.0.0.1:-1" + dir)
+		up := s.start("cotalctl up --broker 127.0.0.1:-1" + dir)
 		s.await(`is ready on`, up.output)
 		s.run("cotalctl principal activate alice --channel team -o alice.creds" + dir)
 		return up

@@ -28,7 +28,7 @@ type doctorCmd struct {
 	Servers      int               `help:"Servers of the cluster that must answer. Default: what two agreeing sources say." placeholder:"N"`
 	Cluster      map[string]int    `help:"Servers of a further cluster." placeholder:"NAME=N"`
 	Space        string            `help:"Space whose contract states the floors. Default: the directory's only one." placeholder:"NAME"`
-	Snapshot     string            `type:"path" help:"Write what was gathered to FILE, also where checks fail." placeholder:"FILE"`
+	Snapshot     string            `name:"save" aliases:"snapshot" type:"path" help:"Write what was gathered to FILE, also where checks fail." placeholder:"FILE"`
 	From         string            `type:"path" help:"Judge a snapshot of before; nothing is connected to." placeholder:"FILE"`
 	Watch        bool              `help:"Gather again and again and show what changes, until a signal ends it."`
 	Every        waitFlag          `default:"5s" help:"Interval of --watch, at least 1s." placeholder:"DURATION"`

@@ -28,7 +28,7 @@ const leastEvery = waitFlag(time.Second)
 // check refuses flags that contradict each other.
 func (c *doctorCmd) check(given map[string]bool) error {
 	if c.From != "" {
-		for _, name := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "snapshot", "watch", "every", "address",
+		for _, name := range []string{"server", "creds", "context", "tlsca", "tlscert", "tlskey", "tlsfirst", "timeout", "save", "watch", "every", "address",
 			"active", "active-creds"} {
 			if given[name] {
 				return exit.Usage(fmt.Errorf("--from beside --%s: a snapshot is judged without a connection", name), "leave one of them out")
@@ -78,7 +78,7 @@ func exitWith(code int) error {
 // maxSnapshot bounds a snapshot that is read. A gathering takes 64 MiB of answers at the most, and their text in a snapshot is longer.
 const maxSnapshot = 256 << 20
 
-const hintSnapshot = "name a file that cotalctl doctor --snapshot wrote"
+const hintSnapshot = "name a file that cotalctl doctor --save wrote"
 
 func (a *app) readSnapshot(path string) (*doctor.Snapshot, error) {
 	data, err := a.files.Read(path, maxSnapshot)

@@ -34,7 +34,7 @@ type hostJob struct {
 }
 
 func (s *planeShell) startHost(flags string) hostJob {
-	job := s.start("cotalctl plane serve --all --listen 127.0.0.1:0 " + flags)
+	job := s.start("cotalctl plane serve --all --metrics 127.0.0.1:0 " + flags)
 	return hostJob{job, s, "http://" + strings.TrimPrefix(s.await(`"listen":"[^"]+`, job.output), `"listen":"`)}
 }
 
@@ -142,11 +142,11 @@ func (s *planeShell) checkSharedExchange() {
 func TestHostServicesOutlastAShutAccount(t *testing.T) {
 	const folder = ".cotal/spaces/main/plane/"
 	for name, line := range map[string]string{"aep": "aep serve --listen 127.0.0.1:0", "cbqs": "cbqs serve --listen 127.0.0.1:0",
-		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --listen 127.0.0.1:0"} {
+		"callout": "callout serve " + folder + "logins.yaml --keys " + folder + "keys.json --metrics 127.0.0.1:0"} {
 		t.Run(name, func(t *testing.T) {
 			s := newPlaneShell(t)
 			if name == "callout" {
-				up := s.start("cotalctl up --all --listen 127.0.0.1:-1")
+				up := s.start("cotalctl up --all --broker 127.0.0.1:-1")
 				s.await(`^space main is ready`, up.output)
 			}
 			job := hostJob{shellJob: s.start("cotalctl " + line), s: s}

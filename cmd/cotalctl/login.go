@@ -41,15 +41,15 @@ func (c *loginAuditCmd) Run(a *app) error {
 }
 
 type rowReaderFlag struct {
-	Reader string `help:"Credential that reads the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	Reader string `name:"reader-creds" aliases:"reader" help:"Credential that reads the rows. Default: minted with the directory's key." placeholder:"FILE"`
 }
 
 type loginRevokeCmd struct {
 	Name        string   `arg:"" optional:"" help:"Name as login list shows it."`
 	Row         []string `sep:"none" help:"Revoke this row instead of a name; repeatable." placeholder:"KEY"`
 	AuthTimeout waitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
-	Kicker      string   `help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
-	Writer      string   `help:"Credential that writes the rows. Default: minted with the directory's key." placeholder:"FILE"`
+	Kicker      string   `name:"kicker-creds" aliases:"kicker" help:"System credential that drops connections. Default: --creds, else the directory's." placeholder:"FILE"`
+	Writer      string   `name:"writer-creds" aliases:"writer" help:"Credential that writes the rows. Default: minted with the directory's key." placeholder:"FILE"`
 	rowReaderFlag
 	accessFlags
 }

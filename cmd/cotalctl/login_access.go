@@ -75,7 +75,7 @@ func (f accessFlags) readFiles(a *app, c *access.Config) (err error) {
 	if record.Plane {
 		c.Plane = planeLedger{planeFlags{record.Space, f.dirFlag}, a}
 		if c.Writer != "" || c.Kicker != "" || c.AuthTimeout != 0 {
-			return exit.Usage(errors.New("--writer, --kicker and --auth-timeout do not apply to a space with a plane"),
+			return exit.Usage(errors.New("--writer-creds, --kicker-creds and --auth-timeout do not apply to a space with a plane"),
 				"leave them out: the plane writes the rows, and its evictor drops the connections")
 		}
 	}

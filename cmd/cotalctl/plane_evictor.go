@@ -26,19 +26,19 @@ type planeEvictorCmd struct {
 	Space string `help:"Space; may be left out where the directory has one." placeholder:"NAME"`
 	dirFlag
 	Creds       string   `help:"Credential of the profile evictor. Default: minted with the directory's key." placeholder:"FILE"`
-	Observer    string   `help:"Credential of the profile membership-observer. Default: the directory's." placeholder:"FILE"`
-	Kicker      string   `help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
+	Observer    string   `name:"observer-creds" aliases:"observer" help:"Credential of the profile membership-observer. Default: the directory's." placeholder:"FILE"`
+	Kicker      string   `name:"kicker-creds" aliases:"kicker" help:"Credential of the profile connection-evictor. Default: the directory's." placeholder:"FILE"`
 	Account     []string `help:"Public key of another account of the space; repeatable. Default: the directory's." placeholder:"KEY"`
 	Caller      []string `help:"Principal that may ask; repeatable. Default: local.auth and local.manager." placeholder:"OWNER.ACTOR"`
 	Server      string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
-	Listen      string   `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Metrics     string   `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	AuthTimeout waitFlag `help:"Longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
 	Timeout     waitFlag `default:"5s" help:"A server is silent after this time. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 }
 
 func (c *planeEvictorCmd) Help() string {
-	return "Start it before the plane. With --creds, --observer and --kicker it needs no space directory and no signing key. " +
+	return "Start it before the plane. With --creds, --observer-creds and --kicker-creds it needs no space directory and no signing key. " +
 		"It adopts renewed credential files, and logs each request as JSON on standard error. " +
 		"SIGTERM answers the requests that have arrived and ends. Several instances share the work.\n\n" +
 		examples("cotalctl plane evictor")
@@ -76,7 +76,7 @@ func (c *planeEvictorCmd) serve(a *app, buffer *service.LogBuffer) error {
 		}
 		config.Callers = append(config.Callers, caller)
 	}
-	probes := &probeListener{address: c.Listen, log: config.Log}
+	probes := &probeListener{address: c.Metrics, log: config.Log}
 	defer probes.close()
 	serve := func(ctx context.Context) error {
 		process, err := evictord.New(config)

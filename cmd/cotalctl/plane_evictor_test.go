@@ -53,7 +53,7 @@ func (s *evictorSite) check(err error) {
 }
 
 func (s *evictorSite) start(flags string) {
-	args := strings.Fields("plane evictor --listen 127.0.0.1:0 --auth-timeout 1ms --timeout 1m " + flags)
+	args := strings.Fields("plane evictor --metrics 127.0.0.1:0 --auth-timeout 1ms --timeout 1m " + flags)
 	s.process = exec.CommandContext(s.t.Context(), "cotalctl", args...)
 	s.process.Dir, s.process.Stderr = s.dir, &s.log
 	s.check(s.process.Start())
@@ -122,8 +122,8 @@ func TestPlaneEvictorWithFiles(t *testing.T) {
 	s.check(err)
 	authority, err := dir.Account("main", "authority")
 	s.check(err)
-	s.start("--dir absent --creds evictor.creds --observer .cotal/creds/membership-observer.creds " +
-		"--kicker .cotal/creds/connection-evictor.creds --account " + authority.Public + " --server " + s.url)
+	s.start("--dir absent --creds evictor.creds --observer-creds .cotal/creds/membership-observer.creds " +
+		"--kicker-creds .cotal/creds/connection-evictor.creds --account " + authority.Public + " --server " + s.url)
 	s.change("echo broken > evictor.creds", "credentials not renewed")
 	s.evictAndStop()
 }

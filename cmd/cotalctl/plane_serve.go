@@ -22,22 +22,22 @@ import (
 type planeServeCmd struct {
 	planeFlags
 	Exchange     string   `default:"127.0.0.1:4280" help:"Address for holders. Default: ${default}." placeholder:"HOST:PORT"`
-	ExchangeCert string   `help:"Certificate for HTTPS, which every address but loopback needs." placeholder:"FILE"`
-	ExchangeKey  string   `help:"Key of that certificate." placeholder:"FILE"`
-	URL          string   `name:"url" help:"URL of the exchange as holders know it. Default: made from its address." placeholder:"URL"`
+	ExchangeCert string   `name:"https-cert" aliases:"exchange-cert" help:"Certificate for HTTPS, which every address but loopback needs." placeholder:"FILE"`
+	ExchangeKey  string   `name:"https-key" aliases:"exchange-key" help:"Key of that certificate." placeholder:"FILE"`
+	URL          string   `name:"public-url" aliases:"url" help:"URL of the exchange as holders know it. Default: made from its address." placeholder:"URL"`
 	OIDC         string   `name:"oidc" help:"Issuer whose tokens identify people." placeholder:"URL"`
 	Audience     string   `help:"Audience that those tokens must have." placeholder:"NAME"`
 	OIDCCA       string   `name:"oidc-ca" help:"CA certificates that the issuer is checked against. Default: the system's." placeholder:"FILE"`
-	Lifetime     waitFlag `default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
+	TTL          waitFlag `aliases:"lifetime" default:"15m" help:"Lifetime of a bearer, and of a connection with it. Default: ${default}." placeholder:"DURATION"`
 	Server       string   `help:"Server URLs. Default: the broker that runs on the space directory." placeholder:"URL[,URL…]"`
-	Listen       string   `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Metrics      string   `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	Timeout      waitFlag `default:"10s" help:"Longest wait for a server. Default: ${default}." placeholder:"DURATION"`
 	tlsFlags
 
 	Commands  []string     `help:"Serve file of an endpoint whose commands handles may grant; repeatable." placeholder:"FILE" sep:"none"`
 	MaxSturdy lifetimeFlag `help:"Longest lifetime of a sturdy handle. Default: 30d." placeholder:"DURATION"`
 
-	All         bool     `help:"Serve every space that has a plane, with its evictor and services. In --url and --server, {space} is its name."`
+	All         bool     `help:"Serve every space that has a plane, with its evictor and services. In --public-url and --server, {space} is its name."`
 	AuthTimeout waitFlag `help:"With --all: longest authorization timeout of the servers. Default: 2s, with TLS 3s." placeholder:"DURATION"`
 	dutyFlags
 }
@@ -47,12 +47,12 @@ func (c *planeServeCmd) Help() string {
 		"It prints the URL of the exchange when it is ready, and logs as JSON on standard error. " +
 		"It exits when it loses its server, so let a supervisor restart it. See cotalctl explain plane. " +
 		"With --all it opts no space in, and starts each again by itself: see cotalctl explain plane/spaces.\n\n" +
-		examples("cotalctl plane evictor &", "cotalctl plane serve", "cotalctl plane serve --all --listen 127.0.0.1:9464")
+		examples("cotalctl plane evictor &", "cotalctl plane serve", "cotalctl plane serve --all --metrics 127.0.0.1:9464")
 }
 
 func (c *planeServeCmd) Validate() error {
-	if got := c.Lifetime.duration(); got < 5*time.Second || got > time.Hour {
-		return fmt.Errorf("--lifetime, got %s, want 5s to 1h", got)
+	if got := c.TTL.duration(); got < 5*time.Second || got > time.Hour {
+		return fmt.Errorf("--ttl, got %s, want 5s to 1h", got)
 	}
 	switch {
 	case c.All && c.Space != "":
@@ -72,7 +72,7 @@ func (c *planeServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	if err != nil {
 		return err
 	}
-	probes := &probeListener{address: c.Listen, log: config.Log}
+	probes := &probeListener{address: c.Metrics, log: config.Log}
 	defer probes.close()
 	if c.All {
 		return c.serveAll(a, config, probes)
@@ -123,7 +123,7 @@ const servicesLead = 1500 * time.Millisecond
 func (c *planeServeCmd) config(a *app, buffer *service.LogBuffer) (config plane.Config, err error) {
 	config = plane.Config{Env: a.env(), Space: space.Request{Dir: c.Dir, Name: c.Space, Timeout: c.Timeout.duration()},
 		Web:      plane.Web{Address: c.Exchange, URL: c.URL, Cert: c.ExchangeCert, Key: c.ExchangeKey},
-		Lifetime: c.Lifetime.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
+		Lifetime: c.TTL.duration(), Log: slog.New(slog.NewJSONHandler(buffer, nil)), Buffer: buffer}
 	config.Env.Notes = slog.NewLogLogger(config.Log.Handler(), slog.LevelWarn).Writer()
 	sample := config.Web
 	if c.All {

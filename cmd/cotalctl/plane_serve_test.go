@@ -164,7 +164,7 @@ func TestLongPlaneKilled(t *testing.T) {
 	broker, evictor, plane := s.service("cotalctl broker run"), s.service("cotalctl plane evictor"), s.service("cotalctl plane serve")
 	s.ends(s.start("cotalctl plane serve --exchange 127.0.0.1:0"), 3, "another plane")
 	s.service("cotalctl callout serve .cotal/spaces/main/plane/logins.yaml --keys .cotal/spaces/main/plane/keys.json")
-	same, show := "cotalctl plane serve --url "+s.exchange, func() string { return s.run("cotalctl principal show") }
+	same, show := "cotalctl plane serve --public-url "+s.exchange, func() string { return s.run("cotalctl principal show") }
 	for _, name := range []string{"ann", "ben", "eva"} {
 		s.run("cotalctl principal activate " + name + " --secret-out secret -o " + name + ".creds")
 		s.run("cotalctl principal token secret --sentinel-out sentinel.creds -o " + name + ".token --plane " + s.exchange)

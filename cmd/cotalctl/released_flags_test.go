@@ -68,7 +68,9 @@ func commandLines(n *kong.Node, lines map[string]bool) {
 		}
 	}
 	for _, f := range n.Flags {
-		flagLines(command+": --"+f.Name, f, lines)
+		for _, name := range append([]string{f.Name}, f.Aliases...) {
+			flagLines(command+": --"+name, f, lines)
+		}
 	}
 	for _, child := range n.Children {
 		commandLines(child, lines)

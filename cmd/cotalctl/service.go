@@ -30,14 +30,14 @@ func withServiceLog(a *app, serve func(*app, *service.LogBuffer) error) error {
 	return err
 }
 
-// listenForProbes serves the address of --listen, if there is one. The attributes are for the log line "ready".
+// listenForProbes serves the address of --metrics, if there is one. The attributes are for the log line "ready".
 func listenForProbes(address string, handler http.Handler, log *slog.Logger) (attrs []any, stop func(), err error) {
 	if address == "" {
 		return nil, func() {}, nil
 	}
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, nil, exit.Failed(err, "give --listen a free address, such as 127.0.0.1:9464")
+		return nil, nil, exit.Failed(err, "give --metrics a free address, such as 127.0.0.1:9464")
 	}
 	web := &http.Server{Handler: handler, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
 		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelWarn)}
@@ -45,7 +45,7 @@ func listenForProbes(address string, handler http.Handler, log *slog.Logger) (at
 	return []any{"listen", listener.Addr().String()}, func() { web.Close() }, nil
 }
 
-// probeListener keeps the address of --listen open while the service behind it changes.
+// probeListener keeps the address of --metrics open while the service behind it changes.
 type probeListener struct {
 	address string
 	log     *slog.Logger

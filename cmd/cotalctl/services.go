@@ -41,7 +41,7 @@ type servicesServeCmd struct {
 	PlaneCA string `name:"plane-ca" help:"CA certificates that the plane is checked against. Default: the system's." placeholder:"FILE"`
 	Secret  string `help:"With --plane: the file that cotalctl services secret has written." placeholder:"FILE"`
 	Server  string `help:"Server URLs. Default: those of the plane." placeholder:"URL[,URL…]"`
-	Listen  string `help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
+	Metrics string `aliases:"listen" help:"Serve /metrics, /healthz and /readyz on this address." placeholder:"HOST:PORT"`
 	tlsFlags
 	dutyFlags
 }
@@ -78,7 +78,7 @@ func (c *servicesServeCmd) serve(a *app, buffer *service.LogBuffer) (err error) 
 	if config.Services, err = c.services(a); err != nil {
 		return err
 	}
-	probes := &probeListener{address: c.Listen, log: config.Log}
+	probes := &probeListener{address: c.Metrics, log: config.Log}
 	defer probes.close()
 	serve := func(ctx context.Context) error {
 		process := servicesd.New(config)

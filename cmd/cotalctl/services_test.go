@@ -30,7 +30,7 @@ import (
 func TestUp(t *testing.T) {
 	s := newPlaneShell(t)
 	for round, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM} {
-		up := s.start("cotalctl up --listen 127.0.0.1:-1")
+		up := s.start("cotalctl up --broker 127.0.0.1:-1")
 		cotaltest.Await(t, "up to begin", func() bool { // the grace of a second is too short for a busy machine
 			_, err := os.Stat(filepath.Join(s.work, ".cotal"+startSuffix))
 			return err == nil || strings.Contains(up.output(), "ready")
@@ -39,7 +39,7 @@ func TestUp(t *testing.T) {
 		s.ends(s.start("cotalctl endpoint add com.acme.dice roll -o dice.creds"), 0, want)
 		s.await(`^space main is ready on nats://`, up.output)
 		if round == 0 {
-			s.ends(s.start("cotalctl up --listen 127.0.0.1:-1"), 1, "cotalctl: error")
+			s.ends(s.start("cotalctl up --broker 127.0.0.1:-1"), 1, "cotalctl: error")
 		}
 		cotaltest.Must(s.agent("dice.creds").Serve(t.Context(), nil))(t)
 		wide := []byte{0xFF, 0xFE} // as PowerShell copies a file

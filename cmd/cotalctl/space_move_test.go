@@ -132,7 +132,7 @@ func (s *moveSite) serve(dir, exchange string) {
 	s.put(dir+".plane", "http://"+free)
 	at := " --space main --dir " + dir
 	s.jobs[dir+" evictor"] = s.start("cotalctl plane evictor" + at)
-	s.jobs[dir+" plane"] = s.start("cotalctl plane serve --exchange " + free + " --url " + exchange + " --server " + s.url + at)
+	s.jobs[dir+" plane"] = s.start("cotalctl plane serve --exchange " + free + " --public-url " + exchange + " --server " + s.url + at)
 	s.jobs[dir+" services"] = s.start("cotalctl services serve" + at)
 	s.Cleanup(func() {
 		for _, part := range []string{" evictor", " plane", " services"} {

@@ -22,7 +22,7 @@ type upCmd struct {
 	Space string `help:"Space. Default: the directory's only one, else main." placeholder:"NAME"`
 	All   bool   `help:"Serve every space that has a plane; see cotalctl plane enable."`
 	dirFlag
-	Listen   string `default:"127.0.0.1:4222" help:"Address of the broker; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
+	Broker   string `aliases:"listen" default:"127.0.0.1:4222" help:"Address of the broker; port -1 is any free one. Default: ${default}." placeholder:"HOST:PORT"`
 	Exchange string `help:"Loopback address of the plane. Default: 127.0.0.1:4280, or any free port if the broker has one." placeholder:"HOST:PORT"`
 	Verbose  bool   `short:"v" help:"Log all that happens, not only warnings."`
 	dutyFlags
@@ -47,7 +47,7 @@ func (c *upCmd) Validate() error {
 func (c *upCmd) Run(a *app) error { return withServiceLog(a, c.serve) }
 
 func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
-	if _, _, err := listenAddress("listen", c.Listen, 4222); err != nil {
+	if _, _, err := listenAddress("broker", c.Broker, 4222); err != nil {
 		return err
 	}
 	parts, err := c.parts(a, buffer) // before anything is made
@@ -60,7 +60,7 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 	defer started()
 	var broker *embedded.Server
 	if err = c.provision(a); err == nil {
-		broker, err = hostBroker(life, end, a, brokerFlags{dirFlag: c.dirFlag, Listen: c.Listen})
+		broker, err = hostBroker(life, end, a, brokerFlags{dirFlag: c.dirFlag, Listen: c.Broker})
 	}
 	if err == nil {
 		parts.Plane.Space.Server = broker.ClientURL()
@@ -84,7 +84,7 @@ func (c *upCmd) serve(a *app, buffer *service.LogBuffer) (err error) {
 // parts have a fixed name in the lease. Only one broker runs on a directory, so a row of that name is a dead process's.
 func (c *upCmd) parts(a *app, buffer *service.LogBuffer) (parts host.Parts, err error) {
 	usual := "127.0.0.1:4280"
-	if strings.HasSuffix(c.Listen, ":-1") {
+	if strings.HasSuffix(c.Broker, ":-1") {
 		usual = "127.0.0.1:0"
 	}
 	level := map[bool]slog.Level{false: slog.LevelWarn, true: slog.LevelInfo}[c.Verbose]

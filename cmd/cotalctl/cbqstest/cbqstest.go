@@ -196,7 +196,7 @@ func (s *Space) started() []*Instance {
 // --takeover 500ms, or a second --listen. The process has the real clock, and its endpoint is not put on the chain.
 func (s *Space) ServeArgs() []string {
 	return []string{"cbqs", "serve", "--dir", s.Dir, "--server", s.URL, "--chain", s.ChainURL, "--key", s.ProviderKeyFile,
-		"--provider", s.Provider.String(), "--cert", s.CertFile, "--cert-key", s.KeyFile, "--listen", "127.0.0.1:-1"}
+		"--provider", s.Provider.String(), "--https-cert", s.CertFile, "--https-key", s.KeyFile, "--listen", "127.0.0.1:-1"}
 }
 
 // ParseRole reads a line that cotalctl cbqs serve prints: "writer of space main on wss://127.0.0.1:1234/ws", or the same with

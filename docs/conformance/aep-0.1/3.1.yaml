@@ -20,7 +20,7 @@ sentences:
     must: RECOMMENDED
     words: "a folder per agent, a file per session"
     answers:
-      - {client: "aep replay --root writes that layout", of: endpoint}
+      - {client: "aep replay --out writes that layout", of: endpoint}
       - {script: aep_terminal}
   - id: "3.1-004"
     digest: "6c295af05231"

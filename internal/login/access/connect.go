@@ -36,7 +36,7 @@ func (s *Site) connectReader(ctx context.Context) (*nats.Conn, error) {
 	for _, bucket := range s.Rules.Buckets() {
 		subjects = append(subjects, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.MSG.GET.KV_"+bucket)
 	}
-	return s.connect(ctx, duty{"read the rows", "--reader", s.Reader, s.Rules.Reader.Account, subjects})
+	return s.connect(ctx, duty{"read the rows", "--reader-creds", s.Reader, s.Rules.Reader.Account, subjects})
 }
 
 func (s *Site) connect(ctx context.Context, d duty) (*nats.Conn, error) {
@@ -79,7 +79,7 @@ func (s *Site) credential(d duty) ([]nats.Option, error) {
 }
 
 // exampleProfiles are the manual's profiles for the flags outside the system account.
-var exampleProfiles = map[string]string{"--reader": "login-reader", "--writer": "login-writer"}
+var exampleProfiles = map[string]string{"--reader-creds": "login-reader", "--writer-creds": "login-writer"}
 
 func (s *Site) credentialText(d duty) ([]byte, error) {
 	switch {

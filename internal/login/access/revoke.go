@@ -134,7 +134,7 @@ func (s *Site) revokeHere(ctx context.Context, r *Revocation, refs []login.Ref, 
 
 // prepare finds what would stop a revocation halfway, before the first write.
 func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *nats.Conn, err error) {
-	write := duty{"write the rows", "--writer", s.Writer, s.Rules.Reader.Account, nil}
+	write := duty{"write the rows", "--writer-creds", s.Writer, s.Rules.Reader.Account, nil}
 	for _, ref := range refs {
 		bucket, err := rows.Revocable(s.Rules, ref)
 		if err != nil {
@@ -142,7 +142,7 @@ func (s *Site) prepare(ctx context.Context, refs []login.Ref) (reader, writer *n
 		}
 		write.subjects = append(write.subjects, "$KV."+bucket+"."+ref.Key)
 	}
-	kick := duty{"drop connections", "--kicker", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
+	kick := duty{"drop connections", "--kicker-creds", cmp.Or(s.Kicker, s.Observer), contract.SystemAccount, []string{"$SYS.REQ.SERVER.ANY.KICK"}}
 	if s.scan.Kicker, err = s.connect(ctx, kick); err != nil {
 		return nil, nil, err
 	}

@@ -28,16 +28,16 @@ func (w Web) Check() error {
 	case err != nil:
 		return exit.Usage(fmt.Errorf("--exchange, got %q, want HOST:PORT", w.Address), "")
 	case (w.Cert == "") != (w.Key == ""):
-		return exit.Usage(errors.New("--exchange-cert and --exchange-key, got one, want both"), "")
+		return exit.Usage(errors.New("--https-cert and --https-key, got one, want both"), "")
 	case w.Cert == "" && !api.Loopback(host):
 		return exit.Usage(fmt.Errorf("--exchange %s would carry secrets unencrypted", w.Address),
-			"add --exchange-cert and --exchange-key, or listen on 127.0.0.1 behind a proxy with TLS")
+			"add --https-cert and --https-key, or listen on 127.0.0.1 behind a proxy with TLS")
 	case strings.Contains(w.URL, spacePath("")):
-		return exit.Usage(fmt.Errorf("--url %s has a path", w.URL), "name only scheme, host and port")
+		return exit.Usage(fmt.Errorf("--public-url %s has a path", w.URL), "name only scheme, host and port")
 	case w.URL != "":
 		return api.CheckURL(w.URL)
 	case host == "" || net.ParseIP(host).IsUnspecified():
-		return exit.Usage(fmt.Errorf("--exchange %s names no host for holders", w.Address), "add --url https://HOST:PORT")
+		return exit.Usage(fmt.Errorf("--exchange %s names no host for holders", w.Address), "add --public-url https://HOST:PORT")
 	}
 	return nil
 }
@@ -47,7 +47,7 @@ func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err er
 	cert := &certificate{files: w, failed: func(err error) { log.Error("the old certificate stays in use", "error", err) }}
 	if w.Cert != "" {
 		if err := cert.load(); err != nil {
-			return nil, "", exit.Failed(err, "--exchange-cert and --exchange-key name a certificate and its key in PEM")
+			return nil, "", exit.Failed(err, "--https-cert and --https-key name a certificate and its key in PEM")
 		}
 	}
 	if listener, err = net.Listen("tcp", w.Address); err != nil {
