@@ -1,19 +1,13 @@
 package main
 
 import (
-	"bufio"
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/target"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
 )
@@ -148,60 +142,11 @@ func (c *applyCmd) confirm(a *app, plan *apply.Plan) error {
 	return askYes(a, "apply?", nil)
 }
 
-// askYes fails unless the user answers yes. It first prints the lines that the user has not seen yet.
-func askYes(a *app, question string, unseen []string) error {
-	no := exit.Refused(errors.New("not confirmed; nothing was changed"), "answer y on a terminal, or add --yes")
-	if !canAnswer(a.stdin) {
-		return no
-	}
-	printLines(a.stderr, unseen...)
-	fmt.Fprint(a.stderr, question+" [y/N] ")
-	if word, _ := readAnswer(a.ctx, bufio.NewReader(a.stdin)); word != "y" && word != "yes" { // no answer is a no
-		return cmp.Or(a.ctx.Err(), no)
-	}
-	return nil
-}
-
-// readAnswer reads one line, in lower case and without blanks around it.
-func readAnswer(ctx context.Context, from *bufio.Reader) (string, error) {
-	var line string
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		line, err = from.ReadString('\n')
-		done <- err
-	}()
-	select {
-	case <-ctx.Done():
-		return "", ctx.Err()
-	case err := <-done:
-		return strings.ToLower(strings.TrimSpace(line)), err
-	}
-}
-
-// canAnswer reports whether standard input is a terminal. The null device is a character device too.
-func canAnswer(stdin io.Reader) bool {
-	f, ok := stdin.(*os.File)
-	if !ok || !isTerminal(f) {
-		return false
-	}
-	info, _ := f.Stat()
-	null, _ := os.Stat(os.DevNull)
-	return !os.SameFile(info, null)
-}
-
 // showPasswords prints new passwords where a person reads them, and never into a file or a log.
 func showPasswords(w io.Writer, plan *apply.Plan) {
 	for _, cred := range plan.Written {
 		if cred.Password != "" && isTerminal(w) {
 			fmt.Fprintf(w, "password of %s, shown once: %s\n", cred.User, cred.Password)
 		}
-	}
-}
-
-// printLines prints lines that may hold names which a server sent.
-func printLines(w io.Writer, lines ...string) {
-	for _, line := range lines {
-		fmt.Fprintln(w, escaped(contract.Redact(line)))
 	}
 }

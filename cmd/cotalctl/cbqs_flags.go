@@ -6,8 +6,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"strconv"
+	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -136,4 +140,58 @@ func (f cbqsHolderFlags) holder() (*cbqs.Grant, ed25519.PrivateKey, error) {
 		return nil, nil, exit.Failed(err, "name the holder's key with --key")
 	}
 	return g, key, nil
+}
+
+type cbqsJSONFlag struct {
+	outputFlag
+	JSON bool `name:"json" hidden:"" help:"The same as -o json."`
+}
+
+func (f cbqsJSONFlag) json() bool { return f.JSON || f.outputFlag.json() }
+
+// print writes facts, which have the names that the specification gives them.
+func (f cbqsJSONFlag) print(w io.Writer, schema string, facts []fact) error {
+	if !f.json() {
+		return writeFacts(w, facts)
+	}
+	document := map[string]any{"schema": schema}
+	for _, fact := range facts {
+		document[fact.name] = fact.value
+	}
+	return writeJSON(w, document)
+}
+
+// cbqsMillis is a duration above zero, in milliseconds.
+type cbqsMillis uint64
+
+// UnmarshalText reads it.
+func (f *cbqsMillis) UnmarshalText(text []byte) error {
+	d, ok := source.ParseDuration(string(text))
+	if !ok || d < time.Millisecond {
+		return fmt.Errorf("got %q, want 1ms or more, such as 30s or 7d", text)
+	}
+	*f = cbqsMillis(d.Milliseconds())
+	return nil
+}
+
+// cbqsByteCount is a size above zero.
+type cbqsByteCount uint64
+
+// UnmarshalText reads it.
+func (f *cbqsByteCount) UnmarshalText(text []byte) error {
+	for unit, shift := range map[string]int{"": 0, "KiB": 10, "MiB": 20, "GiB": 30} {
+		digits, ok := strings.CutSuffix(string(text), unit)
+		if n, err := strconv.ParseUint(digits, 10, 64-shift); ok && err == nil && n > 0 {
+			*f = cbqsByteCount(n << shift)
+			return nil
+		}
+	}
+	return fmt.Errorf("got %q, want a size above zero such as 4096, 64KiB or 1GiB", text)
+}
+
+// cbqsSet copies a flag that is given.
+func cbqsSet[F, T ~uint16 | ~uint32 | ~uint64](field *T, flag *F) {
+	if flag != nil {
+		*field = T(*flag)
+	}
 }

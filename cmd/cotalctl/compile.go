@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -135,12 +134,4 @@ func printEntries(w io.Writer, verb string, entries []compile.Entry) {
 	for _, e := range entries {
 		fmt.Fprintf(w, "  %-5s %s  [%s]\n", verb, e, strings.Join(e.Rows, " "))
 	}
-}
-
-// writeJSON prints one indented JSON value and a line end.
-func writeJSON(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
 }

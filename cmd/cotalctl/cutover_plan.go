@@ -79,33 +79,3 @@ func (c *cutoverPlanCmd) Run(a *app) (err error) {
 	}
 	return err
 }
-
-type cutoverDeleteCmd struct {
-	cutFlags
-	cutServerFlags
-	planFlags
-}
-
-// Help is the example under the flags.
-func (cutoverDeleteCmd) Help() string {
-	return examples(exampleOldSpace, "cotalctl cutover delete --dir old --plan") + "\n\nStored messages and new durables stay."
-}
-
-func (c *cutoverDeleteCmd) Run(a *app) error {
-	cut, rec, err := cutover.Open(c.choice(""), c.Dir, c.Space)
-	if err != nil {
-		return err
-	}
-	req, err := c.request(c.Dir, rec.Space)
-	if err != nil {
-		return err
-	}
-	req.Contract, req.PlanOnly = cut.From, c.Plan
-	s, err := space.Open(a.env(), req)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	change, err := s.DeleteOld(cut.Cutover)
-	return c.carryOut(a, change, err)
-}

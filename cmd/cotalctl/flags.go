@@ -1,19 +1,16 @@
 package main
 
 import (
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"os"
 	"reflect"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/alecthomas/kong"
-	"github.com/nats-io/nats.go"
 
-	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -86,58 +83,6 @@ func (f paramFlags) params(a *app) space.Params {
 	return space.Params{Set: f.Set, Params: f.Params, Files: a.files}
 }
 
-// tlsFlags are what a connection needs beside its credential.
-type tlsFlags struct {
-	TLSCA    string `name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
-	TLSCert  string `name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
-	TLSKey   string `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
-	TLSFirst bool   `name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
-}
-
-func (f tlsFlags) tls() connect.TLS {
-	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
-}
-
-func (f tlsFlags) options() ([]nats.Option, error) { return f.tls().Options() }
-
-// readCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
-func readCAs(file, flag string) (*x509.CertPool, error) {
-	if file == "" {
-		return nil, nil
-	}
-	pem, err := source.ReadFileUpTo(file, source.MaxBytes)
-	if err != nil {
-		return nil, err
-	}
-	roots := x509.NewCertPool()
-	if !roots.AppendCertsFromPEM(pem) {
-		return nil, exit.Failed(fmt.Errorf("%s holds no certificate", file), flag+" takes a PEM file")
-	}
-	return roots, nil
-}
-
-// serverFlags reach a broker that is not the directory's own.
-type serverFlags struct {
-	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
-	Offline bool     `help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
-	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
-	tlsFlags
-}
-
-// request is for a space of a directory, worked on with these servers.
-func (f serverFlags) request(dir, name string) (space.Request, error) {
-	if f.Offline && f.Server != "" {
-		return space.Request{}, exit.Usage(errors.New("--offline and --server, got both, want one"), "")
-	}
-	opts, err := f.options()
-	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.duration(), Options: opts}, err
-}
-
-// timeoutFlag bounds what a command waits for from a server.
-type timeoutFlag struct {
-	Timeout waitFlag `default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
-}
-
 // waitFlag is a duration above zero.
 type waitFlag time.Duration
 
@@ -152,3 +97,25 @@ func (f *waitFlag) UnmarshalText(text []byte) error {
 }
 
 func (f waitFlag) duration() time.Duration { return time.Duration(f) }
+
+// lifetimeFlag is a duration that may be given in days, as contracts give them.
+type lifetimeFlag time.Duration
+
+// UnmarshalText reads a positive duration.
+func (f *lifetimeFlag) UnmarshalText(text []byte) error {
+	s := string(text)
+	if days, ok := strings.CutSuffix(s, "d"); ok {
+		n, err := strconv.ParseUint(days, 10, 16)
+		if err != nil || n == 0 {
+			return fmt.Errorf("got %q, want a number of days such as 30d", s)
+		}
+		*f = lifetimeFlag(time.Duration(n) * 24 * time.Hour)
+		return nil
+	}
+	d, err := time.ParseDuration(s)
+	if err != nil || d <= 0 {
+		return fmt.Errorf("got %q, want a duration above zero such as 10m, 12h or 30d", s)
+	}
+	*f = lifetimeFlag(d)
+	return nil
+}

@@ -7,8 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -89,28 +87,6 @@ func (c *mintCmd) request(params space.Params, fit space.FitRequest, gated bool)
 		r.Gate = &c.Gate
 	}
 	return r, err
-}
-
-// lifetimeFlag is a duration that may be given in days, as contracts give them.
-type lifetimeFlag time.Duration
-
-// UnmarshalText reads a positive duration.
-func (f *lifetimeFlag) UnmarshalText(text []byte) error {
-	s := string(text)
-	if days, ok := strings.CutSuffix(s, "d"); ok {
-		n, err := strconv.ParseUint(days, 10, 16)
-		if err != nil || n == 0 {
-			return fmt.Errorf("got %q, want a number of days such as 30d", s)
-		}
-		*f = lifetimeFlag(time.Duration(n) * 24 * time.Hour)
-		return nil
-	}
-	d, err := time.ParseDuration(s)
-	if err != nil || d <= 0 {
-		return fmt.Errorf("got %q, want a duration above zero such as 10m, 12h or 30d", s)
-	}
-	*f = lifetimeFlag(d)
-	return nil
 }
 
 // checkTarget refuses what a credential must not be written to: a name that was meant as a format, anything that is not a

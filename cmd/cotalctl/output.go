@@ -1,11 +1,14 @@
 package main
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -41,4 +44,37 @@ func fileOf(w io.Writer) *os.File {
 	}
 	f, _ := w.(*os.File)
 	return f
+}
+
+// screen is standard output. Text for a pipe is wrapped only if COLUMNS asks for it.
+func (a *app) screen() answer.Screen {
+	s := answer.Screen{Writer: a.stdout, Color: colors(a.stdout, os.Getenv)}
+	if isTerminal(a.stdout) || os.Getenv("COLUMNS") != "" {
+		s.Width, _ = terminalSize(a.stdout, os.Getenv)
+	}
+	return s
+}
+
+// decide prints a decision. The exit code is the caller's.
+func (a *app) decide(d answer.Decision, asJSON bool) error {
+	if asJSON {
+		return writeJSON(a.stdout, d.Document())
+	}
+	d.Write(a.screen())
+	return nil
+}
+
+// writeJSON prints one indented JSON value and a line end.
+func writeJSON(w io.Writer, v any) error {
+	enc := json.NewEncoder(w)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	return enc.Encode(v)
+}
+
+// printLines prints lines that may hold names which a server sent.
+func printLines(w io.Writer, lines ...string) {
+	for _, line := range lines {
+		fmt.Fprintln(w, escaped(contract.Redact(line)))
+	}
 }

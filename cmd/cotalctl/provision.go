@@ -14,12 +14,6 @@ type provisionCmd struct {
 	Scoped    provisionScopedCmd    `cmd:"" help:"Create or verify a scoped signing key: the template of a profile, whose users carry tags alone."`
 }
 
-type deprovisionCmd struct {
-	Principal deprovisionPrincipalCmd `cmd:"" help:"Remove exactly the durables and records of one principal."`
-	Endpoint  deprovisionEndpointCmd  `cmd:"" help:"Remove exactly the durables of one endpoint."`
-	Scoped    deprovisionScopedCmd    `cmd:"" help:"Remove a scoped signing key, which disconnects its users."`
-}
-
 type provisionSpaceCmd struct {
 	Name       string `arg:"" help:"Name of the space."`
 	Deployment string `help:"Deployment profile, which sets the default delivery class (§7): local or public. Default: local." placeholder:"local|public"`

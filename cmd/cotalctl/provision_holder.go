@@ -1,8 +1,11 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
@@ -30,18 +33,6 @@ func (c *provisionPrincipalCmd) Run(a *app) error {
 	return c.provision(a, space.Principal, c.fitFlags)
 }
 
-type deprovisionPrincipalCmd struct{ holderFlags }
-
-// Help is the example under the flags.
-func (deprovisionPrincipalCmd) Help() string {
-	return examples("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
-		"Readers are removed as the file names them: give the file that they were provisioned with."
-}
-
-func (c *deprovisionPrincipalCmd) Run(a *app) error {
-	return c.deprovision(a, space.Principal)
-}
-
 type provisionEndpointCmd struct {
 	holderFlags
 	fitFlags
@@ -55,31 +46,6 @@ func (provisionEndpointCmd) Help() string {
 
 func (c *provisionEndpointCmd) Run(a *app) error {
 	return c.provision(a, space.Endpoint, c.fitFlags)
-}
-
-type deprovisionEndpointCmd struct {
-	InstanceOnly bool `help:"Remove what is this instance's alone: the effects and pool durables, which all instances share, stay."`
-	holderFlags
-}
-
-// Help is the example under the flags.
-func (deprovisionEndpointCmd) Help() string {
-	return examples(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
-		"The effects and pool durables are those of all instances: until the endpoint's last one, give --instance-only. " +
-		"Stored facts and work stay."
-}
-
-func (c *deprovisionEndpointCmd) Run(a *app) error {
-	lifecycle := space.Endpoint
-	if c.InstanceOnly {
-		lifecycle = space.Instance
-	}
-	err := c.deprovision(a, lifecycle)
-	if err == nil && !c.Plan {
-		fmt.Fprintln(a.stderr, "cotalctl: note: credentials minted for it stay valid until they expire; "+
-			"stored facts and work stay, and are delivered again to durables made anew")
-	}
-	return err
 }
 
 // provision makes what one holder of a lifecycle owns, after the doctor was asked.
@@ -97,25 +63,6 @@ func (c holderFlags) provision(a *app, lifecycle string, f fitFlags) error {
 	return c.finish(a, change, err)
 }
 
-// deprovision removes what one holder owns. The doctor is not asked: whatever was once provisioned can go.
-func (c holderFlags) deprovision(a *app, lifecycle string) error {
-	s, err := c.open(a, nil)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	change, err := s.RemoveHolder(lifecycle, c.params(a))
-	if err = c.finish(a, change, err); err != nil || c.Plan || lifecycle != space.Principal {
-		return err
-	}
-	note := "credentials minted for it stay valid until they expire"
-	if s.KeepsRecords(lifecycle) {
-		note += ", and its identity cannot be provisioned again"
-	}
-	fmt.Fprintln(a.stderr, "cotalctl: note: "+note)
-	return nil
-}
-
 func (c holderFlags) open(a *app, fit *space.FitRequest) (*space.Space, error) {
 	req, err := c.holderRequest(a, fit)
 	if err != nil {
@@ -129,4 +76,19 @@ func (c holderFlags) holderRequest(a *app, fit *space.FitRequest) (space.Request
 	req.Fit, req.PlanOnly = fit, c.Plan
 	req.AskPlane = func(values map[string]any) error { return planeFlags{c.Space, c.dirFlag}.checkNotOfPlane(a, values) }
 	return req, err
+}
+
+// checkNotOfPlane refuses to change the durables and ACL row of a lifecycle that the plane owns. One from before the plane passes.
+func (f planeFlags) checkNotOfPlane(a *app, values map[string]any) error {
+	list, err := askPlane(a, f, api.Show, api.Who{Name: fmt.Sprintf("%v.%v", values["owner"], values["actor"])})
+	if failure, ok := errors.AsType[*api.Error](err); ok && failure.Code == api.NotFound {
+		return nil
+	}
+	for _, p := range list {
+		if p.UID == fmt.Sprint(values["uid"]) {
+			return exit.Refused(fmt.Errorf("lifecycle %s of %s belongs to the authority plane", p.UID, p.Principal),
+				"cotalctl principal retire removes it; to change its grants, then activate it again")
+		}
+	}
+	return err
 }

@@ -1,8 +1,6 @@
 package main
 
-import (
-	"github.com/cotalctl/cotalctl/internal/space"
-)
+import "github.com/cotalctl/cotalctl/internal/space"
 
 // scopedKeyFlags name a scoped key of a space.
 type scopedKeyFlags struct {
@@ -49,23 +47,5 @@ func (c *provisionScopedCmd) Run(a *app) error {
 	}
 	defer s.Close()
 	change, err := s.ProvisionScoped(space.ScopedRequest{Name: c.Name, Profile: c.Profile, Account: c.Account, Params: c.params(a)})
-	return c.carryOut(a, change, err)
-}
-
-type deprovisionScopedCmd struct{ scopedKeyFlags }
-
-// Help is the example under the flags.
-func (deprovisionScopedCmd) Help() string {
-	return examples("cotalctl provision scoped agent", "cotalctl deprovision scoped agent --plan") + "\n\n" +
-		"Every user of the key is disconnected, and its credentials never work again."
-}
-
-func (c *deprovisionScopedCmd) Run(a *app) error {
-	s, err := c.open(a, nil)
-	if err != nil {
-		return err
-	}
-	defer s.Close()
-	change, err := s.DeprovisionScoped(c.Name)
 	return c.carryOut(a, change, err)
 }

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/wire/cbqs"
+)
+
+type cbqsLaneCmd struct {
+	Create cbqsLaneCreateCmd `cmd:"" help:"Create a lane, and print its id."`
+	Close  cbqsLaneCloseCmd  `cmd:"" help:"End the appends to a lane, for good."`
+	List   cbqsLaneListCmd   `cmd:"" help:"List the created lanes that the grant admits."`
+}
+
+type cbqsLaneCreateCmd struct{ cbqsSessionFlags }
+
+func (cbqsLaneCreateCmd) Help() string {
+	return "A lane is a part of a stream that a grant or a group can name. Lane 0 is always there.\n\n" + examples("cotalctl cbqs lane create")
+}
+
+func (c *cbqsLaneCreateCmd) Run(a *app) error {
+	return c.withSession(a, func(h *cbqsHolder) error {
+		created, err := cbqsAsk[*cbqs.LaneCreated](h, &cbqs.CreateLane{})
+		if err == nil {
+			fmt.Fprintln(a.stdout, created.LaneID)
+		}
+		return err
+	})
+}
+
+type cbqsLaneCloseCmd struct {
+	Lane uint64 `arg:"" help:"The lane's id."`
+	cbqsSessionFlags
+}
+
+func (cbqsLaneCloseCmd) Help() string {
+	return "Its records stay until retention drops them.\n\n" + examples("cotalctl cbqs lane close 1")
+}
+
+func (c *cbqsLaneCloseCmd) Run(a *app) error {
+	return c.withSession(a, func(h *cbqsHolder) error {
+		_, err := cbqsAsk[*cbqs.OK](h, &cbqs.CloseLane{LaneID: c.Lane})
+		if err == nil {
+			h.note("the lane %d is closed", c.Lane)
+		}
+		return err
+	})
+}
+
+type cbqsLaneListCmd struct {
+	cbqsJSONFlag
+	cbqsSessionFlags
+}
+
+func (cbqsLaneListCmd) Help() string { return examples("cotalctl cbqs lane list") }
+
+type cbqsLaneJSON struct {
+	Lane   uint64      `json:"lane_id"`
+	Status cbqs.Status `json:"status"`
+}
+
+func (c *cbqsLaneListCmd) Run(a *app) error {
+	return c.withSession(a, func(h *cbqsHolder) error {
+		lanes, err := h.lanes()
+		if err != nil {
+			return err
+		}
+		if c.json() {
+			return c.print(a.stdout, "cotalctl/cbqs-lanes/v1", []fact{{"lanes", lanes}})
+		}
+		for _, lane := range lanes {
+			status, _ := lane.Status.MarshalText() // the decoder admits no other
+			fmt.Fprintf(a.stdout, "%d\t%s\n", lane.Lane, status)
+		}
+		return nil
+	})
+}
+
+// lanes halves the page until the broker takes it: a grant gives no way to ask for the limit.
+func (h *cbqsHolder) lanes() ([]cbqsLaneJSON, error) {
+	const most = 1 << 17 // twice what the chain can allow
+	lanes := []cbqsLaneJSON{}
+	request := &cbqs.ListLanes{Limit: uint32(cbqs.DefaultParams().MaxLaneListPage)}
+	for pages := 0; pages < most && len(lanes) < most; pages++ {
+		page, err := cbqsAsk[*cbqs.Lanes](h, request)
+		if errors.Is(err, cbqs.PageLimitInvalid) && request.Limit > 1 {
+			request.Limit /= 2
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		for _, lane := range page.Lanes {
+			lanes = append(lanes, cbqsLaneJSON{lane.LaneID, lane.Status})
+		}
+		if request.AfterLaneID = page.NextAfterLaneID; request.AfterLaneID == nil {
+			return lanes, nil
+		}
+	}
+	return nil, exit.Failed(errors.New("the broker's list of lanes does not end"), "tell the provider")
+}

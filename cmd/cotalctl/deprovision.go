@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type deprovisionCmd struct {
+	Principal deprovisionPrincipalCmd `cmd:"" help:"Remove exactly the durables and records of one principal."`
+	Endpoint  deprovisionEndpointCmd  `cmd:"" help:"Remove exactly the durables of one endpoint."`
+	Scoped    deprovisionScopedCmd    `cmd:"" help:"Remove a scoped signing key, which disconnects its users."`
+}
+
+type deprovisionPrincipalCmd struct{ holderFlags }
+
+// Help is the example under the flags.
+func (deprovisionPrincipalCmd) Help() string {
+	return examples("cotalctl deprovision principal "+exampleAgent+" --plan") + "\n\n" +
+		"Readers are removed as the file names them: give the file that they were provisioned with."
+}
+
+func (c *deprovisionPrincipalCmd) Run(a *app) error {
+	return c.deprovision(a, space.Principal)
+}
+
+type deprovisionEndpointCmd struct {
+	InstanceOnly bool `help:"Remove what is this instance's alone: the effects and pool durables, which all instances share, stay."`
+	holderFlags
+}
+
+// Help is the example under the flags.
+func (deprovisionEndpointCmd) Help() string {
+	return examples(exampleServe, "cotalctl deprovision endpoint -f serve.yaml --plan") + "\n\n" +
+		"The effects and pool durables are those of all instances: until the endpoint's last one, give --instance-only. " +
+		"Stored facts and work stay."
+}
+
+func (c *deprovisionEndpointCmd) Run(a *app) error {
+	lifecycle := space.Endpoint
+	if c.InstanceOnly {
+		lifecycle = space.Instance
+	}
+	err := c.deprovision(a, lifecycle)
+	if err == nil && !c.Plan {
+		fmt.Fprintln(a.stderr, "cotalctl: note: credentials minted for it stay valid until they expire; "+
+			"stored facts and work stay, and are delivered again to durables made anew")
+	}
+	return err
+}
+
+// deprovision removes what one holder owns. The doctor is not asked: whatever was once provisioned can go.
+func (c holderFlags) deprovision(a *app, lifecycle string) error {
+	s, err := c.open(a, nil)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.RemoveHolder(lifecycle, c.params(a))
+	if err = c.finish(a, change, err); err != nil || c.Plan || lifecycle != space.Principal {
+		return err
+	}
+	note := "credentials minted for it stay valid until they expire"
+	if s.KeepsRecords(lifecycle) {
+		note += ", and its identity cannot be provisioned again"
+	}
+	fmt.Fprintln(a.stderr, "cotalctl: note: "+note)
+	return nil
+}
+
+type deprovisionScopedCmd struct{ scopedKeyFlags }
+
+// Help is the example under the flags.
+func (deprovisionScopedCmd) Help() string {
+	return examples("cotalctl provision scoped agent", "cotalctl deprovision scoped agent --plan") + "\n\n" +
+		"Every user of the key is disconnected, and its credentials never work again."
+}
+
+func (c *deprovisionScopedCmd) Run(a *app) error {
+	s, err := c.open(a, nil)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	change, err := s.DeprovisionScoped(c.Name)
+	return c.carryOut(a, change, err)
+}

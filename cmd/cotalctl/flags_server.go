@@ -1,0 +1,94 @@
+package main
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/connect"
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/source"
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+// tlsFlags are what a connection needs beside its credential.
+type tlsFlags struct {
+	TLSCA    string `name:"tlsca" type:"path" help:"CA certificates that the server is checked against." placeholder:"FILE"`
+	TLSCert  string `name:"tlscert" type:"path" help:"Client certificate." placeholder:"FILE"`
+	TLSKey   string `name:"tlskey" type:"path" help:"Key of the client certificate." placeholder:"FILE"`
+	TLSFirst bool   `name:"tlsfirst" help:"Start TLS before the server greets, without first finding out whether it waits for that."`
+}
+
+func (f tlsFlags) tls() connect.TLS {
+	return connect.TLS{CA: f.TLSCA, Cert: f.TLSCert, Key: f.TLSKey, First: f.TLSFirst}
+}
+
+func (f tlsFlags) options() ([]nats.Option, error) { return f.tls().Options() }
+
+// readCAs reads the PEM file that a flag names. Without a file it returns nil, which means the system's CAs.
+func readCAs(file, flag string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	pem, err := source.ReadFileUpTo(file, source.MaxBytes)
+	if err != nil {
+		return nil, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, exit.Failed(fmt.Errorf("%s holds no certificate", file), flag+" takes a PEM file")
+	}
+	return roots, nil
+}
+
+// serverFlags reach a broker that is not the directory's own.
+type serverFlags struct {
+	Server  string   `help:"Server URLs. Default: the broker that runs on the directory, else an embedded one${or_servers=}." placeholder:"URL[,URL…]"`
+	Offline bool     `help:"Change only files, though there are servers elsewhere: they are told by a later run with --server."`
+	Timeout waitFlag `default:"10s" help:"Longest wait for a server." placeholder:"DURATION"`
+	tlsFlags
+}
+
+// request is for a space of a directory, worked on with these servers.
+func (f serverFlags) request(dir, name string) (space.Request, error) {
+	if f.Offline && f.Server != "" {
+		return space.Request{}, exit.Usage(errors.New("--offline and --server, got both, want one"), "")
+	}
+	opts, err := f.options()
+	return space.Request{Dir: dir, Name: name, Server: f.Server, Offline: f.Offline, Timeout: f.Timeout.duration(), Options: opts}, err
+}
+
+// timeoutFlag bounds what a command waits for from a server.
+type timeoutFlag struct {
+	Timeout waitFlag `default:"2s" help:"Longest wait for answers of servers. Default: 2s." placeholder:"DURATION"`
+}
+
+// checkLogins refuses URLs with a login that nats.go cannot parse, since its error would quote the password. It runs for every --server.
+func checkLogins(list string) error {
+	for part := range strings.SplitSeq(list, ",") {
+		if part = strings.TrimSpace(part); !strings.Contains(part, "://") {
+			part = "nats://" + part
+		}
+		if _, err := url.Parse(part); err != nil && strings.Contains(list, "@") {
+			return exit.Failed(errors.New("--server is not a valid URL; its login may contain a comma or another reserved character"),
+				"percent-encode it, as %2C for a comma")
+		}
+	}
+	return nil
+}
+
+// checkServerList also refuses valid URLs if a comma may have split a token, whose first half would be dialled as a host.
+// Released commands accept such lists.
+func checkServerList(list string) error {
+	parts := strings.Split(list, ",")
+	for i, part := range parts[1:] {
+		if strings.Contains(part, "@") && !strings.Contains(part, "://") && !strings.Contains(parts[i], "@") {
+			return exit.Usage(errors.New("the login in a server URL seems to contain a comma"), "write it as %2C, and begin each URL with nats://")
+		}
+	}
+	return nil
+}

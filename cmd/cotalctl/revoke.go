@@ -1,0 +1,42 @@
+package main
+
+import (
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/space"
+)
+
+type revokeCmd struct {
+	User    string `arg:"" help:"A policy's user (web.alice), public user key, .creds or .jwt file, \"*\" for all users, or another program's signing key."`
+	Account string `help:"Account of the topology. Default: the credential's; of what is not on record, and of \"*\": all." placeholder:"NAME"`
+	trustFlags
+}
+
+// Help is the example under the flags.
+func (revokeCmd) Help() string {
+	return examples("cotalctl revoke alice.creds --plan") + "\n\n" +
+		"Credentials of the user that were issued until now, or until the one given, stop working and are disconnected. One that is minted\n" +
+		"later works: minting waits for the next second after \"*\" was revoked."
+}
+
+func (c *revokeCmd) Run(a *app) error {
+	req, err := c.request()
+	if err != nil {
+		return err
+	}
+	req.Unread = true
+	s, err := space.OpenTrust(a.env(), req, c.Servers)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	take := s.Revoke
+	if nkeys.IsValidPublicAccountKey(c.User) {
+		take = s.Untrust
+	}
+	change, err := take(c.User, c.Account)
+	if err := c.carryOut(a, change, err); err != nil || c.Plan {
+		return err
+	}
+	return s.Unproven() // a server that is missing is no reason to let the user in elsewhere
+}

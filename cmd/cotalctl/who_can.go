@@ -1,0 +1,55 @@
+package main
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/answer"
+	"github.com/cotalctl/cotalctl/internal/answer/who"
+	"github.com/cotalctl/cotalctl/internal/exit"
+)
+
+type whoCanCmd struct {
+	Op       string   `arg:"" enum:"publish,subscribe,read,write" help:"publish, subscribe, read or write."`
+	Thing    string   `arg:"" help:"A subject. For read and write also STREAM, BUCKET or BUCKET/KEY; stream:, kv: or object: in front says which."`
+	Paths    []string `arg:"" optional:"" help:"A policy file, credentials, nsc stores, server configurations. Default: the contract." placeholder:"PATH"`
+	Account  string   `help:"Account that has the subject, stream or bucket. Default: each one." placeholder:"NAME"`
+	Subjects []string `help:"Subjects of the stream, where no policy declares them." placeholder:"SUBJECT"`
+	Verbose  bool     `short:"v" help:"Text: every grant, and every name in the folded lists."`
+	siteFlags
+	outputFlag
+}
+
+// Help is the example under the flags.
+func (whoCanCmd) Help() string {
+	return examples("cotalctl who-can publish 'cotal.main.>' alice.creds") + "\n\nExit 1 if the answer is partial."
+}
+
+func (c *whoCanCmd) Run(a *app) error {
+	q, err := who.Parse(c.Op, c.Thing, c.Subjects...)
+	if err != nil {
+		return exit.Usage(err, "name a subject such as orders.created, a stream such as ORDERS, or a key such as sessions/alice.cart")
+	}
+	q.Account, q.NoRows = c.Account, !c.json()
+	s, err := c.open(a, c.Paths...)
+	if err != nil {
+		return err
+	}
+	holders, err := who.Can(s, q)
+	if err != nil {
+		return exit.Usage(err, "check the name, and the files that follow it")
+	}
+	if !c.json() {
+		holders.Write(a.screen(), c.Verbose)
+	} else if err := writeJSON(a.stdout, holders); err != nil {
+		return err
+	}
+	return partialAnswer(holders.Partial)
+}
+
+// partialAnswer is the error after an answer that lacks some of its input, or nil.
+func partialAnswer(missing []string) error {
+	if len(missing) == 0 {
+		return nil
+	}
+	return exit.Failed(fmt.Errorf("the answer is partial: %s", answer.Clean(missing[0])), "")
+}
