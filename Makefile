@@ -40,7 +40,7 @@ test-services:
 	GOGC=400 $(GO) test -vet=off ./doctor -run '^TestServices'
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong(RegistrationKilled|KilledBeforeEachWrite|RevokedLoginEndsWithinOneSecond)$$' ./cmd/cotalctl/internal/...
 	GOGC=400 $(GO) test -vet=off -parallel 3 -skip '^TestLong' ./cotal/... ./broker/services/... ./broker/aep/... ./broker/cbqs/store
-	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|TestScripts/^($(SCRIPTS))'
+	GOGC=400 $(GO) test -vet=off -parallel 3 ./cmd/cotalctl -run 'LongPlane|Cutover|ProbeLive|WithRows|TestUp$$|TestAEPKilled|TestCBQS|^Test(Batch|Host|Space[MT])|^TestManual$$|TestScripts/^($(SCRIPTS))'
 
 test-long:
 	$(GO) test -timeout 180m ./...

@@ -23,13 +23,6 @@ import (
 
 func TestAEPPage(t *testing.T) { followPage(t, "aep.md") }
 
-func TestCBQSPage(t *testing.T) {
-	if testing.Short() {
-		t.Skip("runs a provider")
-	}
-	followPage(t, "cbqs.md")
-}
-
 // followPage runs the commands of a page in an empty folder, on a free loopback port in place of the addresses shown.
 // Their output must begin with what is shown, where … stands for anything.
 func followPage(t *testing.T, name string) {

@@ -9,8 +9,8 @@ import (
 	"github.com/alecthomas/kong"
 )
 
-// TestManual: the page has every command and flag, and groff, where it is there, finds nothing wrong with it.
-func TestManual(t *testing.T) {
+// TestManPage: the page has every command and flag, and groff, where it is there, finds nothing wrong with it.
+func TestManPage(t *testing.T) {
 	t.Parallel()
 	parser, err := kong.New(&cli{}, kong.Name("cotalctl"), kong.Description(description()))
 	if err != nil {

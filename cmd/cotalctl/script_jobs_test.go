@@ -24,7 +24,7 @@ func job(ts *testscript.TestScript, _ bool, args []string) {
 	path := ts.MkAbs(args[1])
 	switch args[0] {
 	case "start":
-		startJob(ts, path, args[2:])
+		startJob(ts, path, exec.Command("cotalctl", args[2:]...))
 	case "await":
 		pattern := regexp.MustCompile("(?m)" + args[2])
 		for began := time.Now(); ; time.Sleep(10 * time.Millisecond) {
@@ -44,14 +44,13 @@ func job(ts *testscript.TestScript, _ bool, args []string) {
 	}
 }
 
-func startJob(ts *testscript.TestScript, path string, args []string) {
+func startJob(ts *testscript.TestScript, path string, cmd *exec.Cmd) {
 	stdout, err := os.Create(path + ".out")
 	ts.Check(err)
 	defer stdout.Close()
 	stderr, err := os.Create(path + ".err")
 	ts.Check(err)
 	defer stderr.Close()
-	cmd := exec.Command("cotalctl", args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = ts.MkAbs("."), stdout, stderr
 	ts.Check(cmd.Start())
 	wait := sync.OnceValue(func() string {

@@ -42,11 +42,16 @@ func TestScripts(t *testing.T) {
 	if err != nil || len(scripts) == 0 {
 		t.Fatalf("no scripts in %s: %v", dir, err)
 	}
+	testscript.Run(t, scriptParams(t, dir))
+}
+
+// scriptParams returns the commands and the environment of the scripts in dir.
+func scriptParams(t *testing.T, dir string) testscript.Params {
 	repo, err := filepath.Abs(filepath.Join("..", ".."))
 	if err != nil {
 		t.Fatal(err)
 	}
-	testscript.Run(t, testscript.Params{
+	return testscript.Params{
 		Dir:                 dir,
 		RequireExplicitExec: true,
 		RequireUniqueNames:  true,
@@ -80,7 +85,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("OWNER", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa")
 			return nil
 		},
-	})
+	}
 }
 
 // exits N command args: run and compare the exit code.
