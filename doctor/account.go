@@ -12,13 +12,13 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Account is an account that a gathering looks into.
+// Account names an account for [Gather] to examine.
 type Account struct {
-	Name string // as the contract's topology calls it
+	Name string // name in the contract's topology
 	Key  string // public key
 }
 
-// AccountView is what was seen of one account, on every server.
+// AccountView holds every server's answers about one account.
 type AccountView struct {
 	Name       string           `json:"name"`
 	Key        string           `json:"key"`
@@ -26,8 +26,8 @@ type AccountView struct {
 	Connz      []*Round[Connz]  `json:"connz"` // by page
 	Accountz   Round[Accountz]  `json:"accountz"`
 	Streams    Round[Jsz]       `json:"streams"`
-	Inspection *Inspection      `json:"inspection"` // nil: nobody was asked to inspect
-	Consumers  Round[Consumerz] `json:"consumers"`  // without a subject: not asked, as once where the inspection told of all
+	Inspection *Inspection      `json:"inspection"` // nil if no inspector was configured
+	Consumers  Round[Consumerz] `json:"consumers"`  // has no subject in older snapshots, where a complete inspection replaced it
 }
 
 func newAccountView(a Account) AccountView {
@@ -35,18 +35,18 @@ func newAccountView(a Account) AccountView {
 		Lookup:    &Lookup{Subject: "$SYS.REQ.ACCOUNT." + a.Key + ".CLAIMS.LOOKUP", Copies: []Copy{}},
 		Consumers: Round[Consumerz]{Answers: []Answer[Consumerz]{}}}
 	v.Accountz.Request = fmt.Sprintf(`{"account":%q}`, a.Key)
-	// The account alone: with "accounts" a server that knows nothing of it answers for every other one.
+	// Ask for this account only. With "accounts", a server that does not know it would report all the others.
 	v.Streams.Request = fmt.Sprintf(`{"account":%q,"streams":true,"config":true}`, a.Key)
 	v.page()
 	v.askConsumers()
 	return v
 }
 
-// rounds are the fan-out requests about one account, in the order in which they are sent.
+// rounds returns the requests about one account, in the order they are sent.
 //
-// The order matters twice. A server answers LOOKUP while it reads the request, and the others from a queue: so whoever has answered one
-// that was sent later has sent its copies before. And CONNZ of an account has a server that does not hold it yet take it from its
-// resolver, as its first client would: ACCOUNTZ then tells what that client would get.
+// The order matters for two reasons. A server answers LOOKUP at once and queues the other requests, so any later answer proves that its
+// LOOKUP answer was already sent. And CONNZ makes a server load the account from its resolver, as a first client would, so ACCOUNTZ then
+// shows what that client would get.
 func (a *AccountView) rounds() []round {
 	var out []round
 	if a.Lookup != nil {
@@ -62,9 +62,9 @@ func (a *AccountView) rounds() []round {
 	return out
 }
 
-// askConsumers adds the request for the consumers of the account, inspected or not: whoever may do everything in an account can answer
-// its inspector, and leave out a consumer or a stream; for a server he cannot answer. The request is not confined to the stream's leader:
-// a consumer with fewer replicas than its stream may stand on any other server of it.
+// askConsumers adds the JSZ request for the account's consumers. It is sent even if the account is inspected: a user with full access to
+// the account can forge an answer to the inspector and hide a consumer or stream, but cannot answer for a server. All servers are asked,
+// because a consumer with fewer replicas than its stream need not be on the stream's leader.
 func (a *AccountView) askConsumers() {
 	a.Consumers = newRound[Consumerz]("JSZ")
 	a.Consumers.Request = fmt.Sprintf(`{"account":%q,"streams":true,"consumer":true,"config":true}`, a.Key)
@@ -72,18 +72,18 @@ func (a *AccountView) askConsumers() {
 
 // Accountz is one server's view of an account.
 type Accountz struct {
-	Claims      *Claims              `json:"claims"` // nil: it holds no JWT of it
+	Claims      *Claims              `json:"claims"` // nil if the server has no JWT for the account
 	Expired     bool                 `json:"expired"`
-	Complete    bool                 `json:"complete"` // all that it imports from is known
+	Complete    bool                 `json:"complete"` // the server knows every account that this one imports from
 	JetStream   bool                 `json:"jetstream"`
-	Connections int                  `json:"connections"` // to this server, of clients
-	Mappings    []string             `json:"mappings"`    // subjects that it maps, sorted
-	Imports     []string             `json:"imports"`     // in force, but the server's own; sorted
-	Exports     []string             `json:"exports"`     // the same
-	Revoked     map[string]time.Time `json:"revoked"`     // user key, or * for all: what was issued until then is refused
+	Connections int                  `json:"connections"` // client connections to this server
+	Mappings    []string             `json:"mappings"`    // mapped subjects, sorted
+	Imports     []string             `json:"imports"`     // active imports, without those the server adds itself; sorted
+	Exports     []string             `json:"exports"`     // like Imports
+	Revoked     map[string]time.Time `json:"revoked"`     // by user key, or * for all users; JWTs issued up to that time are refused
 }
 
-// accountzData is the data of an ACCOUNTZ answer by the broker's own JSON names.
+// accountzData is an ACCOUNTZ answer as the server encodes it.
 type accountzData struct {
 	ID     string `json:"server_id"`
 	System string `json:"system_account"`
@@ -150,13 +150,13 @@ func (z *Accountz) decode(s Server, data []byte) string {
 	return ""
 }
 
-// serversOwn reports whether every server lets every account use the subject of the system account.
+// serversOwn reports whether subject is one that the server itself exports from the system account to every account.
 func serversOwn(subject string) bool {
 	return strings.HasPrefix(subject, "$SYS.") || strings.HasPrefix(subject, "$JS.API.")
 }
 
-// ofDomain reports whether a server maps from a subject to the other itself: for its JetStream domain, or, the other way round, for the
-// default domain of an account without JetStream.
+// ofDomain reports whether the server itself adds a mapping between these subjects. It maps domain to api for its JetStream domain, and api
+// to domain for the default domain of an account without JetStream.
 func ofDomain(domain, api string) bool {
 	prefix, rest, ok := strings.Cut(domain, ".API.")
 	if name, js := strings.CutPrefix(prefix, "$JS."); !ok || !js || strings.Contains(name, ".") {
@@ -173,8 +173,8 @@ func exported(kind jwt.ExportType, subject string) string {
 	return "export " + kind.String() + " " + subject
 }
 
-// heed takes the contradictions in what servers say of accounts. It is for the judging: while gathering, a view is made for every answer, and
-// connections are many.
+// heed marks the servers that gave conflicting answers about accounts. It is not part of newView, which runs for every answer and must not
+// walk all connections.
 func (v *view) heed(accounts []AccountView) {
 	byID := map[string]*member{}
 	for _, m := range v.members {
@@ -193,10 +193,10 @@ func (v *view) heed(accounts []AccountView) {
 	}
 }
 
-// unloaded reports that a server answers that it holds no such account.
+// unloaded reports whether e says that the server has not loaded the account.
 func unloaded(e *APIError) bool { return e != nil && strings.Contains(e.Description, "does not exist") }
 
-// systemKey is the system account by the connection's own server, else by the first that tells.
+// systemKey returns the system account as reported by the connected server, or else by the first server that names one.
 func (v *view) systemKey() string {
 	key := ""
 	for _, m := range v.members {

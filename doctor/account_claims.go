@@ -8,12 +8,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// judgeResolvers gives one row for each account, where a resolver answers at all.
+// judgeResolvers (D022) returns one row for each account whose LOOKUP some resolver listens for.
 func judgeResolvers(j *judging) []Result {
 	var out []Result
 	for _, c := range j.accounts() {
 		l := c.Lookup
-		if l == nil || strings.HasPrefix(l.Refused, "no server listens") { // every resolver is in memory, or of another kind
+		if l == nil || strings.HasPrefix(l.Refused, "no server listens") { // no resolver keeps a directory of JWTs
 			continue
 		}
 		r := Result{Object: c.object(), Want: "the same JWT in each"}
@@ -80,7 +80,7 @@ func (j *judging) copies(c *accountCase) (string, Status, string) {
 	return got, Pass, ""
 }
 
-// servers is the number of all servers of which anybody speaks, also where they are silent themselves.
+// servers counts all known servers, including those that did not answer.
 func (j *judging) servers() int {
 	n := 0
 	for _, c := range j.view.clusters {
@@ -89,7 +89,7 @@ func (j *judging) servers() int {
 	return n
 }
 
-// holding is the number of servers that hold a JWT.
+// holding counts the servers whose account JWT has this digest.
 func (j *judging) holding(c *accountCase, sha256 string) int {
 	n := 0
 	for _, m := range j.view.members {
@@ -124,7 +124,8 @@ func judgeAccountClaims(j *judging) []Result {
 		})
 }
 
-// undeclared is what claims allow beyond a declaration, where no JWT is known: limits and the absence of settings are nobody's word then.
+// undeclared lists what got allows beyond the declaration want. It is used when the expected JWT is unknown, so limits and missing settings
+// are ignored.
 func undeclared(got, want *Claims) []string {
 	var out []string
 	for _, g := range got.Grants {
@@ -140,7 +141,7 @@ func undeclared(got, want *Claims) []string {
 	})...)
 }
 
-// unexplained is what a server does that its JWT does not say.
+// unexplained lists the mappings, imports and exports that are active on the server but not in its JWT.
 func (a *Accountz) unexplained() []string {
 	var out []string
 	said := func(line string) bool {
@@ -209,7 +210,7 @@ func judgeUsable(j *judging) []Result {
 	return out
 }
 
-// connectionLimit is about all servers together, since the limit is.
+// connectionLimit sums the connections of all servers, because the account's limit applies to the sum.
 func (j *judging) connectionLimit(c *accountCase) []Result {
 	if c.absent || c.want == nil || c.want.Limits["connections"] <= 0 {
 		return nil
@@ -222,7 +223,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 		switch {
 		case why == "" && a != nil:
 			n += a.Connections
-		case why != "" || !unloaded(err): // where it is not loaded nobody is connected
+		case why != "" || !unloaded(err): // a server that has not loaded the account has no connections to it
 			all = false
 		}
 	}
@@ -232,7 +233,7 @@ func (j *judging) connectionLimit(c *accountCase) []Result {
 	case n >= most:
 		r.Status, r.Hint = Fail, hint
 	case !all:
-		return nil // the servers that were not heard are named above, or by D001
+		return nil // other rows, or D001, already name the silent servers
 	case n*10 >= most*9:
 		r.Hint = hint
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// The accounts of the made-up views below.
+// Account keys for the synthetic snapshots below.
 const (
 	spaceKey  = "ASPACE"
 	issuedAt  = 1_700_000_000
@@ -36,7 +36,7 @@ func systemClaims(key string) *doctor.Claims {
 	return c
 }
 
-// user is a connection as the contract's credentials make it.
+// user is a connection with a credential like those that the contract mints.
 func user() doctor.Connection {
 	return doctor.Connection{ID: 1, Kind: "Client", User: firstUser, Issuer: "ASIGNER", IssuedAt: issuedAt, Expires: issuedAt * 2,
 		Tags: []string{"profile:doctor"}, Types: []string{"STANDARD"}, Publish: doctor.ReachLimited, Subscribe: doctor.ReachLimited}
@@ -67,7 +67,7 @@ func addAccounts(s *doctor.Snapshot) {
 	}
 }
 
-// knownAccounts is the directory of these accounts.
+// knownAccounts expects these accounts, as a space directory would.
 func knownAccounts(system string) doctor.Expect {
 	e := doctor.Expect{Servers: 3, SystemProfiles: []string{"doctor"}}
 	for _, c := range []*doctor.Claims{spaceClaims(), systemClaims(system)} {
@@ -76,14 +76,14 @@ func knownAccounts(system string) doctor.Expect {
 	return e
 }
 
-// expiredAccounts is a directory whose space's JWT has come to its end since.
+// expiredAccounts makes the expected JWT of the space's account an expired one.
 func expiredAccounts(e doctor.Expect) doctor.Expect {
 	e.Accounts = slices.Clone(e.Accounts)
 	e.Accounts[0].Claims.Expires = issuedAt
 	return e
 }
 
-// beyond is a directory whose space's JWT allows more than its contract.
+// beyond makes the expected JWT of the space's account allow more than its contract.
 func beyond(e doctor.Expect) doctor.Expect {
 	e.Accounts = slices.Clone(e.Accounts)
 	e.Accounts[0].Beyond = []string{"mapping a to b (100%)"}
@@ -295,7 +295,7 @@ func accountFaults(healthy *doctor.Snapshot) []fault {
 	}
 }
 
-// What a JWT allows beyond a contract is told, and what both have is not.
+// Only what the JWT allows beyond the contract is reported.
 func TestDeclaredClaims(t *testing.T) {
 	operator, err := nkeys.CreateOperator()
 	if err != nil {
@@ -343,7 +343,7 @@ func TestDeclaredClaims(t *testing.T) {
 	}
 }
 
-// The connections of an account count only where every server told of its own.
+// The connection limit passes only if every server reported its connections.
 func TestConnectionLimit(t *testing.T) {
 	rows := func(edit func(*doctor.Snapshot)) (out []string) {
 		s := recorded(t)
@@ -371,7 +371,7 @@ func TestConnectionLimit(t *testing.T) {
 	}
 }
 
-// What is fit and will not be for long, or is not known to be, passes with a hint.
+// A state that is about to become a problem, or is unverified, passes with a hint.
 func TestAccountNotes(t *testing.T) {
 	for _, tt := range []struct {
 		name string

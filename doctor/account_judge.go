@@ -8,7 +8,6 @@ import (
 	"time"
 )
 
-// The checks of accounts.
 const (
 	idSystemUsers   = "D019"
 	idAccountJWT    = "D021"
@@ -33,18 +32,18 @@ func accountChecks() []check {
 	}
 }
 
-// hintPush is how a server comes to hold the directory's JWT: provision compares with one server's copy, which is that of the server that
-// it connects to where that one keeps a copy.
+// hintPush asks for the server's own URL, because provision compares with only one copy of the JWT: that of the server it connects to, if
+// that server has one.
 const hintPush = "push the directory's JWT: cotalctl provision space NAME --server with this server's URL"
 
-// accountCase is one account with what it is held against.
+// accountCase pairs the answers about one account with what is expected of it.
 type accountCase struct {
 	*AccountView
-	expect *ExpectAccount // nil: nothing is known of it
-	want   *Claims        // of the directory, else the newest that was seen; nil: none was
+	expect *ExpectAccount // nil if nothing is expected
+	want   *Claims        // the space directory's JWT, else the newest one seen; nil if there is neither
 	now    time.Time
-	all    []AccountView // that were looked into
-	absent bool          // this one was not
+	all    []AccountView // every account in the snapshot
+	absent bool          // the snapshot does not include this account
 }
 
 func (c *accountCase) object() string { return "account " + c.Name }
@@ -52,7 +51,7 @@ func (c *accountCase) object() string { return "account " + c.Name }
 // given reports whether the directory's JWT is known.
 func (c *accountCase) given() bool { return c.expect != nil && c.expect.Claims.SHA256 != "" }
 
-// accounts are those that were looked into, and those that should have been.
+// accounts returns the accounts in the snapshot, followed by the expected accounts that it lacks.
 func (j *judging) accounts() []*accountCase {
 	var out []*accountCase
 	known := map[string]bool{}
@@ -107,7 +106,8 @@ func (c *accountCase) copies() []Copy {
 	return c.Lookup.Copies
 }
 
-// trusts reports whether a key signs accounts for the servers: they took an account that it signed, whichever, or name it as an operator.
+// trusts reports whether issuer is an operator key: it signed the expected JWT or any account that a server accepted, or a server lists it
+// as an operator.
 func (v *view) trusts(c *accountCase, issuer string) bool {
 	if c.given() && c.expect.Claims.Issuer == issuer {
 		return true
@@ -128,10 +128,10 @@ func (v *view) trusts(c *accountCase, issuer string) bool {
 	return false
 }
 
-// lookAt judges one account as one server has it.
+// lookAt judges one server's view of one account.
 type lookAt func(c *accountCase, m *member, a *Accountz) (got string, status Status, hint string)
 
-// perAccount is a check's row for every account and server. A server without the account is D021's to name.
+// perAccount returns a check's rows, one for each account and server. A server that lacks the account is left to D021 or D026.
 func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, look lookAt) []Result {
 	var out []Result
 	for _, c := range j.accounts() {
@@ -151,7 +151,7 @@ func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, loo
 			switch {
 			case r.Got != "":
 			case unloaded(err) && m.leafNode(j.view):
-				continue // it serves accounts of its own
+				continue // a leaf node has its own accounts
 			case unloaded(err) && id != idAccountJWT && id != idUsable:
 				r.Got, r.Hint = "the account is not there", "see "+c.absence()
 			case err != nil && !unloaded(err):
@@ -167,7 +167,7 @@ func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, loo
 
 func anyAccount(*accountCase) bool { return true }
 
-// of is a server's answer about the account, or why there is none.
+// of returns a server's answer about the account, or a reason and a hint if there is none.
 func (c *accountCase) of(id string) (*Accountz, *APIError, string, string) {
 	for _, a := range c.Accountz.Answers {
 		if a.Server.ID == id && a.Malformed == nil {
@@ -178,7 +178,7 @@ func (c *accountCase) of(id string) (*Accountz, *APIError, string, string) {
 	return nil, nil, why, hint
 }
 
-// unheard says why a round holds nothing of a server that answered VARZ.
+// unheard explains why the round has no usable answer from a server that did answer VARZ.
 func (r *Round[T]) unheard(what, id string) (why, hint string) {
 	for _, a := range r.Answers {
 		if a.Server.ID == id && a.Malformed != nil {
@@ -203,12 +203,12 @@ func (c *accountCase) unfound(id string) bool {
 	return page != nil && page.Unknown
 }
 
-// leafNode reports whether a server stands outside the clusters and connects to one.
+// leafNode reports whether m is outside the connected cluster and is configured as a leaf node.
 func (m *member) leafNode(v *view) bool {
 	return m.varz != nil && len(m.varz.LeafAccounts) > 0 && m.Cluster != v.home
 }
 
-// absence is the check that says why an account is not there.
+// absence returns the ID of the check that explains why a server lacks the account.
 func (c *accountCase) absence() string {
 	if c.want != nil && c.want.expired(c.now) {
 		return idUsable
@@ -245,12 +245,12 @@ func judgeAccountJWT(j *judging) []Result {
 		})
 }
 
-// label is a JWT in a few words.
+// label identifies a JWT by its digest and issue time.
 func (c *accountCase) label(got *Claims) string {
 	return "JWT " + got.SHA256[:min(8, len(got.SHA256))] + " of " + stamp(got.IssuedAt)
 }
 
-// age compares a JWT with the wanted one.
+// age says whether got is older or newer than the expected JWT.
 func (c *accountCase) age(got *Claims) string {
 	of := "the newest seen, " + stamp(c.want.IssuedAt)
 	if c.given() {
@@ -265,7 +265,7 @@ func (c *accountCase) age(got *Claims) string {
 	return ", another than " + of
 }
 
-// mostListed bounds what a row lists.
+// mostListed limits the number of items that one row lists.
 const mostListed = 6
 
 func listed(lines []string) string {
@@ -275,11 +275,11 @@ func listed(lines []string) string {
 	return strings.Join(lines, "; ")
 }
 
-// verdict is the status of a fault that stands in a server's JWT: the failure of this check where the JWT differs in nothing else, or
-// not at all.
+// verdict turns faults in a server's JWT into a row of check id. The row fails if the JWT is the expected one or differs only in this
+// check's concern. Otherwise it skips and points to the responsible check.
 func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint string) (string, Status, string) {
 	if a.Claims.SHA256 != c.want.SHA256 {
-		sole := idAccountJWT // without the directory's, which of two is right nobody can tell
+		sole := idAccountJWT // without the directory's JWT, there is no telling which of two is right
 		if c.given() {
 			sole = compare(a.Claims, c.want, c.now).sole()
 		}

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// fit makes a system user one as the contract mints it.
+// fit restricts a system user as the contract does.
 func fit(c *jwt.UserClaims) {
 	c.Expires = time.Now().Add(time.Hour).Unix()
 	c.AllowedConnectionTypes.Add(jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket)
@@ -41,7 +41,7 @@ func accountGrants() jwt.Permissions {
 	return perms
 }
 
-// expected is what the operator of the servers knows of accounts.
+// expected builds the expectation from the accounts' current JWTs.
 func expected(t *testing.T, accounts ...*natstest.Account) doctor.Expect {
 	t.Helper()
 	e := doctor.Expect{SystemProfiles: []string{"doctor"}}
@@ -72,8 +72,7 @@ func awaitHeld(t *testing.T, s *natstest.Server, a *natstest.Account, token stri
 	})
 }
 
-// fullCluster is three servers with full resolvers that all hold the account APP, with everything that an account can declare, and a
-// connection of a user whom it revokes only in its next JWT.
+// fullCluster starts three servers with full resolvers. Their account APP uses every kind of claim and has a connected user.
 func fullCluster(t *testing.T) []*natstest.Server {
 	t.Helper()
 	servers := natstest.StartCluster(t, 3, natstest.FullResolver(t))
@@ -254,7 +253,7 @@ func TestAccountFaults(t *testing.T) {
 	}
 }
 
-// failing is what was got by the check that failed, if it is one.
+// failing returns the Got text of the failed check.
 func failing(r *doctor.Report) string {
 	var got []string
 	for _, c := range r.Checks {

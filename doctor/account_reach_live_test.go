@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// Stock servers that have their accounts in the configuration: nobody but the configuration says what each holds.
+// Stock servers without a shared resolver: each takes its accounts from its own configuration.
 func TestAccountsInTheConfiguration(t *testing.T) {
 	t.Parallel()
 	f := natstest.StartProcesses(t, 3)
@@ -127,7 +127,7 @@ func TestForgedCopies(t *testing.T) {
 		nc := servers[0].Connect(t, servers[0].System.User(t, perms, fit))
 		natstest.Forge(t, nc, "$SYS.REQ.ACCOUNT."+app.PublicKey()+".CLAIMS.LOOKUP", func(*nats.Msg) [][]byte { return [][]byte{[]byte(tt.reply)} })
 		o := lookInto(servers[0])
-		o.Timeout, o.Servers = 500*time.Millisecond, 4 // the gathering does not end before the forged answer is there
+		o.Timeout, o.Servers = 500*time.Millisecond, 4 // keep gathering until the forged answer has arrived
 		r := doctor.Judge(gather(t, accountDoctor(t, servers[0]), o), floors, expected(t, app, servers[0].System))
 		nc.Close()
 		if diff := cmp.Diff([]string{"fail D022 -"}, brief(r)); diff != "" || !strings.Contains(failing(r), tt.got) {
@@ -136,7 +136,7 @@ func TestForgedCopies(t *testing.T) {
 	}
 }
 
-// A user whom one server still takes, since it does not know of the revocation.
+// One server missed a revocation and still accepts the user.
 func TestRevokedUserIsConnected(t *testing.T) {
 	t.Parallel()
 	servers := fullCluster(t)
@@ -186,7 +186,7 @@ func TestManyConnectionsAreRead(t *testing.T) {
 	}
 }
 
-// What the doctor may not ask, its checks could not look at.
+// A check is skipped if the doctor may not send its request.
 func TestAccountsWithoutAGrant(t *testing.T) {
 	t.Parallel()
 	for grant, want := range map[string][]string{
@@ -210,7 +210,7 @@ func TestAccountsWithoutAGrant(t *testing.T) {
 	}
 }
 
-// The refusal of a request comes by another way than answers do, and may be later than all of them.
+// A permission error is asynchronous, and may arrive after all answers.
 func TestLateRefusalIsAwaited(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t, natstest.FullResolver(t))

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// users are the connections to the account on one server, and why they are not all of them, or "".
+// users returns the account's connections on one server. If the list may be incomplete, why and hint explain that.
 func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 	total := 0
 	for _, p := range c.Connz {
@@ -28,13 +28,13 @@ func (c *accountCase) users(id string) (out []Connection, why, hint string) {
 		total = max(total, page.Total)
 		out = append(out, page.Connections...)
 	}
-	if bound := pageSize * len(c.Connz); total > bound { // they are too many, or came while the pages were read
+	if bound := pageSize * len(c.Connz); total > bound { // too many connections, or new ones arrived while paging
 		return out, fmt.Sprintf("only %d of %d connections were looked at", bound, total), "run again, or list them with nats server report connections"
 	}
 	return out, "", ""
 }
 
-// shortKey is enough of a public key to find it by.
+// shortKey abbreviates a public key to a prefix that is long enough to search for.
 func shortKey(key string) string {
 	if len(key) <= 12 {
 		return key
@@ -86,7 +86,7 @@ func judgeSystemUsers(j *judging) []Result {
 		})
 }
 
-// loose is what a system user should not have.
+// loose lists the ways in which a system user is not restricted enough.
 func (u *Connection) loose(claims *Claims) []string {
 	if u.IssuedAt == 0 {
 		return []string{"does not show its JWT, as bearers do not"}
@@ -119,7 +119,8 @@ func beyondClients(types []string) string {
 	return ""
 }
 
-// reach is how far a user really reaches: a scope speaks for its users, and the defaults of the account for who has nothing.
+// reach returns the user's effective permissions. A scoped signing key overrides the user's own, and the account's defaults apply to a user
+// that has none.
 func (u *Connection) reach(claims *Claims) (publish, subscribe Reach) {
 	if claims == nil {
 		return u.Publish, u.Subscribe

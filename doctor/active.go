@@ -14,48 +14,48 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Active is what a gathering tries beside what it asks: it changes nothing that lasts.
+// Active configures the active probes of [Gather]. They leave no lasting change.
 type Active struct {
-	// Connect connects to an address with the largest credential, hangs up, and returns the id of the server that let it in: a client
-	// library may try another one that it has heard of. nil: not tried.
+	// Connect connects to address with the largest credential and disconnects. It returns the ID of the server that accepted it, because a
+	// client library may fall back to another server. If nil, the probe is skipped.
 	Connect func(ctx context.Context, address string) (server string, err error)
-	Line    int // bytes of that CONNECT line
-	// Schedule arms a message schedule in a scratch stream and waits until it fires, then removes the stream; it returns how long
-	// after its time the message came. nil: not tried.
+	Line    int // size of that credential's CONNECT line in bytes
+	// Schedule schedules a message in a scratch stream, waits for it and removes the stream. It returns how late the message arrived. If
+	// nil, the probe is skipped.
 	Schedule func(ctx context.Context) (late time.Duration, err error)
-	Timeout  time.Duration // of all of it; 0: DefaultActiveTimeout
+	Timeout  time.Duration // for all probes together; 0 means DefaultActiveTimeout
 }
 
-// DefaultActiveTimeout bounds what is tried when [Active] states no other: a schedule's time is in whole seconds.
+// DefaultActiveTimeout is the default of Active.Timeout. It is long because schedules fire in whole seconds.
 const DefaultActiveTimeout = 10 * time.Second
 
-// Proof is what became of what was tried.
+// Proof holds the results of the active probes.
 type Proof struct {
-	Line     int            `json:"connect_bytes"` // of the CONNECT line; 0: not tried
+	Line     int            `json:"connect_bytes"` // size of the CONNECT line; 0 if not probed
 	Connects []ConnectProof `json:"connects"`      // by server id
-	Schedule *ScheduleProof `json:"schedule"`      // nil: not tried
+	Schedule *ScheduleProof `json:"schedule"`      // nil if not probed
 }
 
-// ConnectProof is one connect with the largest credential.
+// ConnectProof is the result of one connection attempt with the largest credential.
 type ConnectProof struct {
 	Of      string `json:"of"` // server id
 	Address string `json:"address"`
-	Tried          // whether it worked
+	Tried
 }
 
-// ScheduleProof is one schedule.
+// ScheduleProof is the result of the schedule probe.
 type ScheduleProof struct {
 	Late time.Duration `json:"late_ns"`
 	Tried
 }
 
-// Tried is whether something worked.
+// Tried is the outcome of a probe.
 type Tried struct {
-	Error string `json:"error"` // what went wrong, or ""
-	Blind bool   `json:"blind"` // that proves nothing: the server was not reached, or took too long
+	Error string `json:"error"` // empty on success
+	Blind bool   `json:"blind"` // inconclusive: the server was unreachable or too slow
 }
 
-// tried is the outcome of an attempt. A timeout is no refusal, and a credential that may not connect, or not try, proves nothing.
+// tried classifies the error of a probe. A timeout is inconclusive, and so is a credential that may not connect or run the probe.
 func tried(err error) Tried {
 	t := Tried{Error: Explain(err)}
 	for _, unseen := range []error{nats.ErrTimeout, nats.ErrNoServers, nats.ErrPermissionViolation, nats.ErrAuthorization, nats.ErrAuthExpired,
@@ -66,8 +66,8 @@ func tried(err error) Tried {
 	return t
 }
 
-// try carries out what o asks for, once it is known who answers: a credential is shown to no server to which no connection of the
-// connection's own server leads, and at no address where another server is.
+// try runs the active probes. It runs last, so that the credential goes only to servers that are linked to the connected server, at
+// addresses verified to be theirs.
 func (g *gathering) try(ctx context.Context) {
 	if g.o.Active == nil {
 		return
@@ -104,8 +104,8 @@ func (g *gathering) try(ctx context.Context) {
 	g.snap.Proof = proof
 }
 
-// proven is an address at which a member was found, or "". It is one that the operator stated or that the connection's own server advertises:
-// a forged answer in the name of a silent server may name the address of somebody who sends that server's INFO, and relays what he is shown.
+// proven returns an address that is verified to be m's, or "". The operator must have stated it, or the connected server must advertise it.
+// Otherwise an attacker could answer for a silent server with an address of their own, replay that server's INFO, and relay the credential.
 func (g *gathering) proven(m *member) string {
 	if why, _ := m.unreadable(); why != "" {
 		return ""
@@ -120,7 +120,6 @@ func (g *gathering) proven(m *member) string {
 	return ""
 }
 
-// The checks of what was tried.
 func activeChecks() []check {
 	return []check{
 		{"D050", "CONNECT proof", judgeConnects},
@@ -158,7 +157,7 @@ func judgeSchedule(j *judging) []Result {
 }
 
 func (t Tried) verdict(worked, hint string) (string, Status, string) {
-	got, known, _ := strings.Cut(t.Error, "; hint: ") // as Explain writes what it knows
+	got, known, _ := strings.Cut(t.Error, "; hint: ") // the format of Explain
 	if known != "" {
 		hint = known
 	}

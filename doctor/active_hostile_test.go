@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestCredentialIsShownToNoRelay: a frozen server answers nothing, so that nothing contradicts who answers in its name and names an address
-// at which its INFO is sent. No credential is shown there.
+// An attacker answers in the name of a frozen server and names an address that replays its INFO. The doctor must not send a credential
+// there.
 func TestCredentialIsShownToNoRelay(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster takes its time")

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestConnectProof: the credential of 20,000 bytes is let in by the servers that take its line, and by no other.
+// A credential of 20,000 bytes connects only to the servers whose max_control_line allows it.
 func TestConnectProof(t *testing.T) {
 	servers := natstest.StartCluster(t, 3, func(o *server.Options) {
 		if o.ServerName == "n2" {
@@ -43,12 +43,12 @@ func TestConnectProof(t *testing.T) {
 	if diff := cmp.Diff([]string{"fail D050 n2"}, brief(r)); diff != "" || r.ExitCode() != 3 {
 		t.Errorf("exit %d: %s\n%+v", r.ExitCode(), diff, snap.Proof)
 	}
-	// With a floor for the line, it is that floor's failure alone.
+	// With a floor for the CONNECT line, only the floor's check fails.
 	low := doctor.Judge(snap, doctor.Floors{ControlLine: active.Line}, doctor.Expect{Named: []string{"n1", "n9"}})
 	if diff := cmp.Diff([]string{"fail D004 n2", "skip D007 -", "skip D050 n2"}, brief(low)); diff != "" {
 		t.Error(diff)
 	}
-	// A credential that nobody lets in says nothing of a server.
+	// A credential that every server refuses proves nothing.
 	active.Connect = func(context.Context, string) (string, error) { return "", nats.ErrAuthorization }
 	refused := gather(t, doctorUser(t, servers[0]), doctor.Options{Timeout: time.Minute, Identify: true, Active: active})
 	if diff := cmp.Diff([]string{"skip D050 n1", "skip D050 n2", "skip D050 n3"}, brief(doctor.Judge(refused, doctor.Floors{}, doctor.Expect{}))); diff != "" {
@@ -86,8 +86,8 @@ func TestScheduleProof(t *testing.T) {
 	}
 }
 
-// TestScratch: a schedule fires, in the place of a stream that a killed proof left, and nothing stays; without the right to arm, nothing
-// is proved.
+// The probe replaces a stream that a killed probe left, sees its schedule fire, and cleans up. Without the permission to schedule, it is
+// inconclusive.
 func TestScratch(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -97,7 +97,7 @@ func TestScratch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !testing.Short() { // another proof is given seconds to end
+	if !testing.Short() { // the probe waits seconds for the other one to finish
 		if _, err := js.CreateStream(t.Context(), jetstream.StreamConfig{Name: "SCRATCH", Subjects: []string{"scratch.>"}}); err != nil {
 			t.Fatal(err)
 		}
@@ -123,7 +123,7 @@ func TestScratch(t *testing.T) {
 	}
 }
 
-// TestScratchInterrupted: a proof that is cut off while its stream is made leaves none.
+// A probe that is cancelled while it creates its stream leaves no stream behind.
 func TestScratchInterrupted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a cluster takes its time")

@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Claims are the facts of an account's JWT. The token itself is not kept: the digest tells two apart.
+// Claims summarizes an account JWT. It keeps the token's digest, not the token.
 type Claims struct {
-	SHA256      string            `json:"sha256"` // of the token; "" where none is known
+	SHA256      string            `json:"sha256"` // digest of the token; "" if unknown
 	Key         string            `json:"key"`    // public key of the account
 	Name        string            `json:"name"`
 	Issuer      string            `json:"issuer"`
@@ -22,26 +22,26 @@ type Claims struct {
 	Expires     int64             `json:"exp"` // 0: never
 	Signers     []Signer          `json:"signers"`
 	Revocations map[string]int64  `json:"revocations"`
-	Grants      []string          `json:"grants"`   // what it maps, imports and exports: one line each, sorted
-	Settings    map[string]string `json:"settings"` // default permissions, callout and trace as JSON; absent: none
-	Limits      map[string]int64  `json:"limits"`   // -1: none
-	Others      []string          `json:"others"`   // further lines, sorted
+	Grants      []string          `json:"grants"`   // mappings, imports and exports, one line each, sorted
+	Settings    map[string]string `json:"settings"` // default permissions, callout and trace as JSON, where set
+	Limits      map[string]int64  `json:"limits"`   // -1 means unlimited
+	Others      []string          `json:"others"`   // name, description, tags and the like, one line each, sorted
 	JetStream   bool              `json:"jetstream"`
-	Publish     Reach             `json:"default_publish"` // of the default permissions
+	Publish     Reach             `json:"default_publish"` // reach of the default permissions
 	Subscribe   Reach             `json:"default_subscribe"`
 }
 
-// Signer is a key beside the account's own that may sign its users.
+// Signer is a signing key of an account.
 type Signer struct {
 	Key       string `json:"key"`
-	Scope     string `json:"scope"`   // sha256 of its scope, or "" where it has none
-	Publish   Reach  `json:"publish"` // of the scope's template
+	Scope     string `json:"scope"`   // SHA-256 of the scope; "" for an unscoped key
+	Publish   Reach  `json:"publish"` // reach of the scope's template
 	Subscribe Reach  `json:"subscribe"`
 
 	ClientsOnly bool `json:"clients_only,omitempty"` // its scope allows no leaf node or MQTT connection
 }
 
-// claimsOf decodes an account JWT, whose signature must be that of its stated issuer.
+// claimsOf decodes an account JWT and verifies its signature against the issuer that it names.
 func claimsOf(token string) (Claims, error) {
 	token = strings.TrimSpace(token)
 	c, err := jwt.DecodeAccountClaims(token)
@@ -83,7 +83,7 @@ func labeled(label, text string) string {
 	return label + " " + text
 }
 
-// asJSON is a value as text that is equal exactly for equal values.
+// asJSON encodes v so that equal values give equal strings.
 func asJSON(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
@@ -92,7 +92,8 @@ func asJSON(v any) string {
 	return string(text)
 }
 
-// grants are what an account maps, imports and exports. An activation token is told by whom it is of, not by its bytes: it may be signed anew.
+// grants lists an account's mappings, imports and exports. It notes that an import has an activation token but omits the token, which may
+// be re-signed.
 func grants(c *jwt.AccountClaims) []string {
 	var out []string
 	for from, to := range c.Mappings {
@@ -121,7 +122,7 @@ func grants(c *jwt.AccountClaims) []string {
 
 func mapping(from string) string { return "mapping " + from }
 
-// extra are the fields of an import or export but the told ones, or "".
+// extra returns the fields of an import or export as JSON, without those in told. It returns "" if none are left.
 func extra(v any, told ...string) string {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal([]byte(asJSON(v)), &fields); err != nil {
@@ -150,7 +151,7 @@ func settings(c *jwt.AccountClaims) map[string]string {
 	return out
 }
 
-// limits are those of an account as numbers of which the larger allows more, but -1 that all are below.
+// limits returns an account's limits as numbers. A larger number allows more, and -1 means unlimited.
 func limits(l *jwt.OperatorLimits) map[string]int64 {
 	allowed := func(yes bool) int64 {
 		if yes {
@@ -163,7 +164,7 @@ func limits(l *jwt.OperatorLimits) map[string]int64 {
 		"connections": l.Conn, "leaf nodes": l.LeafNodeConn, "wildcard exports": allowed(l.WildcardExports), "bearer tokens": allowed(!l.DisallowBearer),
 	}
 	add := func(tier string, j jwt.JetStreamLimits) {
-		orNone := func(n int64) int64 { // 0 is none as well
+		orNone := func(n int64) int64 { // for these limits, 0 also means unlimited
 			if n == 0 {
 				return jwt.NoLimit
 			}
@@ -182,17 +183,17 @@ func limits(l *jwt.OperatorLimits) map[string]int64 {
 	return out
 }
 
-// ExpectAccount is what an account is known to be.
+// ExpectAccount is the expected state of an account.
 type ExpectAccount struct {
-	Name   string   // as the contract's topology calls it
+	Name   string   // name in the contract's topology
 	Key    string   // public key
-	Claims Claims   // of its JWT; without SHA256 only what it declares is known: its grants and settings
-	Known  []string // its signing keys whose seeds, or records of a scope, are kept
+	Claims Claims   // the expected JWT; if SHA256 is empty, only Grants and Settings are set
+	Known  []string // signing keys whose seed or scope record is in the space directory
 	Beyond []string // what its JWT allows beyond a contract, see [ExpectAccount.Declare]
 }
 
-// Declare holds the account's JWT against the mappings, imports, exports and default permissions that a contract declares. An import
-// that needs an activation has any token.
+// Declare compares the account's JWT with the mappings, imports, exports and default permissions that a contract declares in c, and records
+// the excess in Beyond. Any token satisfies an import that needs an activation.
 func (e *ExpectAccount) Declare(c *jwt.AccountClaims) {
 	e.Beyond = nil
 	declared := grants(c)
@@ -209,8 +210,8 @@ func (e *ExpectAccount) Declare(c *jwt.AccountClaims) {
 	}
 }
 
-// ExpectFrom is what the JWT of an account says; known reports whether the seed of a signing key, or the record of a scoped one, is
-// kept. The token is not kept.
+// ExpectFrom builds the expectation from an account JWT, without keeping the token. known reports whether the caller has a signing key's
+// seed or, for a scoped key, its record.
 func ExpectFrom(token string, known func(publicKey string) bool) (ExpectAccount, error) {
 	c, err := claimsOf(token)
 	if err != nil {

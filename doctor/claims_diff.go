@@ -9,17 +9,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// difference is what the JWT on a server says otherwise than the one that it should hold, by the check that it is for.
+// difference lists how a server's account JWT differs from the expected one, grouped by the check that reports it.
 type difference struct {
-	granted []string // D023: it allows what the other does not
-	revoked []string // D024: it lacks revocations
-	signers []string // D025: it trusts keys that the other does not
+	granted []string // D023: allows more than expected
+	revoked []string // D024: lacks revocations
+	signers []string // D025: trusts unexpected signing keys
 	expired []string // D026
-	fixture []string // D027: it trusts keys that everybody has
+	fixture []string // D027: trusts the public fixture keys
 	rest    []string // D021
 }
 
-// compare tells how an account's JWT differs from the wanted one, at a time.
+// compare returns how got differs from want. now decides whether a JWT has expired.
 func compare(got, want *Claims, now time.Time) difference {
 	var d difference
 	if got.SHA256 == want.SHA256 {
@@ -65,7 +65,7 @@ func (d *difference) settings(got, want *Claims) {
 		switch {
 		case g == w:
 		case g == "":
-			d.granted = append(d.granted, "no "+name) // without default permissions a user without its own has all
+			d.granted = append(d.granted, "no "+name) // without default permissions, a user that has no permissions may do everything
 		default:
 			d.granted = append(d.granted, name+" "+g)
 		}
@@ -108,7 +108,7 @@ func (d *difference) keys(got, want *Claims) {
 	}
 }
 
-// unrevoked are the revocations that are not in force: neither by themselves nor by a later one of all users.
+// unrevoked lists the revocations in want that inForce does not cover, either directly or by a later revocation of all users.
 func unrevoked(inForce, want map[string]int64) []string {
 	var out []string
 	for _, key := range slices.Sorted(maps.Keys(want)) {
@@ -123,7 +123,7 @@ func unrevoked(inForce, want map[string]int64) []string {
 	return out
 }
 
-// revokedAt reports whether revocations cover a user that was issued at a time.
+// revokedAt reports whether revocations cover a user's JWT with this issue time.
 func revokedAt(revocations map[string]int64, user string, issued int64) bool {
 	at, ok := revocations[user]
 	all, every := revocations["*"]
@@ -155,8 +155,8 @@ func limit(n int64) string {
 	return fmt.Sprint(n)
 }
 
-// sole is the one check that a difference is for, where it is for one only: a JWT that lacks a revocation and nothing else is a missing
-// revocation, one that differs in several ways is another JWT (D021).
+// sole returns the check that should report d. A JWT that only lacks a revocation goes to D024, for example. A JWT that differs in several
+// ways goes to D021.
 func (d difference) sole() string {
 	out := ""
 	for _, k := range d.kinds() {
@@ -169,7 +169,7 @@ func (d difference) sole() string {
 		}
 	}
 	if out == "" {
-		return idAccountJWT // signed anew, and the same otherwise
+		return idAccountJWT // re-signed, but otherwise the same
 	}
 	return out
 }
@@ -186,7 +186,7 @@ func (d difference) kinds() []differenceKind {
 	}
 }
 
-// lines tell everything in which two JWTs differ.
+// lines lists all differences.
 func (d difference) lines() []string {
 	var out []string
 	for _, k := range d.kinds() {

@@ -10,17 +10,17 @@ import (
 type cluster struct {
 	name     string
 	members  []*member
-	routed   map[string]string   // server id → name, over all routes that members report
-	gateways map[string]bool     // server ids to which gateway connections of other clusters lead
-	leafs    map[string]bool     // server names to which leaf node connections of other clusters' servers lead
-	peers    map[string]bool     // server names of the JetStream meta group that belong here
+	routed   map[string]string   // server id → name, from all reported routes
+	gateways map[string]bool     // ids of the servers that other clusters' gateways connect to
+	leafs    map[string]bool     // names of the servers that other clusters have leaf node connections with
+	peers    map[string]bool     // names of this cluster's servers in the JetStream meta group
 	urls     map[string]bool     // configured route URLs
-	named    map[string]Identity // by server id: at an address that the operator named, and not among the members
-	unnamed  bool                // the meta group is larger than the peers that it names
+	named    map[string]Identity // by server id: found at an address the operator gave, but did not answer
+	unnamed  bool                // the meta group's size does not match the peers that it names
 	sources  sources
 }
 
-// sources says which sources spoke at all.
+// sources records which kinds of evidence exist for a cluster's membership.
 type sources struct{ routes, gateways, leafs, peers, urls bool }
 
 func (v *view) cluster(name string) *cluster {
@@ -33,7 +33,7 @@ func (v *view) cluster(name string) *cluster {
 	return c
 }
 
-// addRoutes takes every route that a member reports; a member that reports its routes is one of the servers itself.
+// addRoutes records the servers that members report routes to, and the reporting members themselves.
 func (c *cluster) addRoutes() {
 	for _, m := range c.members {
 		if m.routes == nil || m.stranger {
@@ -47,8 +47,8 @@ func (c *cluster) addRoutes() {
 	}
 }
 
-// addGateways takes the gateway connections that a member reports: each server of another cluster has one to some server of this one,
-// so that together they name all of it.
+// addGateways records m's gateway connections. Every server of a remote cluster connects to some server here, so all members' reports
+// together name the whole remote cluster.
 func (v *view) addGateways(m *member) {
 	if m.gateways == nil || m.stranger {
 		return
@@ -62,8 +62,8 @@ func (v *view) addGateways(m *member) {
 	}
 }
 
-// addLeafs takes the leaf node connections that a member reports, for the cluster of the server at the other end. One that is bound to
-// the system account leads to a server that answers as every other; until it has, its name stands for its cluster.
+// addLeafs records m's leaf node connections under the cluster of the remote server. A leaf node in the system account is expected to
+// answer like any other server. Until it does, its name is used as its cluster's name.
 func (v *view) addLeafs(m *member) {
 	if m.leafs == nil || m.stranger {
 		return
@@ -82,7 +82,7 @@ func (v *view) addLeafs(m *member) {
 	}
 }
 
-// addConfigured takes the configured route URLs. They name addresses, not servers, so they can only confirm a number.
+// addConfigured records the configured route URLs. They name addresses, not servers, so they can only confirm a count.
 func (c *cluster) addConfigured() {
 	for _, m := range c.members {
 		if m.varz == nil || m.stranger {
@@ -98,8 +98,8 @@ func (c *cluster) addConfigured() {
 	c.sources.urls = len(c.urls) > 0
 }
 
-// addPeers takes the meta group's servers. It spans the clusters of a supercluster: a peer belongs to the cluster that knows it, and
-// one that no cluster knows is an orphan.
+// addPeers records the servers of the JetStream meta group, which spans a whole supercluster. Each peer goes to the cluster that knows its
+// name. A peer that no cluster knows is an orphan.
 func (v *view) addPeers() {
 	of := map[string][]*cluster{}
 	for _, c := range v.clusters {
@@ -134,7 +134,7 @@ func (v *view) addPeers() {
 	v.orphans = slices.Sorted(maps.Keys(orphans))
 }
 
-// adopt asks for each orphan in a cluster of which more servers are stated than are known, else in the connection's own.
+// adopt assigns each orphan to a cluster that has fewer known servers than the operator stated, or else to the connected cluster.
 func (v *view) adopt(e Expect) {
 	for _, name := range v.orphans {
 		into := v.cluster(v.home)
@@ -149,7 +149,7 @@ func (v *view) adopt(e Expect) {
 	v.orphans = nil
 }
 
-// known are the names of servers that answered or that a route leads to.
+// known returns the names of the servers that answered or that a route leads to.
 func (c *cluster) known() []string {
 	names := slices.Collect(maps.Values(c.routed))
 	for _, m := range c.members {
@@ -158,8 +158,7 @@ func (c *cluster) known() []string {
 	return names
 }
 
-// missing are the servers that a connection between servers or the meta group names and that have not answered, each with the
-// source that names it.
+// missing describes each server that did not answer, with the source that says it exists.
 func (c *cluster) missing() []string {
 	var out []string
 	for _, a := range c.absent() {
@@ -170,7 +169,7 @@ func (c *cluster) missing() []string {
 
 const byAddress = "the address "
 
-// absentee is a server that some source names and that has not answered.
+// absentee is a server that is known to exist but did not answer.
 type absentee struct{ name, source string }
 
 func (c *cluster) absent() []absentee {
@@ -185,7 +184,7 @@ func (c *cluster) absent() []absentee {
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(c.routed)) {
-		if !ids[id] { // a server that came back under a new id is missing under the old one
+		if !ids[id] { // a server that restarted with a new id counts as missing under the old id
 			out, names[c.routed[id]], ids[id] = append(out, absentee{c.routed[id], "a route"}), true, true
 		}
 	}
@@ -208,7 +207,7 @@ func (c *cluster) absent() []absentee {
 	return out
 }
 
-// agreeing are the sources that name exactly the servers that answered.
+// agreeing returns the sources that name exactly the servers that answered.
 func (c *cluster) agreeing() []string {
 	var out []string
 	n, whole := len(c.members), len(c.absent()) == 0

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Bounds of the reading of connections: a page carries whole JWTs, and an account may have any number of users.
+// Paging limits for CONNZ. A page carries whole JWTs, and an account may have any number of users.
 const (
 	pageSize  = 64
 	mostPages = 64
@@ -18,9 +18,9 @@ const (
 
 // Connz is a page of the connections of an account to one server.
 type Connz struct {
-	Unknown     bool         `json:"unknown"`     // the server finds no such account, nor does its resolver
-	Total       int          `json:"total"`       // on all pages
-	Connections []Connection `json:"connections"` // by number
+	Unknown     bool         `json:"unknown"`     // neither the server nor its resolver knows the account
+	Total       int          `json:"total"`       // connections on all pages
+	Connections []Connection `json:"connections"` // sorted by ID
 }
 
 // Connection is one connection to an account.
@@ -29,25 +29,24 @@ type Connection struct {
 	Kind      string   `json:"kind"` // Client, or Leafnode for a server
 	User      string   `json:"user"` // public key
 	Issuer    string   `json:"issuer"`
-	IssuedAt  int64    `json:"iat"`   // Unix seconds; 0: its JWT is not shown, as that of a bearer is not
+	IssuedAt  int64    `json:"iat"`   // Unix seconds; 0 if the server hides the JWT, as it does for bearer tokens
 	Expires   int64    `json:"exp"`   // 0: never
 	Tags      []string `json:"tags"`  // sorted
-	Types     []string `json:"types"` // of connections that it may make; empty: any
+	Types     []string `json:"types"` // allowed connection types; empty means any
 	Publish   Reach    `json:"publish"`
 	Subscribe Reach    `json:"subscribe"`
 }
 
-// Reach is how far the permissions of one direction go.
+// Reach classifies how broad a user's publish or subscribe permissions are.
 type Reach string
 
-// The reaches.
+// Values of Reach.
 const (
-	ReachUnset   Reach = "unset"   // states nothing
-	ReachLimited Reach = "limited" // to subjects that it lists
-	ReachWide    Reach = "wide"    // to everything, or to all of the servers' own subjects
+	ReachUnset   Reach = "unset"   // no allow or deny entry
+	ReachLimited Reach = "limited" // only the listed subjects
+	ReachWide    Reach = "wide"    // everything, or all $SYS.REQ subjects
 )
 
-// reachOf is the reach of one direction of permissions.
 func reachOf(p jwt.Permission) Reach {
 	switch {
 	case slices.Contains(p.Deny, ">"):
@@ -60,7 +59,7 @@ func reachOf(p jwt.Permission) Reach {
 	return ReachLimited
 }
 
-// wide reports whether an entry covers all requests to servers. Its queue part does not matter: who serves in a group hears as well.
+// wide reports whether a permission covers all requests to servers. The queue is ignored, because a queue subscriber receives requests too.
 func wide(entry string) bool {
 	subject, _, _ := strings.Cut(entry, " ")
 	tokens := strings.Split(subject, ".")
@@ -77,7 +76,7 @@ func wide(entry string) bool {
 	return true
 }
 
-// connzRequest asks for one page. The JWTs are asked for since only they tell when a user was made and what it may do.
+// connzRequest returns the request for one page. It asks for the users' JWTs, the only source of their issue times and permissions.
 func connzRequest(account string, page int) string {
 	return fmt.Sprintf(`{"acc":%q,"auth":true,"limit":%d,"offset":%d}`, account, pageSize, page*pageSize)
 }
@@ -90,7 +89,7 @@ func (a *AccountView) page() *Round[Connz] {
 	return &r
 }
 
-// more are the requests that an answer to the first page calls for, within the bound.
+// more returns the requests for the remaining pages, up to mostPages, if r is the first page.
 func (a *AccountView) more(r round) []round {
 	if len(a.Connz) == 0 || r != round(a.Connz[0]) {
 		return nil
@@ -122,7 +121,7 @@ func (z *Connz) decode(s Server, data []byte) string {
 	if err := json.Unmarshal(data, &d); err != nil {
 		return "CONNZ data is not readable"
 	}
-	if d.ID == "" && len(d.Connections) == 0 { // as a server answers that does not find the account
+	if d.ID == "" && len(d.Connections) == 0 { // this is how a server answers for an unknown account
 		*z = Connz{Unknown: true, Connections: []Connection{}}
 		return ""
 	}

@@ -32,7 +32,7 @@ func TestReach(t *testing.T) {
 	}
 }
 
-// Another server's subjects are no mapping of the server's own.
+// Only the mappings that a server adds for its JetStream domain are ignored.
 func TestOfDomain(t *testing.T) {
 	for _, tt := range []struct {
 		from, to string

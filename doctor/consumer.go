@@ -10,7 +10,6 @@ import (
 
 const idPush = "D036"
 
-// The checks of the consumers of the space.
 func consumerChecks() []check {
 	return []check{
 		{"D034", "durables", judgeDurables},
@@ -23,7 +22,7 @@ func consumerChecks() []check {
 
 func (c heldConsumer) object() string { return "consumer " + c.stream + "/" + c.Name }
 
-// eachConsumer calls look for every consumer that was seen on the streams that pass, and says what was not seen.
+// eachConsumer calls look for every consumer of the streams that pass accepts. It returns the reason, if any, why consumers may be missing.
 func (h *holding) eachConsumer(pass func(stream string) bool, look func(c heldConsumer)) (unseen blindness) {
 	unseen = h.unseen
 	for _, name := range h.names() {
@@ -41,7 +40,7 @@ func (h *holding) eachConsumer(pass func(stream string) bool, look func(c heldCo
 	return unseen
 }
 
-// known says which streams of an account are declared.
+// known returns a function that reports whether a stream is declared in h's account.
 func (j *judging) known(h *holding) func(stream string) bool {
 	names := map[string]bool{}
 	for _, d := range j.declared(h) {
@@ -50,8 +49,8 @@ func (j *judging) known(h *holding) func(stream string) bool {
 	return func(stream string) bool { return names[stream] }
 }
 
-// judgeDurables asks whether every durable that stands with the space is there, and whether every consumer with a declared name is
-// what its declaration makes of that name. Those that push are D036's.
+// judgeDurables (D034) checks that the space's standing durables exist, and that each consumer with a declared name matches its
+// declaration. Push consumers are left to D036.
 func judgeDurables(j *judging) []Result {
 	return j.perDeclared("every declared durable, with its settings (held → declared)", func(h *holding) finding {
 		var f finding
@@ -83,7 +82,7 @@ func judgeDurables(j *judging) []Result {
 	})
 }
 
-// closest is the declaration that a configuration differs from the least.
+// closest returns the declaration that is nearest to the configuration, and the differences from it.
 func (j *judging) closest(declared []shape.Consumer, held shape.Config) (*shape.Consumer, []shape.Change) {
 	best, changes := &declared[0], j.differs(&declared[0], held)
 	for i := range declared {
@@ -94,8 +93,8 @@ func (j *judging) closest(declared []shape.Consumer, held shape.Config) (*shape.
 	return best, changes
 }
 
-// differs are the differences of a consumer from its declaration. Whoever makes an ephemeral one for a single read may read less than
-// all, and may have it end sooner.
+// differs compares a consumer with its declaration. A client that creates an ephemeral consumer may choose a later start and a shorter
+// inactivity timeout.
 func (j *judging) differs(d *shape.Consumer, held shape.Config) []shape.Change {
 	return slices.DeleteFunc(d.Diff(held), func(c shape.Change) bool {
 		if j.expect.Shape.LeftToClient(d, c.Field) {
@@ -111,7 +110,7 @@ func (j *judging) differs(d *shape.Consumer, held shape.Config) []shape.Change {
 	})
 }
 
-// standing is the row of a durable that stands with the space and is not there.
+// standing returns a row if the standing durable d is missing.
 func (h *holding) standing(d shape.Consumer) []Result {
 	r := Result{Object: "consumer " + d.Stream + "/" + d.Name, Status: Skip}
 	s := h.streams[d.Stream]
@@ -129,8 +128,8 @@ func (h *holding) standing(d shape.Consumer) []Result {
 	return []Result{r}
 }
 
-// judgeUndeclaredConsumers names the consumers of declared streams whose name fits no declaration. On a stream where the contract
-// leaves the name to a client library, one without a durable name is that.
+// judgeUndeclaredConsumers (D035) reports consumers of declared streams whose name matches no declaration. Ephemeral consumers are accepted
+// on streams where the contract lets the client library choose the name.
 func judgeUndeclaredConsumers(j *judging) []Result {
 	return j.perDeclared("consumers with declared names alone", func(h *holding) finding {
 		var f finding
@@ -158,7 +157,7 @@ func judgeUndeclaredConsumers(j *judging) []Result {
 	})
 }
 
-// filters say what a consumer reads.
+// filters describes which subjects a consumer reads.
 func filters(c shape.Config) string {
 	var out []string
 	if s, _ := c["filter_subject"].(string); s != "" {
@@ -174,8 +173,8 @@ func filters(c shape.Config) string {
 	return "reads " + strings.Join(out, ", ")
 }
 
-// judgePush names the consumers that deliver by themselves. A client library's watch does so, to its own inbox, where the contract
-// leaves the name of a consumer to it.
+// judgePush (D036) reports push consumers. It accepts a client library's watcher that delivers to an inbox, on streams where the contract
+// lets the library choose the name.
 func judgePush(j *judging) []Result {
 	return j.perHolding("no consumer that delivers to a subject", func(h *holding) finding {
 		var f finding
@@ -208,7 +207,8 @@ func (j *judging) mayPush(h *holding, c heldConsumer) bool {
 	})
 }
 
-// judgeConsumerHealth asks of every durable whether it has a leader and fit replicas, and notes one whose holder is at its bound.
+// judgeConsumerHealth (D037) checks that every durable has a leader and healthy replicas. It adds a note for a durable that has reached
+// max_ack_pending.
 func judgeConsumerHealth(j *judging) []Result {
 	return j.perDeclared(fmt.Sprintf("a leader, and every replica within %d operations of it", mostLag), func(h *holding) finding {
 		var f finding
@@ -241,8 +241,8 @@ func judgeConsumerHealth(j *judging) []Result {
 	})
 }
 
-// stranded are the rows of the durables that one server holds alone, while a server is gone and they do not answer. Unlike a replica
-// that is away, this stops their delivery.
+// stranded reports single-replica durables that do not answer while a server is missing. They deliver nothing, unlike a durable that only
+// lost one of several replicas.
 func (j *judging) stranded(h *holding) (rows []Result) {
 	if len(h.gone) == 0 || j.expect.Shape.Former(h.account, h.config) {
 		return nil
@@ -267,7 +267,7 @@ func (j *judging) stranded(h *holding) (rows []Result) {
 	return rows
 }
 
-// consumerState is the state of a durable's servers. A stream without a leader has none for its consumers either: D032 says so.
+// consumerState returns the health of a durable's Raft group. If the stream itself is unhealthy, it defers to D032.
 func (h *holding) consumerState(c heldConsumer) groupState {
 	switch {
 	case c.Group == nil:

@@ -5,19 +5,18 @@ import (
 	"time"
 )
 
-// Credential is what is known of a credential file. It holds neither the seed nor the JWT.
+// Credential summarizes a credential file. It contains neither the seed nor the JWT.
 type Credential struct {
 	File     string
-	Unread   string // why the file is no credential, such as a seed that is not the JWT's; "": it is one
+	Unread   string // why the file is invalid, such as a seed that does not match the JWT; "" if valid
 	Issuer   string // public key that signed it
-	Unknown  bool   // nobody here knows which keys the account names, and whom it revokes
+	Unknown  bool   // the account's signing keys and revocations are unknown
 	Foreign  string // why that key may not sign for the credential's account, or ""
 	Revoked  bool   // its account revokes it
 	IssuedAt int64  // Unix seconds
 	Expires  int64  // Unix seconds; 0: never
 }
 
-// The checks of the credential files that the operator keeps.
 func credentialChecks() []check {
 	return []check{
 		{"D041", "credential expiry", func(j *judging) []Result { return j.perFile("valid for more than a quarter of its life", lookExpiry) }},
@@ -28,8 +27,8 @@ func credentialChecks() []check {
 	}
 }
 
-// perFile is a check's row for every credential file, without a row where nothing is got: the check cannot apply. A file that is no
-// credential, or of a key that its account does not name, is told of once, by the check of its key.
+// perFile returns a check's row for each credential file. look returns an empty got if the check does not apply. An invalid file, or one
+// signed by a foreign key, is reported once, by D044.
 func (j *judging) perFile(want string, look func(c Credential, now time.Time) (got string, status Status, hint string)) []Result {
 	var out []Result
 	for _, c := range j.expect.Credentials {
@@ -43,7 +42,8 @@ func (j *judging) perFile(want string, look func(c Credential, now time.Time) (g
 
 const hintRemint = "mint it again, or remove the file if nobody uses it; system credentials are renewed by cotalctl rotate system"
 
-// lookExpiry fails in the last quarter of a life: whoever renews does so by then, and there is time left to find out why not.
+// lookExpiry fails in the last quarter of a credential's lifetime. It should have been renewed by then, and there is still time to find out
+// why it was not.
 func lookExpiry(c Credential, now time.Time) (string, Status, string) {
 	if c.Unread != "" || c.Expires == 0 {
 		return "", Skip, ""
@@ -73,7 +73,7 @@ func lookIssued(c Credential, now time.Time) (string, Status, string) {
 	if c.Unread != "" {
 		return "", Skip, ""
 	}
-	// A second is the resolution of the claim.
+	// The iat claim has a resolution of one second.
 	if at := time.Unix(c.IssuedAt, 0).UTC(); at.After(now.Add(time.Second)) {
 		return "issued at " + at.Format(time.RFC3339) + ", which is to come", Fail,
 			"a revocation of everything until now does not reach it: set the clock right and mint it again"

@@ -22,7 +22,7 @@ func TestCredentialFiles(t *testing.T) {
 		name string
 		file doctor.Credential
 		want []string // failures
-		rows int      // of all five checks
+		rows int      // rows from all five checks
 	}{
 		{"good", good, []string{}, 5},
 		{"expired", edit(func(c *doctor.Credential) { c.Expires = at(-time.Second) }), []string{"fail D041 file a.creds"}, 5},

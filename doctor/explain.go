@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Explain turns an error of a connect or of a request into one line: what happened, then what to do about it. It returns the
-// error's own text, on one line, where it knows no more, and "" for nil. It never shows a credential.
+// Explain turns a connection or request error into one line that says what happened and what to do. For an unknown error it returns the
+// error's text on one line, and for nil it returns "". It never shows a credential.
 func Explain(err error) string {
 	if err == nil {
 		return ""
@@ -31,7 +31,7 @@ type explanation struct {
 	what, hint string
 }
 
-// is matches an error of nats.go by value, or by its text where the broker's own words come through.
+// is matches a nats.go error by value, or by text for errors that come from the server.
 func is(target error) func(error) bool {
 	text := strings.TrimPrefix(target.Error(), "nats: ")
 	return func(err error) bool {
@@ -52,7 +52,7 @@ func untrusted(err error) bool {
 	return as[*tls.CertificateVerificationError](err) || as[x509.UnknownAuthorityError](err) || as[x509.HostnameError](err)
 }
 
-// explanations are tried in order, the special before the general.
+// explanations are tried in order, so specific ones come first.
 func explanations() []explanation {
 	return append(credentialErrors(), networkErrors()...)
 }
@@ -89,7 +89,7 @@ func networkErrors() []explanation {
 			"the server did not answer in time", "run it again; where that does not help, see that the server is up and not overloaded, or raise --timeout"},
 		{says("no such host"), "no address is known for the host name", "check the spelling in --server, and the name service of this machine"},
 		{says("connection refused"), "no server is reachable at the given URLs", "check --server, and that the broker runs"},
-		// The broker's own words are lost when it hangs up on a CONNECT line that is still being written.
+		// The server's error message is lost if it closes the connection while the client is still writing CONNECT.
 		{func(err error) bool { return says("connection reset by peer")(err) || says("broken pipe")(err) },
 			"the server hung up while the client was writing",
 			"a credential larger than max_control_line looks like this: compare its CONNECT line with that of the server"},

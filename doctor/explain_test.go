@@ -44,7 +44,7 @@ func TestExplainRealErrors(t *testing.T) {
 		opts      []nats.Option
 		want      string
 	}{
-		{"control line", s.URL(), []nats.Option{s.User(t, perms).Option()}, "larger than"}, // with the broker's words, or without them where the client was still writing
+		{"control line", s.URL(), []nats.Option{s.User(t, perms).Option()}, "larger than"}, // the server's message is lost if the client was still writing
 		{"other operator", s.URL(), []nats.Option{secure.User(t, jwt.Permissions{}).Option()}, "refuses the credential"},
 		{"no credential", s.URL(), nil, "refuses the credential"},
 		{"nobody listens", nobody, []nats.Option{good.Option()}, "no server is reachable"},

@@ -7,7 +7,6 @@ import (
 	"strings"
 )
 
-// The checks of who answered.
 func fanOutChecks() []check {
 	return []check{
 		{idFanOut, "fan-out complete", judgeFanOut},
@@ -15,9 +14,8 @@ func fanOutChecks() []check {
 	}
 }
 
-// judgeFanOut gives one result for each cluster that answered or that the operator named, the connection's own first. What it
-// compares is the set of (server id, cluster), never a number: with one server down, two answers of another cluster make the
-// number right.
+// judgeFanOut (D001) returns one row for each cluster that answered or that the operator named, the connected cluster first. It compares
+// sets of (server id, cluster), not counts, because an answer from another cluster could make up for a server that is down.
 func judgeFanOut(j *judging) []Result {
 	s, v, e := j.snap, j.view, j.expect
 	for name := range e.Clusters {
@@ -63,7 +61,7 @@ const (
 	hintFaults     = "find out who answers: only servers and holders of unrestricted system credentials can"
 )
 
-// judge compares the members with the stated number (0: none) and with what routes and peers name.
+// judge compares the members with the stated count (0 if none) and with the servers that routes and peers name.
 func (c *cluster) judge(stated int, faults []string) Result {
 	r := Result{Status: Fail}
 	missing, agreeing := c.missing(), c.agreeing()
@@ -118,8 +116,8 @@ func (c *cluster) names() []string {
 	return out
 }
 
-// faults are the contradictions among the answers of one cluster, in a fixed order. A reply that names no server counts for the
-// connection's own cluster.
+// faults lists the contradictions in one cluster's answers, in a fixed order. A reply that names no server is attributed to the connected
+// cluster.
 func (v *view) faults(c *cluster) []string {
 	var out []string
 	named := map[string]string{}
@@ -149,10 +147,10 @@ func (v *view) faults(c *cluster) []string {
 	return repeated(out)
 }
 
-// mostFaults are told of one cluster; a flood of replies could make any number.
+// mostFaults limits the faults listed for one cluster. A flood of replies could produce any number.
 const mostFaults = 20
 
-// repeated tells each text once, with how often it came, in the order of the first ones.
+// repeated collapses duplicates into one text with a count, and keeps at most mostFaults texts.
 func repeated(texts []string) []string {
 	times, out := map[string]int{}, []string{}
 	for _, text := range texts {
@@ -173,7 +171,7 @@ func repeated(texts []string) []string {
 	return out
 }
 
-// contradicted reports whether some answer contradicts another, or is none.
+// contradicted reports whether any answer is conflicting, malformed or from an unlinked server.
 func (v *view) contradicted() bool {
 	for _, m := range v.members {
 		if m.conflict || m.stranger {
@@ -195,7 +193,7 @@ func (v *view) connectedFaults() []string {
 	return nil
 }
 
-// judgeIdentity asks of every server whether it is the one that its own address leads to. One address of several is enough.
+// judgeIdentity (D007) checks that dialing a server's address reaches that server. One matching address is enough.
 func judgeIdentity(j *judging) []Result {
 	if len(j.snap.Identities) == 0 {
 		return nil

@@ -114,7 +114,7 @@ func reloadFaults() []injected {
 	}
 }
 
-// connects tries a large credential of the space on every server.
+// connects returns a probe that connects to every server with a large credential.
 func (s *stand) connects() *doctor.Active {
 	large := s.app.User(s.t, jwt.Permissions{}, func(u *jwt.UserClaims) { u.Name = strings.Repeat("x", 10000) })
 	return &doctor.Active{Line: len(large.JWT) + 261, Connect: func(_ context.Context, address string) (string, error) {
@@ -127,8 +127,8 @@ func (s *stand) connects() *doctor.Active {
 	}}
 }
 
-// forge answers a monitoring request beside the servers, as another user of the system account, with what edit makes of n2's own
-// answer. The doctor awaits one server more, so that this one does not come too late to be seen.
+// forge makes another system user answer a monitoring request with an edited copy of n2's answer. The doctor waits for one extra server, so
+// the forged answer arrives in time.
 func (s *stand) forge(kind string, edit func(answer []byte) []byte) {
 	s.t.Helper()
 	var answer []byte
@@ -153,7 +153,7 @@ func (s *stand) answer(subject string, reply func() []byte) {
 	s.opts.Servers, s.opts.Timeout = 4, 2*time.Second
 }
 
-// connect connects to the server that the doctor is connected to, so that its requests find what is subscribed here.
+// connect connects to the doctor's own server, so that subscriptions are in place for the doctor's next request.
 func (s *stand) connect(c natstest.Creds) *nats.Conn {
 	s.t.Helper()
 	if s.fleet != nil {
@@ -162,7 +162,7 @@ func (s *stand) connect(c natstest.Creds) *nats.Conn {
 	return s.servers[0].Connect(s.t, c, nats.MaxReconnects(0))
 }
 
-// replaced replaces a text that the answer must hold.
+// replaced replaces old in the answer, and fails if it is not there.
 func (s *stand) replaced(answer []byte, old, with string) []byte {
 	if !bytes.Contains(answer, []byte(old)) {
 		s.t.Errorf("the answer holds no %s: %s", old, answer)
@@ -183,7 +183,7 @@ func id(answer []byte) string {
 	return a.Server.ID
 }
 
-// with are the objects of rows that cannot be looked at while it is open who answered for whom, with these servers beside.
+// with lists the accounts, plus the given servers, whose rows are skipped after a forged answer.
 func with(servers ...string) []string {
 	return append([]string{"account authority", "account callout", "account space"}, servers...)
 }
@@ -228,7 +228,7 @@ func (s *stand) hold(edit func(*jwt.AccountClaims)) {
 	s.t.Cleanup(func() { s.give(base, n2) })
 }
 
-// issue gives servers the account's next JWT, which the operator knows.
+// issue gives the servers a new JWT of the account and makes it the expected one.
 func (s *stand) issue(next string, servers ...*natstest.Server) {
 	s.t.Helper()
 	base := s.app.JWT(s.t)
@@ -246,7 +246,7 @@ func (s *stand) give(token string, servers ...*natstest.Server) {
 	}
 }
 
-// knows makes a JWT the one that the operator knows of the account.
+// knows makes token the account's expected JWT.
 func (s *stand) knows(token string) {
 	s.t.Helper()
 	x, err := doctor.ExpectFrom(token, func(string) bool { return true })
@@ -261,7 +261,7 @@ func (s *stand) knows(token string) {
 	}
 }
 
-// claimFault is a change of the account's JWT that n2 alone holds. That it is not the directory's is explained by what the change is.
+// claimFault changes the account's JWT on n2 only. The given check must fail instead of D021.
 func claimFault(name, what, check string, edit func(t *testing.T, c *jwt.AccountClaims)) injected {
 	return injected{name, what + " in the account JWT on n2", func(s *stand) { s.hold(func(c *jwt.AccountClaims) { edit(s.t, c) }) },
 		[]string{check + " n2 account space"}, []string{"account space", "n2"}, 0}

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// lookingInto makes a stand look into the account of a space and the system account, and tells it what the operator knows of them.
+// lookingInto makes the stand examine the space's account and the system account, and expect their current JWTs.
 func (s *stand) lookingInto(t *testing.T, app, system *natstest.Account) {
 	t.Helper()
 	s.app, s.system = app, system
@@ -44,7 +44,7 @@ func TestFaultsOfProcesses(t *testing.T) {
 	s.try(t, processFaults())
 }
 
-// reloaded changes the configuration of a server while it runs; restarted has it end and start again for that.
+// reloaded edits a server's configuration and reloads it.
 func (s *stand) reloaded(server string, edit func(config string) string) {
 	s.configured(server, edit, func(p *natstest.Process, edit func(string) string) {
 		p.Edit(edit)
@@ -80,7 +80,7 @@ func (s *stand) configured(server string, edit func(config string) string, apply
 	s.t.Cleanup(func() { apply(p, func(string) string { return before }) })
 }
 
-// ended is a fault of a process that does not run.
+// ended is a fault that stops, kills or freezes a process.
 func ended(name, how, server, row string, do, undo func(p *natstest.Process)) injected {
 	return injected{name, how + " to " + server, func(s *stand) {
 		p := s.fleet.Server(s.t, server)
@@ -94,7 +94,6 @@ func processFaults() []injected {
 	return append(endedFaults(), configFaults()...)
 }
 
-// endedFaults are those of a process that does not run.
 func endedFaults() []injected {
 	return []injected{
 		ended("a node frozen", "SIGSTOP", "n2", "D001 -", (*natstest.Process).Freeze, (*natstest.Process).Thaw),
@@ -162,13 +161,13 @@ func newSuperStand(t *testing.T) *stand {
 	return s
 }
 
-// admitLeafs signs the account anew, with so many leaf nodes that it admits. New servers and the first one take it so.
+// admitLeafs re-signs the account with a limit of n leaf nodes, for the first server and for servers started later.
 func (s *stand) admitLeafs(n int64) {
 	s.t.Helper()
 	s.servers[0].UpdateAccount(s.t, s.app, func(c *jwt.AccountClaims) { c.Limits.LeafNodeConn = n })
 }
 
-// joined tells a stand that its cluster of two is joined to another one and to a leaf node of the system account.
+// joined makes the stand expect a second cluster and a leaf node in the system account.
 func (s *stand) joined(leaf string) {
 	s.opts.Servers, s.expect.Servers = 2, 2
 	s.stated(map[string]int{"west": 2, leaf: 1})
@@ -204,7 +203,7 @@ func superProcessFaults() []injected {
 	killed := func(name, server, cluster string) injected {
 		f := ended(name, "SIGKILL", server, "D001 - cluster "+cluster, (*natstest.Process).Kill, (*natstest.Process).Restart)
 		kill := f.inject
-		// The gateways of others that led to it are made anew, to a server that is left: until then its cluster hears and says nothing.
+		// The other cluster's gateways must reconnect to a surviving server before this cluster answers again.
 		f.inject = func(s *stand) { kill(s); s.answering(4) }
 		return f
 	}
@@ -226,12 +225,12 @@ func superProcessFaults() []injected {
 	}
 }
 
-// stated is the number of servers in each other cluster, as the operator states it.
+// stated sets the expected number of servers in the other clusters.
 func (s *stand) stated(clusters map[string]int) {
 	s.opts.Clusters, s.expect.Clusters = clusters, clusters
 }
 
-// answering waits until so many servers answer.
+// answering waits until n servers answer.
 func (s *stand) answering(n int) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
@@ -242,7 +241,7 @@ func (s *stand) answering(n int) {
 	})
 }
 
-// leaf joins the first server as a leaf node of an account. Of the system account it knows no other.
+// leaf starts a leaf node of the first server in account a. A leaf node in the system account knows no other account.
 func (s *stand) leaf(t *testing.T, name string, a *natstest.Account) *natstest.Server {
 	t.Helper()
 	edits := []func(*server.Options){func(o *server.Options) { o.ServerName = name }}

@@ -111,7 +111,7 @@ func aged(s *doctor.Snapshot, version string) {
 	}
 }
 
-// recordedFaults are what no server here can be made to say.
+// recordedFaults edit the snapshot, because no test server can be made to give these answers.
 func recordedFaults() []injected {
 	fault := func(name, how string, edit func(*doctor.Snapshot), skips []string, fails ...string) injected {
 		f := injected{name, how, func(s *stand) { s.altered = edit }, fails, skips, 0}

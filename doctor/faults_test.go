@@ -17,39 +17,38 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// stand is a live deployment with all that the doctor is told of it. Its report has nothing but passes until a fault is injected.
+// stand is a live broker with the doctor's options and expectations. Every check passes until a fault is injected.
 type stand struct {
-	t       *testing.T // of the fault that is tried
+	t       *testing.T // the subtest of the current fault
 	nc      *nats.Conn
 	system  *natstest.Account
 	app     *natstest.Account // an account of the space
-	token   string            // its JWT, where that is not the account's own
+	token   string            // overrides the account's own JWT
 	opts    doctor.Options
 	floors  doctor.Floors
 	expect  doctor.Expect
-	altered func(*doctor.Snapshot) // what no real server says; nil: everything is said by servers
+	altered func(*doctor.Snapshot) // edits the snapshot before judging; may be nil
 
-	servers []*natstest.Server // in process, or
-	fleet   *natstest.Fleet    // as processes
-	hand    *hand              // that changes the space; nil: the stand has none
+	servers []*natstest.Server // set for in-process servers
+	fleet   *natstest.Fleet    // set for separate processes
+	hand    *hand              // edits the space; nil without a space
 }
 
-// injected is one fault of a healthy stand, and everything that is then no pass.
+// injected is one fault, with the failures and skips that it must cause.
 type injected struct {
 	name, how string
-	inject    func(s *stand) // puts things right again in a Cleanup of s.t, if that can be done
+	inject    func(s *stand) // undoes the fault in s.t.Cleanup, where possible
 	fails     []string       // check, server and object of each row; * is any server
-	skips     []string       // servers or objects of whose rows some could not look, each for a failure of another row
-	code      int            // exit code; 0 stands for 3
+	skips     []string       // servers or objects that have skipped rows
+	code      int            // exit code; 0 means 3
 }
 
-// stage is one sort of deployment with the faults that are tried there.
+// stage is one kind of broker with the faults that are injected into it.
 type stage struct {
 	name, what string
 	faults     []injected
 }
 
-// stages are all faults that are tried, by the deployment.
 func stages() []stage {
 	return []stage{
 		{"A cluster of three with a space", "three servers in one process that hold a provisioned space, each with a resolver of its own", clusterFaults()},
@@ -74,7 +73,7 @@ func (s *stand) report() *doctor.Report {
 	return r
 }
 
-// kept is a snapshot as it is read back from its file.
+// kept writes a snapshot and reads it back.
 func kept(t *testing.T, s *doctor.Snapshot) *doctor.Snapshot {
 	t.Helper()
 	var b bytes.Buffer
@@ -100,7 +99,7 @@ func (s *stand) awaitHealthy() {
 	})
 }
 
-// settled is the report once none of its rows says to run again.
+// settled returns the first report in which no row says to run again.
 func (s *stand) settled() (r *doctor.Report) {
 	s.t.Helper()
 	natstest.Await(s.t, func() string {
@@ -130,12 +129,12 @@ func (s *stand) try(t *testing.T, faults []injected) {
 			f.compare(t, s.settled())
 		})
 		if !healthy {
-			return // what was not healed would be blamed on the next ones
+			return // a fault that was not undone would fail the following ones
 		}
 	}
 }
 
-// compare holds the report against what the fault is to give.
+// compare checks that the report shows exactly this fault.
 func (f injected) compare(t *testing.T, r *doctor.Report) {
 	t.Helper()
 	fails, skips := []string{}, map[string]bool{}
@@ -194,10 +193,10 @@ func (f injected) exit() int {
 	return 3
 }
 
-// missing gives the gathering the time of a missing server, which it uses up.
+// missing shortens the timeout, because a gathering with a missing server always runs into it.
 func (s *stand) missing() { s.opts.Timeout = 2 * time.Second }
 
-// TestFaultTable: docs/doctor/faults.md tells what the tests here try. go test ./doctor -run TestFaultTable -update rewrites it.
+// docs/doctor/faults.md must list the faults that these tests inject. go test ./doctor -run TestFaultTable -update rewrites it.
 func TestFaultTable(t *testing.T) {
 	var b bytes.Buffer
 	b.WriteString("# Faults, and what the doctor says\n\n<!-- Generated: go test ./doctor -run TestFaultTable -update -->\n\n" +
@@ -220,7 +219,7 @@ func TestFaultTable(t *testing.T) {
 	golden(t, filepath.Join("..", "..", "docs", "doctor", "faults.md"), b.Bytes())
 }
 
-// told are the failing rows as the table has them, each with the page of its check.
+// told formats failing rows for the table, linking each check to its page.
 func told(rows []string) string {
 	var out []string
 	for _, row := range rows {

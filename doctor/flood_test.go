@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 )
 
-// Replies that are alike are told once, and of those that differ only so many.
+// Identical faults are listed once, and the number of different ones is limited.
 func TestFloodIsToldInFewWords(t *testing.T) {
 	stray := func(s *doctor.Snapshot, bytes int) {
 		s.Varz.Answers = append(s.Varz.Answers, doctor.Answer[doctor.Varz]{Malformed: &doctor.Malformed{Reason: "not a JSON answer", Bytes: bytes}})

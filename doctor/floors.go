@@ -6,7 +6,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// The checks of what every server must at least offer (the contract states them).
 func floorChecks() []check {
 	return []check{
 		{"D002", "version floor", func(j *judging) []Result {
@@ -62,13 +61,13 @@ func lookJetStream(m *member) (string, Status, string) {
 	return "disabled", Fail, "add a jetstream block with a store_dir to this server's configuration and restart it"
 }
 
-// lookSync asks whether a server syncs each message to disk before it acknowledges it: one that syncs at an interval loses, with its
-// power, what it acknowledged since.
+// lookSync checks that a server syncs each message to disk before it acknowledges it. A server that syncs periodically loses acknowledged
+// messages in a power failure.
 func lookSync(m *member) (string, Status, string) {
 	js := m.varz.JetStream
 	switch {
 	case js == nil:
-		return "", "", "" // D006 says so
+		return "", "", "" // reported by D006
 	case js.Sync == "":
 		return "the server does not say", Skip, "upgrade this server, or gather again with this release"
 	case js.Sync == contract.SyncAlways:

@@ -12,42 +12,42 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// DefaultTimeout bounds a gathering when [Options] state no other.
+// DefaultTimeout is the default of Options.Timeout.
 const DefaultTimeout = 2 * time.Second
 
-// Bounds of one gathering over all of its requests: far above any real deployment, and small in memory.
+// Limits on all answers of one gathering. They are far above what a real broker sends, yet need little memory.
 const (
 	maxAnswers = 1 << 14
 	maxBytes   = 64 << 20
 	queued     = 256 // answers that wait to be read
 )
 
-// Options of a gathering.
+// Options configures [Gather].
 type Options struct {
-	Timeout  time.Duration  // of the whole gathering; 0: DefaultTimeout
-	Servers  int            // servers expected in the connection's cluster; 0: unknown. More answers than that are still taken
+	Timeout  time.Duration  // for the whole gathering; 0 means DefaultTimeout
+	Servers  int            // servers expected in the connected cluster; 0 if unknown. Extra answers are still recorded
 	Clusters map[string]int // the same for each further cluster by name
-	Accounts []Account      // that are looked into
-	// Inspect connects as the inspector of an account, who reads what its streams and consumers are; nil: the servers alone are asked.
+	Accounts []Account      // accounts to examine
+	// Inspect connects as an account's inspector, the user that reads stream and consumer info. If nil, only the servers are asked.
 	Inspect  func(ctx context.Context, account Account) (*nats.Conn, error)
-	Streams  map[string][]string // that the inspector of an account, by public key, is asked for
-	Identify bool                // each server's own address is dialed, to see which server is there
-	TLS      *tls.Config         // of these dials, for servers that require TLS; nil: the system's certificate authorities
-	// Dial makes the connection of these dials, such as through a proxy; nil: directly.
+	Streams  map[string][]string // streams for the inspector to read, by account public key
+	Identify bool                // dial each server's address to verify which server is there
+	TLS      *tls.Config         // for those dials, if a server requires TLS; nil uses the system's certificate authorities
+	// Dial opens those connections, for example through a proxy. If nil, they are direct.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
-	// Addresses are where servers are reached from here, by name, where what they say of themselves does not hold here.
+	// Addresses overrides, by server name, advertised addresses that cannot be reached from this machine.
 	Addresses map[string]string
-	Active    *Active // nil: nothing is tried
-	// Progress, which may be nil, hears how many of the servers known so far have answered everything, and what is awaited.
+	Active    *Active // nil disables the active probes
+	// Progress, if not nil, is told how many of the known servers have answered everything, and which answer is still awaited.
 	Progress func(done, known int, what string)
-	Now      func() time.Time // the clock here; nil: time.Now
+	Now      func() time.Time // nil means time.Now
 }
 
-// Gather asks every server over nc, a connection of a system-account user that may publish the requests and may subscribe below its
-// own inbox prefix. It returns as soon as every server that any answer names has answered every request, else at the timeout: a
-// silent server is a matter for [Judge], and so is a request that the broker refused.
+// Gather sends the monitoring requests to every server. nc must be a system-account connection that may publish them and subscribe below
+// its inbox prefix. Gather returns once every known server has answered every request, or at the timeout. Silent servers and refused
+// requests are not errors: [Judge] reports them.
 //
-// An error means that nothing was learned: a connection that is not up, or a ctx that ended.
+// Gather fails only if it learned nothing, because nc is not connected or ctx ended.
 func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	if !nc.IsConnected() {
 		return nil, fmt.Errorf("gather: connection is %s, want CONNECTED", strings.ToUpper(nc.Status().String()))

@@ -10,20 +10,20 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// errIdle ends a first attempt in which nothing happens any more though something is missing: a message can get lost, above all between
-// clusters, so that everything is asked once more. An attempt in which somebody contradicted himself is evidence, and is not repeated.
+// errIdle ends a first attempt that has stalled with answers missing. Messages can get lost, especially between clusters, so Gather asks
+// once more. An attempt with conflicting answers is kept as evidence and not retried.
 var errIdle = errors.New("nothing comes any more")
 
-// gathering is the state of one call of Gather. One goroutine owns it; side work hands its results to that one.
+// gathering is the state of one attempt of Gather. One goroutine owns it, and background tasks send their results to that goroutine.
 type gathering struct {
 	nc      *nats.Conn
 	o       Options
-	inbox   string // unique to this gathering: a late answer to another one cannot be mistaken for ours
+	inbox   string // unique per attempt, so that late answers to an earlier one are ignored
 	in      chan *nats.Msg
 	refused chan string // subjects that the broker refuses
 	down    chan nats.Status
-	results chan func() // of side work
-	side    int         // works under way
+	results chan func() // from background tasks
+	side    int         // running background tasks
 	dialed  map[string]bool
 	snap    *Snapshot
 	rounds  []round
@@ -62,7 +62,8 @@ func newRound[T any](what string) Round[T] {
 	return Round[T]{Subject: "$SYS.REQ.SERVER.PING." + what, Answers: []Answer[T]{}}
 }
 
-// run subscribes, asks and collects. Its error is that of the connection or of ctx, or errIdle once nothing has come for so long.
+// run subscribes, sends the requests and collects the answers. It returns the error of the connection or ctx, or errIdle if nothing arrives
+// for the idle time.
 func (g *gathering) run(ctx context.Context, idle time.Duration) error {
 	defer g.nc.RemoveStatusListener(g.down)
 	defer hear(g.nc, g.refused)()
@@ -84,8 +85,8 @@ func (g *gathering) run(ctx context.Context, idle time.Duration) error {
 	return g.collect(ctx, sub, idle)
 }
 
-// listen subscribes the inbox. All servers answer all requests at once: what cannot be read yet waits within the bounds of a gathering, and
-// not of the channel, which would be full with a few dozen servers.
+// listen subscribes to the inbox. It uses a callback, because all servers answer at once and a few dozen would overflow a channel
+// subscription. Unread answers queue up to maxAnswers and maxBytes.
 func (g *gathering) listen() (sub *nats.Subscription, end func(), err error) {
 	over := make(chan struct{})
 	sub, err = g.nc.Subscribe(g.inbox+".*", func(m *nats.Msg) {
@@ -103,14 +104,14 @@ func (g *gathering) listen() (sub *nats.Subscription, end func(), err error) {
 	}, err
 }
 
-// ask sends the request of a round; from now on the gathering awaits an answer of every server.
+// ask sends a round's request and starts waiting for every server's answer.
 func (g *gathering) ask(r round) error {
 	g.rounds = append(g.rounds, r)
 	return g.nc.PublishRequest(r.subject(), g.inbox+"."+strconv.Itoa(len(g.rounds)-1), r.body())
 }
 
-// hear has permission errors of a connection, which are asynchronous, arrive as events; the returned function ends that. A full queue
-// drops them: what was refused stays unanswered, which the timeout ends.
+// hear forwards the subjects of nc's permission errors to refused until restore is called. If the channel is full the error is dropped, and
+// the request times out instead.
 func hear(nc *nats.Conn, refused chan<- string) (restore func()) {
 	before := nc.ErrorHandler()
 	nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
@@ -127,7 +128,7 @@ func hear(nc *nats.Conn, refused chan<- string) (restore func()) {
 	return func() { nc.SetErrorHandler(before) }
 }
 
-// violated is the subject of a permission error, or "".
+// violated returns the subject of a permission error, or "".
 func violated(err error) string {
 	if !is(nats.ErrPermissionViolation)(err) {
 		return ""
@@ -137,7 +138,7 @@ func violated(err error) string {
 	return subject
 }
 
-// refuse records that the broker took no request on a subject, or no subscription to the inbox.
+// refuse records a permission error for a request's subject or for the inbox.
 func (g *gathering) refuse(subject string) {
 	for _, r := range g.rounds {
 		switch subject {
@@ -149,7 +150,7 @@ func (g *gathering) refuse(subject string) {
 	}
 }
 
-// lost turns the error of a connection that went down into the snapshot's own record of it.
+// lost records a lost connection in the snapshot and returns nil. If the connection is still up, it returns err.
 func (g *gathering) lost(err error) error {
 	if g.nc.IsConnected() {
 		return err
@@ -195,7 +196,7 @@ func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle ti
 	return nil
 }
 
-// aside runs work beside the collecting and hands what it returns to the collecting goroutine, unless that has ended by then.
+// aside runs work in the background. The collecting goroutine calls the function that work returns, unless ctx ends first.
 func (g *gathering) aside(ctx context.Context, work func(context.Context) func()) {
 	g.side++
 	go func() {
@@ -214,7 +215,7 @@ func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 	token, _ := strings.CutPrefix(m.Subject, g.inbox+".")
 	i, err := strconv.Atoi(token)
 	if err != nil || i < 0 || i >= len(g.rounds) {
-		return // an answer to nothing that was asked
+		return // not a reply to one of our requests
 	}
 	r := g.rounds[i]
 	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
@@ -226,12 +227,12 @@ func (g *gathering) take(ctx context.Context, m *nats.Msg) {
 		g.prove(ctx)
 	}
 	g.follow(r)
-	if len(g.in) == 0 { // a view is made for it
+	if len(g.in) == 0 { // progress is costly: it builds a view
 		g.progress()
 	}
 }
 
-// follow sends what an answer calls for: further pages of it.
+// follow requests the remaining pages of an answer.
 func (g *gathering) follow(r round) {
 	for i := range g.snap.Accounts {
 		for _, next := range g.snap.Accounts[i].more(r) {
@@ -274,7 +275,7 @@ func (g *gathering) progress() {
 	g.o.Progress(done, known, what)
 }
 
-// unanswered is the request that this server has not answered yet, or "". Only the connection's own server tells of its user.
+// unanswered names a request that the server has not answered yet, or returns "". Only the connected server answers USER.INFO.
 func (g *gathering) unanswered(id string) string {
 	for _, r := range g.rounds {
 		if r.refusal() != "" || r.answered(id) || r.subject() == SubjectUserInfo && id != g.snap.Connected.ID {
@@ -285,7 +286,7 @@ func (g *gathering) unanswered(id string) string {
 	return ""
 }
 
-// finish puts everything in the order that a snapshot has.
+// finish sorts the snapshot, so that it does not depend on the order of arrival.
 func (g *gathering) finish() {
 	for _, r := range g.rounds {
 		r.sort()

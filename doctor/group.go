@@ -9,11 +9,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// Bounds of a replica that is fit. One that is written to lags by a few operations at any moment; one that restarts catches up, and
-// one that does not is behind by more at each look.
+// Limits for a healthy replica. A busy replica always lags by a few operations, and a restarted one catches up. A stuck one falls further
+// behind.
 const (
 	mostLag    = 1000             // operations
-	mostSilent = 10 * time.Second // since the leader heard of it; a heartbeat comes every second
+	mostSilent = 10 * time.Second // since the leader last heard from it; heartbeats come every second
 )
 
 const hintMoving = "run again: the leadership was moving"
@@ -21,10 +21,10 @@ const hintMoving = "run again: the leadership was moving"
 // groupState is what is wrong with the servers that hold a stream or a consumer.
 type groupState struct {
 	faults []string
-	away   blindness // what follows from a failure that another check names
+	away   blindness // set if another check reports the cause
 }
 
-// judgeReplicas asks of every declared stream whether it has a leader and as many fit replicas as it should.
+// judgeReplicas (D032) checks that every declared stream has a leader and enough healthy replicas.
 func judgeReplicas(j *judging) []Result {
 	return j.perDeclared(fmt.Sprintf("a leader, and every replica within %d operations of it", mostLag), func(h *holding) finding {
 		f := finding{unseen: h.unseen}
@@ -33,7 +33,7 @@ func judgeReplicas(j *judging) []Result {
 		for _, d := range j.declared(h) {
 			s := h.streams[d.Name]
 			if s == nil {
-				continue // D030 says so
+				continue // reported by D030
 			}
 			n++
 			state, server := h.replicas(s)
@@ -51,7 +51,7 @@ func judgeReplicas(j *judging) []Result {
 		if len(away) > 0 {
 			f.unseen.why = fmt.Sprintf("%s of %d without a verdict (%s): %s", plural(len(away), "stream"), n, list(away, mostPlaces), f.unseen.why)
 		}
-		if n > 0 { // D030 says why there is none
+		if n > 0 { // otherwise D030 reports the missing streams
 			f.got = plural(n, "stream") + " led and current"
 		}
 		return f
@@ -72,7 +72,7 @@ func (h *holding) replicas(s *held) (state groupState, leader string) {
 	return h.group(st.Group, shape.Number(st.Config["num_replicas"])), leader
 }
 
-// leaderless is the state of a stream of which no server says that it leads.
+// leaderless returns the state of a stream that no server claims to lead.
 func (h *holding) leaderless(s *held) groupState {
 	if h.unseen.why != "" {
 		return groupState{away: h.unseen}
@@ -85,7 +85,7 @@ func (h *holding) leaderless(s *held) groupState {
 	return groupState{faults: []string{"no leader"}}
 }
 
-// group is the state of the servers of one group by its leader's word. want is how many there should be; 0: as many as there are.
+// group judges a Raft group by its leader's report. want is the expected number of servers, or 0 for any.
 func (h *holding) group(g *Group, want int64) groupState {
 	var state groupState
 	if g == nil {

@@ -10,26 +10,26 @@ import (
 
 // holding is what is known of the streams of one account of the space.
 type holding struct {
-	account string // as the topology calls it
+	account string // name in the topology
 	streams map[string]*held
-	unseen  blindness // of streams
-	absent  bool      // the snapshot does not look into the account
+	unseen  blindness // why streams may be missing
+	absent  bool      // the snapshot does not include the account
 	gone    []string  // servers that D001 calls missing
 	off     []string  // servers whose JetStream is off
 }
 
-// blindness says why not everything was seen, and what to do; zero where everything was.
+// blindness says why a check could not see everything, and what to do. The zero value means that it saw everything.
 type blindness struct{ why, hint string }
 
 var notLookedInto = blindness{"the snapshot does not look into the account", "gather again with this space's accounts"}
 
-// held is one stream with its copies.
+// held is one stream with each server's copy of it.
 type held struct {
 	name      string
 	copies    []replica // by server name
 	inspected *Inspected
 	consumers []heldConsumer // by name
-	unseen    blindness      // of consumers
+	unseen    blindness      // why consumers may be missing
 }
 
 // replica is a server's own copy of a stream.
@@ -38,16 +38,15 @@ type replica struct {
 	*Stream
 }
 
-// heldConsumer is a consumer, as its leader tells of it where that has answered.
+// heldConsumer is a consumer as reported by its leader or, failing that, by another server.
 type heldConsumer struct {
 	*Consumer
 	stream string
-	server string // of the copy; "" where the account's inspector was told
-	leads  bool   // the copy is the leader's, so that its view of the replicas is true
+	server string // the reporting server; "" if the report came from the inspector
+	leads  bool   // the report is the leader's, so its list of replicas is reliable
 }
 
-// holdings are the accounts of the space in the order of their names; one that the snapshot does not look into has no streams and is
-// unseen.
+// holdings returns the space's accounts, sorted by name. An account that is not in the snapshot has no streams and is marked unseen.
 func (j *judging) holdings() []*holding {
 	if j.space != nil {
 		return j.space
@@ -74,7 +73,7 @@ func (j *judging) holdings() []*holding {
 	return out
 }
 
-// gone are the names of servers that have not answered and that others name.
+// gone returns the names of the servers that are known to exist but did not answer.
 func (j *judging) gone() []string {
 	var out []string
 	for _, c := range j.view.clusters {
@@ -85,7 +84,7 @@ func (j *judging) gone() []string {
 	return sortedSet(out)
 }
 
-// hold reads what was seen of one account.
+// hold fills h from the answers about one account.
 func (j *judging) hold(h *holding, a *AccountView) {
 	h.unseen = unheard(j, &a.Streams, a.Key, func(z *Jsz) (bool, string) { return z.Disabled, z.Account })
 	for _, m := range j.view.members {
@@ -104,7 +103,7 @@ func (j *judging) hold(h *holding, a *AccountView) {
 	if a.Inspection != nil {
 		for i := range a.Inspection.Streams {
 			s := &a.Inspection.Streams[i]
-			told := s.Data != nil && h.unseen.why != "" // where every server was heard, and none holds it, somebody else told
+			told := s.Data != nil && h.unseen.why != "" // if every server answered and none has the stream, the inspector's answer is forged
 			if told || h.streams[s.Stream] != nil || s.Error != nil && s.Error.Code != codeNoStream {
 				h.stream(s.Stream).inspected = s
 			}
@@ -113,7 +112,7 @@ func (j *judging) hold(h *holding, a *AccountView) {
 	j.holdConsumers(h, a)
 }
 
-// codeNoStream is the broker's own code for a stream that it does not know.
+// codeNoStream is JetStream's error code for "stream not found".
 const codeNoStream = 10059
 
 func (h *holding) stream(name string) *held {
@@ -123,10 +122,9 @@ func (h *holding) stream(name string) *held {
 	return h.streams[name]
 }
 
-// names are those of the streams, sorted.
 func (h *holding) names() []string { return slices.Sorted(maps.Keys(h.streams)) }
 
-// holdConsumers takes the consumers of every stream from the inspection where that told of all, else from the servers.
+// holdConsumers adds each stream's consumers, and records why the list may be incomplete.
 func (j *judging) holdConsumers(h *holding, a *AccountView) {
 	byServers := unheard(j, &a.Consumers, a.Key, func(z *Consumerz) (bool, string) { return z.Disabled, z.Account })
 	found := map[string]map[string]heldConsumer{}
@@ -160,15 +158,16 @@ func (j *judging) holdConsumers(h *holding, a *AccountView) {
 			s.unseen = byServers
 		case s.inspected != nil:
 			s.unseen = blindness{"the consumers of " + name + ": " + s.inspected.Partial, "run again"}
-		default: // the inspectors told of every declared stream
+		default: // the inspector is asked about declared streams only
 			s.unseen = blindness{"nobody was asked for the consumers of " + name, "see " + idUndeclared}
 		}
 	}
 }
 
-// addConsumers takes what the servers tell of the consumers, and what the inspector was told of those whose leader no server is; where
-// every server was heard, of no other. It reports whether the inspector was told of all: the servers' word goes before, for whoever may do
-// everything in the account can answer its inspector.
+// addConsumers merges the consumers that the servers found with those that the inspector saw. The servers take precedence, because a user
+// with full access to the account can forge answers to the inspector. The inspector's report is used only where the consumer's leader did
+// not answer. If all servers answered, a consumer that none of them has is dropped. whole reports whether the inspector's list was
+// complete.
 func (s *held) addConsumers(found map[string]heldConsumer, all bool) (whole bool) {
 	if i := s.inspected; i != nil && i.Refused == "" && i.Error == nil {
 		whole = i.Partial == ""
@@ -184,8 +183,8 @@ func (s *held) addConsumers(found map[string]heldConsumer, all bool) (whole bool
 	return whole
 }
 
-// lead is the copy of the stream's leader, else what the inspector was told by it; nil where neither is known. server is "" where no
-// server is known to lead.
+// lead returns the leader's copy of the stream, from the leader itself or else from the inspector, or nil. server is "" if the leader is
+// unknown.
 func (s *held) lead() (copied *Stream, server string) {
 	for _, c := range s.copies {
 		if c.Group != nil && c.Group.Leader == c.server {
@@ -201,12 +200,12 @@ func (s *held) lead() (copied *Stream, server string) {
 	return nil, ""
 }
 
-// leaderless reports whether every copy says that nobody leads: an inspector is then told by nobody who may.
+// leaderless reports whether all copies agree that there is no leader. The inspector's answer cannot be trusted then.
 func (s *held) leaderless() bool {
 	return len(s.copies) > 0 && !slices.ContainsFunc(s.copies, func(c replica) bool { return c.Group == nil || c.Group.Leader != "" })
 }
 
-// any is the leader's copy, else whichever there is.
+// any returns the leader's copy, or else the first one.
 func (s *held) any() (copied *Stream, server string) {
 	if st, server := s.lead(); st != nil {
 		return st, server
@@ -217,7 +216,7 @@ func (s *held) any() (copied *Stream, server string) {
 	return nil, ""
 }
 
-// config is the configuration of a stream, or nil where nobody told of it.
+// config returns a stream's configuration, or nil if the stream was not seen.
 func (h *holding) config(stream string) shape.Config {
 	if s := h.streams[stream]; s != nil {
 		if st, _ := s.any(); st != nil {
@@ -227,7 +226,7 @@ func (h *holding) config(stream string) shape.Config {
 	return nil
 }
 
-// offline is why the broker cannot serve a stream of which it knows, or "".
+// offline returns why the broker cannot serve an existing stream, or "".
 func (s *held) offline() string {
 	if s.inspected == nil || s.inspected.Error == nil || s.inspected.Error.Code == codeNoStream {
 		return ""
@@ -237,7 +236,7 @@ func (s *held) offline() string {
 
 const hintFanOut = "see " + idFanOut
 
-// unheard says why the answers of a round are not those of every server. Whatever stands on a server that was not heard is unknown.
+// unheard explains why a round lacks a usable answer from some server. The streams and consumers on that server are then unknown.
 func unheard[T any](j *judging, r *Round[T], key string, read func(*T) (disabled bool, account string)) blindness {
 	s := j.snap
 	cut := strings.Join(nonEmpty(s.Interrupted, r.Endless), "; ")
@@ -275,7 +274,7 @@ func unheard[T any](j *judging, r *Round[T], key string, read func(*T) (disabled
 	return u.blindness()
 }
 
-// missing are the servers that have not answered VARZ, by name where somebody names them.
+// missing returns the servers that did not answer VARZ, by name where it is known.
 func (j *judging) missing() []string {
 	out := j.gone()
 	if n := j.expect.of(j.view, j.view.home); n > 0 && len(out) == 0 {
@@ -286,10 +285,10 @@ func (j *judging) missing() []string {
 	return out
 }
 
-// unheardOf are servers whose answer does not count, by the reason.
+// unheardOf lists the servers without a usable answer, by reason.
 type unheardOf struct{ missing, odd, erring, silent, off []string }
 
-// blindness is the first reason; the checks that name the servers say the others.
+// blindness returns the first reason only. Other checks report the rest.
 func (u unheardOf) blindness() blindness {
 	switch {
 	case len(u.missing) > 0:

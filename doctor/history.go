@@ -6,26 +6,26 @@ import (
 	"time"
 )
 
-// History follows the reports of one deployment over time. The zero value is ready to use.
+// History tracks the reports of one broker over time. The zero value is ready to use.
 type History struct {
 	at map[place]standing
 }
 
-// place is what a check looks at.
+// place identifies a result across reports.
 type place struct{ id, server, object string }
 
-// standing is what became of a check in a place, and since when.
+// standing is the latest result of a place, and the time since which it has had that status.
 type standing struct {
 	Result
 	since time.Time
 }
 
-// Change is a check that failed, or that could not look any more, or that did not before.
+// Change is a result whose status differs from the previous report.
 type Change struct {
-	Result Result    // as it is now; as it was last, where Gone
-	Was    Status    // "" where the place is new
-	Since  time.Time // since when it was so; zero where the place is new
-	Gone   bool      // it is no longer listed
+	Result Result    // the current result, or the last one if Gone
+	Was    Status    // the previous status; "" for a new result
+	Since  time.Time // when the previous status began; zero for a new result
+	Gone   bool      // the report no longer lists the result
 }
 
 func placeOf(c Result) place {
@@ -39,8 +39,8 @@ func placeOf(c Result) place {
 // severity orders statuses, the worst first.
 func (s Status) severity() int { return slices.Index([]Status{Fail, Skip, Pass}, s) }
 
-// Add takes the report of a time and tells what changed since the last one, in the order of the checks. A first report changes
-// nothing. Two results of one place count as the worse of them.
+// Add records a report taken at the given time and returns the changes since the previous one, worst first. The first report has no
+// changes. Of two results for the same check, server and object, the worse one counts.
 func (h *History) Add(r *Report, at time.Time) []Change {
 	next := map[place]standing{}
 	for _, c := range r.Checks {
@@ -62,7 +62,7 @@ func (h *History) Add(r *Report, at time.Time) []Change {
 	return out
 }
 
-// changes leaves out what is no news: a place that passes and is new, or passed and is gone.
+// changes compares two reports. It ignores passing results that appear or disappear.
 func changes(last, next map[place]standing) []Change {
 	var out []Change
 	for p, now := range next {
@@ -82,7 +82,7 @@ func changes(last, next map[place]standing) []Change {
 	return out
 }
 
-// order puts what is bad first.
+// order sorts failures first and vanished results last.
 func (c Change) order() int {
 	if c.Gone {
 		return Pass.severity() + 1
@@ -90,7 +90,6 @@ func (c Change) order() int {
 	return c.Result.Status.severity()
 }
 
-// word is what happened.
 func (c Change) word() string {
 	switch {
 	case c.Gone:
@@ -103,7 +102,7 @@ func (c Change) word() string {
 	return "recovered"
 }
 
-// Since is since when a result of the last report has its status, or zero.
+// Since returns when a result of the last report got its current status, or the zero time.
 func (h *History) Since(c Result) time.Time {
 	if s, known := h.at[placeOf(c)]; known && s.Status == c.Status {
 		return s.since
@@ -111,8 +110,8 @@ func (h *History) Since(c Result) time.Time {
 	return time.Time{}
 }
 
-// DescribeChanges says what changed, a line for each check and what happened to it; since writes the time since when a check had
-// failed or could not look before it recovered. It names so many places in a line at the most; 0 is all.
+// DescribeChanges returns one line for each check and kind of change. since formats the time at which an earlier failure or skip began. A
+// line names at most most servers or objects; 0 means all.
 func DescribeChanges(list []Change, most int, since func(time.Time) string) []string {
 	type news struct{ id, word, since string }
 	var order []news

@@ -77,8 +77,7 @@ func TestForeignAnswers(t *testing.T) {
 	}
 }
 
-// TestLateContradiction: a second answer counts that comes after the set is complete, as the true one does where somebody answers for a
-// server that is slower than he is.
+// A conflicting answer counts even if it arrives after all expected ones, as the real answer does when a forger is faster than the server.
 func TestLateContradiction(t *testing.T) {
 	s := natstest.Start(t)
 	system(t, s, func(nc *nats.Conn, m *nats.Msg) {
@@ -141,8 +140,8 @@ func TestConnectionLost(t *testing.T) {
 	}
 }
 
-// TestNamedAddresses: a server at one of several addresses that were given, to which nothing leads from the other, is missed; an address
-// where nobody is, or where a server that answered is, is not.
+// A server at one of the given addresses counts as missing if it did not answer. An address without a server, or with one that answered, is
+// fine.
 func TestNamedAddresses(t *testing.T) {
 	s, other := natstest.Start(t), natstest.Start(t, func(o *server.Options) { o.ServerName = "other" })
 	var perms jwt.Permissions
@@ -176,8 +175,7 @@ func TestNamedAddresses(t *testing.T) {
 	}
 }
 
-// TestEvidenceIsBounded: what a gathering keeps of a hostile answer, or of what listens at the address that one names, is short and holds
-// no key material.
+// The snapshot keeps only a short excerpt of a hostile answer or INFO, without key material.
 func TestEvidenceIsBounded(t *testing.T) {
 	user, err := nkeys.CreateUser()
 	if err != nil {

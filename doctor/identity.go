@@ -15,21 +15,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/greeting"
 )
 
-// Identity is what one address said: which server is there, by the INFO that a server sends before it is told anything.
+// Identity records which server answered at an address, according to the INFO that a server sends on connect.
 type Identity struct {
 	Of       string    `json:"of"`                 // id of the server that claims the address
-	Address  string    `json:"address"`            // host:port that was dialed; "" where the server tells none
+	Address  string    `json:"address"`            // host:port that was dialed; "" if the server advertises none
 	Stated   bool      `json:"stated"`             // the operator stated the address
 	Found    Server    `json:"found"`              // the server that is there; zero where none was reached
-	Error    string    `json:"error"`              // why none was reached, or its TLS certificate is not trusted, or ""
-	NotAfter time.Time `json:"not_after,omitzero"` // of the TLS certificate that it showed; zero without TLS
+	Error    string    `json:"error"`              // why the dial or the TLS verification failed, or ""
+	NotAfter time.Time `json:"not_after,omitzero"` // expiry of the server's TLS certificate; zero without TLS
 }
 
-// mostAddresses bounds the dialing: a forged answer can claim any address.
+// mostAddresses limits the number of dials, because a forged answer can list any number of addresses.
 const mostAddresses = 1024
 
-// prove dials the addresses of the server that has just answered VARZ. No credential is shown there: a forged answer could name the
-// address of somebody who relays it. The connection's own server is proven by the connection.
+// prove dials the addresses of the server that has just answered VARZ. It sends no credential, because a forged answer could name an
+// attacker's address. The connected server needs no dial.
 func (g *gathering) prove(ctx context.Context) {
 	a := g.snap.Varz.Answers[len(g.snap.Varz.Answers)-1]
 	if !g.o.Identify || a.Data == nil {
@@ -65,7 +65,7 @@ func (g *gathering) prove(ctx context.Context) {
 	}
 }
 
-// way is how the gathering reaches servers beside its connection.
+// way returns the settings for dialing servers directly.
 func (g *gathering) way() greeting.Way {
 	return greeting.Way{Dial: g.o.Dial, TLS: g.o.TLS, Name: greeting.HostName(g.nc.Opts.Servers)}
 }
@@ -79,8 +79,8 @@ func (g *gathering) connected() Identity {
 	return id
 }
 
-// addresses are where clients reach the server itself: the configured host, or, where it listens on every interface, all
-// addresses that it advertises with its port.
+// addresses returns the server's own client addresses: the configured host or, if it listens on every interface, all advertised addresses
+// with its port.
 func (v *Varz) addresses() []string {
 	if v.Port == 0 {
 		return nil
@@ -98,7 +98,7 @@ func (v *Varz) addresses() []string {
 	return out
 }
 
-// hostPort is the address in a URL, or an address as it is.
+// hostPort returns the host and port of a URL. Any other string is returned unchanged.
 func hostPort(address string) string {
 	if u, err := url.Parse(address); err == nil && u.Host != "" {
 		return u.Host
@@ -106,7 +106,7 @@ func hostPort(address string) string {
 	return address
 }
 
-// ask reads the INFO at the address and hangs up. A server that requires TLS also shows its certificate, which is verified.
+// ask reads the INFO at the address and disconnects. If the server requires TLS, ask also verifies its certificate.
 func (id *Identity) ask(ctx context.Context, way greeting.Way) error {
 	conn, err := way.Open(ctx, id.Address)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// Bounds of the inspection of one account.
+// Limits on the inspection of one account.
 const (
 	mostConsumers = 1 << 16
 	mostInspected = maxBytes / 2 // bytes of answers
@@ -22,24 +22,24 @@ const (
 
 // Inspection is what the account's own inspector saw of its declared streams.
 type Inspection struct {
-	Error   string      `json:"error"`   // why nobody could look, or ""
+	Error   string      `json:"error"`   // why the inspection failed, or ""
 	Streams []Inspected `json:"streams"` // by name
 }
 
-// Inspected is one stream as its leader tells it.
+// Inspected is one stream as its leader reports it.
 type Inspected struct {
 	Stream    string     `json:"stream"`
-	Refused   string     `json:"refused"`   // why the inspector was not told, or ""
-	Error     *APIError  `json:"error"`     // of the JetStream API, with its own code
-	Data      *Stream    `json:"data"`      // nil: not told
+	Refused   string     `json:"refused"`   // why the inspector got no answer, or ""
+	Error     *APIError  `json:"error"`     // the JetStream API's error; Code is its err_code
+	Data      *Stream    `json:"data"`      // nil without an answer
 	Consumers []Consumer `json:"consumers"` // by name
-	Partial   string     `json:"partial"`   // why these may not be all consumers, or ""
+	Partial   string     `json:"partial"`   // why Consumers may be incomplete, or ""
 
 	Missing []string `json:"missing,omitempty"` // consumers for which no server answered, sorted
 }
 
-// inspectAccounts has each account's own inspector look at the declared streams, beside the monitoring requests. It tells
-// what leaders know, and no server must be believed less for it.
+// inspectAccounts starts each account's inspector in the background. The inspector adds the leaders' view of the declared streams. It never
+// overrides a server's answer.
 func (g *gathering) inspectAccounts(ctx context.Context) {
 	if g.o.Inspect == nil {
 		return
@@ -53,7 +53,7 @@ func (g *gathering) inspectAccounts(ctx context.Context) {
 	}
 }
 
-// inspectAccount ends before ctx does, so that what it has learned by then is not lost.
+// inspectAccount stops before ctx's deadline, so that partial results still reach the snapshot.
 func inspectAccount(ctx context.Context, a Account, o Options) *Inspection {
 	names := sortedSet(o.Streams[a.Key])
 	out := &Inspection{Streams: []Inspected{}}
@@ -88,15 +88,15 @@ type inspector struct {
 	out     *Inspection
 	in      chan *nats.Msg
 	refused chan string
-	waiting map[string]asked // by the reply's last token
+	waiting map[string]asked // by the last token of the reply subject
 	sent    int
 	bytes   int
 }
 
-// asked is a request of the JetStream API.
+// asked is a pending JetStream API request.
 type asked struct {
 	subject string
-	stream  int // index
+	stream  int // index into out.Streams
 	list    bool
 }
 
@@ -105,7 +105,7 @@ func (p *inspector) run(ctx context.Context) error {
 		if subject := violated(err); subject != "" {
 			select {
 			case p.refused <- subject:
-			default: // the request then ends with the time
+			default: // the request will time out instead
 			}
 		}
 	})
@@ -125,7 +125,7 @@ func (p *inspector) run(ctx context.Context) error {
 	return p.collect(ctx)
 }
 
-// ask sends a request; p.waiting has it until its answer, or its refusal, is there.
+// ask sends a request and keeps it in p.waiting until it is answered or refused.
 func (p *inspector) ask(a asked, body []byte) error {
 	token := strconv.Itoa(p.sent)
 	p.sent++
@@ -166,14 +166,14 @@ func (p *inspector) collect(ctx context.Context) error {
 	return nil
 }
 
-// give ends every request that waits.
+// give fails all pending requests.
 func (p *inspector) give(why string) {
 	for token := range p.waiting {
 		p.miss(token, why)
 	}
 }
 
-// miss ends a request without an answer.
+// miss fails one pending request.
 func (p *inspector) miss(token, why string) {
 	a := p.waiting[token]
 	delete(p.waiting, token)
@@ -200,7 +200,7 @@ func (p *inspector) take(m *nats.Msg) error {
 	token := strings.TrimPrefix(m.Subject, p.inbox+".")
 	a, ok := p.waiting[token]
 	if !ok {
-		return nil // an answer to nothing that was asked
+		return nil // not a reply to a pending request
 	}
 	var d inspectedData
 	switch {
@@ -242,7 +242,7 @@ func (p *inspector) listed(stream int, d *inspectedData) error {
 	}
 	s.Consumers = append(s.Consumers, readConsumers(d.List)...)
 	slices.SortStableFunc(s.Consumers, func(a, b Consumer) int { return compareText(a.Name, b.Name) })
-	// One that was made between two pages moves others onto the next one.
+	// A consumer created between two pages shifts the list, so a name can appear twice.
 	s.Consumers = slices.CompactFunc(s.Consumers, func(a, b Consumer) bool { return a.Name == b.Name })
 	if len(d.Missing) > 0 && len(s.Missing) < mostConsumers {
 		s.Missing = sortedSet(append(s.Missing, d.Missing...))

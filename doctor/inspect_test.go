@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// TestInspectionIsPaged: a stream with more consumers than one page of the API holds is told whole.
+// All consumers are listed, even if they exceed one page of the API.
 func TestInspectionIsPaged(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -47,7 +47,7 @@ func TestInspectionIsPaged(t *testing.T) {
 	}
 }
 
-// TestInspectorsThatCannotLook: what no inspector tells, the servers are asked for, and the gathering ends in time.
+// If an inspector fails, the servers' answers are used and the gathering still ends in time.
 func TestInspectorsThatCannotLook(t *testing.T) {
 	s := newSite(t, "single", 1)
 	narrow := func(o nats.Option) *nats.Conn {
@@ -60,7 +60,7 @@ func TestInspectorsThatCannotLook(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		inspect func(ctx context.Context, a doctor.Account) (*nats.Conn, error)
-		why     string // of the inspection, or of DM_main's
+		why     string // error of the inspection, or of stream DM_main
 	}{
 		{"refused", func(context.Context, doctor.Account) (*nats.Conn, error) { return allowed, nil },
 			"the broker refuses the publish to $JS.API.STREAM.INFO.DM_main"},
@@ -97,7 +97,7 @@ func TestInspectorsThatCannotLook(t *testing.T) {
 	}
 }
 
-// TestInspectionWithoutEnd: somebody who answers for JetStream in an account without it never says that a list is whole.
+// A forged JetStream API that pages forever must not hang the inspection.
 func TestInspectionWithoutEnd(t *testing.T) {
 	s := natstest.Start(t, func(o *server.Options) { o.JetStream = false })
 	forger := s.Connect(t, s.User(t, jwt.Permissions{}))
@@ -135,8 +135,7 @@ func TestInspectionWithoutEnd(t *testing.T) {
 	}
 }
 
-// TestAccountAnswersThatDoNotCount: a credential without the grant, a garbled answer about an account, and one for a server that has
-// answered already. Nothing of it is a verdict on the space.
+// A refused request, a garbled answer and a duplicate answer must not lead to a verdict on the space.
 func TestAccountAnswersThatDoNotCount(t *testing.T) {
 	s := newSite(t, "single", 1)
 	forge := func(body func(m *nats.Msg) string) (undo func()) {
@@ -193,7 +192,7 @@ func TestAccountAnswersThatDoNotCount(t *testing.T) {
 			switch {
 			case c.Status == doctor.Fail && c.ID != "D001":
 				t.Errorf("%s: %s fails: %+v", tt.name, c.ID, c)
-			case c.ID >= "D033" && c.ID <= "D038" && c.Status != doctor.Skip && tt.name != "not JSON": // that one is of no server
+			case c.ID >= "D033" && c.ID <= "D038" && c.Status != doctor.Skip && tt.name != "not JSON": // that answer names no server
 				t.Errorf("%s: %s %s is a %s, want a skip: %s", tt.name, c.ID, c.Object, c.Status, c.Got)
 			}
 		}

@@ -18,19 +18,19 @@ type Jsz struct {
 // Stream is one copy of a stream.
 type Stream struct {
 	Name   string       `json:"name"`
-	Config shape.Config `json:"config"`  // by the broker's names
-	Group  *Group       `json:"cluster"` // nil: the server told none
+	Config shape.Config `json:"config"`  // keyed by the server's JSON names
+	Group  *Group       `json:"cluster"` // nil if the server reported none
 }
 
-// Group is a server's view of the servers that hold a stream or a consumer. Only the leader's view of the replicas is true.
+// Group is one server's view of the Raft group of a stream or consumer. Only the leader's list of replicas is reliable.
 type Group struct {
 	Leader   string    `json:"leader"`   // server name, "" while there is none
-	Replicas []Replica `json:"replicas"` // other than the one that tells, by name
+	Replicas []Replica `json:"replicas"` // the other members, sorted by name
 }
 
-// Replica is another server that holds the same.
+// Replica is another member of a [Group].
 type Replica struct {
-	Name    string        `json:"name"` // of the server
+	Name    string        `json:"name"` // server name
 	Current bool          `json:"current"`
 	Offline bool          `json:"offline"`
 	Lag     uint64        `json:"lag"` // operations behind
@@ -46,7 +46,7 @@ type Consumer struct {
 	Group      *Group       `json:"cluster"`
 }
 
-// push is the subject to which a consumer delivers by itself, or "".
+// push returns the deliver subject of a push consumer, or "".
 func (c *Consumer) push() string {
 	s, _ := c.Config["deliver_subject"].(string)
 	return s
@@ -61,7 +61,7 @@ func (c *Consumer) durable() bool {
 type Consumerz struct {
 	Disabled bool              `json:"disabled"`
 	Account  string            `json:"account"`
-	Streams  []StreamConsumers `json:"streams"` // that have a consumer there, by name
+	Streams  []StreamConsumers `json:"streams"` // streams with a consumer on this server, sorted by name
 }
 
 // StreamConsumers are consumers of one stream.
@@ -70,7 +70,7 @@ type StreamConsumers struct {
 	Consumers []Consumer `json:"consumers"` // by name
 }
 
-// jszData is the data of a JSZ answer by the broker's own JSON names.
+// jszData is a JSZ answer as the server encodes it.
 type jszData struct {
 	ID       string `json:"server_id"`
 	Disabled bool   `json:"disabled"`
@@ -80,7 +80,7 @@ type jszData struct {
 	} `json:"account_details"`
 }
 
-// streamData is a stream in a JSZ answer and in one of STREAM.INFO.
+// streamData is a stream in a JSZ or STREAM.INFO answer.
 type streamData struct {
 	Name      string         `json:"name"`
 	Config    shape.Config   `json:"config"`

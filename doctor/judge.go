@@ -9,39 +9,39 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// Floors are what every server must at least offer. A zero field asks for nothing, and its check is not listed.
+// Floors are the minimum that every server must offer. A zero field disables its check.
 type Floors struct {
 	Version     string // lowest version, such as "2.12"
-	Hardened    string // below this version a passed check carries a hint
+	Hardened    string // a server below this version passes with a hint
 	ControlLine int    // bytes: the largest CONNECT line with its margin
 	Payload     int    // bytes
 	Sync        bool   // every message reaches the disk before it is acknowledged
 }
 
-// Expect is what the operator knows about the deployment. A zero field asks for nothing, and its checks are not listed.
+// Expect is what the operator knows about the broker. A zero field disables its checks.
 type Expect struct {
-	Servers  int            // servers of the connection's cluster; 0: the answers must prove their own completeness
+	Servers  int            // servers in the connected cluster; if 0, the answers must prove that they are complete
 	Clusters map[string]int // the same for each further cluster by name
-	Named    []string       // servers whose addresses the operator states: one that is none of them is a slip
+	Named    []string       // servers whose address the operator stated; a name that does not answer is reported
 
-	Shape        *shape.Space      // what the space's accounts hold
+	Shape        *shape.Space      // declared streams and consumers of the space
 	Keys         map[string]string // public keys of these accounts, by the names of the topology
-	Scratch      string            // stream in which a schedule is proved, see [Scratch]
-	Proof        bool              // something relies on the single-server proof; where it does not hold is worth a note
+	Scratch      string            // stream for the schedule probe, see [Scratch]
+	Proof        bool              // add a note if the single-server proof does not hold
 	SingleServer bool              // the single-server proof must hold
 
-	Accounts       []ExpectAccount // of those that were looked into
-	SystemProfiles []string        // profiles of the contract that stand in the system account
-	Credentials    []Credential    // files that the operator keeps
+	Accounts       []ExpectAccount // expected state of the examined accounts
+	SystemProfiles []string        // the contract's profiles in the system account
+	Credentials    []Credential    // credential files to check
 
-	Storage       int64           // bytes of files that the streams of the space with max_bytes may take on one server
-	Memory        int64           // the same of memory
+	Storage       int64           // bytes of disk that the space's streams with max_bytes may reserve on one server
+	Memory        int64           // likewise for memory
 	AckPending    int             // largest max_ack_pending of a consumer
 	Duplicates    time.Duration   // longest duplicate window of a stream
 	HAAssets      int             // replicated streams and consumers of the space that may be on one server
-	APILevel      int             // of JetStream, that what the contract uses needs
-	AuthTimeout   time.Duration   // that an answer of the auth callout may need
-	LeafAccounts  map[string]bool // by public key of an account of the space: it admits leaf nodes. Of one unknown, it may
+	APILevel      int             // JetStream API level that the contract needs
+	AuthTimeout   time.Duration   // time that the auth callout may need to answer
+	LeafAccounts  map[string]bool // whether an account, by public key, admits leaf nodes; an unlisted account is assumed to
 	SystemAccount string          // public key
 	Operator      string          // public key of the only operator to trust
 	EqualConfig   bool            // every server is meant to have one and the same configuration file
@@ -51,24 +51,23 @@ type Expect struct {
 	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
 }
 
-// judging is what a check reads.
+// judging is the input of every check.
 type judging struct {
 	snap   *Snapshot
 	view   *view
 	floors Floors
 	expect Expect
 
-	space []*holding // what the space's accounts hold; nil: not read yet
-	open  []string   // streams on which the contract leaves the names of consumers to whoever makes them
+	space []*holding // cache for holdings
+	open  []string   // streams on which the contract lets clients choose consumer names
 }
 
-// check is one entry of the closed list of checks. judge gives no row where the check was not asked for or cannot apply.
+// check is one entry of the list of checks. judge returns no rows if the check is disabled or does not apply.
 type check struct {
 	id, title string
 	judge     func(j *judging) []Result
 }
 
-// checks are the closed list, by id.
 func checks() []check {
 	all := slices.Concat(fanOutChecks(), floorChecks(), settingsChecks(), accountChecks(), streamChecks(), consumerChecks(), proofChecks(),
 		credentialChecks(), activeChecks())
@@ -87,7 +86,7 @@ func Judge(s *Snapshot, f Floors, e Expect) *Report {
 	}
 	for _, m := range j.view.members {
 		server := ReportServer{ID: m.ID, Name: m.Name, Version: m.Version}
-		if m.varz != nil { // an error or a malformed answer says no time
+		if m.varz != nil { // an error or a malformed answer has no timestamp
 			server.Ahead = j.skew(m).off(0, 0)
 		}
 		r.Servers = append(r.Servers, server)
@@ -119,7 +118,7 @@ func serverOf(r Result) string {
 	return *r.Server
 }
 
-// conclude says how many servers there are and whether all of them answered.
+// conclude sets Complete and ExpectedServers.
 func (r *Report) conclude(j *judging) {
 	v := j.view
 	r.Complete = true
@@ -132,7 +131,7 @@ func (r *Report) conclude(j *judging) {
 	}
 }
 
-// of is the number of servers that the operator states for a cluster; 0 is none.
+// of returns the number of servers that the operator stated for a cluster, or 0.
 func (e Expect) of(v *view, cluster string) int {
 	if n := e.Clusters[cluster]; n > 0 {
 		return n
@@ -143,7 +142,7 @@ func (e Expect) of(v *view, cluster string) int {
 	return 0
 }
 
-// blind says why the snapshot shows nothing at all, or "".
+// blind returns why the snapshot has no usable answer at all, or "".
 func blind(s *Snapshot, v *view) string {
 	switch {
 	case s.Schema != SnapshotSchema:
@@ -164,7 +163,7 @@ const (
 		"and run cotalctl rotate system"
 )
 
-// unseen is the row of a check that was asked for and could not look, as it would have one with a server of whom nothing is known.
+// unseen returns c's skip row for a snapshot without answers. To learn whether c is enabled, it runs c against one placeholder server.
 func (j *judging) unseen(c check, why string) []Result {
 	nobody := &view{clusters: map[string]*cluster{}, members: []*member{{err: &APIError{}}}}
 	probe := &judging{snap: j.snap, view: nobody, floors: j.floors, expect: j.expect}
@@ -178,10 +177,10 @@ func (j *judging) unseen(c check, why string) []Result {
 	return []Result{{Status: Skip, Got: why, Want: "an answer of every server to " + j.snap.Varz.Subject, Hint: hint}}
 }
 
-// look reads one good VARZ answer: what was got, the status and what to do. An empty status is no row: the check cannot apply there.
+// look judges one server with a usable VARZ answer. An empty status means that the check does not apply to it.
 type look func(m *member) (got string, status Status, hint string)
 
-// perServer is a check's row for every server. An answer that cannot be read is no verdict on the setting.
+// perServer returns a check's row for each server. A server with an unusable answer gets a skip.
 func (j *judging) perServer(want string, look look) []Result {
 	return j.rows(j.view.members, want, look)
 }
@@ -205,7 +204,7 @@ func (j *judging) rows(members []*member, want string, look look) []Result {
 	return out
 }
 
-// unreadable says why nothing that this server said counts, with what to do; "" where it counts.
+// unreadable returns why this server's answers cannot be used, and a hint. why is "" if they can.
 func (m *member) unreadable() (why, hint string) {
 	switch {
 	case m.conflict:

@@ -22,7 +22,7 @@ var (
 	record = flag.Bool("record", false, "record a healthy cluster anew")
 )
 
-// recorded is the snapshot that a healthy three-node cluster gave; go test ./doctor -run TestRecord -record takes it anew.
+// recorded loads the snapshot of a healthy three-node cluster. go test ./doctor -run TestRecord -record records it again.
 func recorded(t *testing.T) *doctor.Snapshot {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", "healthy.json"))
@@ -112,7 +112,7 @@ func golden(t *testing.T, name string, got []byte) {
 	}
 }
 
-// fault is one edit of the healthy snapshot, and everything in its report that is not a pass.
+// fault is one edit of the healthy snapshot, with the failures and skips that it must cause.
 type fault struct {
 	name   string
 	edit   func(s *doctor.Snapshot)
@@ -121,7 +121,7 @@ type fault struct {
 	got    string // part of D001's got, or ""
 }
 
-// elsewhere are the checks whose faults have a test of their own: they read what no recorded cluster holds.
+// elsewhere lists the checks that have their own tests, because the recorded cluster lacks their input.
 var elsewhere = []string{"D028", "D041", "D042", "D043", "D044", "D045", "D050", "D051"}
 
 // foreign is a server of another cluster that takes no routes.
@@ -152,7 +152,7 @@ func join(s *doctor.Snapshot, a doctor.Answer[doctor.Varz]) {
 	z.Clusters = append(z.Clusters, doctor.RemotePeers{Cluster: a.Server.Cluster, Peers: []doctor.Peer{{ID: a.Server.ID}}})
 }
 
-// onEach edits how a server names itself, in every round.
+// onEach edits a server's identity in every round.
 func onEach(s *doctor.Snapshot, name string, edit func(*doctor.Server)) {
 	servers(s.Varz.Answers, name, edit)
 	servers(s.Routez.Answers, name, edit)
@@ -193,7 +193,7 @@ func faults(healthy *doctor.Snapshot) []fault {
 // perServer are the checks that have a row for every server of the recorded cluster.
 var perServer = []string{"D002", "D003", "D004", "D005", "D006", "D007", "D008", "D009", "D010", "D012", "D013", "D014", "D015", "D018", "D020", "D029"}
 
-// unread are the rows about a server of which nothing can be read, but for these checks.
+// unread returns the skipped rows of a server with an unusable answer, except for the checks in but.
 func unread(name string, but ...string) []string {
 	out := []string{}
 	for _, id := range perServer {
@@ -337,7 +337,7 @@ func TestEveryFaultAloneIsReported(t *testing.T) {
 		t.Errorf("ran %d faults, want at least 20", ran)
 	}
 	for _, c := range doctor.Checks() {
-		if c.ID == "D003" || slices.Contains(elsewhere, c.ID) || spaceChecks[c.ID] { // the former is advice: it passes with a hint, see below
+		if c.ID == "D003" || slices.Contains(elsewhere, c.ID) || spaceChecks[c.ID] { // D003 never fails, see TestHardenedVersionIsAdvice
 			continue
 		}
 		if failed[c.ID] == 0 {

@@ -9,11 +9,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/junit"
 )
 
-// junit writes a suite per check, and a case per result. Advice stands in the suite's output.
+// junit writes one suite per check and one case per result. Notes go to the suite's output.
 func (r *Report) junit(w io.Writer) error {
 	at, err := time.Parse(time.RFC3339, r.Taken)
 	if err != nil {
-		at = time.Time{} // the document must state a time, and no other is known
+		at = time.Time{} // JUnit requires a timestamp
 	}
 	var suites []*junit.Suite
 	by, seen := map[string]*junit.Suite{}, map[string]int{}
@@ -52,7 +52,7 @@ func (c Result) junit(s *junit.Suite, name string) {
 	s.Add(out)
 }
 
-// plainLines keeps the breaks between lines, and none within.
+// plainLines sanitizes each line and joins them with newlines.
 func plainLines(lines []string) string {
 	for i, line := range lines {
 		lines[i] = junit.Plain(line)

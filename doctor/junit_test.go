@@ -27,7 +27,7 @@ func junitOf(t *testing.T, r *doctor.Report) (*junittest.Element, map[string]int
 
 func TestJUnit(t *testing.T) {
 	r := wide()
-	r.Checks = append(r.Checks, row("fail D001 - - another")) // of a second cluster: the same name
+	r.Checks = append(r.Checks, row("fail D001 - - another")) // a second cluster's row has the same name
 	root, all := junitOf(t, r)
 	if diff := cmp.Diff(map[string]int{"tests": 17, "failures": 11, "errors": 0, "skipped": 3}, all); diff != "" {
 		t.Error(diff)
@@ -56,7 +56,7 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-// TestJUnitHostile: text that XML cannot hold is escaped, whatever field it stands in.
+// Text that is invalid in XML is escaped in every field.
 func TestJUnitHostile(t *testing.T) {
 	bad := "\x00\x1b\ufffe\xff]]><&\"\u202e" + strings.Repeat("x", 1<<20)
 	r := &doctor.Report{Taken: bad}

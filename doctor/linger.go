@@ -8,11 +8,11 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// leastLinger is how long a complete gathering goes on listening at the least.
+// leastLinger is the minimum time to keep listening after the last expected answer.
 const leastLinger = 5 * time.Millisecond
 
-// linger takes what comes after the set is complete, for as long again as the slowest server took: whoever answers in the name of a
-// server that is slower than himself completes the set before that server's own answer is there, and the second one is the evidence.
+// linger keeps listening after all answers are in, for as long as the slowest one took. A forged answer can arrive before the real one, and
+// only the second answer exposes it.
 func (g *gathering) linger(ctx context.Context) {
 	if g.snap.Varz.Refused != "" {
 		return
@@ -27,7 +27,7 @@ func (g *gathering) linger(ctx context.Context) {
 		select {
 		case m := <-g.in:
 			g.take(ctx, m)
-		case result := <-g.results: // of what a second answer had dialed
+		case result := <-g.results: // from a dial that a second answer started
 			g.side--
 			result()
 		case <-g.down:
@@ -41,7 +41,7 @@ func (g *gathering) linger(ctx context.Context) {
 	}
 }
 
-// contradicted reports whether somebody contradicted himself, in what he says of accounts as well.
+// contradicted reports whether any answers conflict, including those about accounts.
 func (g *gathering) contradicted() bool {
 	v := newView(g.snap)
 	v.heed(g.snap.Accounts)

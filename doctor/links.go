@@ -12,7 +12,7 @@ type Routez struct {
 	Routes []Peer `json:"routes"` // one for each remote server, by name and id
 }
 
-// Peer is a server at the other end of a connection between servers. ID is "" where the broker tells the name alone.
+// Peer is the remote server of a route, gateway or leaf node connection. ID is "" if only the name is known.
 type Peer struct {
 	ID   string `json:"id"`
 	Name string `json:"name"`
@@ -20,11 +20,11 @@ type Peer struct {
 
 // Gatewayz is a server's view of its gateway connections.
 type Gatewayz struct {
-	Name     string        `json:"name"` // of its own cluster, "" without a gateway
+	Name     string        `json:"name"` // the server's cluster; "" without a gateway
 	Clusters []RemotePeers `json:"clusters"`
 }
 
-// RemotePeers are servers of another cluster to which a gateway connection leads, in either direction.
+// RemotePeers lists the servers of another cluster that have an inbound or outbound gateway connection with this one.
 type RemotePeers struct {
 	Cluster string `json:"cluster"`
 	Peers   []Peer `json:"peers"` // by name and id
@@ -37,8 +37,8 @@ type Leafz struct {
 
 // Leaf is one leaf node connection.
 type Leaf struct {
-	Name    string `json:"name"`    // of the remote server
-	Account string `json:"account"` // that it is bound to here
+	Name    string `json:"name"`    // name of the remote server
+	Account string `json:"account"` // local account of the connection
 }
 
 func comparePeers(a, b Peer) int { return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.ID, b.ID)) }
@@ -67,7 +67,7 @@ func (z *Routez) decode(s Server, data []byte) string {
 		z.Routes = append(z.Routes, Peer{ID: r.ID, Name: cmp.Or(r.Name, r.ID)})
 	}
 	slices.SortFunc(z.Routes, comparePeers)
-	z.Routes = slices.Compact(z.Routes) // a pool of connections leads to each remote server
+	z.Routes = slices.Compact(z.Routes) // routes are pooled, so each remote server appears several times
 	return ""
 }
 

@@ -19,7 +19,7 @@ var floors = doctor.Floors{Version: "2.12", Hardened: "2.15.3", ControlLine: 655
 
 const inbox = "_INBOX_doctor0"
 
-// doctorUser is the narrow system user that a deployment mints for this package, with further publish grants taken away.
+// doctorUser connects as a system user with the doctor's permissions, minus the given requests.
 func doctorUser(t *testing.T, s *natstest.Server, without ...string) *nats.Conn {
 	t.Helper()
 	var perms jwt.Permissions

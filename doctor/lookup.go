@@ -9,24 +9,23 @@ import (
 	"time"
 )
 
-// Lookup is the request to every resolver for its copy of an account's JWT. A copy comes without an envelope: which server it is of,
-// nobody can tell.
+// Lookup is the request to every resolver for its copy of an account's JWT. The replies do not say which server sent them.
 type Lookup struct {
 	Subject string `json:"subject"`
-	Refused string `json:"refused"` // why the broker took no request, or ""
-	Endless string `json:"endless"` // which bound cut the answers off, or ""
-	Copies  []Copy `json:"copies"`  // by content
+	Refused string `json:"refused"` // why the broker refused the request, or ""
+	Endless string `json:"endless"` // which limit cut the answers off, or ""
+	Copies  []Copy `json:"copies"`  // sorted by content
 }
 
-// Copy is what so many resolvers answered. With neither claims nor a malformed answer they hold no JWT of the account.
+// Copy is an answer that Count resolvers gave. If Claims and Malformed are both nil, they have no JWT for the account.
 type Copy struct {
 	Count     int        `json:"count"`
 	Claims    *Claims    `json:"claims,omitempty"`
 	Malformed *Malformed `json:"malformed,omitempty"`
 }
 
-// A resolver in memory answers no LOOKUP, so nobody knows how many answers there are: one is awaited, or the word that nobody listens.
-// The others are there when the answers to requests that were sent later are, see [AccountView.rounds].
+// answered waits for one copy only. A memory resolver ignores LOOKUP, so the number of answers is unknown. The other copies arrive before
+// the answers to later requests, see [AccountView.rounds].
 func (l *Lookup) answered(string) bool { return len(l.Copies) > 0 }
 
 func (l *Lookup) subject() string   { return l.Subject }
@@ -38,7 +37,7 @@ func (l *Lookup) cutOff(why string) { l.Endless = cmp.Or(l.Endless, why) }
 func (l *Lookup) take(body []byte, _ time.Duration) {
 	c := Copy{Count: 1}
 	if i := slices.IndexFunc(l.Copies, func(had Copy) bool { return had.Claims != nil && had.Claims.SHA256 == digest(string(body)) }); i >= 0 {
-		l.Copies[i].Count++ // as nearly always: nothing to decode
+		l.Copies[i].Count++ // the usual case: a known JWT needs no decoding
 		return
 	}
 	if len(bytes.TrimSpace(body)) > 0 {
@@ -58,7 +57,7 @@ func (l *Lookup) take(body []byte, _ time.Duration) {
 	l.Copies = append(l.Copies, c)
 }
 
-// content is the copy as text that is equal exactly for equal answers.
+// content returns a key that is equal only for equal answers.
 func (c Copy) content() string {
 	switch {
 	case c.Claims != nil:

@@ -8,9 +8,8 @@ import (
 	"strings"
 )
 
-// dialNamed looks which server is at each of several addresses that the connection was given. A connection takes one of them: without a
-// look nobody would miss a server at another one that no route leads to. One that is silent may be down; what names servers says whether
-// it is missed.
+// dialNamed dials every address that the connection was given, if there are several. The connection uses only one, so an unrouted server at
+// another address would go unnoticed. A silent address is not a failure by itself.
 func (g *gathering) dialNamed(ctx context.Context) {
 	addresses := namedAddresses(g.nc.Opts.Servers)
 	if len(addresses) < 2 {
@@ -29,7 +28,7 @@ func (g *gathering) dialNamed(ctx context.Context) {
 	}
 }
 
-// namedAddresses are the host and port of each URL that a client dials as such; a web socket says INFO only to who upgrades it.
+// namedAddresses returns the host and port of each URL. It skips WebSocket URLs, which send INFO only after an upgrade.
 func namedAddresses(urls []string) []string {
 	var out []string
 	for _, text := range urls {
@@ -49,7 +48,7 @@ func namedAddresses(urls []string) []string {
 	return sortedSet(out)
 }
 
-// addNamed takes the servers that are at addresses which the operator named.
+// addNamed records the servers that were found at the operator's addresses but did not answer.
 func (v *view) addNamed(s *Snapshot) {
 	for _, id := range s.Named {
 		if id.Found.ID != "" && !slices.ContainsFunc(v.members, func(m *member) bool { return m.ID == id.Found.ID }) {

@@ -6,15 +6,14 @@ import (
 	"strings"
 )
 
-// The check of the boundary within which the absence of a connection proves that its holder is gone.
 func proofChecks() []check {
 	return []check{{"D040", "single-server proof", judgeProof}}
 }
 
 const wantProof = "one server, in no cluster, and no gateway or leaf node that extends the accounts"
 
-// judgeProof says what breaks the single-server proof. Unless the operator requires it, that is a note: a deployment of several
-// servers is fit, and has to do without the verdicts that rest on the proof.
+// judgeProof (D040) reports what breaks the single-server proof: only on a single server does a missing connection prove that the client is
+// gone. This is a note unless the operator requires the proof, because a cluster is healthy too.
 func judgeProof(j *judging) []Result {
 	if !j.expect.Proof && !j.expect.SingleServer {
 		return nil
@@ -36,7 +35,7 @@ func judgeProof(j *judging) []Result {
 	return []Result{r}
 }
 
-// breaks are what breaks the proof, in a fixed order.
+// breaks lists the reasons why the proof does not hold, in a fixed order.
 func (j *judging) breaks() []string {
 	var names, clusters, links []string
 	for _, m := range j.view.members {
@@ -66,8 +65,7 @@ func (j *judging) breaks() []string {
 	return append(out, slices.Compact(links)...)
 }
 
-// extends reports whether a leaf node connection that is bound to an account extends one of the space, or the system account; where
-// the space's accounts are not known, any may.
+// extends reports whether account belongs to the space or is the system account. If the space's accounts are unknown, it returns true.
 func (j *judging) extends(account string) bool {
 	if len(j.expect.Keys) == 0 {
 		return true
@@ -80,7 +78,7 @@ func (j *judging) extends(account string) bool {
 	return slices.ContainsFunc(j.view.members, func(m *member) bool { return m.varz != nil && m.varz.SystemAccount == account })
 }
 
-// unprovenSingle says why there may be more than was seen.
+// unprovenSingle returns why there may be more servers than were seen.
 func (j *judging) unprovenSingle() blindness {
 	for _, r := range judgeFanOut(j) {
 		if r.Status != Pass {

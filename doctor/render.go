@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// The forms of a report.
+// Output formats of a report.
 const (
 	FormatText  = "text"
 	FormatJSON  = "json"
@@ -14,13 +14,13 @@ const (
 
 // Render says how a report is written. The zero value is text for a pipe: one row a line, without colours.
 type Render struct {
-	Format  string              // one of Format…; "" is text
+	Format  string              // one of the Format constants; "" means text
 	OneLine bool                // JSON: without line breaks, for a stream of reports
 	Color   bool                // text: with the colours of a terminal
 	Width   int                 // text: columns to wrap at; 0 wraps nothing
-	Verbose bool                // text: every row that passed, and every name
-	Bare    bool                // text: the rows that are no pass, without verdict, servers and pages
-	Since   func(Result) string // text: since when a result that is no pass stands, or ""; nil says it of none
+	Verbose bool                // text: list every passing row and every name
+	Bare    bool                // text: omit the verdict, the passes, the server list and the pointer to explain
+	Since   func(Result) string // text: optional; formats since when a result has been failing or skipped, or returns ""
 }
 
 // Write writes the report.

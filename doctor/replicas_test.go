@@ -48,8 +48,8 @@ func (s *site) awaitPass() {
 	natstest.Await(s.t, func() string { return strings.Join(spaceRows(s.judge(s.opts)), "; ") })
 }
 
-// TestServicesOneReplica: on three servers an agent's own durables stand on one. When that one is lost the doctor names them, and
-// after the server's removal they deliver everything again.
+// On three servers, an agent's durables have one replica. When their server is lost the doctor names them, and after its removal they
+// redeliver everything.
 func TestServicesOneReplica(t *testing.T) {
 	if testing.Short() {
 		t.Skip("loses a server of a cluster")
@@ -78,7 +78,7 @@ func TestServicesOneReplica(t *testing.T) {
 
 	inspector, o := s.Options(t, "space", "inspector", nil), s.opts
 	o.Timeout = 4 * time.Second
-	o.Inspect = func(_ context.Context, a doctor.Account) (*nats.Conn, error) { // anew each time: a gathering that misses a server asks again
+	o.Inspect = func(_ context.Context, a doctor.Account) (*nats.Conn, error) { // connect on each call, because a gathering that misses a server retries
 		if a.Name != "space" {
 			return nil, errors.New("no inspector")
 		}
@@ -109,7 +109,7 @@ func TestServicesOneReplica(t *testing.T) {
 	}
 }
 
-// agentElsewhere provisions agents until the dlv_ durable of one stands on another server than the first, to which the test is connected.
+// agentElsewhere provisions agents until one's dlv_ durable is placed on a server other than the first, which the test is connected to.
 func (s *site) agentElsewhere(js nats.JetStreamContext) (actor string, on *natstest.Server) {
 	for i := range 50 {
 		actor = fmt.Sprint("a", i)
@@ -126,7 +126,7 @@ func (s *site) agentElsewhere(js nats.JetStreamContext) (actor string, on *natst
 	return "", nil
 }
 
-// TestServicesFormerSpace: a space whose DLV is a work queue keeps it, its durables stay on every server, new ones too, and nothing drifts.
+// A space whose DLV is a work queue keeps that retention. Its old and new durables stay replicated, and no drift is reported.
 func TestServicesFormerSpace(t *testing.T) {
 	if testing.Short() {
 		t.Skip("provisions a cluster")
@@ -157,7 +157,7 @@ func TestServicesFormerSpace(t *testing.T) {
 	siteOf(t, sp).awaitPass()
 }
 
-// TestEditedDurables: the doctor holds a durable to its replicas, and the read mediator's row does not excuse an edited svc_.
+// The doctor checks a durable's replicas, and reports an edited svc_ durable even though the read mediator's row names it.
 func TestEditedDurables(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "single", 1)

@@ -10,10 +10,10 @@ import (
 // ReportSchema names the JSON form of a [Report].
 const ReportSchema = "cotalctl/doctor/v1"
 
-// Status is what became of a check.
+// Status is the outcome of a check.
 type Status string
 
-// The statuses of a check. Skip means asked and could not look: it is not a pass.
+// Values of Status. Skip means that the check lacked the data to decide; it is not a pass.
 const (
 	Pass Status = "pass"
 	Fail Status = "fail"
@@ -25,18 +25,18 @@ type Report struct {
 	Schema          string         `json:"schema"` // ReportSchema
 	Checks          []Result       `json:"checks"` // by check id, then server name
 	Servers         []ReportServer `json:"servers"`
-	ExpectedServers int            `json:"expected_servers"` // of the connection's cluster; 0: could not be established
+	ExpectedServers int            `json:"expected_servers"` // in the connected cluster; 0 if unknown
 	Complete        bool           `json:"complete"`         // every fan-out check passed
-	Taken           string         `json:"taken"`            // when the snapshot was gathered, by RFC 3339; "" where it does not say
+	Taken           string         `json:"taken"`            // when the snapshot was gathered, in RFC 3339; "" if unknown
 }
 
-// Result is one check, at one server where the check is per server.
+// Result is one row of a report: the outcome of one check for one server or object.
 type Result struct {
 	ID     string  `json:"id"`
 	Title  string  `json:"title"`
 	Status Status  `json:"status"`
-	Server *string `json:"server"` // name, or nil for a check of the whole
-	Object string  `json:"object"` // what the row is about beside a server, such as "stream ORDERS"; "" for nothing
+	Server *string `json:"server"` // server name; nil if the row is not about one server
+	Object string  `json:"object"` // such as "stream ORDERS"; may be empty
 	Got    string  `json:"got"`
 	Want   string  `json:"want"`
 	Hint   string  `json:"hint"` // what to do next; "" where there is nothing to do
@@ -48,12 +48,12 @@ type ReportServer struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 
-	// Ahead is how far its clock is at least from the clock that the snapshot was taken by; below zero it is behind. 0: no difference
-	// is certain.
+	// Ahead is the minimum by which the server's clock is ahead of the local clock. It is negative if the server is behind, and 0 if the
+	// round trip could explain the difference.
 	Ahead time.Duration `json:"-"`
 }
 
-// ExitCode is 3 when a check failed, else 1 when one could not look or none was asked for, else 0.
+// ExitCode returns 3 if a check failed, 1 if a check was skipped or none ran, and 0 otherwise.
 func (r *Report) ExitCode() int {
 	switch {
 	case r.Count(Fail) > 0:
@@ -78,7 +78,7 @@ func (r *Report) Count(s Status) int {
 // JSON writes the report as indented JSON; the same report gives the same bytes.
 func (r *Report) JSON(w io.Writer) error { return r.json(w, "  ") }
 
-// json adds the counts, which are of the checks and stand nowhere else.
+// json writes the report together with the count of each status.
 func (r *Report) json(w io.Writer, indent string) error {
 	enc := json.NewEncoder(w)
 	enc.SetEscapeHTML(false)
@@ -95,20 +95,19 @@ func (r *Report) json(w io.Writer, indent string) error {
 	return nil
 }
 
-// Check is one entry of the closed list of checks.
+// Check identifies one check.
 type Check struct {
 	ID    string // never reused
 	Title string
 }
 
-// The ids that other checks refer to.
 const (
 	idFanOut    = "D001"
 	idJetStream = "D006"
 	idIdentity  = "D007"
 )
 
-// Checks returns the closed list of checks by id. Each has a page in docs/doctor.
+// Checks returns all checks, sorted by ID. Each has a page in docs/doctor.
 func Checks() []Check {
 	var out []Check
 	for _, c := range checks() {

@@ -6,17 +6,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// A limit is told from this share of it on, in percent.
+// nearlyFull is the percentage of a limit at which a note is added.
 const nearlyFull = 80
 
-// From so many replicated streams and consumers on a server, Synadia warns (https://www.synadia.com/insights/checks/nats-high-ha-assets);
-// so many are what the server's authors recommend at the most (https://github.com/nats-io/nats-server/issues/8350).
+// Thresholds for the replicated streams and consumers on one server. Synadia warns at manyAssets
+// (https://www.synadia.com/insights/checks/nats-high-ha-assets). The server's authors recommend at most mostAssets
+// (https://github.com/nats-io/nats-server/issues/8350).
 const (
 	manyAssets = 1000
 	mostAssets = 2000
 )
 
-// judgeRoom asks of every declared stream whether it takes more consumers: else the next agent gets no durable.
+// judgeRoom (D038) checks that every declared stream has room for more consumers. On a full stream, the next agent gets no durable.
 func judgeRoom(j *judging) []Result {
 	return j.perDeclared("room for more consumers of each stream", func(h *holding) finding {
 		var f finding
@@ -26,11 +27,11 @@ func judgeRoom(j *judging) []Result {
 		for _, d := range j.declared(h) {
 			s := h.streams[d.Name]
 			if s == nil {
-				continue // D030 says so
+				continue // reported by D030
 			}
 			st, _ := s.any()
 			if st == nil || s.offline() != "" {
-				continue // D032 says so
+				continue // reported by D032
 			}
 			n++
 			most, whose := j.mostConsumers(account, st)
@@ -49,7 +50,7 @@ func judgeRoom(j *judging) []Result {
 	})
 }
 
-// claimsOf are those of the account that a holding is of; nil: none are known.
+// claimsOf returns the expected claims of h's account, or nil.
 func (j *judging) claimsOf(h *holding) *Claims {
 	for _, c := range j.accounts() {
 		if c.Key == j.expect.Keys[h.account] {
@@ -59,8 +60,8 @@ func (j *judging) claimsOf(h *holding) *Claims {
 	return nil
 }
 
-// mostConsumers is how many consumers a stream takes, and by whose word, as a server decides it: the lower of the stream's own number and the
-// account's, else the server's default. 0 is no limit, or one that nobody told.
+// mostConsumers returns a stream's consumer limit and where it comes from. Like the server, it takes the lower of the stream's and the
+// account's limit, or else the server's default. 0 means unlimited or unknown.
 func (j *judging) mostConsumers(account *Claims, s *Stream) (most int64, whose string) {
 	lower := func(n int64, of string) {
 		if n > 0 && (most == 0 || n < most) {
@@ -87,11 +88,11 @@ func (j *judging) mostConsumers(account *Claims, s *Stream) (most int64, whose s
 	return most, whose
 }
 
-// judgeAssets counts the replicated streams and consumers of each server of a cluster. Each is a Raft group, which costs processor time while
-// nothing happens, and an election when a server is lost.
+// judgeAssets (D029) counts the replicated streams and consumers on each server of a cluster. Each is a Raft group, which costs CPU even
+// when idle and needs an election when a server is lost.
 func judgeAssets(j *judging) []Result { return j.assets(manyAssets, mostAssets) }
 
-// assets gives a hint from many on, and fails from most on.
+// assets adds a hint at many assets and fails at most assets.
 func (j *judging) assets(many, most int) []Result {
 	return j.perServing(fmt.Sprintf("fewer than %d replicated streams and consumers", most), func(m *member) (string, Status, string) {
 		js := m.varz.JetStream

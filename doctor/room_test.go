@@ -13,12 +13,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// TestRoom: whose number counts, from where on it is told, and from where on it fails. -1 is none.
+// Which consumer limit applies, and when it gives a note or a failure. -1 means unlimited.
 func TestRoom(t *testing.T) {
 	for _, tt := range []struct {
 		name                     string
 		have, own, account, most int
-		want                     string // of CHAT; "" for no row of its own
+		want                     string // CHAT's row; "" for none
 	}{
 		{"the default", 1000, -1, -1, 1000, "fail 1000 of 1000 consumers, the default of the servers"},
 		{"80 % of it", 800, -1, -1, 1000, "pass 800 of 1000 consumers, the default of the servers"},
@@ -53,7 +53,7 @@ func TestRoom(t *testing.T) {
 	}
 }
 
-// countAssets: the number that real servers say decides, at each threshold. All three hold the same.
+// countAssets checks each threshold of D029 against the count that real servers report. All three report the same.
 func (s *stand) countAssets(t *testing.T) {
 	s.awaitHealthy()
 	snap := gather(t, s.nc, s.opts)
@@ -75,7 +75,7 @@ func (s *stand) countAssets(t *testing.T) {
 	}
 }
 
-// fullStreams is an account that takes as many consumers as two of its streams have.
+// fullStreams lowers the account's consumer limit until two streams are full.
 func fullStreams() injected {
 	return injected{"an account without room for a consumer", "its JWT names one consumer a stream", func(s *stand) {
 		s.issue(s.app.Sign(s.t, time.Now(), func(c *jwt.AccountClaims) { c.Limits.Consumer = 1 }), s.servers...)

@@ -15,22 +15,22 @@ import (
 // Round is one request to every server with all of its answers.
 type Round[T any] struct {
 	Subject string      `json:"subject"`
-	Request string      `json:"request,omitempty"` // its body
-	Refused string      `json:"refused"`           // why the broker took no request, or ""
-	Endless string      `json:"endless"`           // which bound cut the answers off, or ""
+	Request string      `json:"request,omitempty"` // request body
+	Refused string      `json:"refused"`           // why the broker refused the request, or ""
+	Endless string      `json:"endless"`           // which limit cut the answers off, or ""
 	Answers []Answer[T] `json:"answers"`           // by server name, id and content
 }
 
 // Answer is one reply. Exactly one of Data, Error and Malformed is set.
 type Answer[T any] struct {
-	Server    Server        `json:"server"`   // by the reply's envelope; zero where that cannot be read
+	Server    Server        `json:"server"`   // from the reply's envelope; zero if that is unreadable
 	After     time.Duration `json:"after_ns"` // from the request to the reply
 	Data      *T            `json:"data,omitempty"`
 	Error     *APIError     `json:"error,omitempty"`
 	Malformed *Malformed    `json:"malformed,omitempty"`
 }
 
-// Server identifies a server. Cluster is "" for one that stands alone.
+// Server identifies a server. Cluster is "" for a standalone server.
 type Server struct {
 	ID      string `json:"id"`
 	Name    string `json:"name"`
@@ -44,14 +44,14 @@ type APIError struct {
 	Description string `json:"description"`
 }
 
-// Malformed is a reply that is not what its request is answered with. Text is the beginning of it, at most 512 bytes.
+// Malformed is a reply that could not be parsed. Text is its first 512 bytes at most.
 type Malformed struct {
 	Reason string `json:"reason"`
 	Bytes  int    `json:"bytes"`
 	Text   string `json:"text"`
 }
 
-// round is a Round of any content, as the gathering sees it.
+// round is a Round or Lookup, whatever the type of its answers.
 type round interface {
 	subject() string
 	body() []byte
@@ -64,7 +64,7 @@ type round interface {
 	check() error
 }
 
-// zdata is a kind of content: how it is read from the data of an answer of this server. The text says what is wrong with it, or "".
+// zdata is the parsed data of an answer. decode returns why the data from s is invalid, or "".
 type zdata interface {
 	decode(s Server, data []byte) string
 }
@@ -83,7 +83,7 @@ func (r *Round[T]) malformed(id string) bool {
 	return slices.ContainsFunc(r.Answers, func(a Answer[T]) bool { return a.Server.ID == id && a.Malformed != nil })
 }
 
-// sort puts the answers in the order that a snapshot has, whatever order the network had.
+// sort orders the answers independently of when they arrived.
 func (r *Round[T]) sort() {
 	slices.SortStableFunc(r.Answers, func(a, b Answer[T]) int {
 		if by := cmp.Or(cmp.Compare(a.Server.Name, b.Server.Name), cmp.Compare(a.Server.ID, b.Server.ID)); by != 0 {
@@ -111,7 +111,7 @@ func (r *Round[T]) check() error {
 	return nil
 }
 
-// content is the answer as text that is equal exactly for equal answers, whenever they came.
+// content returns a key that is equal only for equal answers. It ignores the arrival time.
 func (a Answer[T]) content() string {
 	a.After = 0
 	text, err := json.Marshal(a)
@@ -121,7 +121,7 @@ func (a Answer[T]) content() string {
 	return string(text)
 }
 
-// good is the content of the one answer that a server gave; conflict tells of two that differ.
+// good returns the data of a server's answer. If the server gave two different answers, it returns nil and conflict.
 func (r *Round[T]) good(id string) (data *T, conflict bool) {
 	var first *Answer[T]
 	for i := range r.Answers {
@@ -157,7 +157,8 @@ var (
 	errOversized = errors.New("names a server by a text that is longer than any id or name")
 )
 
-// mostName bounds what a server calls itself, in bytes: it stands in every row, and whoever answers can say anything.
+// mostName limits the bytes of a server's id, name, version and cluster. They appear in every row, and a forged answer could make them
+// huge.
 const mostName = 512
 
 func (s *Server) oversized() bool {
@@ -180,7 +181,7 @@ func opened(body []byte) (envelope, Server, error) {
 	return env, s, nil
 }
 
-// take adds one reply. What cannot be read becomes a malformed answer, never an error: a reply is evidence.
+// take adds one reply. An unreadable reply is kept as a malformed answer, because it is evidence.
 func (r *Round[T]) take(body []byte, after time.Duration) {
 	a := Answer[T]{After: after}
 	env, server, err := opened(body)
@@ -199,7 +200,7 @@ func (r *Round[T]) take(body []byte, after time.Duration) {
 	r.Answers = append(r.Answers, a)
 }
 
-// shown bounds the text of a malformed reply that is kept as evidence, in bytes.
+// shown is how many bytes of a malformed reply are kept.
 const shown = 512
 
 // malformed keeps the beginning of a reply.
@@ -207,14 +208,14 @@ func malformed(body []byte, reason string) *Malformed {
 	return &Malformed{Reason: reason, Bytes: len(body), Text: evidence(string(body[:min(len(body), 2*shown)]))}
 }
 
-// evidence is the beginning of what somebody sent, up to what could be a JWT, and without what could be a seed.
+// evidence returns the start of an untrusted text. It stops before anything like a JWT and redacts anything like a seed.
 func evidence(text string) string {
 	text, _, _ = strings.Cut(text, "eyJ")
-	text = contract.Redact(text) // before it is cut: the beginning of a seed is one too
+	text = contract.Redact(text) // redact before truncating, or part of a seed could survive
 	return strings.ToValidUTF8(text[:min(len(text), shown)], "\uFFFD")
 }
 
-// misattributed says that data names another server than its envelope, or "".
+// misattributed returns a reason if the data names a different server than its envelope, or "".
 func misattributed(what, id string, s Server) string {
 	if id == s.ID {
 		return ""

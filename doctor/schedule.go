@@ -11,22 +11,22 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// Scratch names what a schedule is proved with: a stream that exists for no other purpose, and its two subjects.
+// Scratch names the temporary stream and the two subjects of the schedule probe.
 type Scratch struct {
 	Stream   string
 	Armed    string // subject that the schedule is published on
 	Fire     string // subject that the scheduled message comes on
-	Replicas int    // as many as the streams have that need schedules
+	Replicas int    // same as the streams that use schedules
 }
 
-// The time that another proof is given to end before its stream is taken for one that a killed proof left, and how often it is looked at.
+// An existing scratch stream is polled every glance. If it still exists after leftover, a killed probe is assumed to have left it.
 const (
 	leftover = 3 * time.Second
 	glance   = 250 * time.Millisecond
 )
 
-// Prove makes the scratch stream, arms a schedule for now, waits for its message and removes the stream. The message is republished to
-// an inbox of the connection, so that nothing is read from the stream. It returns how long after its time the message came.
+// Prove creates the scratch stream, schedules a message for now, waits for it and removes the stream. The message is republished to an
+// inbox, so nothing is read from the stream. Prove returns how late the message arrived.
 func (s Scratch) Prove(ctx context.Context, nc *nats.Conn) (late time.Duration, err error) {
 	denied := make(chan string, 1)
 	defer hear(nc, denied)()
@@ -68,7 +68,7 @@ func (s Scratch) prove(ctx context.Context, nc *nats.Conn) (time.Duration, error
 	return time.Since(due), nil
 }
 
-// create makes the stream. One that stands is another proof's, which ends soon, or was left by one that was killed.
+// create creates the stream. If it exists, create waits for the other probe to finish, and deletes the stream if that takes too long.
 func (s Scratch) create(ctx context.Context, js jetstream.JetStream, inbox string) error {
 	config := jetstream.StreamConfig{Name: s.Stream, Subjects: []string{s.Armed, s.Fire}, Storage: jetstream.FileStorage, Replicas: max(1, s.Replicas),
 		MaxAge: time.Minute, Duplicates: time.Minute, AllowMsgSchedules: true, RePublish: &jetstream.RePublish{Source: s.Fire, Destination: inbox}}
@@ -98,14 +98,15 @@ func (s Scratch) create(ctx context.Context, js jetstream.JetStream, inbox strin
 	}
 }
 
-// remove drops the stream, also where ctx has ended.
+// remove deletes the stream, even if ctx has ended.
 func (s Scratch) remove(ctx context.Context, js jetstream.JetStream) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leftover)
 	defer cancel()
 	return js.DeleteStream(ctx, s.Stream)
 }
 
-// unmake drops a stream whose making nobody waited for to end: a cluster may make it after it was asked to drop it.
+// unmake deletes a stream whose creation was interrupted. It retries, because a cluster may finish creating the stream after the first
+// delete.
 func (s Scratch) unmake(ctx context.Context, js jetstream.JetStream) {
 	for range 4 {
 		if s.remove(ctx, js) == nil {

@@ -6,7 +6,6 @@ import (
 	"strings"
 )
 
-// The checks of one server's settings, and of what should be the same on every server.
 func settingsChecks() []check {
 	return []check{
 		{"D008", "JetStream limits", judgeLimits},
@@ -24,13 +23,13 @@ func settingsChecks() []check {
 	}
 }
 
-// serving are the servers that may serve an account of the space.
+// serving returns the servers that may serve an account of the space.
 func (j *judging) serving() []*member {
 	core := j.view.core()
 	return slices.DeleteFunc(slices.Clone(j.view.members), func(m *member) bool { return j.view.outlying(m, core) })
 }
 
-// legible are the serving servers whose VARZ answer counts.
+// legible returns the serving servers with a usable VARZ answer.
 func (j *judging) legible() []*member {
 	return slices.DeleteFunc(j.serving(), func(m *member) bool {
 		why, _ := m.unreadable()
@@ -38,8 +37,8 @@ func (j *judging) legible() []*member {
 	})
 }
 
-// outlying reports whether a server is a leaf node of the system account alone. It answers like any other, but no account of the
-// space reaches it: what its settings are is nobody's concern here. All evidence, of both sides, must say so.
+// outlying reports whether m is a leaf node in the system account only. Such a server answers requests but serves no account of the space,
+// so its settings do not matter. Both ends of the connection must confirm this.
 func (v *view) outlying(m *member, core map[string]bool) bool {
 	if core[m.ID] || m.varz == nil || m.leafs == nil || m.stranger {
 		return false
@@ -59,7 +58,7 @@ func (v *view) outlying(m *member, core map[string]bool) bool {
 		if other.ID == m.ID {
 			continue
 		}
-		if other.Name == m.Name { // a leaf node connection tells the name alone
+		if other.Name == m.Name { // ambiguous: LEAFZ identifies a server by name only
 			return false
 		}
 		for _, account := range other.accountsOf(m.Name) {
@@ -91,7 +90,7 @@ func (m *member) extends(hub *member) bool {
 	return js != nil && other != nil && js.Domain == other.Domain
 }
 
-// camp are the servers that have one value of a setting.
+// camp is a group of servers with the same value for a setting.
 type camp struct {
 	value   string
 	members []*member
@@ -105,8 +104,8 @@ func (g camp) names() string {
 	return strings.Join(out, ", ")
 }
 
-// grouped puts servers together by value. The first camp is the norm: the largest one, of two alike the one of the server whose name
-// comes first, so that it does not hang on which server the doctor is connected to. The others follow by value.
+// grouped groups servers by value. The first group is the norm: the largest one or, in a tie, the one with the first server name. So the
+// result does not depend on which server the doctor is connected to. The other groups are sorted by value.
 func (j *judging) grouped(members []*member, value func(*member) string) []camp {
 	by := map[string][]*member{}
 	for _, m := range members {
@@ -136,7 +135,7 @@ func (g camp) has(id string) bool {
 	return slices.ContainsFunc(g.members, func(m *member) bool { return m.ID == id })
 }
 
-// differing is "A on n1, n2; B on n3".
+// differing formats groups as "A on n1, n2; B on n3".
 func differing(groups []camp) string {
 	var out []string
 	for _, g := range groups {
@@ -160,7 +159,7 @@ type verdict struct {
 }
 
 func (f *verdict) fail(got, hint string) {
-	if f.status != Fail { // notes are of no interest beside a failure
+	if f.status != Fail { // a failure replaces earlier notes
 		*f = verdict{status: Fail}
 	}
 	f.add(got, hint)
@@ -179,7 +178,7 @@ func (f *verdict) add(got, hint string) {
 	}
 }
 
-// row is the result, with what was got where there is nothing to tell.
+// row returns the collected result, or a pass with the text clean if nothing was collected.
 func (f *verdict) row(clean string) (string, Status, string) {
 	if len(f.got) == 0 {
 		return clean, Pass, ""

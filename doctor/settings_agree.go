@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// harmfulFlags are feature flags that change subjects which permissions are about, with what breaks.
+// harmfulFlags maps each feature flag that changes subjects used in permissions to a description of what breaks.
 var harmfulFlags = map[string]string{
 	"js_ack_fc_v2": "messages then ask for acknowledgement on $JS.ACK.<domain>.<account hash>.<stream>.<consumer>.…, which grants of the " +
 		"form $JS.ACK.<stream>.<consumer>.> do not cover: every acknowledgement is refused and the message comes again",
@@ -15,7 +15,7 @@ var harmfulFlags = map[string]string{
 		"between accounts and on leaf nodes does not cover it",
 }
 
-// judgeFlags asks for feature flags that change what permissions mean, and tells of others that are not the same everywhere.
+// judgeFlags (D014) fails on harmful feature flags, and notes other flags that differ between servers.
 func judgeFlags(j *judging) []Result {
 	legible := j.legible()
 	var flags []string
@@ -58,7 +58,7 @@ func flagText(flags map[string]bool, flag string) string {
 	return "off"
 }
 
-// judgeSystemAccount asks whether every server has one and the same system account and trusts the same operators.
+// judgeSystemAccount (D018) checks that all servers have the same system account and trust the same operators.
 func judgeSystemAccount(j *judging) []Result {
 	account, operator := j.expect.SystemAccount, j.expect.Operator
 	groups := j.grouped(j.legible(), func(m *member) string { return m.varz.SystemAccount })
@@ -66,7 +66,7 @@ func judgeSystemAccount(j *judging) []Result {
 		account = groups[0].value
 	}
 	if user, _ := j.snap.User.good(j.snap.Connected.ID); user != nil && j.expect.SystemAccount == "" {
-		account = user.Account // in which the answers came
+		account = user.Account // the account that the answers arrived in
 	}
 	trusted := operator
 	groups = j.grouped(j.legible(), func(m *member) string { return strings.Join(m.varz.Operators, ", ") })
@@ -93,7 +93,7 @@ func judgeSystemAccount(j *judging) []Result {
 	})
 }
 
-// setting is something that VARZ shows and that should be the same on every server. fails says what breaks where it is not; "" is a note.
+// setting is a VARZ value that should be the same on every server. A difference is a failure if fails is set, and a note otherwise.
 type setting struct {
 	name  string
 	value func(m *member) string // "" is not compared
@@ -127,7 +127,7 @@ func (j *judging) settings() []setting {
 	}
 }
 
-// shortDigest is enough of a configuration's digest to tell two apart.
+// shortDigest abbreviates the digest of the configuration file.
 func (v *Varz) shortDigest() string {
 	text := strings.TrimPrefix(v.Digest, "sha256:")
 	return text[:min(12, len(text))]
@@ -141,13 +141,13 @@ func (j *judging) digestHint() string {
 		"pass --equal-config where files are meant to be equal"
 }
 
-// judgeAgreement compares settings that should be the same everywhere.
+// judgeAgreement (D020) compares settings that should be the same on every server.
 func judgeAgreement(j *judging) []Result {
 	if len(j.serving()) < 2 {
 		return nil
 	}
 	const want = "the same on every server"
-	out := j.perServing(want, func(m *member) (string, Status, string) { // of the answers that can be read, only what is missing
+	out := j.perServing(want, func(m *member) (string, Status, string) { // only reports servers that cannot be compared
 		if j.expect.EqualConfig && m.varz.Digest == "" {
 			return "it runs without a configuration file", Skip, "start it with a configuration file, or leave out --equal-config"
 		}
@@ -174,7 +174,7 @@ func judgeAgreement(j *judging) []Result {
 	return out
 }
 
-// odd is a failure for each server outside the norm, by name.
+// odd returns a failure for each server that differs from the norm, sorted by name.
 func (s setting) odd(groups []camp, want string) []Result {
 	var out []Result
 	for _, g := range groups[1:] {
@@ -187,5 +187,5 @@ func (s setting) odd(groups []camp, want string) []Result {
 	return out
 }
 
-// behindLeaf reports whether only leaf node connections lead to a server: it is a deployment of its own, with a domain of its own.
+// behindLeaf reports whether m is reachable only through leaf node connections. Such a server may have its own JetStream domain.
 func (j *judging) behindLeaf(m *member) bool { return j.view.linked && !j.view.core()[m.ID] }

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 )
 
-// TestSettingsOfHints: a server starts with each setting that a hint on a limit of JetStream names, in the block that it names.
+// A server must start with each JetStream setting that a hint names, placed in the block that the hint names.
 func TestSettingsOfHints(t *testing.T) {
 	named := regexp.MustCompile(`^(?:raise|set) (\w+) in (the limits of )?this server's jetstream block(?: to (\S+))?`)
 	tried := 0

@@ -7,17 +7,17 @@ import (
 	"time"
 )
 
-// fullDisk is the share of max_store from which on a server counts as full. What remains must hold everything that comes between two
-// runs of the doctor, and what max_store does not count: metadata, Raft logs and the state of consumers.
+// fullDisk is the share of max_store above which a server counts as full. The rest must hold what arrives between two runs of the doctor,
+// and what max_store does not count: metadata, Raft logs and consumer state.
 const fullDisk = 0.85
 
-// Where a setting stands in the configuration of a server, which does not start with one in another block.
+// Hints name the block of a setting, because a server refuses to start if it is in the wrong one.
 const (
 	inBlock  = " in this server's jetstream block"
 	inLimits = " in the limits of this server's jetstream block"
 )
 
-// judgeLimits compares the limits of each server's JetStream with what the contract's streams and consumers ask for.
+// judgeLimits (D008) compares each server's JetStream limits with what the contract's streams and consumers need.
 func judgeLimits(j *judging) []Result {
 	e := j.expect
 	return j.perServing(e.limits(), func(m *member) (string, Status, string) {
@@ -41,7 +41,7 @@ func judgeLimits(j *judging) []Result {
 	})
 }
 
-// limits is what is asked of a server's JetStream, as text.
+// limits describes what the space needs from a server's JetStream.
 func (e Expect) limits() string {
 	want := "limits that refuse nothing"
 	for _, n := range []struct {
@@ -60,8 +60,8 @@ func (e Expect) limits() string {
 	return want
 }
 
-// room asks whether what is needed fits below a limit. What is taken may already be what the space has reserved: that both fit side by
-// side is certain only where their sum does, and that they do not only where one alone is too large.
+// room checks that need fits within limit. taken may already include the space's own reservation. So room fails only if need or taken alone
+// exceeds the limit, and adds a note if only their sum does.
 func (f *verdict) room(what string, limit int64, taken uint64, need int64, text func(int64) string, setting string) {
 	have := clamp(taken)
 	switch {
@@ -74,7 +74,7 @@ func (f *verdict) room(what string, limit int64, taken uint64, need int64, text 
 	}
 }
 
-// most asks whether a server admits what is needed; a limit of 0 or below is none.
+// most fails if need exceeds limit. A limit of 0 or less means unlimited.
 func (f *verdict) most(what string, limit, need int64, setting string, text func(int64) string) {
 	if limit > 0 && need > limit {
 		f.fail(fmt.Sprintf("%s: at most %s", what, text(limit)),
@@ -82,7 +82,7 @@ func (f *verdict) most(what string, limit, need int64, setting string, text func
 	}
 }
 
-// judgeDisk asks how full each server's store is.
+// judgeDisk (D009) checks how full each server's store is.
 func judgeDisk(j *judging) []Result {
 	return j.perServing(fmt.Sprintf("store in use and reserved <= %.0f %% of max_store", fullDisk*100), func(m *member) (string, Status, string) {
 		js := m.varz.JetStream
@@ -104,8 +104,8 @@ func judgeDisk(j *judging) []Result {
 	})
 }
 
-// judgeLevel compares the JetStream API level of each server with what the contract uses. A cluster of several levels is one in the
-// middle of an upgrade: it is told, and fails only where a server is too low.
+// judgeLevel (D010) fails on a server whose JetStream API level is too low for the contract. Mixed levels are only a note, because they are
+// normal during an upgrade.
 func judgeLevel(j *judging) []Result {
 	level := func(m *member) int { return m.varz.JetStream.APILevel }
 	highest := 0
@@ -146,7 +146,7 @@ func bound(n int64) string {
 	return size(n)
 }
 
-// size is a number of bytes as people read it, rounded down.
+// size formats a byte count with a binary unit, rounded down.
 func size(n int64) string {
 	for i, unit := range slices.Backward([]string{"KiB", "MiB", "GiB", "TiB"}) {
 		if shift := 10 * (i + 1); n >= 1<<shift {

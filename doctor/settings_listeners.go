@@ -14,8 +14,8 @@ const (
 	hintNoLimits = "name the space, so that its accounts are looked into: nothing shows that they admit no leaf node"
 )
 
-// judgeLeafs asks whether a leaf node can serve an account of the space, or does. A listener alone is harmless only where each account
-// is known to admit none.
+// judgeLeafs (D012) fails if a leaf node is or could be connected in an account of the space. A listener is harmless only if every account
+// is known to refuse leaf nodes.
 func judgeLeafs(j *judging) []Result {
 	want, clean := "no leaf node in an account of the space", "none"
 	if len(j.expect.LeafDeclared) > 0 {
@@ -86,7 +86,7 @@ func (j *judging) leafListener(f *verdict, port int) {
 	}
 }
 
-// admitsLeafs tells whether leaf nodes may connect in an account: by its claims as the directory has them, or as any server does.
+// admitsLeafs reports whether an account admits leaf nodes, according to the space directory's JWT or any server's.
 func (j *judging) admitsLeafs(account string) (yes, known bool) {
 	yes, known = j.expect.LeafAccounts[account]
 	for _, a := range j.snap.Accounts {
@@ -102,8 +102,8 @@ func (j *judging) admitsLeafs(account string) (yes, known bool) {
 	return yes, known
 }
 
-// spaceAccounts are the public keys of the accounts that this run is about, but for the system account, sorted: a leaf node of that one
-// is a server that answers as every other.
+// spaceAccounts returns the sorted public keys of the examined accounts. It omits the system account, whose leaf nodes answer like any
+// other server.
 func (j *judging) spaceAccounts() []string {
 	keys := slices.Collect(maps.Keys(j.expect.LeafAccounts))
 	for _, a := range j.snap.Accounts {
@@ -122,7 +122,7 @@ func (j *judging) accountLabel(key string) string {
 	return "account " + key
 }
 
-// judgeMQTT asks whether a server takes MQTT clients. No claim of an account closes it: its users' connection types alone do.
+// judgeMQTT (D013) checks for MQTT listeners. An account's claims cannot block MQTT; only each user's connection types can.
 func judgeMQTT(j *judging) []Result {
 	if j.expect.MQTT {
 		return j.perServing("a listener for the MQTT profiles", func(m *member) (string, Status, string) {
@@ -141,22 +141,22 @@ func judgeMQTT(j *judging) []Result {
 	})
 }
 
-// mqttStreams are those that a server makes in an account when its first MQTT client connects.
+// mqttStreams are the streams that a server creates in an account when its first MQTT client connects.
 var mqttStreams = []string{"$MQTT_msgs", "$MQTT_out", "$MQTT_qos2in", "$MQTT_rmsgs", "$MQTT_sess"}
 
-// keptForMQTT reports whether the server keeps a stream for the MQTT clients that an account is declared to have.
+// keptForMQTT reports whether stream is one of mqttStreams, in an account that is declared to have MQTT clients.
 func (j *judging) keptForMQTT(h *holding, stream string) bool {
 	return slices.Contains(mqttStreams, stream) && slices.Contains(j.expect.MQTTDeclared, j.expect.Keys[h.account])
 }
 
-// How long before its end a certificate is told of, and fails. Renewal by machine comes a third of a life before the end, which is 30
-// days for the common life of 90; a week before the end nobody is renewing it.
+// Remaining validity at which a certificate gets a note, and at which it fails. Automatic renewal starts 30 days before a 90-day
+// certificate expires, so with a week left it is evidently not working.
 const (
 	certNote = 30 * 24 * time.Hour
 	certFail = 7 * 24 * time.Hour
 )
 
-// judgeTLS asks how long certificates last, and whether servers talk to each other in the clear.
+// judgeTLS (D016) checks when certificates expire, and notes server-to-server listeners without TLS.
 func judgeTLS(j *judging) []Result {
 	certs := map[string][]Certificate{}
 	for _, m := range j.legible() {
@@ -191,7 +191,7 @@ func judgeTLS(j *judging) []Result {
 	})
 }
 
-// certificates are what a server says of its listeners and what it showed when it was dialed, the first to end first.
+// certificates returns the certificates that m reported in VARZ or presented when dialed, the earliest expiry first.
 func (j *judging) certificates(m *member) []Certificate {
 	out := slices.Clone(m.varz.TLS)
 	for _, id := range j.snap.Identities {
@@ -203,7 +203,7 @@ func (j *judging) certificates(m *member) []Certificate {
 	return out
 }
 
-// inTheClear are listeners for other servers, without TLS, that more than this machine can reach.
+// inTheClear returns the server-to-server listeners that have no TLS and are reachable from other machines.
 func (v *Varz) inTheClear() []Listener {
 	return slices.DeleteFunc(slices.Clone(v.Between), func(l Listener) bool {
 		ip := net.ParseIP(l.Host)

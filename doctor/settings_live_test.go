@@ -35,7 +35,7 @@ func only(name string, edit func(*server.Options)) func(*server.Options) {
 	}
 }
 
-// expiring is the TLS of a listener whose certificate ends so soon, and what trusts it.
+// expiring returns a listener's TLS configuration whose certificate expires after in, and a client configuration that trusts it.
 func expiring(t *testing.T, in time.Duration) (listener, client *tls.Config) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -59,7 +59,7 @@ func expiring(t *testing.T, in time.Duration) (listener, client *tls.Config) {
 		&tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 }
 
-// Each setting that a real server can have is the only failure, on that server. The other two are its control.
+// Each bad setting fails only on the server that has it. The other two servers are the control.
 func TestSettingsOfRealServers(t *testing.T) {
 	t.Parallel()
 	secure, trusting := expiring(t, 3*day)
@@ -116,7 +116,7 @@ func TestSettingsOfRealServers(t *testing.T) {
 	}
 }
 
-// A server with another system account hears no request of this one: it is missing, which the fan-out tells. With the same one it answers.
+// A server with a different system account receives no requests, so D001 reports it as missing.
 func TestAnotherSystemAccountIsSilent(t *testing.T) {
 	t.Parallel()
 	for _, same := range []bool{true, false} {
@@ -145,8 +145,8 @@ func TestAnotherSystemAccountIsSilent(t *testing.T) {
 	}
 }
 
-// A leaf node of the system account leaves its hub healthy, across a supercluster, where no account of the space admits leaf nodes. One of
-// the account itself is the hub's failure.
+// A leaf node in the system account is fine if the space's accounts admit no leaf nodes. A leaf node in an account of the space fails its
+// hub.
 func TestLeafNodesOfRealServers(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -176,7 +176,7 @@ func TestLeafNodesOfRealServers(t *testing.T) {
 	}
 }
 
-// Servers whose files name them have a digest each, and are healthy; with --equal-config they are not.
+// Configuration files that contain the server's name have different digests. That fails only with --equal-config.
 func TestDigestsOfProcesses(t *testing.T) {
 	t.Parallel()
 	f := natstest.StartProcesses(t, 3)
@@ -195,7 +195,7 @@ func TestDigestsOfProcesses(t *testing.T) {
 	}
 }
 
-// What a stream reserves counts, since it may fill it.
+// Reserved storage counts as used, because the stream may fill it.
 func TestReservedStoreOfARealServer(t *testing.T) {
 	s := natstest.Start(t, func(o *server.Options) { o.JetStreamMaxStore = 1 << 20 })
 	js, err := jetstream.New(s.Connect(t, s.User(t, jwt.Permissions{})))

@@ -44,7 +44,7 @@ func joinLeaf(s *doctor.Snapshot) *doctor.Varz {
 	return leaf.Data
 }
 
-// clocks sets every server's clock by how far it is off, in the order of the answers, read in the middle of the round trip.
+// clocks offsets each server's clock, in the order of the answers, as if it were read halfway through the round trip.
 func clocks(off ...time.Duration) func(*doctor.Snapshot) {
 	return func(s *doctor.Snapshot) {
 		for i, a := range s.Varz.Answers {
@@ -53,7 +53,7 @@ func clocks(off ...time.Duration) func(*doctor.Snapshot) {
 	}
 }
 
-// ends gives n2 a certificate that ends so long after the snapshot.
+// ends gives n2 a certificate that expires at the snapshot's time plus in.
 func ends(in time.Duration) func(*doctor.Snapshot) {
 	return func(s *doctor.Snapshot) {
 		s.Varz.Answers[1].Data.TLS = []doctor.Certificate{{Listener: "client", NotAfter: s.Taken.Add(in)}}
@@ -141,7 +141,7 @@ func digests(of ...string) func(*doctor.Snapshot) {
 	}
 }
 
-// What is worth telling and breaks nothing passes with a hint.
+// Harmless findings pass with a hint.
 func TestNotes(t *testing.T) {
 	plain := doctor.Expect{Servers: 3}
 	shut := three(func(e *doctor.Expect) { e.LeafAccounts = map[string]bool{"ASPACE": false} })
@@ -209,8 +209,8 @@ func where(c doctor.Result) string {
 	return *c.Server
 }
 
-// However long the round trip was and whenever in it the server read its clock, no clock that is right fails, and beyond the round trip
-// and the limit every one that is wrong does. No clock passes by a round trip that could hide any.
+// A correct clock never fails, whatever the round trip. A clock that is off by more than the round trip plus the limit always fails. A
+// round trip that is too long to tell gives a skip.
 func TestClockIsNeverBlamedForTheRoundTrip(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -229,7 +229,7 @@ func TestClockIsNeverBlamedForTheRoundTrip(t *testing.T) {
 		clocks(0, 0, 0)(s)
 		s.Varz.Answers[1].After = tt.round
 		s.Varz.Answers[1].Data.Now = s.Taken.Add(tt.now)
-		want := []string{"skip D015 n2"} // what a round trip of that length hides, nobody knows
+		want := []string{"skip D015 n2"} // the round trip is too long to measure the skew
 		if tt.failing {
 			want = []string{"fail D015 n2"}
 		}
@@ -251,8 +251,8 @@ func TestOfTwoClocksOneIsWrong(t *testing.T) {
 	}
 }
 
-// A leaf node of the system account alone is judged for its version and its identity, and for everything as soon as anything says that an
-// account may be reached through it.
+// For a leaf node in the system account only, just version and identity are checked. Any sign that it serves another account enables all
+// checks.
 func TestLeafServersOfTheSystemAccount(t *testing.T) {
 	shut := three(func(e *doctor.Expect) { e.LeafAccounts = map[string]bool{"ASPACE": false} })
 	for _, tt := range []struct {
@@ -309,7 +309,7 @@ func TestLeafServersOfTheSystemAccount(t *testing.T) {
 	}
 }
 
-// Where two servers differ, the one of the doctor's own connection is the norm.
+// If two servers differ, the first by name is the norm.
 func TestOfTwoSettingsTheConnectionsOwnIsTheNorm(t *testing.T) {
 	s := recorded(t)
 	lose(s, "n3")
@@ -319,7 +319,7 @@ func TestOfTwoSettingsTheConnectionsOwnIsTheNorm(t *testing.T) {
 	}
 }
 
-// A server of which nobody says how it is connected is judged like every other.
+// A server with unknown routes is checked like any other.
 func TestServersWithoutKnownRoutesAreJudged(t *testing.T) {
 	s := recorded(t)
 	s.Routez = doctor.Round[doctor.Routez]{Subject: s.Routez.Subject, Refused: "no grant"}
@@ -329,7 +329,7 @@ func TestServersWithoutKnownRoutesAreJudged(t *testing.T) {
 	}
 }
 
-// Two failures of one check on one server are both told, and no note beside them.
+// Two failures of one check on one server are both reported, without notes.
 func TestEveryFailureOfAServerIsTold(t *testing.T) {
 	s := recorded(t)
 	for _, flag := range []string{"js_ack_fc_v2", "js_api_reply_v2", "js_new"} {

@@ -7,12 +7,12 @@ import (
 	"time"
 )
 
-// maxSkew is how far clocks may be apart. The times of a JWT and of a revocation are whole seconds: within one nothing can be told
-// apart anyway. Beyond it a credential minted here outlives a revocation by another clock, and a short-lived one is late or early.
+// maxSkew is how far apart clocks may be. JWTs and revocations use whole seconds, so less does not matter. With more skew, a credential can
+// survive a revocation dated by another clock, and a short-lived one expires early or late.
 const maxSkew = time.Second
 
-// skew is by how much a server's clock is ahead of the clock here: between low and high, since nobody knows when between request and
-// answer the server read it.
+// skew is how far a server's clock is ahead of the local clock. It is a range, because the server read its clock at some point between
+// request and answer.
 type skew struct {
 	m         *member
 	low, high time.Duration
@@ -23,7 +23,7 @@ func (j *judging) skew(m *member) skew {
 	return skew{m, ahead - m.after.After, ahead}
 }
 
-// off is what is certain of a distance: above 0 ahead, below 0 behind, 0 where the round trip explains it.
+// off returns the minimum distance of d from the range [low, high]: positive if d is ahead, negative if behind, and 0 if they overlap.
 func (d skew) off(low, high time.Duration) time.Duration {
 	switch {
 	case d.low > high:
@@ -34,7 +34,7 @@ func (d skew) off(low, high time.Duration) time.Duration {
 	return 0
 }
 
-// judgeClocks compares every clock with the one here and with the other servers'.
+// judgeClocks (D015) compares each server's clock with the local clock and with the other servers' clocks.
 func judgeClocks(j *judging) []Result {
 	var skews []skew
 	for _, m := range j.legible() {
@@ -57,7 +57,7 @@ func judgeClocks(j *judging) []Result {
 		if by := d.off(norm.low, norm.high); len(skews) > 1 && abs(by) > maxSkew {
 			f.fail(distance(by)+" of "+norm.m.Name, hintClock)
 		}
-		if took := d.high - d.low; len(f.got) == 0 && took > 2*maxSkew { // wherever the clock stood, that could not be told
+		if took := d.high - d.low; len(f.got) == 0 && took > 2*maxSkew { // the round trip is too long to measure the skew
 			return fmt.Sprintf("its answer took %v, in which a difference hides", took.Round(time.Millisecond)), Skip,
 				"run again; see whether the server is overloaded"
 		}
@@ -69,7 +69,7 @@ var within = fmt.Sprintf("clocks within %v", maxSkew)
 
 const hintClock = "synchronise the clock of this server by NTP: expiry, not-before and revocation are judged by it"
 
-// middle is the server whose clock is the norm: the median, of two the one closer to here.
+// middle returns the median skew. Of exactly two, it returns the one closer to the local clock.
 func middle(skews []skew) skew {
 	if len(skews) == 0 {
 		return skew{}
@@ -83,7 +83,8 @@ func middle(skews []skew) skew {
 	return sorted[(len(sorted)-1)/2]
 }
 
-// hereIsWrong is the least distance where several servers agree among themselves and all are off the clock here, else 0.
+// hereIsWrong returns the smallest skew if several servers agree with each other and all differ from the local clock. Otherwise it returns
+// 0.
 func hereIsWrong(skews []skew, norm skew) time.Duration {
 	if len(skews) < 2 {
 		return 0
@@ -103,7 +104,7 @@ func hereIsWrong(skews []skew, norm skew) time.Duration {
 
 func abs(d time.Duration) time.Duration { return max(d, -d) }
 
-// distance is a certain distance as text, rounded down.
+// distance formats a minimum skew, rounded down.
 func distance(d time.Duration) string {
 	side := "ahead"
 	if d < 0 {
@@ -112,7 +113,7 @@ func distance(d time.Duration) string {
 	return fmt.Sprintf("at least %v %s", abs(d).Truncate(100*time.Millisecond), side)
 }
 
-// judgeAuthTimeout asks whether a server waits long enough for the answer of the auth callout.
+// judgeAuthTimeout (D017) checks that each server waits long enough for the auth callout.
 func judgeAuthTimeout(j *judging) []Result {
 	need := j.expect.AuthTimeout
 	if need <= 0 {

@@ -11,21 +11,21 @@ import (
 // SnapshotSchema names the JSON form of a [Snapshot].
 const SnapshotSchema = "cotalctl/snapshot/v1"
 
-// Snapshot is what one gathering saw, as evidence: nothing in it is judged yet. It holds no JWT and no seed.
+// Snapshot is the raw result of [Gather], and the input of [Judge]. It contains no JWT and no seed.
 type Snapshot struct {
 	Schema      string          `json:"schema"`      // SnapshotSchema
-	Taken       time.Time       `json:"taken"`       // by the clock here, when the first request was sent
-	Connected   Server          `json:"connected"`   // the server of the connection, by its INFO
-	Interrupted string          `json:"interrupted"` // why the gathering ended before its time, or ""
+	Taken       time.Time       `json:"taken"`       // local time of the first request
+	Connected   Server          `json:"connected"`   // the connected server, from its INFO
+	Interrupted string          `json:"interrupted"` // why the gathering ended early, or ""
 	User        Round[User]     `json:"user"`
 	Varz        Round[Varz]     `json:"varz"`
 	Routez      Round[Routez]   `json:"routez"`
 	Gatewayz    Round[Gatewayz] `json:"gatewayz"`
 	Leafz       Round[Leafz]    `json:"leafz"`
-	Identities  []Identity      `json:"identities"`      // by server name and address; empty where nobody dialed
-	Named       []Identity      `json:"named,omitempty"` // what is at the addresses of the connection, where it was given several
-	Proof       *Proof          `json:"proof"`           // what was tried; nil: nothing was
-	Accounts    []AccountView   `json:"accounts"`        // that were looked into, in the order of the options
+	Identities  []Identity      `json:"identities"`      // sorted by server id and address; empty without Options.Identify
+	Named       []Identity      `json:"named,omitempty"` // the servers at the connection's addresses, if it was given several
+	Proof       *Proof          `json:"proof"`           // nil without active probes
+	Accounts    []AccountView   `json:"accounts"`        // in the order of Options.Accounts
 }
 
 // Write writes the snapshot as indented JSON; the same snapshot gives the same bytes.
@@ -39,12 +39,12 @@ func (s *Snapshot) Write(w io.Writer) error {
 	return nil
 }
 
-// ReadSnapshot reads what [Snapshot.Write] wrote. Another schema, an unknown field or an answer that is nothing or two things
-// at once is an error.
+// ReadSnapshot reads what [Snapshot.Write] wrote. It rejects other schemas, unknown fields, and answers that do not have exactly one kind
+// of content.
 func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 	dec := json.NewDecoder(r)
 	dec.DisallowUnknownFields()
-	dec.UseNumber() // settings of streams keep the numbers that the broker wrote
+	dec.UseNumber() // keep large numbers in stream settings exact
 	var s Snapshot
 	if err := dec.Decode(&s); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
@@ -60,7 +60,7 @@ func ReadSnapshot(r io.Reader) (*Snapshot, error) {
 			return nil, fmt.Errorf("snapshot: %w", err)
 		}
 	}
-	if s.Taken.IsZero() { // every expiry is judged by it
+	if s.Taken.IsZero() { // expiry checks need it
 		return nil, errors.New("snapshot: taken, got no time, want when it was gathered")
 	}
 	return &s, nil

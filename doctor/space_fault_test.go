@@ -18,7 +18,7 @@ import (
 // A principal of the tests.
 const owner, uid = "u_abcdefghijklmnopqrstuvwxyz", "a1b2c3d4e5f6g7h8i9j0k1l2m3"
 
-// hand changes a space as nobody may: as an allow-all user of an account.
+// hand tampers with a space as an unrestricted user of its accounts.
 type hand struct {
 	*site
 	nc map[string]*spacetest.Holder
@@ -38,7 +38,7 @@ func (h *hand) api(resource, tail string, body any) map[string]any {
 	return out.Config
 }
 
-// edit changes settings of a resource's stream, and returns what puts them back.
+// edit changes settings of a resource's stream and returns an undo function.
 func (h *hand) edit(resource string, changes map[string]any) (undo func()) {
 	h.t.Helper()
 	name := h.Stream(h.t, resource)
@@ -53,7 +53,7 @@ func (h *hand) edit(resource string, changes map[string]any) (undo func()) {
 	return func() { h.api(resource, "STREAM.UPDATE."+name, before) }
 }
 
-// consumer makes a consumer on a resource's stream, and returns what deletes it.
+// consumer creates a consumer on a resource's stream and returns an undo function.
 func (h *hand) consumer(resource, name, config string) (undo func()) {
 	h.t.Helper()
 	stream := h.Stream(h.t, resource)
@@ -69,7 +69,7 @@ func (h *hand) provision() {
 	}
 }
 
-// spaceFault is one change of a live space on the server "test", and everything that is then no pass.
+// spaceFault is one change to a live space on the server "test", with the failures and skips that it must cause.
 type spaceFault struct {
 	name string
 	do   func(h *hand) (undo func())
@@ -140,7 +140,7 @@ func liveFaults() []spaceFault {
 	}
 }
 
-// TestLiveSpaceFaults: each fault alone is the only failure, whether the servers tell of consumers or the inspectors see them.
+// Each fault is the only failure, both with and without inspectors.
 func TestLiveSpaceFaults(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "split", 1)
@@ -150,7 +150,7 @@ func TestLiveSpaceFaults(t *testing.T) {
 		for name, o := range map[string]doctor.Options{"servers": s.opts, "inspectors": s.inspectors()} {
 			want := append([]string{}, f.want...)
 			got := spaceRows(s.judge(o))
-			if name == "inspectors" { // whom a consumer's leader tells, and no server
+			if name == "inspectors" { // the inspector's report names no server
 				want, got = noServers(want), noServers(got)
 			}
 			if d := cmp.Diff(want, got); d != "" {
@@ -164,7 +164,7 @@ func TestLiveSpaceFaults(t *testing.T) {
 	}
 }
 
-// TestConnectedHolders: what a healthy space has while agents and hosts are at work is no failure.
+// The consumers of working agents and hosts cause no failure.
 func TestConnectedHolders(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "split", 1)
@@ -219,7 +219,7 @@ func noServers(in []string) []string {
 	return out
 }
 
-// TestLiveClusterFaults: what a lost server takes with it is not a second failure.
+// Replicas lost with a server are not reported as further failures.
 func TestLiveClusterFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a cluster")
@@ -238,7 +238,7 @@ func TestLiveClusterFaults(t *testing.T) {
 	}
 	s.busy(t)
 
-	// 2. A consumer of one replica stands on one server of the three, and not on the stream's leader alone: all of them are found.
+	// 2. Single-replica consumers may be on any server, not just the stream's leader. All must be found.
 	h := &hand{site: s, nc: map[string]*spacetest.Holder{}}
 	var undo []func()
 	want := []string{}
@@ -277,7 +277,7 @@ func TestLiveClusterFaults(t *testing.T) {
 	}
 }
 
-// TestLiveJetStreamOff: a server whose JetStream is off takes the replicas on it away, and that is D006's to say.
+// Replicas lost because a server's JetStream is off are reported by D006 only.
 func TestLiveJetStreamOff(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs a cluster")
@@ -300,7 +300,7 @@ func TestLiveJetStreamOff(t *testing.T) {
 	}
 }
 
-// TestLiveProof: one server alone holds the proof; a leaf node on an account of the space, a gateway and a second server break it.
+// The single-server proof holds for one server. A leaf node in an account of the space, a gateway or a second server breaks it.
 func TestLiveProof(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -342,7 +342,7 @@ func TestLiveProof(t *testing.T) {
 	}
 }
 
-// busy: while a stream is written to as fast as it takes messages, its replicas are behind by some of them at any moment.
+// busy writes to a stream at full speed, so that its replicas always lag a little.
 func (s *site) busy(t *testing.T) {
 	js, err := s.Unlimited(t, "space").JetStream(nats.PublishAsyncMaxPending(512))
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestForgedInspection: whoever may do everything in an account of the space answers its inspector faster than the broker does, with a list
-// that leaves a consumer out, and with the state of a stream that is gone. The servers tell otherwise.
+// An unrestricted user answers the inspector faster than the broker does, hiding a consumer and faking a deleted stream. The servers'
+// answers must win.
 func TestForgedInspection(t *testing.T) {
 	s := newSite(t, "split", 1)
 	evil := s.Servers[0].Connect(t, s.Account(t, "space").User(t, jwt.Permissions{}))
@@ -51,7 +51,7 @@ func TestForgedInspection(t *testing.T) {
 	}
 }
 
-// TestScratchIsNamed: the stream of a killed proof is a failure whose hint says how it goes away.
+// A scratch stream left by a killed probe fails, with a hint on how to remove it.
 func TestScratchIsNamed(t *testing.T) {
 	s, e := recordedSpace(t)
 	streams := &s.Accounts[0].Streams.Answers[0].Data.Streams
@@ -64,7 +64,7 @@ func TestScratchIsNamed(t *testing.T) {
 	}
 }
 
-// TestSnapshotAndMore: what follows a snapshot is not passed over.
+// Trailing data after a snapshot is an error.
 func TestSnapshotAndMore(t *testing.T) {
 	s, _ := recordedSpace(t)
 	var b bytes.Buffer

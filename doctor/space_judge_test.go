@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// spaceChecks are the checks that the faults here make fire.
+// spaceChecks are the checks that the faults in this file trigger.
 var spaceChecks = map[string]bool{"D011": true, "D030": true, "D031": true, "D032": true, "D033": true, "D034": true, "D035": true, "D036": true,
 	"D037": true, "D038": true, "D040": true}
 
@@ -50,7 +50,7 @@ var declaredSpace = sync.OnceValues(func() (*shape.Space, error) {
 	return shape.Declare(c, topology, "main", 3)
 })
 
-// recordedSpace is what TestRecordSpace saw, and what is expected of it.
+// recordedSpace loads the snapshot of TestRecordSpace and its expectations.
 func recordedSpace(t testing.TB) (*doctor.Snapshot, doctor.Expect) {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join("testdata", "space.json"))
@@ -71,7 +71,7 @@ func recordedSpace(t testing.TB) (*doctor.Snapshot, doctor.Expect) {
 	return s, e
 }
 
-// snapshot is a recorded one that a fault edits.
+// snapshot adds editing helpers to a recorded snapshot.
 type snapshot struct {
 	*doctor.Snapshot
 	e *doctor.Expect
@@ -92,7 +92,7 @@ func (s snapshot) copies(account, stream string, edit func(server string, st *do
 	}
 }
 
-// leader makes a server the leader of a stream by the word of all, with replicas that are fit.
+// leader makes all servers report name as the stream's leader, with healthy replicas.
 func (s snapshot) leader(account, stream, name string) {
 	s.copies(account, stream, func(server string, st *doctor.Stream) {
 		st.Group = &doctor.Group{Leader: name}
@@ -130,7 +130,7 @@ func (s snapshot) consumer(account, stream, name string) *doctor.Consumer {
 	return &in.Consumers[slices.IndexFunc(in.Consumers, func(c doctor.Consumer) bool { return c.Name == name })]
 }
 
-// gone takes a server away, as lose does, with what it said of the accounts.
+// gone is like lose, and also removes the server's answers about accounts.
 func (s snapshot) gone(name string) {
 	lose(s.Snapshot, name)
 	for i := range s.Accounts {
@@ -140,14 +140,14 @@ func (s snapshot) gone(name string) {
 	s.Identities = slices.DeleteFunc(s.Identities, func(id doctor.Identity) bool { return id.Found.Name == name })
 }
 
-// spaceJudgement is one edit of the recorded space, and everything in its report that is no pass.
+// spaceJudgement is one edit of the recorded space, with the failures and skips that it must cause.
 type spaceJudgement struct {
 	name string
 	edit func(s snapshot)
 	want []string // nil: skips of some kind
 }
 
-// says is what some row of a judgement says.
+// says maps a judgement's name to text that one of its rows must contain.
 var says = map[string]string{
 	"a server gone":                 "n3 has not answered",
 	"no grant":                      "no grant",
@@ -157,7 +157,7 @@ var says = map[string]string{
 	"a durable not told":            "2 did not answer",
 }
 
-// accounts is a row for every account, with the account's name behind it.
+// accounts repeats row for each account, with the account's name appended.
 func accounts(row string, names ...string) []string {
 	var out []string
 	for _, n := range names {
@@ -166,7 +166,7 @@ func accounts(row string, names ...string) []string {
 	return out
 }
 
-// all are rows of skips on every account that a check lists, where some server was not heard.
+// all returns the skipped rows of these checks for every account, as expected when a server is silent.
 func all(ids ...string) []string {
 	var out []string
 	for _, id := range ids {
@@ -182,7 +182,7 @@ func all(ids ...string) []string {
 	return out
 }
 
-// perServer are the skips of the checks that look at every server.
+// onServer returns the skipped rows of the per-server checks for one server.
 func onServer(name string) []string {
 	var out []string
 	for _, id := range perServer {
@@ -191,7 +191,7 @@ func onServer(name string) []string {
 	return out
 }
 
-// space are skips on the account space.
+// space returns the skipped rows of these checks for the account "space".
 func space(ids ...string) []string {
 	var out []string
 	for _, id := range ids {
@@ -440,7 +440,7 @@ func TestEverySpaceFaultAlone(t *testing.T) {
 	}
 }
 
-// TestDurableAtItsBound: a holder that acknowledges nothing more is noted, and is no failure.
+// A durable that has reached max_ack_pending gets a note, not a failure.
 func TestDurableAtItsBound(t *testing.T) {
 	for pending, noted := range map[int]bool{999: false, 1000: true} {
 		s, e := recordedSpace(t)
@@ -462,7 +462,7 @@ func inOrder(rows []string) []string {
 	return rows
 }
 
-// judgeSpace leaves out what is judged of accounts, which TestEveryFaultAloneIsReported has.
+// judgeSpace omits the account checks, which TestEveryFaultAloneIsReported covers.
 func judgeSpace(s *doctor.Snapshot, e doctor.Expect) *doctor.Report {
 	r := doctor.Judge(s, floors, e)
 	r.Checks = slices.DeleteFunc(r.Checks, func(c doctor.Result) bool { return c.ID == "D019" || c.ID >= "D021" && c.ID <= "D027" })

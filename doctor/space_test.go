@@ -66,7 +66,8 @@ func (s *site) connect() *nats.Conn {
 	return accountDoctor(s.t, s.Servers[0])
 }
 
-// inspectors are the options with the contract's own inspector of each account. They connect here: side work must not fail a test.
+// inspectors returns options that use the contract's inspector in each account. It connects up front, because background goroutines must
+// not fail a test.
 func (s *site) inspectors() doctor.Options {
 	s.t.Helper()
 	conns := map[string]*nats.Conn{}
@@ -90,7 +91,7 @@ func (s *site) judge(o doctor.Options) *doctor.Report {
 	return doctor.Judge(gather(s.t, s.doctor, o), floors, s.expect)
 }
 
-// spaceRows are what is not a pass, with the object of each.
+// spaceRows returns the failed and skipped rows, each with its object.
 func spaceRows(r *doctor.Report) []string {
 	out := []string{}
 	for _, c := range r.Checks {

@@ -8,7 +8,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// The ids of these checks that other ones refer to.
 const (
 	idSchedules = "D011"
 	idStreams   = "D030"
@@ -17,7 +16,6 @@ const (
 	idUndeclared = "D033"
 )
 
-// The checks of the space's streams and buckets.
 func streamChecks() []check {
 	return []check{
 		{idSchedules, "schedules usable", judgeSchedules},
@@ -28,15 +26,15 @@ func streamChecks() []check {
 	}
 }
 
-// finding is what a check has to say of one account beside a pass.
+// finding is a check's outcome for one account.
 type finding struct {
 	rows   []Result
-	got    string    // of the pass where there is nothing else to say
+	got    string    // text of the passing row, used if no other row fails or skips
 	unseen blindness // what the check could not look at
 }
 
-// perHolding is a check's rows for every account of the space: those that look has, and a skip for what it could not look at, else a
-// pass. A check with nothing to look at in any account is not listed.
+// perHolding returns a check's rows for each account of the space: the rows from look, then a skip if something was unseen, or else a pass
+// if nothing is wrong. An empty finding gives no rows.
 func (j *judging) perHolding(want string, look func(h *holding) finding) []Result {
 	if j.expect.Shape == nil {
 		return nil
@@ -65,7 +63,7 @@ func (j *judging) perHolding(want string, look func(h *holding) finding) []Resul
 	return out
 }
 
-// perDeclared is perHolding for what can only be said of an account with declared streams.
+// perDeclared is perHolding, limited to accounts with declared streams.
 func (j *judging) perDeclared(want string, look func(h *holding) finding) []Result {
 	return j.perHolding(want, func(h *holding) finding {
 		if len(j.declared(h)) == 0 {
@@ -75,7 +73,7 @@ func (j *judging) perDeclared(want string, look func(h *holding) finding) []Resu
 	})
 }
 
-// declared are the streams of an account, by name. One of another JetStream domain counts only where it is seen.
+// declared returns an account's declared streams, sorted by name. A stream of another JetStream domain is included only if it was seen.
 func (j *judging) declared(h *holding) []shape.Stream {
 	var out []shape.Stream
 	for _, s := range j.expect.Shape.Streams {
@@ -87,7 +85,7 @@ func (j *judging) declared(h *holding) []shape.Stream {
 	return out
 }
 
-// provisioner is the command that brings the space to its declaration.
+// provisioner returns the command that creates and updates the declared streams.
 func (j *judging) provisioner() string {
 	if j.expect.Shape.Policy() {
 		return "cotalctl apply FILE"
@@ -95,7 +93,7 @@ func (j *judging) provisioner() string {
 	return "cotalctl provision space"
 }
 
-// at is a row's server; "" is none.
+// at converts a server name to Result.Server; "" becomes nil.
 func at(server string) *string {
 	if server == "" {
 		return nil
@@ -103,7 +101,8 @@ func at(server string) *string {
 	return &server
 }
 
-// judgeStreams asks whether every declared stream exists. One that no server shows may stand on a server that was not heard.
+// judgeStreams (D030) checks that every declared stream exists. While a server is silent, a missing stream is a skip: it may be on that
+// server.
 func judgeStreams(j *judging) []Result {
 	return j.perDeclared("every declared stream and bucket", func(h *holding) finding {
 		var f finding
@@ -127,8 +126,8 @@ func judgeStreams(j *judging) []Result {
 	})
 }
 
-// judgeSettings compares what the leader of every declared stream holds with the declaration, and what every other server holds with
-// the leader's. Schedules that are off are D011's to say.
+// judgeSettings (D031) compares each declared stream's leader with the declaration, and the other replicas with the leader. Disabled
+// schedules are left to D011.
 func judgeSettings(j *judging) []Result {
 	return j.perDeclared("the declared settings (held → declared)", func(h *holding) finding {
 		f := finding{unseen: h.unseen}
@@ -140,7 +139,7 @@ func judgeSettings(j *judging) []Result {
 			}
 			held, server := s.any()
 			if held == nil || s.offline() != "" {
-				continue // D032 says so
+				continue // reported by D032
 			}
 			n++
 			if r, differs := j.drift(d, held.Config); differs {
@@ -157,7 +156,7 @@ func judgeSettings(j *judging) []Result {
 					Hint: "its copy is stale: restart this server, and see whether it follows the leader then"})
 			}
 		}
-		if n > 0 { // D030 says why there is none
+		if n > 0 { // otherwise D030 reports the missing streams
 			f.got = plural(n, "stream") + " as declared"
 		}
 		return f
@@ -171,7 +170,7 @@ func on(server string) string {
 	return " on " + server
 }
 
-// drift is the row of a stream whose settings are not the declared ones.
+// drift returns a failing row if a stream's settings differ from its declaration.
 func (j *judging) drift(d shape.Stream, held shape.Config) (Result, bool) {
 	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, held), func(c shape.Change) bool { return c.Field == schedules && c.New == true })
 	if len(changes) == 0 {
@@ -185,7 +184,7 @@ func (j *judging) drift(d shape.Stream, held shape.Config) (Result, bool) {
 	return r, true
 }
 
-// texts writes changes for a person, those of protected settings as such.
+// texts formats changes and marks those of protected settings.
 func texts(changes []shape.Change, protected []string) string {
 	var out []string
 	for _, c := range changes {
@@ -203,7 +202,7 @@ const (
 	schedulesLevel = 2 // the API level that admits schedules (nats-server jetstream_versioning.go)
 )
 
-// judgeSchedules asks of every stream that is declared with schedules whether it has them, on servers that admit them.
+// judgeSchedules (D011) checks that streams declared with schedules have them enabled, on servers that support them.
 func judgeSchedules(j *judging) []Result {
 	return j.perDeclared("schedules on, at API level 2 or above", func(h *holding) finding {
 		var f finding

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// judgeUndeclared names the streams of a space's account that the contract does not know.
+// judgeUndeclared (D033) reports streams in the space's accounts that the contract does not declare.
 func judgeUndeclared(j *judging) []Result {
 	return j.perHolding("declared streams alone", func(h *holding) finding {
 		f := finding{unseen: h.unseen, got: "none"}
@@ -34,7 +34,7 @@ func judgeUndeclared(j *judging) []Result {
 	})
 }
 
-// captures says what a stream takes in.
+// captures describes a stream's subjects, mirror or sources.
 func captures(s *Stream) string {
 	for _, field := range []string{"mirror", "sources"} {
 		if v := s.Config[field]; v != nil {

@@ -8,11 +8,11 @@ import (
 	"github.com/cotalctl/cotalctl/doctor"
 )
 
-// A contract that asks for synced messages has every server asked; no other contract has.
+// D028 runs only for a contract that requires sync.
 func TestSync(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		sync []string // of n1, n2, n3, as they say it
+		sync []string // as reported by n1, n2 and n3
 		asks bool
 		want []string
 	}{

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Text writes the report for a person as [Report.Write] does into a pipe.
+// Text writes the report as plain text, like [Report.Write] with a zero Render.
 func (r *Report) Text(w io.Writer) error { return r.text(w, Render{}) }
 
-// text writes the verdict; then failures, those that explain others first; then what could not be looked at, by reason; then the
-// advice, what passed, the servers, and where failures are explained.
+// text writes the verdict, the failures (root causes first), the skips by reason, the notes, the passes, the servers, and the command that
+// explains the failures.
 func (r *Report) text(w io.Writer, o Render) error {
 	t := &textWriter{o: o}
 	if !o.Bare {
@@ -32,8 +32,7 @@ func (r *Report) text(w io.Writer, o Render) error {
 	return nil
 }
 
-// causes are the checks whose failure explains others, in the order in which they are to be read: nothing that a server would
-// have said is there where the server did not answer.
+// causes are the checks whose failures are printed first, because a missing or forged server explains many other results.
 func causes() []string { return []string{idFanOut, idIdentity} }
 
 func (r *Report) failures(since func(Result) string) []group {
@@ -52,7 +51,7 @@ func causesFirst(groups []group, causes []string) []group {
 	return groups
 }
 
-// Verdict is one line: whether the deployment is fit, and if not, how much stands against it and where.
+// Verdict returns one line that says whether the broker is fit and, if not, how many checks failed and where.
 func (r *Report) Verdict() string {
 	failed, skipped := r.those(Fail), r.those(Skip)
 	switch {
@@ -78,7 +77,7 @@ func (r *Report) those(s Status) []Result {
 	return slices.DeleteFunc(slices.Clone(r.Checks), func(c Result) bool { return c.Status != s })
 }
 
-// countChecks counts the checks of results, not the results: one setting that is low on nine servers is one thing to do.
+// countChecks counts distinct checks, not rows: a setting that is too low on nine servers is one thing to fix.
 func countChecks(rows []Result) string {
 	ids := map[string]bool{}
 	for _, c := range rows {
@@ -94,13 +93,13 @@ func plural(n int, noun string) string {
 	return strconv.Itoa(n) + " " + noun + "s"
 }
 
-// mostPlaces bounds the names where a row or the verdict cannot have all.
+// mostPlaces limits the names in the verdict and in short lists.
 const mostPlaces = 3
 
-// whole is where a result stands that names neither a server nor an object, such as that a server is missing.
+// whole is the location of a result without a server or object, such as a missing server.
 const whole = "the deployment as a whole"
 
-// where names the servers of results, or the objects of those that name no server.
+// where lists the servers of the rows, or the object for a row without a server.
 func where(rows []Result) string {
 	var places []string
 	seen := map[string]bool{}
@@ -129,7 +128,7 @@ type textWriter struct {
 	o Render
 }
 
-// sgr are the ANSI attributes of the words that rows begin with.
+// sgr maps the first word of a row to its ANSI colour.
 var sgr = map[string]string{"FAIL": "1;31", "NOT FIT": "1;31", "SKIP": "1;33", "UNKNOWN": "1;33", "note": "1;36", "pass": "32", "FIT": "1;32"}
 
 // row writes one row, wrapped, that begins with a word in its colour.
@@ -155,7 +154,7 @@ func (t *textWriter) verdict(r *Report) {
 	t.row(word, ":"+rest)
 }
 
-// Bounds of the text form where it is not verbose: names of one row, and rows of one check.
+// Limits for non-verbose text: names per row, and rows per check.
 const (
 	mostNames = 12
 	mostRows  = 20
@@ -221,7 +220,7 @@ func (t *textWriter) skips(groups []group) {
 	}
 }
 
-// passes counts what passed without advice by check, or lists it.
+// passes counts the passing rows without a hint, by check. In verbose mode it lists them.
 func (t *textWriter) passes(r *Report) {
 	var ids []string
 	count := map[string]int{}
@@ -264,7 +263,7 @@ func (t *textWriter) servers(r *Report) {
 	t.row("servers", line)
 }
 
-// pages says where the checks that failed are explained.
+// pages prints the command that explains the failed checks.
 func (t *textWriter) pages(r *Report) {
 	var ids []string
 	for _, c := range r.those(Fail) {

@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestCausesFirst: what explains other failures is read first, in its own order; the others keep theirs.
+// Root causes are printed first, in a fixed order. Other failures keep their order.
 func TestCausesFirst(t *testing.T) {
 	var groups []group
 	for _, id := range []string{"D001", "D002", "D007", "D008"} {

@@ -8,18 +8,17 @@ import (
 	"unicode/utf8"
 )
 
-// Bounds of what is shown of a text of the network, in bytes: its beginning and its end, where a list that was cut says what is
-// wrong with it.
+// Byte limits for printing untrusted text. The end is kept too, because a long list often ends with what is wrong.
 const (
 	shownHead = 1200
 	shownTail = 300
 	shownName = 100
 )
 
-// clean makes text of the network safe for a terminal, and bounds it.
+// clean truncates untrusted text and makes it safe for a terminal.
 func clean(s string) string { return plain(clip(s, shownHead, shownTail)) }
 
-// cleanName does so for one name of a list, which must not look like two.
+// cleanName is clean for a name in a list. It quotes a name that could be read as two.
 func cleanName(s string) string {
 	s = clip(s, shownName, 0)
 	if strings.ContainsAny(s, ",;: \"") {
@@ -28,7 +27,7 @@ func cleanName(s string) string {
 	return plain(s)
 }
 
-// cleanObject does so for an object, a kind and a name.
+// cleanObject is cleanName for an object, which has a kind and a name.
 func cleanObject(s string) string {
 	s = clip(s, 2*shownName, 0)
 	if strings.ContainsAny(s, ",;\"") {
@@ -45,7 +44,7 @@ func plain(s string) string {
 	return strconv.Quote(s)
 }
 
-// clip keeps so many bytes of the beginning and of the end, and says how many there were.
+// clip keeps the first head and the last tail bytes of a long string, and inserts its full length.
 func clip(s string, head, tail int) string {
 	said := fmt.Sprintf("… (%d bytes)", len(s))
 	if len(s) <= head+tail+len(said) {
@@ -64,7 +63,7 @@ func clip(s string, head, tail int) string {
 	return s[:head] + said + s[end:]
 }
 
-// list joins names, so many at the most; 0 is all.
+// list joins names and abbreviates those beyond most; 0 means no limit.
 func list(names []string, most int) string {
 	if most > 0 && len(names) > most+1 { // "and 1 more" is no shorter than the name
 		return strings.Join(names[:most], ", ") + " and " + strconv.Itoa(len(names)-most) + " more"
@@ -75,7 +74,7 @@ func list(names []string, most int) string {
 // narrowest is the width below which text is not wrapped further.
 const narrowest = 40
 
-// wrap breaks a line at spaces so that no part is wider than width, where its words allow that; what follows a break is indented.
+// wrap breaks a line at spaces to fit width where possible, and indents the continuation lines.
 func wrap(line string, width int, indent string) string {
 	if width == 0 || utf8.RuneCountInString(line) <= width {
 		return line

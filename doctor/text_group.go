@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// group is results that differ in their server and object alone.
+// group holds results that differ only in server and object.
 type group struct {
 	rows  []Result
 	since string
@@ -14,7 +14,7 @@ type group struct {
 // alike is what the results of a group have in common.
 type alike struct{ id, title, got, want, hint, since string }
 
-// group joins the results that are asked for, in the order in which each group begins.
+// group groups the results for which asked returns true, sorted by check ID.
 func (r *Report) group(asked func(Result) bool, since func(Result) string) []group {
 	var out []group
 	at := map[alike]int{}
@@ -38,7 +38,7 @@ func (r *Report) group(asked func(Result) bool, since func(Result) string) []gro
 	return out
 }
 
-// line is a group in one line, with so many names at the most.
+// line formats a group as one line, abbreviating the names beyond most.
 func (g group) line(most int) string {
 	c := g.rows[0]
 	return c.ID + " " + c.Title + places(g.rows, most) + ": got " + clean(c.Got) + ", want " + clean(c.Want) + g.suffix()
@@ -59,7 +59,7 @@ func reasons(groups []group) [][]group {
 	for _, g := range groups {
 		key := reason{g.rows[0].Got, g.rows[0].Hint, g.since, places(g.rows, 0)}
 		i, known := at[key]
-		if !known || out[i][0].rows[0].ID == g.rows[0].ID { // one check with two wants
+		if !known || out[i][0].rows[0].ID == g.rows[0].ID { // the same check again, with another Want
 			i = len(out)
 			at[key] = i
 			out = append(out, nil)
@@ -69,8 +69,8 @@ func reasons(groups []group) [][]group {
 	return out
 }
 
-// places says where results stand: " of OBJECTS on SERVERS", objects that have the same servers together, with so many names of
-// each at the most; 0 is all.
+// places formats the location of rows as " of OBJECTS on SERVERS". Objects on the same servers are listed together. Each list is
+// abbreviated beyond most names; 0 means no limit.
 func places(rows []Result, most int) string {
 	var objects []string
 	servers, seen := map[string][]string{}, map[[2]string]bool{}
@@ -87,7 +87,7 @@ func places(rows []Result, most int) string {
 			servers[object] = append(servers[object], place[1])
 		}
 	}
-	var sets []string // of servers, as they are written
+	var sets []string // distinct server lists, formatted
 	of := map[string][]string{}
 	for _, object := range objects {
 		set := strings.Join(servers[object], ", ")

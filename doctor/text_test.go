@@ -23,7 +23,7 @@ func textOf(t *testing.T, r *doctor.Report, o doctor.Render) string {
 	return b.String()
 }
 
-// TestText: a check that no server meets is no pass, and one reason is told once.
+// A check that no server passes is not counted as passed, and each skip reason is printed once.
 func TestText(t *testing.T) {
 	old := func(names ...string) func(*doctor.Snapshot) {
 		return func(s *doctor.Snapshot) {
@@ -154,7 +154,7 @@ see cotalctl explain D004 D020 D001
 	}
 }
 
-// TestTextSince: rows that stand since different times are different rows.
+// Rows that have been failing since different times are not grouped.
 func TestTextSince(t *testing.T) {
 	since := func(c doctor.Result) string {
 		if c.Server != nil && *c.Server == "n1" {
@@ -195,7 +195,7 @@ func TestTextFitsATerminal(t *testing.T) {
 	}
 }
 
-// TestTextIsBounded: what a hostile network says does not fill the screen, and its end, where a list says what is wrong, is kept.
+// Oversized text from the network is truncated, but its end is kept.
 func TestTextIsBounded(t *testing.T) {
 	r := reportOf("fail D004 n1 - " + strings.Repeat("é", 1<<20) + "the end")
 	long := strings.Repeat("x", 1<<20)
@@ -228,7 +228,7 @@ func TestTextNamesAreOne(t *testing.T) {
 	}
 }
 
-// TestTextKeepsCharacters: a text is cut between characters, wherever they fall, and what is no character is not passed on.
+// Truncation never splits a character, and invalid UTF-8 is replaced.
 func TestTextKeepsCharacters(t *testing.T) {
 	for i := range 4 {
 		r := reportOf("fail D004 n1 - " + strings.Repeat("x", i) + strings.Repeat("€", 1000) + strings.Repeat("y", i))

@@ -6,16 +6,16 @@ import (
 	"slices"
 )
 
-// view is a snapshot by server and cluster.
+// view is a snapshot indexed by server and cluster.
 type view struct {
 	home      string // cluster of the connection
 	connected Server
 	members   []*member // one for each server id that answered VARZ, by name and id
-	malformed []stray   // of every round
+	malformed []stray   // from all rounds
 	clusters  map[string]*cluster
-	reached   map[string]bool // server ids to which connections between servers lead, from the connection's own server on
-	linked    bool            // somebody reported such connections
-	inner     map[string]bool // what core returns, once it was asked
+	reached   map[string]bool // ids of the servers linked, directly or not, to the connected server
+	linked    bool            // some server answered ROUTEZ
+	inner     map[string]bool // cache for core
 	orphans   []string        // names of JetStream peers that no cluster knows, sorted; see adopt
 }
 
@@ -28,15 +28,15 @@ type stray struct {
 // member is a server that answered VARZ, with everything that it said.
 type member struct {
 	Server
-	after     Answer[Varz] // its first answer, whatever it holds
-	varz      *Varz        // nil with an error answer, a malformed or a second, differing one
+	after     Answer[Varz] // its first answer to VARZ, usable or not
+	varz      *Varz        // nil if the answer is an error, malformed or contradicted
 	err       *APIError    // set with an error answer
-	routes    *Routez      // nil without an answer, as the following
+	routes    *Routez      // routes, gateways and leafs are nil without an answer
 	gateways  *Gatewayz
 	leafs     *Leafz
 	conflict  bool // two differing answers to one request
 	malformed string
-	stranger  bool // no connection between servers leads to it
+	stranger  bool // not linked to the connected server
 }
 
 func newView(s *Snapshot) *view {
@@ -62,7 +62,7 @@ func newView(s *Snapshot) *view {
 	return v
 }
 
-// collect makes a member of every server that answered VARZ and reads what it said elsewhere.
+// collect creates a member for every server that answered VARZ, and attaches its other answers.
 func (v *view) collect(s *Snapshot) {
 	byID := map[string]*member{}
 	for _, a := range s.Varz.Answers {
@@ -94,10 +94,10 @@ func (v *view) collect(s *Snapshot) {
 	}
 }
 
-// forget drops what a member said: whose answer is whose, nobody can tell.
+// forget drops a member's answers after a conflict, because any of them may be forged.
 func (m *member) forget() { m.varz, m.err, m.routes, m.gateways, m.leafs = nil, nil, nil, nil, nil }
 
-// join hands every member the content of its answer in a round. Two that differ are a conflict.
+// join calls set with each member's answer in r, and marks members that gave different answers.
 func join[T any](v *view, r Round[T], byID map[string]*member, set func(*member, *T)) {
 	first := map[string]*Answer[T]{}
 	for i := range r.Answers {
@@ -117,7 +117,7 @@ func join[T any](v *view, r Round[T], byID map[string]*member, set func(*member,
 	}
 }
 
-// reach follows the connections that servers report, from the connection's own server on, whose INFO nobody can forge.
+// reach marks the members that are not linked to the connected server. It starts there because that server's INFO cannot be forged.
 func (v *view) reach() {
 	v.reached = v.walk(func(m *member) []Peer {
 		v.linked = v.linked || m.routes != nil
@@ -128,8 +128,8 @@ func (v *view) reach() {
 	}
 }
 
-// core are the ids of the servers to which routes and gateways lead from the connection's own server on. It is for the judging, which
-// asks for every server: once contradictions are known, it stays as it is.
+// core returns the ids of the servers that routes and gateways link to the connected server. The result is cached, so call it only after
+// all conflicts are marked.
 func (v *view) core() map[string]bool {
 	if v.inner == nil {
 		v.inner = v.walk((*member).serverPeers)
@@ -137,7 +137,7 @@ func (v *view) core() map[string]bool {
 	return v.inner
 }
 
-// walk is the ids of the members to which links lead from the connection's own server on, that server among them.
+// walk returns the ids of the connected server and of all members reachable from it through links.
 func (v *view) walk(links func(*member) []Peer) map[string]bool {
 	found := map[string]bool{v.connected.ID: true}
 	for todo := []string{v.connected.ID}; len(todo) > 0; todo = todo[1:] {
@@ -182,7 +182,7 @@ func (m *member) serverPeers() []Peer {
 	return out
 }
 
-// settled reports whether the sets of servers are known and each has answered every request that the broker takes.
+// settled reports whether all servers are known and each has answered every request that was not refused.
 func (v *view) settled(unanswered func(id string) string, e Expect) bool {
 	if v.clusters[v.home] == nil {
 		return false
@@ -213,7 +213,7 @@ func (v *view) settled(unanswered func(id string) string, e Expect) bool {
 	return true
 }
 
-// awaitsOthers reports whether a member is configured to reach a cluster of which nothing has been heard yet.
+// awaitsOthers reports whether m has a gateway to a cluster that has not answered yet.
 func (m *member) awaitsOthers(v *view) bool {
 	for _, r := range m.varz.GatewayURLs {
 		if r.Name != m.Cluster && (v.clusters[r.Name] == nil || len(v.clusters[r.Name].members) == 0) {

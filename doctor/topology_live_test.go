@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// rows are the results of one check: status and the beginning of what was got.
+// rows returns the status and the start of Got for each result of one check.
 func rows(r *doctor.Report, id string) []string {
 	out := []string{}
 	for _, c := range r.Checks {
@@ -24,8 +24,8 @@ func rows(r *doctor.Report, id string) []string {
 	return out
 }
 
-// TestSuperclusterAndLeaf: everything proves itself, without a stated number, before the timeout; then one server after the other is
-// missing, and is named in its own cluster, whatever number answers.
+// A supercluster with a leaf node is proven complete before the timeout, without a stated count. Then each stopped server is reported as
+// missing in its own cluster.
 func TestSuperclusterAndLeaf(t *testing.T) {
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 2}}, natstest.LeafListener)
 	hub := clusters[0][0]

@@ -2,7 +2,7 @@ package doctor
 
 import "encoding/json"
 
-// SubjectUserInfo asks the server of the connection, and no other, for its own view of the user.
+// SubjectUserInfo asks the connected server, and no other, about the connection's user.
 const SubjectUserInfo = "$SYS.REQ.USER.INFO"
 
 // User is a broker's view of the doctor's credential.

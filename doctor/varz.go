@@ -12,11 +12,11 @@ import (
 
 // Varz is the part of a VARZ answer that checks read. Sizes are in bytes.
 type Varz struct {
-	Host           string          `json:"host"`         // that clients connect to, as configured
+	Host           string          `json:"host"`         // client listener's host, as configured
 	Port           int             `json:"port"`         // 0: no listener for clients
-	ConnectURLs    []string        `json:"connect_urls"` // host:port of every server that it advertises, itself included, sorted
+	ConnectURLs    []string        `json:"connect_urls"` // host:port of every advertised server, including this one; sorted
 	MaxControlLine int             `json:"max_control_line"`
-	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0: max_control_line bounds CONNECT too, as before nats-server 2.15.4
+	MaxConnectLine int             `json:"max_connect_line,omitempty"` // 0 before nats-server 2.15.4, where max_control_line also limits CONNECT
 	MaxPayload     int             `json:"max_payload"`
 	AuthTimeout    time.Duration   `json:"auth_timeout_ns"`
 	Now            time.Time       `json:"now"` // by the server's clock
@@ -24,15 +24,15 @@ type Varz struct {
 	SystemAccount  string          `json:"system_account"`
 	Operators      []string        `json:"operators"` // public keys of the trusted operators, sorted
 	FeatureFlags   map[string]bool `json:"feature_flags"`
-	ClusterPort    int             `json:"cluster_port"`  // 0: takes no routes
+	ClusterPort    int             `json:"cluster_port"`  // 0 without a cluster listener
 	RouteURLs      []string        `json:"route_urls"`    // as configured, sorted
 	Gateway        string          `json:"gateway"`       // gateway name, or ""
 	GatewayURLs    []Remote        `json:"gateways"`      // configured remote clusters by name
-	LeafPort       int             `json:"leaf_port"`     // 0: takes no leaf nodes
-	LeafAccounts   []string        `json:"leaf_accounts"` // local account of each remote that it connects to, sorted
-	MQTTPort       int             `json:"mqtt_port"`     // 0: takes no MQTT clients
-	Between        []Listener      `json:"between"`       // its listeners for other servers, by kind
-	TLS            []Certificate   `json:"tls"`           // by listener
+	LeafPort       int             `json:"leaf_port"`     // 0 without a leaf node listener
+	LeafAccounts   []string        `json:"leaf_accounts"` // local account of each configured leaf node remote, sorted
+	MQTTPort       int             `json:"mqtt_port"`     // 0 without an MQTT listener
+	Between        []Listener      `json:"between"`       // server-to-server listeners, sorted by kind
+	TLS            []Certificate   `json:"tls"`           // sorted by listener
 	JetStream      *JetStream      `json:"jetstream"`     // nil: off
 }
 
@@ -42,7 +42,7 @@ type Remote struct {
 	URLs []string `json:"urls"`
 }
 
-// Listener takes connections of other servers.
+// Listener is a server-to-server listener.
 type Listener struct {
 	Kind string `json:"kind"` // cluster, gateway, leaf
 	Host string `json:"host"` // as configured
@@ -55,23 +55,23 @@ type Certificate struct {
 	NotAfter time.Time `json:"not_after"`
 }
 
-// JetStream is the JetStream of one server. A MaxMemory or MaxStore below 0 is no limit, and so is a Most… of 0 or below.
+// JetStream is one server's JetStream state. A negative MaxMemory or MaxStore means unlimited, and so does a Most… field of 0 or less.
 type JetStream struct {
 	Domain         string        `json:"domain"`
 	Strict         bool          `json:"strict"`         // it refuses requests with unknown fields
-	Sync           string        `json:"sync,omitempty"` // how often it syncs to disk: SyncAlways, or an interval; "" where it does not say
+	Sync           string        `json:"sync,omitempty"` // "always" or the sync interval; "" if not reported
 	MaxMemory      int64         `json:"max_memory"`
 	MaxStore       int64         `json:"max_store"`
 	Memory         uint64        `json:"memory"` // in use
 	Store          uint64        `json:"store"`
-	ReservedMemory uint64        `json:"reserved_memory"` // of streams with max_bytes
+	ReservedMemory uint64        `json:"reserved_memory"` // reserved by streams with max_bytes
 	ReservedStore  uint64        `json:"reserved_store"`
-	HAAssets       int           `json:"ha_assets"` // replicated streams and consumers that it has
+	HAAssets       int           `json:"ha_assets"` // replicated streams and consumers on this server
 	APILevel       int           `json:"api_level"`
-	MostConsumers  int           `json:"most_consumers"`     // of a stream that states no number of its own
-	MostAckPending int           `json:"most_ack_pending"`   // that a consumer may ask for
-	MostDuplicates time.Duration `json:"most_duplicates_ns"` // that a stream may ask for
-	MostHAAssets   int           `json:"most_ha_assets"`     // that it takes
+	MostConsumers  int           `json:"most_consumers"`     // default consumer limit of a stream
+	MostAckPending int           `json:"most_ack_pending"`   // highest max_ack_pending allowed
+	MostDuplicates time.Duration `json:"most_duplicates_ns"` // longest duplicate window allowed
+	MostHAAssets   int           `json:"most_ha_assets"`     // limit of HAAssets
 	Meta           *Meta         `json:"meta"`               // nil: no JetStream cluster
 }
 
@@ -79,7 +79,7 @@ type JetStream struct {
 type Meta struct {
 	Leader string   `json:"leader"` // server name, "" while there is none
 	Size   int      `json:"size"`
-	Peers  []string `json:"peers"` // server names other than the one that answers, sorted
+	Peers  []string `json:"peers"` // names of the other servers, sorted
 }
 
 // meta is the meta group as the server sees it, or nil.
@@ -90,7 +90,7 @@ func (v *Varz) meta() *Meta {
 	return v.JetStream.Meta
 }
 
-// connectLine is the bound of a client's CONNECT line, and the setting that it comes from.
+// connectLine returns the size limit of a client's CONNECT line and the name of its setting.
 func (v *Varz) connectLine() (bytes int, setting string) {
 	if v.MaxConnectLine > 0 {
 		return v.MaxConnectLine, "max_connect_line"
@@ -98,7 +98,7 @@ func (v *Varz) connectLine() (bytes int, setting string) {
 	return v.MaxControlLine, "max_control_line"
 }
 
-// varzData is the data of a VARZ answer by the broker's own JSON names.
+// varzData is a VARZ answer as the server encodes it.
 type varzData struct {
 	ID             string          `json:"server_id"`
 	Version        string          `json:"version"`
@@ -267,7 +267,7 @@ func (d *jetstreamData) read(self string) *JetStream {
 		js.Sync = d.Config.SyncEvery.String()
 	}
 	if m := d.Meta; m != nil {
-		// The leader and the replicas: a server leaves itself out of its own list.
+		// The list of replicas omits the leader and the answering server.
 		names := []string{m.Leader}
 		for _, r := range m.Replicas {
 			names = append(names, r.Name)

@@ -2,7 +2,7 @@ package doctor
 
 import "golang.org/x/mod/semver"
 
-// atLeastVersion compares by semantic versioning, so 2.12.0-RC.1 is below 2.12; ok is false where either is no version.
+// atLeastVersion compares semantic versions, so 2.12.0-RC.1 is below 2.12. ok is false if either version is invalid.
 func atLeastVersion(got, floor string) (above, ok bool) {
 	got, floor = "v"+got, "v"+floor
 	if !semver.IsValid(got) || !semver.IsValid(floor) {
@@ -22,7 +22,7 @@ func lookFloor(got, floor string) (string, Status, string) {
 	return got, Pass, ""
 }
 
-// lookHardened passes always: a release between the floor and the hardened one is fit, but has known holes.
+// lookHardened always passes. A version below the hardened one works, but gets a hint because it has known security holes.
 func lookHardened(got, hardened string) (string, Status, string) {
 	if above, ok := atLeastVersion(got, hardened); !ok || !above {
 		return got + ", below the hardened version", Pass, "upgrade this server to " + hardened + " or newer, which closes known holes"

@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// accountsOf are the accounts that a doctor looks into, those of a space and the system account, with what the directory knows of
-// them: their JWTs, and of which signing keys it keeps the seed or the record.
+// accountsOf returns the accounts to examine, which are the space's and the system account. It also returns their expected state: the
+// directory's JWT and the signing keys that the directory knows.
 func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name string) ([]doctor.Account, []doctor.ExpectAccount, error) {
 	var look []doctor.Account
 	var expect []doctor.ExpectAccount
@@ -61,12 +61,12 @@ func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name 
 	if err != nil {
 		return nil, nil, err
 	}
-	// The seed of the system account's signing key is dropped once its credentials are minted: what its JWT here names is known.
+	// The seed of the system account's signing key is discarded after minting, so every key in the directory's JWT counts as known.
 	err = add(contract.SystemAccount, token, func(string) bool { return true }, nil)
 	return look, expect, err
 }
 
-// keptSigners are the signing keys of an account whose seeds are kept, or that the space's record names as scoped.
+// keptSigners returns the account's signing keys that the directory knows: it has the seed, or the key is scoped or belongs to a callout.
 func keptSigners(d *trust.Dir, info trust.SpaceInfo, acc *trust.Account) ([]string, error) {
 	var out []string
 	for key := range acc.Claims.SigningKeys {

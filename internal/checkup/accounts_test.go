@@ -34,7 +34,7 @@ func TestDoctorKnowsTheAccounts(t *testing.T) {
 		if c.Status != doctor.Pass || c.Hint != "" {
 			t.Errorf("%+v", c)
 		}
-		if c.ID == "D019" || c.ID >= "D021" { // what is judged of accounts
+		if c.ID == "D019" || c.ID >= "D021" { // the account checks
 			ran[c.ID]++
 		}
 	}

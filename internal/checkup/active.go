@@ -21,15 +21,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// activeTTL is how long what --active mints lives.
+// activeTTL is the lifetime of the credentials that --active mints.
 const activeTTL = time.Minute
 
-// active is what --active tries: a connect with the largest of the contract's fixtures, signed for a minute by the keys of the space, and
-// a schedule, by the profile of the contract that proves them; or both with the credential of --active-creds, as far as it may.
+// active sets up the probes of --active. The connect probe uses the contract's largest fixture, signed with the space's keys. The schedule
+// probe uses the contract's profile for that role. With --active-creds, both use that credential instead.
 func (c *Case) active() (*doctor.Active, error) {
 	s := c.space
 	out := &doctor.Active{Timeout: max(c.req.Timeout, doctor.DefaultActiveTimeout)}
-	var given []nats.Option // of the credential that was named
+	var given []nats.Option // from --active-creds
 	line := 0
 	var err error
 	if c.req.ActiveCreds != "" {
@@ -59,7 +59,7 @@ func (c *Case) active() (*doctor.Active, error) {
 	return out, nil
 }
 
-// connectTo connects to one address and to no other server that it tells of.
+// connectTo returns a probe that connects to exactly one address, ignoring discovered servers.
 func (s *Space) connectTo(user []nats.Option) func(context.Context, string) (string, error) {
 	return func(ctx context.Context, address string) (string, error) {
 		nc, err := s.dial(ctx, "nats://"+address, append(user, nats.IgnoreDiscoveredServers()))
@@ -71,8 +71,8 @@ func (s *Space) connectTo(user []nats.Option) func(context.Context, string) (str
 	}
 }
 
-// largest is the fixture with the longest CONNECT line, minted for this space, and that line. nil where the contract declares no fixture that
-// connects in this topology.
+// largest mints the fixture with the longest CONNECT line for this space, and returns it with the line's size. It returns nil if no fixture
+// can connect in this topology.
 func (s *Space) largest() ([]nats.Option, int, error) {
 	if s.contract.Fixtures == nil {
 		return nil, 0, nil
@@ -101,7 +101,7 @@ func (s *Space) largest() ([]nats.Option, int, error) {
 	return user, best.ConnectBytes(""), err
 }
 
-// again mints a fixture's permissions, which name the subjects of no space that there is, with the keys of this one.
+// again signs a fixture's permissions with this space's keys. The permissions name the subjects of a fictitious space.
 func (s *Space) again(o *fixtures.Order) (*mint.Credential, error) {
 	kp, acc, err := s.dir.SigningKey(s.name, trust.AccountID(s.topology.Accounts, o.Account))
 	if err != nil {
@@ -124,14 +124,14 @@ func (s *Space) again(o *fixtures.Order) (*mint.Credential, error) {
 	return issuer.Mint(r)
 }
 
-// scratch is what schedules are proved with: the stream and the subjects that the rows of the contract's profile for it name.
+// scratch is the stream and subjects for the schedule probe, taken from the rows of its profile.
 type scratch struct {
 	doctor.Scratch
 	profile *contract.Profile
 	account string
 }
 
-// scratch is nil where the contract has no profile that proves schedules, or no space is named.
+// scratch returns nil if no space is named or the contract has no profile for the schedule probe.
 func (s *Space) scratch() (*scratch, error) {
 	p := s.contract.Profiles[s.contract.Roles[contract.RoleSchedules]]
 	if p == nil || s.name == "" {
@@ -163,7 +163,7 @@ func (s *Space) scratch() (*scratch, error) {
 	return out, nil
 }
 
-// schedule proves a schedule over a connection of its own.
+// schedule returns the schedule probe, which opens its own connection.
 func (s *Space) schedule(scratch *scratch, user func() ([]nats.Option, error)) func(context.Context) (time.Duration, error) {
 	return func(ctx context.Context) (time.Duration, error) {
 		opts, err := user()

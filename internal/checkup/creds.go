@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// credentials are what the doctor judges of the credential files of a directory with these accounts, and of one more that is named. d is
-// nil where there is no space directory: then it is not known which keys may sign.
+// credentials reads the credential files in dir, and the file more if it is named. d is nil without a space directory; the valid signing
+// keys are then unknown.
 func credentials(dir string, d *trust.Dir, accounts []*trust.Account, more string) ([]doctor.Credential, error) {
 	files, err := space.HeldFiles(dir)
 	if err != nil {
@@ -45,10 +45,11 @@ func credentials(dir string, d *trust.Dir, accounts []*trust.Account, more strin
 	return out, nil
 }
 
-// signers are the accounts of a directory by public key: which keys may sign their users, and what they revoke. nil: not known.
+// signers holds the claims of a directory's accounts by public key. It is nil without a directory.
 type signers map[string]*jwt.AccountClaims
 
-// isSentinel reports whether a user permits nothing and only leads to a callout. A sentinel must not expire.
+// isSentinel reports whether a user is a callout's sentinel, which permits nothing. It is exempt from the checks because it must not
+// expire.
 func (s signers) isSentinel(user *jwt.UserClaims) bool {
 	account := s[user.IssuerAccount]
 	return account != nil && account.HasExternalAuthorization() && account.SigningKeys.Contains(user.Issuer) &&

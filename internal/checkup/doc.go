@@ -1,6 +1,6 @@
-// Package checkup makes what the doctor is asked: from a contract and a space directory, what there must be on every server, and the
-// credentials to look with, which are signed by the keys of the space for a few minutes and written nowhere.
+// Package checkup builds the doctor's input from a contract and a space directory: what to expect on every server, and short-lived
+// credentials to inspect the space with, which are never written to disk. Start at New in expect.go.
 package checkup
 
-// ClientName is what the servers know the doctor by.
+// ClientName is the connection name of the doctor.
 const ClientName = "cotalctl doctor"

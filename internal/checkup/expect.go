@@ -20,37 +20,37 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Request is what the doctor is asked for.
+// Request holds the options of one doctor run.
 type Request struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
-	Space    string // whose contract it is; "": none
+	Space    string // the space to examine; "" for none
 
-	Dir   string // space directory; where none is, the broker alone is looked at
-	Ours  bool   // it is known to be that of the broker that is asked
-	Creds string // system credential that was named; "": none
+	Dir   string // space directory; if there is none, only the servers are checked
+	Ours  bool   // Dir is known to belong to this broker
+	Creds string // file of the system credential, if one was given
 
-	Servers      int            // of the cluster; 0: as many as two agreeing sources say
+	Servers      int            // servers in the cluster; 0 requires two sources that agree on the number
 	Clusters     map[string]int // servers of further clusters, by name
 	Addresses    map[string]string
 	EqualConfig  bool
 	SingleServer bool
 	Timeout      time.Duration
 
-	Active      bool   // also connect with the largest credential, and have a schedule fire
-	ActiveCreds string // with this credential; "": with one that the keys of the space sign
+	Active      bool   // also run the connect and schedule probes
+	ActiveCreds string // credential for the probes; "" mints one with the space's keys
 }
 
-// Case is what the doctor looks at, and what it expects there.
+// Case holds what the doctor examines and what it expects to find.
 type Case struct {
 	req    Request
-	floors func() (doctor.Floors, error) // measured beside the gathering: it compiles and signs every fixture
+	floors func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
 	expect doctor.Expect
 	look   doctor.Options
 	space  *Space // nil: the directory holds no space of that name
 }
 
-// New makes the case of a contract, with everything that the directory knows where it is the broker's own.
+// New prepares a run for a contract. It uses the space directory only if that belongs to the broker.
 func New(env *space.Env, r Request) (*Case, error) {
 	c := &Case{req: r,
 		floors: beside(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) }),
@@ -63,7 +63,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	if err != nil {
 		return nil, err
 	}
-	var accounts []*trust.Account // of every space: there may be hundreds
+	var accounts []*trust.Account // of all spaces; there may be hundreds, so load them once
 	if d != nil {
 		if accounts, err = d.Accounts(); err != nil {
 			return nil, err
@@ -91,7 +91,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 	return c, nil
 }
 
-// Options are what to look at over a connection. Every connection beside it reaches the servers as it does.
+// Options returns the options for gathering over nc. Further connections use the same proxy and TLS settings as nc.
 func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 	o := c.look
 	way, err := connect.Way(nc)
@@ -123,7 +123,7 @@ func beside[T any](work func() (T, error)) func() (T, error) {
 	})
 }
 
-// Judge holds a snapshot against the case.
+// Judge compares a snapshot with what the case expects.
 func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
 	floors, err := c.floors()
 	if err != nil {
@@ -132,8 +132,8 @@ func (c *Case) Judge(s *doctor.Snapshot) (*doctor.Report, error) {
 	return doctor.Judge(s, floors, c.expect), nil
 }
 
-// sealed reports whether a contract has profiles of which one process at a time holds the credential, and so relies on a proof of which
-// connections there are.
+// sealed reports whether the contract has a sealed profile. Only one process at a time may hold such a credential, which relies on the
+// single-server proof.
 func sealed(ct *contract.Contract) bool {
 	for _, p := range ct.Profiles {
 		if p.Trust == contract.TrustSealed {
@@ -143,8 +143,7 @@ func sealed(ct *contract.Contract) bool {
 	return false
 }
 
-// directory is the space directory, where it is that of the broker that is asked: a credential of another operator says that it is not.
-// nil: there is none, or it is another broker's.
+// directory opens the space directory. It returns nil if there is none, or if the credential shows that it belongs to another broker.
 func (r Request) directory() (*trust.Dir, error) {
 	d, err := trust.Open(r.Dir)
 	if errors.Is(err, trust.ErrNotMade) {
@@ -166,7 +165,7 @@ func (r Request) directory() (*trust.Dir, error) {
 	return d, nil
 }
 
-// know adds what the directory holds of the broker and of a space.
+// know adds the directory's operator, system account and space to the expectations.
 func (c *Case) know(env *space.Env, d *trust.Dir) error {
 	ct, t, name := c.req.Contract, c.req.Topology, c.req.Space
 	e := &c.expect
@@ -208,7 +207,7 @@ func (c *Case) know(env *space.Env, d *trust.Dir) error {
 	return nil
 }
 
-// limits reads what the accounts themselves say of connections.
+// limits reads from the accounts' claims whether they admit leaf nodes or use an auth callout.
 func (c *Case) limits(accounts []*trust.Account) {
 	c.expect.LeafAccounts = map[string]bool{}
 	for _, acc := range accounts {

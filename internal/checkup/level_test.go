@@ -14,17 +14,17 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestAPILevel: the broker says of a stream which level of the API it needs, for every setting that a contract may write.
+// For every setting that a contract may use, apiLevel must match the level that the broker reports.
 func TestAPILevel(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	nc := s.Connect(t, s.User(t, jwt.Permissions{}))
-	with := map[string]shape.Config{ // what a setting does not go without
+	with := map[string]shape.Config{ // other settings that a setting requires
 		"subject_delete_marker_ttl": {"allow_msg_ttl": true},
 		"discard_new_per_subject":   {"discard": "new", "max_msgs_per_subject": 1},
 		"allow_msg_schedules":       {"allow_msg_ttl": true},
-		"mirror_direct":             nil, // of a mirror, which no contract writes
-		"sealed":                    nil, // of a stream that is there
+		"mirror_direct":             nil, // needs a mirror, which no contract declares
+		"sealed":                    nil, // only valid on an existing stream
 	}
 	seen := map[int]int{}
 	for i, key := range matrix.StreamKeys() {

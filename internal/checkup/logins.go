@@ -5,12 +5,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// declareLogins tells the doctor which accounts are meant to have MQTT clients or leaf nodes. A listener serves every space of the
-// directory, so the other spaces count too. The contract decides, not the account's JWT, which another program may have opened.
+// declareLogins tells the doctor which accounts may have MQTT clients or leaf nodes. A listener serves all spaces, so every space counts.
+// The contract decides, because another program may have changed the account's JWT.
 func (c *Case) declareLogins(d *trust.Dir, accounts []*trust.Account) {
 	for _, acc := range accounts {
 		if l := acc.Claims.Limits; l.DisallowBearer && l.LeafNodeConn == 0 {
-			continue // most accounts, for which no contract needs to be loaded
+			continue // the usual case, which needs no contract
 		}
 		l := c.loginsOf(d, acc)
 		if l.MQTT {
@@ -22,7 +22,8 @@ func (c *Case) declareLogins(d *trust.Dir, accounts []*trust.Account) {
 	}
 }
 
-// loginsOf returns what the contract of an account's space declares. One that cannot be loaded declares nothing, so the checks fail.
+// loginsOf returns the connection types that the contract of an account's space declares. If the contract cannot be loaded it returns none,
+// so the checks fail.
 func (c *Case) loginsOf(d *trust.Dir, acc *trust.Account) space.Logins {
 	ct, t := c.req.Contract, c.req.Topology
 	if acc.Space != c.req.Space {

@@ -20,11 +20,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// inspectTTL is how long an inspector's credential lives: one gathering.
+// inspectTTL is the lifetime of an inspector's credential, enough for one gathering.
 const inspectTTL = 5 * time.Minute
 
-// Space is a space of the directory as the doctor looks at it. It connects with credentials that are minted for it and written
-// nowhere.
+// Space connects to a space for the doctor, with credentials that exist only in memory.
 type Space struct {
 	env      *space.Env
 	dir      *trust.Dir
@@ -32,13 +31,13 @@ type Space struct {
 	topology *contract.Topology
 	name     string
 	replicas int
-	beside   *nats.Conn // the doctor's connection, as which the broker is reached
-	url      string     // where that one is
+	beside   *nats.Conn // the doctor's connection; further connections copy its settings
+	url      string     // URL of that connection
 
-	minting sync.Mutex // accounts are inspected side by side
+	minting sync.Mutex // accounts are inspected concurrently
 }
 
-// lookAt has a gathering look into the accounts of a space, and its judgement expect there what the contract declares.
+// lookAt adds the space's streams and inspectors to o, and the contract's declarations to e.
 func (s *Space) lookAt(o *doctor.Options, e *doctor.Expect) error {
 	var err error
 	if e.Shape, err = shapes.Declare(s.contract, s.topology, s.name, s.replicas); err != nil {

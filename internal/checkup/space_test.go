@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestDoctorLooksAtASpace: with what the directory holds and nothing else, a space that was just provisioned passes; the inspectors
-// see every stream but the auth store, of which the servers tell.
+// A freshly provisioned space passes, using only what its directory contains. The inspectors see every stream except the auth store, which
+// the servers report.
 func TestDoctorLooksAtASpace(t *testing.T) {
 	t.Parallel()
 	for _, topology := range []string{"single", "split"} {

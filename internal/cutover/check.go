@@ -19,11 +19,11 @@ import (
 // Site is what is known about the new space. Only Now is required.
 type Site struct {
 	Space, Topology string
-	Accounts        []*trust.Account // of all spaces of the directory
+	Accounts        []*trust.Account // accounts of all spaces in the directory
 	Now             time.Time
 }
 
-// Check classifies the users of an estate, and finds what those that are not new reach in the new space.
+// Check classifies the users of an inventory, and finds what the old and unknown ones can reach in the new space.
 func (c *Cut) Check(estate *inventory.Estate, site Site) (*Report, error) {
 	r := &Report{Schema: "cotalctl/cutover-check/v1", From: c.From, To: c.New.Name, Cite: c.Cite, Assumed: len(site.Accounts) == 0,
 		Mixed: []string{}, Disagreements: []string{}, NotTried: []string{},
@@ -79,7 +79,7 @@ func (s Site) account(key string) *trust.Account {
 	return nil
 }
 
-// locate finds the place of each credential. Without a directory, an account counts as the new space's if any of its users names that.
+// locate sets each credential's Place. Without a directory, an account belongs to the new space if any of its users names that space.
 func (r *Report) locate(site Site) {
 	named, renewed := map[string]bool{}, map[string]bool{}
 	for _, c := range r.Credentials {

@@ -18,7 +18,7 @@ const (
 	Unknown = "unknown"
 )
 
-// noSpace stands for the space of a credential that names none.
+// noSpace is the placeholder for a credential that names no space.
 const noSpace = "cutover-sample"
 
 // matcher finds the profiles of one contract that a credential fits, in any topology.
@@ -39,7 +39,7 @@ func newMatcher(c *contract.Contract) (*matcher, error) {
 	return m, nil
 }
 
-// profiles lists those that give every grant of the user. Tags narrow the choice; they never make a profile fit.
+// profiles returns the profiles that grant every permission of the user. Tags can rule a profile out, but never make it fit.
 func (m *matcher) profiles(u *inventory.User, space string) (fit []*contract.Profile) {
 	c, tag, claimed := m.placed[0], u.Tags[contract.Tag], holder.ClaimedProfile(u)
 	if tag != "" && tag != c.Name && (c.Base == nil || tag != c.Base.Name) {
@@ -105,7 +105,7 @@ func commonGrants(c *holder.Contract, p *contract.Profile) map[string][]subject.
 	return common
 }
 
-// classify says of which contract a user is.
+// classify determines which contract a user belongs to.
 func (c *Cut) classify(u *inventory.User, old, next *matcher) *Credential {
 	cred := newCredential(u)
 	if u.May == nil || u.May.Unknown {

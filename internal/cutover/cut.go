@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// Where a credential, or the whole cut, is in relation to the new space.
+// Locations of a credential, or of the whole cut, relative to the new space.
 const (
 	InPlace = "in place" // in one of its accounts
 	Beside  = "beside"   // in the account of another space
@@ -23,7 +23,7 @@ const (
 type Cut struct {
 	*contract.Cutover
 	Old, New *contract.Contract
-	Name     string // what New was loaded by: a name or a path
+	Name     string // the name or path that New was loaded from
 }
 
 // Load finds the new contract: the chosen one, else that of the space if it replaces another, else the default.

@@ -29,8 +29,8 @@ func must[T any](v T, err error) T {
 
 func shipped() *Cut { return must(Load(space.Choice{Default: "cotal-v0.5"}, space.Record{})) }
 
-// widest gives every subject of every row of a profile, for all identities. Everything from the first parameter on becomes ">",
-// which includes "*" for each identity, and channels of any length. A row without a subject of its own gets all of the server's.
+// widest returns the subjects of all rows of a profile, widened to all identities by replacing everything from the first parameter on with
+// ">". A row without its own subject gets all of the server's subjects.
 func widest(c *contract.Contract, t *contract.Topology, p *contract.Profile) map[string][]subject.Pattern {
 	rows, eval := map[string][]subject.Pattern{}, compile.NewEvaluator(c, t)
 	for _, row := range c.Rows {
@@ -108,7 +108,7 @@ func TestClassifyWithoutContractTag(t *testing.T) {
 			for u := range placed.Samples(p, 2) {
 				if class == Old {
 					u.Set = nil
-				} else { // as mint does; with a nonce that is no user key, it could only be new
+				} else { // as mint does; only a new credential can have a nonce that is not its user key
 					for i, e := range u.May.Sub.Allow {
 						if strings.HasPrefix(string(e.Pattern), "_INBOX_") {
 							u.May.Sub.Allow[i].Pattern = subject.Pattern("_INBOX_U" + strings.Repeat("A", 55) + ".>")

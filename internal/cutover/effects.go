@@ -21,7 +21,7 @@ const (
 	inbox   = subject.Inbox + ".cutover"
 )
 
-// Show tries the permissions of each credential that was judged on a broker of its own, and looks for the effect of each overlap.
+// Show tests each judged credential's permissions on a private broker, and tries to observe the effect of each overlap.
 func (r *Report) Show(ctx context.Context, o sandbox.Options) error {
 	o.Accounts, o.JetStream = []string{InPlace, Beside}, true
 	broker, err := sandbox.Start(o)
@@ -82,7 +82,7 @@ func written(list subject.List) (p jwt.Permission) {
 	return p
 }
 
-// trial is an old credential and an unrestricted user of the new space. After an error it does nothing more.
+// trial pairs an old credential with an unrestricted user of the new space. After an error, its methods do nothing.
 type trial struct {
 	old, peer *raw.Conn
 	err       error
@@ -108,7 +108,8 @@ func (t *trial) send(c *raw.Conn, line string) []raw.Msg {
 	return reply.Msgs
 }
 
-// delivered reports whether a message passes between the two. The server has queued it before it answers the sender.
+// delivered reports whether op carries a message between the two users. No wait is needed: the server queues the message before it answers
+// the sender.
 func (t *trial) delivered(op probe.Op) bool {
 	from, to := t.old, t.peer
 	if op.Dir == subject.Sub {
@@ -137,7 +138,7 @@ type object = map[string]any
 func (t *trial) api(request string, body object) raw.Msg {
 	var text []byte
 	if body != nil {
-		text, _ = json.Marshal(body) // it holds only texts and numbers
+		text, _ = json.Marshal(body) // cannot fail for strings and numbers
 	}
 	msg := t.answer(t.peer, subject.API+request, inbox, string(text))
 	if t.err == nil && strings.Contains(msg.Data, `"err_code"`) {

@@ -64,7 +64,7 @@ func (r *Report) ask(ctx context.Context, dialer live.Dialer, server string, c *
 	}
 	defer conn.Close()
 	ops := slices.Clone(c.ops)
-	for g := range c.user.May.Allows(subject.Sub) { // to ask about subscriptions, the connection needs one that it may make
+	for g := range c.user.May.Allows(subject.Sub) { // Ask needs an allowed subscription in order to test the others
 		ops = append(ops, probe.Sub(string(g.Pattern), g.Queue))
 	}
 	verdicts, err := conn.Ask(ops)

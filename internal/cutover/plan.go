@@ -61,9 +61,9 @@ func (p *Plan) Failed() bool {
 type Request struct {
 	space.Request        // of the new space
 	Beside        string // the old space; "" for a cut in place
-	Servers       int    // that must answer; 0: as many as they report
+	Servers       int    // servers that must answer; 0 uses the count that they report
 	DirFlag       string // for the printed commands
-	ServerFlags   string // likewise
+	ServerFlags   string // for the printed commands
 }
 
 type planner struct {
@@ -88,7 +88,7 @@ func openOld(dir, name string) (*trust.Dir, space.Record, error) {
 	return space.OpenRecorded(dir, name)
 }
 
-// Open finds the cut of a space that can be cut in place, or was.
+// Open loads the cut of a space that can be, or has been, cut in place.
 func Open(choice space.Choice, dir, name string) (*Cut, space.Record, error) {
 	_, rec, err := openOld(dir, name)
 	if err != nil {
@@ -160,7 +160,7 @@ func flag(name, value string) string {
 	return "--" + name + " " + show.Arg(value)
 }
 
-// everywhere are the flags of a command that must reach every server.
+// everywhere returns the flags for a command that must reach every server.
 func (p *planner) everywhere() string {
 	flags := strings.TrimSpace(p.req.DirFlag + " " + p.req.ServerFlags)
 	if p.req.Servers > 0 {
@@ -202,7 +202,7 @@ func (p *planner) planStores() error {
 	return nil
 }
 
-// settings are the flags that give a space that is yet to be made the choices of the old one.
+// settings returns the flags that copy the old space's settings to a new space.
 func (p *planner) settings() string {
 	var flags []string
 	for _, choice := range contract.Sorted(p.New.Settings) {

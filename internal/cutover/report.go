@@ -33,11 +33,11 @@ type Credential struct {
 	File     string     `json:"file"`
 	User     string     `json:"user"`
 	Account  string     `json:"account"`
-	Space    string     `json:"space"` // that it names
+	Space    string     `json:"space"` // the space that its permissions name
 	Class    string     `json:"class"`
 	Of       []string   `json:"of"` // contracts or generations
 	Profiles []string   `json:"profiles"`
-	Why      string     `json:"why,omitempty"` // it is unknown
+	Why      string     `json:"why,omitempty"` // why Class is Unknown
 	Place    string     `json:"place"`
 	Ended    string     `json:"ended,omitempty"` // why it can no longer log in
 	Advice   string     `json:"advice,omitempty"`
@@ -45,10 +45,10 @@ type Credential struct {
 	Notes    []*Overlap `json:"notes"`
 
 	user *inventory.User
-	ops  []probe.Op // one for each target: the witness, or else an operation that must be refused
+	ops  []probe.Op // one per target: an operation that reaches it, or else one that must be refused
 }
 
-// Overlap is something of the new space that a credential reaches.
+// Overlap is a part of the new space that a credential can reach.
 type Overlap struct {
 	Kind    string `json:"kind"` // plane, store or note
 	Name    string `json:"name"`
@@ -58,8 +58,8 @@ type Overlap struct {
 	Shown   bool   `json:"shown"` // its effect was seen
 
 	op     probe.Op
-	store  *deputy.Store   // that hands the message out
-	filter subject.Pattern // of that store's consumer
+	store  *deputy.Store   // the stream that delivers the message
+	filter subject.Pattern // filter of that stream's consumer
 }
 
 func newCredential(u *inventory.User) *Credential {
@@ -73,7 +73,7 @@ func newCredential(u *inventory.User) *Credential {
 
 func (c *Credential) mayBeOld() bool { return c.Class == Old || c.Class == Both }
 
-// Failed reports whether a credential reaches a plane or a store or is unknown, or a broker disagreed.
+// Failed reports whether a credential is unknown or reaches a plane or store, or a broker disagreed with the prediction.
 func (r *Report) Failed() bool {
 	bad := func(c *Credential) bool { return c.Class == Unknown || len(c.Errors) > 0 }
 	return len(r.Disagreements) > 0 || slices.ContainsFunc(r.Credentials, bad)

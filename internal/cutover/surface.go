@@ -22,7 +22,7 @@ type target struct {
 	Overlap
 	dir      subject.Dir
 	families []subject.Pattern
-	of       string // of a note: whom it is about
+	of       string // for a note: the contract or generation that it applies to
 }
 
 // surface is everything that is checked for the users of one account of the new space.
@@ -74,7 +74,7 @@ func (s *surface) add(kind, name, how string, dir subject.Dir, families []subjec
 	}
 }
 
-// addPlane adds a plane. Of one that is stored only in other accounts, it adds what they share with this one.
+// addPlane adds a plane. If only other accounts store it, just the subjects shared with this account count.
 func (s *surface) addPlane(name string, families []subject.Pattern) {
 	s.planes = append(s.planes, families...)
 	near := s.stores.Near(families...)

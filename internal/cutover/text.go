@@ -88,7 +88,7 @@ func (c *Credential) writeErrors(w io.Writer, verbose bool) {
 	}
 }
 
-// writeNotes prints each note once. Credentials without errors come first: for them the note is all there is to know.
+// writeNotes prints each note once. Credentials without errors come first, because a note is their only finding.
 func (r *Report) writeNotes(w io.Writer, verbose bool) {
 	var order []string
 	lines := map[string][]string{}

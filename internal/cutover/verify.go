@@ -26,7 +26,8 @@ type Server struct {
 	State string `json:"state"`
 }
 
-// planRevoke revokes "*", because other programs may have minted credentials that are on no record. An earlier revocation does not count.
+// planRevoke plans to revoke "*", because other programs may have minted credentials that are not on record. A revocation older than the
+// cut or an old credential does not count.
 func (p *planner) planRevoke() error {
 	records, err := p.dir.Issued(p.old.Space, p.env.Now())
 	if err != nil {

@@ -49,7 +49,7 @@ func isCode(err error, code int) bool {
 	return errors.As(err, &api) && api.ErrCode == code
 }
 
-// DeniedError is the broker's refusal of a publish. It arrives apart from the request, which only times out.
+// DeniedError reports that the broker refused a publish. The refusal arrives asynchronously; the request itself would only time out.
 type DeniedError struct {
 	Subject string
 	Cause   error
@@ -64,12 +64,12 @@ func (e *DeniedError) Hint() string {
 	return "a row of the contract must grant it to the profile that the tool works as"
 }
 
-// Conn is a connection that hears the broker's permission errors. Make it with [Dial].
+// Conn is a connection that reports permission errors instead of timing out. Create it with [Dial].
 type Conn struct {
 	nc     *nats.Conn
 	denied chan error
 
-	streamsRead map[string]*streamInfo // the plan of one holder asks for each stream once; nil: nothing is kept
+	streamsRead map[string]*streamInfo // cache of stream info for one holder's plan; nil disables it
 }
 
 // Dial connects and listens for permission errors, which otherwise look like timeouts.
@@ -79,7 +79,7 @@ func Dial(url string, opts ...nats.Option) (*Conn, error) {
 		if errors.Is(err, nats.ErrPermissionViolation) {
 			select {
 			case c.denied <- err:
-			default: // an unread denial is enough
+			default: // the queue is full of unread denials
 			}
 		}
 	})
@@ -101,8 +101,7 @@ func (c *Conn) Close() {
 // NATS returns the underlying connection.
 func (c *Conn) NATS() *nats.Conn { return c.nc }
 
-// request sends one message and waits for its answer, for ctx, for as long as the connection was allowed to take to connect,
-// or for the denial of this subject.
+// request sends msg and waits for the answer. It gives up when ctx ends, the connect timeout passes, or the broker denies the subject.
 func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	ctx, stop := context.WithTimeout(ctx, c.nc.Opts.Timeout)
 	defer stop()
@@ -136,8 +135,8 @@ func (c *Conn) request(ctx context.Context, msg *nats.Msg) (*nats.Msg, error) {
 	return reply, nil
 }
 
-// api calls one JetStream API subject ("STREAM.INFO.x") and decodes its answer into out. The leader of JetStream may not have acted on a new
-// account yet that every server holds: it answers that JetStream is not enabled for it, has done nothing, and is asked again.
+// api calls a JetStream API subject, such as "STREAM.INFO.x", and decodes the answer into out. It retries "JetStream not enabled for
+// account", because the JetStream leader may not have applied a new account yet.
 func (c *Conn) api(ctx context.Context, tail string, body, out any) error {
 	return c.retry(ctx, func(ctx context.Context) (bool, error) {
 		err := c.call(ctx, tail, body, out)
@@ -145,7 +144,7 @@ func (c *Conn) api(ctx context.Context, tail string, body, out any) error {
 	})
 }
 
-// retry repeats an attempt while it asks for that, within the connection's timeout.
+// retry repeats attempt while it returns again, up to the connection's timeout.
 func (c *Conn) retry(ctx context.Context, attempt func(context.Context) (again bool, err error)) error {
 	ctx, stop := context.WithTimeout(ctx, c.nc.Opts.Timeout)
 	defer stop()
@@ -174,7 +173,7 @@ func (c *Conn) call(ctx context.Context, tail string, body, out any) error {
 	if err != nil {
 		return err
 	}
-	// The server writes the key of an error in this one way; an answer without it is decoded once.
+	// Decode for an error only if the answer can contain one.
 	if out == nil || bytes.Contains(reply.Data, []byte(`"error"`)) {
 		if err := apiError(tail, reply.Data); err != nil || out == nil {
 			return err
@@ -210,13 +209,13 @@ const (
 	headerOperation = "KV-Operation"
 )
 
-// put writes one KV row over the state that was read, nil being none, and waits for the acknowledgement of the bucket's own
-// stream. A row that somebody wrote meanwhile is that writer's decision: the broker refuses (10071).
+// put writes a KV row if it is still as it was read in over (nil for no row), and waits for the bucket's acknowledgement. If another writer
+// came first, the broker refuses with error 10071.
 func (c *Conn) put(ctx context.Context, bucket, key string, value []byte, over *row) error {
 	return c.write(ctx, bucket, key, value, nats.Header{headerExpected: {over.sequence()}})
 }
 
-// del marks a KV row as deleted, as put writes one.
+// del marks a KV row as deleted, on the same condition as put.
 func (c *Conn) del(ctx context.Context, bucket, key string, over *row) error {
 	return c.write(ctx, bucket, key, nil, nats.Header{headerExpected: {over.sequence()}, headerOperation: {"DEL"}})
 }
@@ -260,7 +259,7 @@ type row struct {
 // exists reports whether there is a row, and not only its deletion marker.
 func (r *row) exists() bool { return r != nil && !r.deleted }
 
-// sequence is the row's place in its stream, 0 where there is none.
+// sequence returns the row's stream sequence, or "0" for no row.
 func (r *row) sequence() string {
 	if r == nil {
 		return "0"

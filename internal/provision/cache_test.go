@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestPushToCache: a server that keeps account JWTs in a cache answers no lookup, and skips an update of an account that it has not read
-// since it started. What its cache holds would let a revoked user in; that it does is the control.
+// A server with a cache resolver answers no lookups, and skips updates of accounts that it has not loaded. The control shows that its stale
+// cache would admit a revoked user.
 func TestPushToCache(t *testing.T) {
 	none := func(context.Context) error { return nil }
 	for _, c := range []struct {

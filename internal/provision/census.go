@@ -22,9 +22,9 @@ func SystemRequests() []string {
 
 // Census lists the servers behind one connection in the system account.
 type Census struct {
-	Names    map[string]string // of those that answer, by id
-	Silent   []string          // names that only the others report
-	Expected int               // how many there are by their own count
+	Names    map[string]string // names of the servers that answered, by id
+	Silent   []string          // servers that others report but that did not answer
+	Expected int               // the largest server count that any of them reports
 }
 
 type named struct{ ID, Name string }
@@ -47,7 +47,7 @@ func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
 			}
 		}
 		err := json.Unmarshal(msg.Data, &a)
-		peers := map[string]bool{a.Server.Name: true} // there are several routes to each
+		peers := map[string]bool{a.Server.Name: true} // a set, because routes are pooled
 		for _, route := range a.Statsz.Routes {
 			peers[cmp.Or(route.Name, a.Server.Name)] = true
 		}
@@ -89,7 +89,7 @@ func AccountByServer(ctx context.Context, nc *nats.Conn, account string, servers
 	})
 }
 
-// collect is answers within the connection's timeout, which is an error only if no server answered.
+// collect calls answers with the connection's timeout. The timeout is an error only if no server answered.
 func collect(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()

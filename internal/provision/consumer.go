@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// consumers plans the durables that stand with the space.
+// consumers plans the durables that are created with the space.
 func (p *planner) consumers(ctx context.Context) error {
 	for _, d := range contract.Sorted(p.space.Contract.Consumers) {
 		if !d.Standing || !p.here(d.Resource) {
@@ -24,10 +24,10 @@ func (p *planner) consumers(ctx context.Context) error {
 	return nil
 }
 
-// mutable are the consumer settings that an update may repair; a difference in any other one means that it is another consumer.
+// mutable lists the consumer settings that an update may repair. A difference in any other setting makes it a different consumer.
 var mutable = []string{"ack_wait", "max_deliver", "max_ack_pending", "max_waiting", "inactive_threshold", "num_replicas", "description", "backoff"}
 
-// durable plans one durable; frontier is the sequence after which one that starts there begins.
+// durable plans one durable. If it is declared to start after the frontier, it begins at frontier+1.
 func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.Scope, frontier uint64) error {
 	stream, declared, err := shape.ConsumerConfig(s, d, frontier)
 	if err != nil {
@@ -65,8 +65,8 @@ func (p *planner) durable(ctx context.Context, d *contract.Consumer, s *compile.
 	return nil
 }
 
-// setReplicas gives a durable the replicas that it states, unless a stream of its account stands with its former retention: such a
-// space keeps durables that have as many as their streams.
+// setReplicas sets the replicas that a durable declares. If a stream of the account still has its former retention, durables inherit their
+// stream's replicas instead.
 func (p *planner) setReplicas(ctx context.Context, d *contract.Consumer, declared shape.Config) error {
 	if d.Replicas == 0 {
 		return nil
@@ -101,9 +101,8 @@ func decideConsumer(a *Action, changes []shape.Change, refilter bool) {
 	}
 }
 
-// writeConsumer creates or updates a durable and compares what the broker made of it. The answer to a create carries the
-// configuration in force. The first answer after a restart of the broker does not: it is the one that a create would have had
-// then (measured), so that an update is read back.
+// writeConsumer creates or updates a durable and verifies the result. After an update it reads the consumer back, because the first answer
+// after a broker restart does not show the configuration in force (measured).
 func writeConsumer(ctx context.Context, c *Conn, verb, stream, name string, declared shape.Config) error {
 	body := map[string]any{"stream_name": stream, "config": declared, "action": verb}
 	var made struct {

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// verdict is what a difference becomes.
+// verdict is the expected action for a difference.
 type verdict struct {
 	Action string
 	Diff   []string

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// sides is a lifecycle with a durable per word of a list, which begins where the holder did.
+// sides declares a lifecycle with one durable for each word of a list, all starting at the holder's frontier.
 func sides(name string) []edit {
 	return []edit{
 		{"contract.yaml", "      - {consumer: logD}\n", "      - {consumer: logD}\n      - {consumer: sideD, each: [\"[left, right] as side\"], when: {user: present}, filter: \"{P}.log.*.{side}\"}\n"},

@@ -150,7 +150,7 @@ func (w *world) mint(c *contract.Contract, top *contract.Topology, account, prof
 	return issuer.Mint(mint.Request{Set: set, Profile: c.Profiles[profile], Name: profile, UserSeed: seed, Now: time.Now()})
 }
 
-// admin is an allow-all user of an account: a hand that changes things behind provisioning's back.
+// admin returns an unrestricted user of an account, for changes made outside provisioning.
 func (w *world) admin(t testing.TB, account string) nats.JetStreamContext {
 	t.Helper()
 	nc := w.server.Connect(t, w.accounts[account].User(t, jwt.Permissions{}))

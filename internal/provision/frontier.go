@@ -14,8 +14,8 @@ import (
 // frontierName is bound in the records of a lifecycle: {frontier.S} is the last sequence of stream S at activation.
 const frontierName = "frontier"
 
-// frontiers returns, per stream in which the lifecycle owns a durable, and whose frontier that durable or a record asks for, the
-// sequence recorded at activation, or where there is no record yet the stream's last sequence now.
+// frontiers returns the lifecycle's frontier for each stream that needs one: the sequence recorded at activation or, without a record, the
+// stream's current last sequence.
 func (l *lifecycle) frontiers(ctx context.Context) (map[string]uint64, error) {
 	out, err := l.lastSequences(ctx)
 	if err != nil {
@@ -38,7 +38,7 @@ func (l *lifecycle) lastSequences(ctx context.Context) (map[string]uint64, error
 	for _, d := range l.decl.Durables {
 		c := l.session.space.Contract.Consumers[d.Consumer]
 		if _, known := out[c.Resource]; known || d.Keep || !named[c.Resource] && c.Start != contract.StartAfterFrontier {
-			continue // not the lifecycle's own, or nobody asks
+			continue // already read, outlives the lifecycle, or needs no frontier
 		}
 		seq, err := l.lastSequence(ctx, c.Resource)
 		if err != nil {
@@ -65,8 +65,8 @@ func (l *lifecycle) lastSequence(ctx context.Context, resource string) (uint64, 
 	return info.State.Last, nil
 }
 
-// recorded replaces frontiers by those that an existing record holds. The row may have been written by anyone who can place
-// bytes on its subject, so it is parsed closed (D16): a frontier must be a number that the stream has reached.
+// recorded overwrites frontiers with those in an existing record. Any client that can publish to the row's subject may have written it, so
+// it is parsed strictly (D16): a frontier must be a sequence that the stream has reached.
 func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, frontiers map[string]uint64) error {
 	bucket, key, conn, err := l.locate(ctx, r)
 	if err != nil {
@@ -93,7 +93,7 @@ func (l *lifecycle) recorded(ctx context.Context, r *contract.LifecycleRecord, f
 	return nil
 }
 
-// readFrontiers walks a declared value beside a stored one and collects what stands where the declaration says {frontier.X}.
+// readFrontiers collects the values in v at the positions where the declaration n has {frontier.X}.
 func readFrontiers(n contract.Node, v any, out map[string]uint64) error {
 	if n.Map != nil {
 		m, ok := v.(map[string]any)
@@ -133,7 +133,7 @@ func frontierOf(n contract.Node) (string, bool) {
 	return path[1], true
 }
 
-// nameFrontiers collects the streams whose frontiers stand in the node.
+// nameFrontiers collects the streams whose frontiers n refers to.
 func nameFrontiers(n contract.Node, out map[string]bool) {
 	if n.Text != nil {
 		for _, path := range n.Text.Paths() {
@@ -150,7 +150,7 @@ func nameFrontiers(n contract.Node, out map[string]bool) {
 	}
 }
 
-// namesFrontier reports whether a frontier stands anywhere in the node.
+// namesFrontier reports whether n refers to any frontier.
 func namesFrontier(n contract.Node) bool {
 	named := map[string]bool{}
 	nameFrontiers(n, named)

@@ -29,7 +29,7 @@ func infoOf(t *testing.T, cluster, config string) *streamInfo {
 	return &info
 }
 
-// TestGrowth: when a stream's replicas count as current. Servers before 2.15 do not tell that they are at work.
+// When a stream's replicas count as current. Servers before 2.15 do not report changes in progress.
 func TestGrowth(t *testing.T) {
 	type look struct {
 		Done, Nearer bool
@@ -70,7 +70,7 @@ func TestGrowth(t *testing.T) {
 	}
 }
 
-// TestGrowthOfOldServers: without a word of the servers, the replicas count once they were current for three seconds.
+// On servers before 2.15, replicas must stay current for three seconds.
 func TestGrowthOfOldServers(t *testing.T) {
 	g := growth{want: 3, left: math.MaxInt64, look: func(context.Context) (*streamInfo, error) { return infoOf(t, all, "{}"), nil }}
 	looks := 1
@@ -84,7 +84,7 @@ func TestGrowthOfOldServers(t *testing.T) {
 	}
 }
 
-// TestGrowthFails: what no wait can mend ends it, and a server that is away does not.
+// A permanent error ends the wait, but an unreachable server does not.
 func TestGrowthFails(t *testing.T) {
 	denied := &DeniedError{Subject: "x"}
 	for name, c := range map[string]struct {

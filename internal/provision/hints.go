@@ -2,7 +2,7 @@ package provision
 
 import "strings"
 
-// remedies say what to do about a refusal that an operator can put right, by the server's own codes (nats-server errors.json).
+// remedies maps JetStream error codes (nats-server errors.json) to what the operator can do about them.
 var remedies = []struct {
 	code int
 	hint string
@@ -25,14 +25,14 @@ const (
 	hintConsumers = "cotalctl provision space NAME brings the account's limit up to date; where the stream has one of its own, raise its max_consumers in the contract"
 )
 
-// Hint says what to do about what an operator can put right.
+// Hint says what to do next, or returns "" if no remedy is known.
 func (e *APIError) Hint() string {
 	for _, r := range remedies {
 		if r.code == e.ErrCode {
 			return r.hint
 		}
 	}
-	switch { // the codes of these have other causes too
+	switch { // these errors share their codes with other causes
 	case strings.Contains(e.Description, "no space left"):
 		return hintSpace
 	case strings.Contains(e.Description, "unknown field"):

@@ -8,7 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// TestHints holds the codes to the server's own names for them.
+// TestHints checks the error codes against the server's constants.
 func TestHints(t *testing.T) {
 	tried := 0
 	for id, want := range map[server.ErrorIdentifier]string{
@@ -35,7 +35,7 @@ func TestHints(t *testing.T) {
 	}
 }
 
-// TestHintsByDescription: a server that is too old or too limited for a contract is told by the text of its refusal.
+// A server that is too old or too limited is recognized by the text of its error.
 func TestHintsByDescription(t *testing.T) {
 	for _, tt := range []struct{ description, want string }{
 		{`invalid JSON: json: unknown field "allow_batched"`, hintTooOld},

@@ -41,7 +41,7 @@ func (h Holders) Provision(ctx context.Context, params map[string]any) error {
 	return h.apply(ctx, params, (*Session).PlanLifecycle)
 }
 
-// Remove removes them.
+// Remove deletes the holder's records and durables.
 func (h Holders) Remove(ctx context.Context, params map[string]any) error {
 	return h.apply(ctx, params, (*Session).PlanRemoval)
 }

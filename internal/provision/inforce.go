@@ -14,8 +14,8 @@ const (
 	pingAccount     = "$SYS.REQ.SERVER.PING.ACCOUNTZ"
 )
 
-// LoadAccount has every server read an account from its resolver, as the account's next client would: a request for its connections does
-// that. It is sent over a connection in the system account that may publish it.
+// LoadAccount makes every server load an account from its resolver, as the account's next client would. It does so with a CONNZ request,
+// which nc must be allowed to publish in the system account.
 func LoadAccount(ctx context.Context, nc *nats.Conn, account string, servers int) error {
 	request := fmt.Appendf(nil, `{"acc":%q,"limit":1}`, account)
 	if err := gather(ctx, nc, pingConnections, request, servers, func([]byte) error { return nil }); err != nil {
@@ -24,7 +24,8 @@ func LoadAccount(ctx context.Context, nc *nats.Conn, account string, servers int
 	return nil
 }
 
-// AccountInForce is [LookupAccount] for servers that do not listen to a lookup: the JWTs that they work by.
+// AccountInForce returns the account JWTs that the servers enforce. Use it instead of [LookupAccount] for servers that do not answer
+// lookups.
 func AccountInForce(ctx context.Context, nc *nats.Conn, account string, servers int) ([]string, error) {
 	if err := LoadAccount(ctx, nc, account, servers); err != nil {
 		return nil, err

@@ -16,13 +16,13 @@ type lifecycle struct {
 	session *Session
 	decl    *contract.Lifecycle
 	scope   *compile.Scope
-	profile string           // that does the work
-	input   compile.Input    // of that profile
+	profile string           // the profile that does the work
+	input   compile.Input    // parameters of that profile
 	conns   map[string]*Conn // by account; each credential is pinned to this one holder
 }
 
-// PlanLifecycle plans the records and durables of one holder: first the records, which fix the activation frontiers, then the
-// durables that start after them, so that a run killed in between continues with the same frontiers.
+// PlanLifecycle plans the records and durables of one holder. The records come first because they fix the frontiers at which the durables
+// start, so a run that is killed in between resumes with the same frontiers.
 func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Input) (*Plan, error) {
 	l, err := s.lifecycle(name, in)
 	if err != nil {
@@ -58,8 +58,8 @@ func (s *Session) PlanLifecycle(ctx context.Context, name string, in compile.Inp
 	return plan, l.refuseFull(ctx, plan.Actions)
 }
 
-// durables calls do for every durable of this holder, in the order of their declaration, each with the filter that it has here.
-// Two of one name are refused: the second would take the first one over.
+// durables calls do for each of the holder's durables, in declaration order, with its filter set. It rejects duplicate names, because the
+// second durable would replace the first.
 func (l *lifecycle) durables(do func(*contract.LifecycleDurable, *contract.Consumer, *compile.Scope) error) error {
 	taken := map[string]bool{}
 	for i := range l.decl.Durables {
@@ -86,7 +86,7 @@ func (l *lifecycle) durables(do func(*contract.LifecycleDurable, *contract.Consu
 	return l.scope.Unused()
 }
 
-// durableName is where a durable stands and its name there.
+// durableName returns a durable's stream and name.
 func durableName(s *compile.Scope, c *contract.Consumer) (stream, name string, err error) {
 	if stream, err = s.StreamName(c.Resource); err != nil {
 		return "", "", err
@@ -95,8 +95,7 @@ func durableName(s *compile.Scope, c *contract.Consumer) (stream, name string, e
 	return stream, name, err
 }
 
-// lifecycle binds a declared lifecycle to a holder's parameters. The profile that does the work takes those of the holder's
-// parameters that it declares itself.
+// lifecycle binds a declared lifecycle to a holder's parameters. The working profile receives only the parameters that it declares.
 func (s *Session) lifecycle(name string, in compile.Input) (*lifecycle, error) {
 	decl, ok := s.space.Contract.Lifecycles[name]
 	if !ok {
@@ -165,8 +164,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 		return Action{}, err
 	}
 	if l.decl.Once && existing != nil && existing.deleted {
-		// A lifecycle ends once: a successor takes an identity of its own, so that no credential or durable of the
-		// retired one fits it.
+		// A successor must use a new identity, so that the retired holder's credentials and durables do not apply to it.
 		a.Action, a.Reason = Refuse, "this lifecycle was retired, and one is never reused: take a new identity"
 		return a, nil
 	}
@@ -182,7 +180,7 @@ func (l *lifecycle) record(ctx context.Context, r *contract.LifecycleRecord, fro
 	return a, nil
 }
 
-// recordValue is the row as it is written now. An added list stands in it even if it is empty: only an older row lacks it.
+// recordValue encodes the row. It always writes the lists in r.Added, even if empty, so only older rows lack them.
 func (l *lifecycle) recordValue(r *contract.LifecycleRecord, frontiers map[string]uint64) ([]byte, error) {
 	v, err := l.scope.WithNumbers(frontierName, frontiers).Node(r.Value)
 	if err != nil {
@@ -198,7 +196,7 @@ func (l *lifecycle) recordValue(r *contract.LifecycleRecord, frontiers map[strin
 	return json.Marshal(v)
 }
 
-// recordDiff lists what a write would change. That an older row lacks the added lists is no reason to write it.
+// recordDiff lists what a write would change. It returns nothing if the stored row only lacks the lists in r.Added.
 func recordDiff(r *contract.LifecycleRecord, stored, data []byte) ([]string, error) {
 	var old, want shape.Config
 	if err := shape.Unmarshal(stored, &old); err != nil {

@@ -56,7 +56,7 @@ func (w *world) publish(t *testing.T, n int) {
 	}
 }
 
-// bucket is the table of the space, by hand.
+// bucket opens the space's table as an unrestricted user.
 func (w *world) bucket(t *testing.T, account string) nats.KeyValue {
 	t.Helper()
 	kv, err := w.admin(t, account).KeyValue("tiny_main")
@@ -92,7 +92,7 @@ func TestLifecycle(t *testing.T) {
 		w.publish(t, 3)
 		p := w.activate(t, c)
 		wantLines(t, p, "create record tiny_main/user.alice", "create consumer LOG_main/log_alice")
-		w.publish(t, 2) // after the plan: the frontier is the plan's
+		w.publish(t, 2) // messages after planning must not move the frontier
 		apply(t, p)
 		if d := cmp.Diff(`{"since":{"LOG":3},"topics":["news"]}`, row(t, w.bucket(t, tableAccount(topology)))); d != "" {
 			t.Error(d)
@@ -122,8 +122,7 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
-// TestFrontierSurvives: stopped between record and durable, with messages in between, the next run starts where the first
-// would have.
+// If a run stops between record and durable, the next run uses the recorded frontier, even if messages arrived in between.
 func TestFrontierSurvives(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t)
@@ -167,7 +166,7 @@ func TestDurableThatStartsEarlier(t *testing.T) {
 	apply(t, w.activate(t, c)) // control
 }
 
-// TestHostileRow: whoever can place bytes on the record's subject cannot move the frontier silently.
+// A client that can write to the record's subject cannot move the frontier unnoticed.
 func TestHostileRow(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t)

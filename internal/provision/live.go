@@ -16,7 +16,7 @@ const (
 	pageSize = 64 // connections in one answer: each carries its whole JWT
 )
 
-// LiveUser is who is connected to an account.
+// LiveUser is a user that is connected to an account.
 type LiveUser struct {
 	User, Issuer      string // public keys: of the user, and of the key that signed it
 	Name              string
@@ -48,8 +48,8 @@ type connections struct {
 	} `json:"error"`
 }
 
-// LiveUsers asks each of so many servers who is connected to an account, over a connection in the system account that may
-// publish the request. A user with several connections is named as often.
+// LiveUsers returns an account's connected users on the given number of servers, once for each connection. nc must be a system-account
+// connection that may request CONNZ.
 func LiveUsers(ctx context.Context, nc *nats.Conn, account string, servers int) ([]LiveUser, error) {
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
@@ -65,7 +65,7 @@ func LiveUsers(ctx context.Context, nc *nats.Conn, account string, servers int) 
 	return out, err
 }
 
-// Connections lists an account's connections on so many servers. The connection's timeout applies to each page.
+// Connections lists an account's connections on the given number of servers. The connection's timeout applies to each page.
 func Connections(ctx context.Context, nc *nats.Conn, account string, servers int, subscriptions bool) ([]Connection, error) {
 	var out []Connection
 	for offset, more := 0, true; more; offset += pageSize {

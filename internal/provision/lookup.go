@@ -10,12 +10,11 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// lookupQuiet is how long a further server is waited for once one has answered a lookup: not all of them keep account JWTs.
+// lookupQuiet is how long to wait for more answers after the first one. Not every server answers a lookup.
 const lookupQuiet = 250 * time.Millisecond
 
-// LookupAccount returns the account JWTs that servers hold, over a connection in the system account that may publish the lookup: each
-// differing one once, sorted, "" for a server that holds none. It waits for as many answers as there are servers, 0 for a number that
-// is not known, as long as they come.
+// LookupAccount returns the distinct account JWTs in the servers' resolvers, sorted, with "" for a server that has none. nc must be a
+// system-account connection that may publish the lookup. servers is the number of answers to expect, or 0 if unknown.
 func LookupAccount(ctx context.Context, nc *nats.Conn, account string, servers int) ([]string, error) {
 	var held []string
 	err := gather(ctx, nc, fmt.Sprintf(claimsLookup, account), nil, servers, func(body []byte) error {
@@ -29,7 +28,8 @@ func LookupAccount(ctx context.Context, nc *nats.Conn, account string, servers i
 	return slices.Compact(held), nil
 }
 
-// gather hands on the answers of so many servers, 0 for a number that is not known: those that come without a pause.
+// gather passes answers to take until the given number of servers has answered (0 if unknown), or lookupQuiet has passed since the first
+// answer.
 func gather(ctx context.Context, nc *nats.Conn, subject string, body []byte, servers int, take func([]byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()

@@ -11,8 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestLookupAccount: one server of three that holds an older JWT is seen, whichever server the connection is to, and a push brings
-// all of them to one again.
+// The lookup finds an older JWT on one of three servers, through any server. A push makes them agree again.
 func TestLookupAccount(t *testing.T) {
 	servers := natstest.StartCluster(t, 3, natstest.FullResolver(t))
 	app := servers[0].Account

@@ -20,7 +20,7 @@ type Ownership int
 const (
 	Owned      Ownership = iota // it has the policy's mark, or is to be created
 	Adopted                     // it gets the mark now
-	Unmarked                    // it is declared, and exists without the mark
+	Unmarked                    // declared, but exists without the mark
 	Unmanaged                   // manage: false
 	Absent                      // manage: false, and it does not exist
 	Remote                      // in another JetStream domain
@@ -28,7 +28,7 @@ const (
 	Undeclared                  // it has no mark, and is not declared
 )
 
-// Store is what the plan of a policy knows about a stream beside its action.
+// Store describes a stream in the plan of a policy.
 type Store struct {
 	Ownership Ownership
 	Messages  uint64
@@ -70,7 +70,7 @@ func (p *planner) policyResources(ctx context.Context) error {
 	return nil
 }
 
-// orderUpdates puts a stream that gives up a subject before the one that takes it, and refuses streams that wait for each other.
+// orderUpdates moves a stream that gives up a subject ahead of the stream that takes it. It refuses a cycle.
 func (p *planner) orderUpdates(declared map[string]shape.Config) {
 	for rest := p.actions; len(rest) > 0 && rest[0].Action == Update; rest = rest[1:] {
 		next := slices.IndexFunc(rest, func(a Action) bool {

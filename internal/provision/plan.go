@@ -18,7 +18,7 @@ const (
 	KindKey        = "key"
 	KindRecord     = "record"
 	KindCredential = "credential"
-	KindConfig     = "config" // a file of the directory that names places
+	KindConfig     = "config" // a file in the space directory that contains paths
 
 	Create = "create"
 	Update = "update"
@@ -34,11 +34,11 @@ type Action struct {
 	Account string   `json:"account"`
 	Action  string   `json:"action"`
 	Diff    []string `json:"diff"`
-	Reason  string   `json:"reason,omitempty"` // of a refusal, with what to do
-	Store   *Store   `json:"-"`                // of a stream in the plan of a policy
+	Reason  string   `json:"reason,omitempty"` // why the action is refused, and what to do
+	Store   *Store   `json:"-"`                // set for streams in the plan of a policy
 
 	apply  func(context.Context) error
-	growth *growth // nil: it is done once it is applied
+	growth *growth // set if replicas must catch up after apply
 }
 
 // Plan is what would change, in the order in which it would be applied.
@@ -48,7 +48,7 @@ type Plan struct {
 	Actions []Action `json:"actions"`
 }
 
-// Refused returns the actions that a gate refuses.
+// Refused returns the refused actions.
 func (p *Plan) Refused() []Action {
 	var out []Action
 	for _, a := range p.Actions {
@@ -70,12 +70,12 @@ func (p *Plan) Pending() int {
 	return n
 }
 
-// Drift counts the updates that would bring the broker back to what the contract and the parameters say. Whether a record was changed
-// by somebody else or its holder's parameters were, a plan cannot know.
+// Drift counts the updates that would bring the broker back to the contract and its parameters. A plan cannot tell whether a record was
+// edited or its holder's parameters changed, so both count.
 func (p *Plan) Drift() int {
 	n := 0
 	for _, a := range p.Actions {
-		if a.Action == Update && a.Kind != KindConfig { // that names where the directory lies, of which no contract speaks
+		if a.Action == Update && a.Kind != KindConfig { // a config update only follows a moved directory
 			n++
 		}
 	}
@@ -113,8 +113,8 @@ func (e *StepError) Hint() string {
 	return "run it again once this is put right: what was done stays done"
 }
 
-// Apply carries out a plan in order. It refuses a plan with refusals before the first step. after, which may be nil, hears of
-// every step that was done. Streams whose number of replicas changed are waited for at the end, all at once.
+// Apply runs the plan's steps in order, or none if any is refused. after, if not nil, is called for each finished step. At the end Apply
+// waits for all streams whose number of replicas changed.
 func (p *Plan) Apply(ctx context.Context, after func(Action)) error {
 	if refused := p.Refused(); len(refused) > 0 {
 		return &RefusedError{refused}

@@ -21,12 +21,12 @@ const (
 	lookupRetry = 50 * time.Millisecond
 )
 
-// Push gives an account JWT to servers, over a connection in the system account that may publish the claims update and lookup, and
-// waits no longer than the connection was allowed to take to connect. Each of the named servers must take it, and then answer a lookup with
-// it: it is applied after it is acknowledged. Servers are named by id; none named is one, whichever answers.
+// Push sends an account JWT to the servers with the given ids, or to any one server if there are none. nc must be a system-account
+// connection that may publish the claims update and lookup. Servers acknowledge before they apply the JWT, so Push also waits until lookups
+// return it, up to the connect timeout.
 //
-// A server whose resolver is a cache answers no lookup, and has applied what it acknowledges. It skips an account that it has not read from
-// its cache since it started, and would read an old JWT there: load has it read that now, and it is told again.
+// A server with a cache resolver answers no lookups and applies before it acknowledges. But it skips an account that it has not loaded
+// since it started, and would later load the old JWT from its cache. Push then calls load and sends the JWT again.
 func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []string, load func(context.Context) error) error {
 	claims, err := jwt.DecodeAccountClaims(accountJWT)
 	if err != nil {
@@ -52,7 +52,7 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 // ErrNotCached is the error of a push that every server skipped, also after it tried to load the account. No user of the account can connect.
 var ErrNotCached = errors.New("every server has a resolver of type cache, which takes no new account")
 
-// tell has each server take an account JWT, and counts those that keep it in a cache, and those of them that skipped it.
+// tell sends the JWT to the servers. It counts those with a cache resolver, and those that skipped the update.
 func tell(ctx context.Context, nc *nats.Conn, account, accountJWT string, servers []string) (caches, skipped int, err error) {
 	missing := slices.Clone(servers)
 	err = answers(ctx, nc, claimsUpdate, []byte(accountJWT), func(msg *nats.Msg) (bool, error) {
@@ -69,7 +69,7 @@ func tell(ctx context.Context, nc *nats.Conn, account, accountJWT string, server
 	return caches, skipped, silent(err, missing)
 }
 
-// held asks until so many servers answer with the JWT.
+// held repeats a lookup until the given number of servers return accountJWT.
 func held(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, accountJWT string, servers int) error {
 	for servers > 0 {
 		same, left := 0, servers
@@ -107,7 +107,7 @@ func silent(err error, missing []string) error {
 	return fmt.Errorf("no answer of server %s: %w", strings.Join(missing, ", "), err)
 }
 
-// answers sends a request and hands on every answer until take has enough, or fails.
+// answers sends a request and passes each answer to take, until take has enough or fails.
 func answers(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (enough bool, err error)) error {
 	inbox := nc.NewInbox()
 	sub, err := nc.SubscribeSync(inbox)
@@ -122,7 +122,7 @@ func answers(ctx context.Context, nc *nats.Conn, subject string, body []byte, ta
 	if err := nc.FlushWithContext(ctx); err != nil {
 		return err
 	}
-	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) { // it stands before the answer to the flush
+	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) { // a denial arrives before the flush returns
 		return unanswered(nc, subject, last)
 	}
 	for {
@@ -136,10 +136,10 @@ func answers(ctx context.Context, nc *nats.Conn, subject string, body []byte, ta
 	}
 }
 
-// ErrNobody: no server listens to a request. Those whose resolver is a cache, or in memory, do not listen to a lookup.
+// ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
 var ErrNobody = errors.New("no server answers, want one with a full resolver and a connection in its system account")
 
-// unanswered says why a request had no answer: the broker reports a refused publish apart from it.
+// unanswered explains a failed request. It checks the connection's last error, because denials arrive asynchronously.
 func unanswered(nc *nats.Conn, subject string, err error) error {
 	last := nc.LastError()
 	switch {

@@ -149,7 +149,7 @@ func TestPushAccountRefused(t *testing.T) {
 			}
 		})
 	}
-	// Of another operator: the resolver stores any well-formed account (measured), and login is where the operator is checked.
+	// The resolver stores an account of another operator too (measured). The operator is checked only at login.
 	if err := provision.Push(t.Context(), pushConn(t, d, s, "may"), foreign.JWT, nil, nil); err != nil {
 		t.Errorf("foreign account: got %v, want it stored: what guards is the check at login", err)
 	}
@@ -169,7 +169,7 @@ func TestPushAccountRefused(t *testing.T) {
 	}
 }
 
-// TestPush: each server that is named must answer; one that is not there is missed, and named.
+// Every named server must answer, and the error names a silent one.
 func TestPush(t *testing.T) {
 	d, s := pushBroker(t)
 	old := pushAccount(t, d, "late", nil)

@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// PlanRemoval plans the exact removal of one holder: the durables that do not outlive it, then its records. What exists is read
-// as the creating profile; what is removed is removed as the removing one.
+// PlanRemoval plans the removal of one holder: first the durables that end with it, then its records. It reads as the creating profile and
+// deletes as the removing profile.
 func (s *Session) PlanRemoval(ctx context.Context, name string, in compile.Input) (*Plan, error) {
 	l, err := s.lifecycle(name, in)
 	if err != nil {

@@ -12,13 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// A change of the number of replicas is answered before a new replica holds anything. The servers copy afterwards, all streams at the
-// same time, and come back to an unfinished one every five seconds (nats-server migrateMetaRetryInterval).
+// The server acknowledges a change of replicas before it has copied anything. It then copies all streams at once, and retries an unfinished
+// one every five seconds (nats-server migrateMetaRetryInterval).
 const (
 	standstill = time.Minute
 	lookEvery  = 250 * time.Millisecond
 
-	// steadyLooks is for servers before 2.15, which tell of no end: in the first second they call a replica current that holds nothing yet.
+	// steadyLooks is how many polls in a row must find all replicas current on servers before 2.15. Those do not report when a change is
+	// done, and for the first second they call an empty replica current.
 	steadyLooks = 12
 
 	// atWork is how many operations a replica may be behind its leader on a busy stream.
@@ -34,7 +35,7 @@ type peers struct {
 		Offline bool   `json:"offline"`
 		Lag     int64  `json:"lag"`
 	} `json:"replicas"` // without the leader
-	// Desired is there while the servers are at work on a change of the stream's servers or of those of its consumers (from 2.15 on).
+	// Desired is set while the servers move the replicas of the stream or its consumers (2.15 and later).
 	Desired *struct {
 		Origin *struct {
 			Replicas int64 `json:"replicas"`
@@ -42,7 +43,7 @@ type peers struct {
 	} `json:"desired"`
 }
 
-// changing reports whether a change to so many replicas was begun and is not done.
+// changing reports whether a change to want replicas is in progress.
 func (p *peers) changing(want int64) bool {
 	switch {
 	case p == nil:
@@ -58,7 +59,7 @@ func (p *peers) changing(want int64) bool {
 	return false
 }
 
-// current is how many servers hold all of the stream, and what is to be said of the others.
+// current counts the up-to-date replicas, including the leader, and describes the others.
 func (p *peers) current() (n int64, others []string) {
 	if p == nil || p.Leader == "" {
 		return 0, []string{"no leader"}
@@ -79,21 +80,21 @@ func (p *peers) current() (n int64, others []string) {
 	return n, others
 }
 
-// growth is a stream whose number of replicas was changed, until all of them are current.
+// growth tracks a stream whose number of replicas changed, until all are current.
 type growth struct {
 	declared shape.Config
 	want     int64         // replicas
-	patience time.Duration // how long to go on while none comes nearer
+	patience time.Duration // how long to wait without progress
 	look     func(context.Context) (*streamInfo, error)
 
-	told   bool   // the servers have said that they are at work, so that they will say when they are done
-	steady int    // looks in a row that found nothing missing
-	left   int64  // the least that was ever missing
-	seen   string // what the last look found
+	told   bool   // the servers report changes in progress, so they will report the end too
+	steady int    // consecutive polls with all replicas current
+	left   int64  // the smallest remaining work seen so far
+	seen   string // description of the last poll
 }
 
-// follow makes an action wait for the replicas of its stream where their number changes, or where an earlier run did not wait to the
-// end. It reports whether that is all there is to do.
+// follow makes an action wait for its stream's replicas, if their number changes or an earlier run left a change unfinished. It reports
+// whether waiting is all that remains to do.
 func (p *planner) follow(a *Action, actual *streamInfo, changes []shape.Change, declared shape.Config) bool {
 	want, name := shape.Number(declared[replicas]), a.Name
 	changed := slices.ContainsFunc(changes, func(c shape.Change) bool { return c.Field == replicas })
@@ -119,7 +120,7 @@ func (p *planner) follow(a *Action, actual *streamInfo, changes []shape.Change, 
 	return resumed && len(changes) == 0
 }
 
-// next looks once. It reports whether every replica is current, and whether less is missing than ever before.
+// next polls once. It reports whether all replicas are current, and whether there was progress.
 func (g *growth) next(ctx context.Context) (done, nearer bool, err error) {
 	info, err := g.look(ctx)
 	var denied *DeniedError
@@ -128,7 +129,7 @@ func (g *growth) next(ctx context.Context) (done, nearer bool, err error) {
 		return false, false, ctx.Err()
 	case errors.As(err, &denied):
 		return false, false, err
-	case err != nil: // a server that is away comes back, or the wait ends
+	case err != nil: // the server may come back before the wait times out
 		g.steady, g.seen = 0, err.Error()
 		return false, false, nil
 	case info == nil:
@@ -155,7 +156,7 @@ func (g *growth) next(ctx context.Context) (done, nearer bool, err error) {
 	return true, true, nil
 }
 
-// left puts what is missing into one number: whole replicas first, then operations.
+// left measures the remaining work as one number. Missing replicas outweigh lagging operations.
 func (p *peers) left(want int64) int64 {
 	n, _ := p.current()
 	left := max(want-n, n-want) << 48
@@ -169,8 +170,8 @@ func (p *peers) left(want int64) int64 {
 
 // LaggingError says that replicas were not current in time.
 type LaggingError struct {
-	Seen   string // of one stream
-	Others int    // streams that are not done either
+	Seen   string // state of the first unfinished stream
+	Others int    // number of other unfinished streams
 }
 
 func (e *LaggingError) Error() string {
@@ -185,13 +186,13 @@ func (e *LaggingError) Hint() string {
 	return "the servers go on copying: run it again to wait for the rest, or with a longer --timeout"
 }
 
-// late reports whether a request had no answer in its time. What it asked for may still be done: while the servers place the replicas of a
-// thousand consumers, they answer nothing else.
+// late reports whether a request timed out. It may still take effect: servers answer nothing else while they place the replicas of a
+// thousand consumers.
 func late(ctx context.Context, err error) bool {
 	return ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded)
 }
 
-// settle waits until the replicas of every stream are current, for as long as some come nearer.
+// settle waits until the replicas of every stream are current. It gives up when progress stops.
 func settle(ctx context.Context, growing []Action, done int, after func(Action)) error {
 	if len(growing) == 0 {
 		return nil

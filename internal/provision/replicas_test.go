@@ -18,8 +18,8 @@ var scaled = []edit{
 	{"rows.yaml", "- {id: KEEP-INDEX,", "- {id: SCALE-TABLE, profile: scaler, api: \"STREAM.UPDATE.{table}\", class: mediated, cite: \"§4\"}\n- {id: KEEP-INDEX,"},
 }
 
-// TestReplicas: the number of replicas grows in place, for streams, buckets and durables, and a run that did not wait is finished by the
-// next. The servers need several seconds for it, whatever the streams hold.
+// Replicas of streams, buckets and durables are added in place, and the next run finishes an interrupted wait. This takes the servers
+// several seconds even for empty streams.
 func TestReplicas(t *testing.T) {
 	t.Parallel()
 	w, c := newWorldOn(t, "joint", natstest.StartCluster(t, 3)[0]), load(t, scaled...)
@@ -82,7 +82,7 @@ func TestReplicas(t *testing.T) {
 	}
 }
 
-// TestReplicasReadAgain: what changed after the plan is seen before the update, which would write over it.
+// The stream is read again before the update, so that a change made after planning is not overwritten.
 func TestReplicasReadAgain(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t, scaled...)

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// defaultConsumers is how many consumers a server lets a stream have, from 2.15 on, where neither the stream nor its account names a number.
+// defaultConsumers is a stream's consumer limit on servers from 2.15 on, if neither the stream nor its account sets one.
 const defaultConsumers = 1000
 
 // refuseFull refuses the durables that their stream has no room for. The broker would do so too, but only after the holder's records were
@@ -50,14 +50,14 @@ func (a *Action) newDurable() (stream string, ok bool) {
 	return stream, a.Kind == KindConsumer && a.Action == Create
 }
 
-// full says why a stream has no room for so many more consumers, or "".
+// full returns why a stream has no room for more additional consumers, or "".
 func (c *Conn) full(ctx context.Context, stream string, more int64) (string, error) {
 	info, err := c.stream(ctx, stream)
-	if err != nil || info == nil { // without a stream there is another error to come
+	if err != nil || info == nil { // a missing stream fails in a later step
 		return "", err
 	}
 	most := shape.Number(info.Config["max_consumers"])
-	if info.State.Consumers+more > defaultConsumers { // the accounts of a space name no fewer
+	if info.State.Consumers+more > defaultConsumers { // a space's accounts never have a lower limit
 		if most, err = c.mostConsumers(ctx, most, shape.Number(info.Config[replicas])); err != nil {
 			return "", err
 		}
@@ -68,8 +68,8 @@ func (c *Conn) full(ctx context.Context, stream string, more int64) (string, err
 	return fmt.Sprintf("stream %s has %d consumers, and takes %d: %s", stream, info.State.Consumers, most, hintConsumers), nil
 }
 
-// mostConsumers is how many consumers a stream may have that itself allows so many, by the rule of the server: the lower of its own
-// number and the account's, else the default. 0 is no limit, or one that this credential may not ask for.
+// mostConsumers returns the effective consumer limit of a stream whose own limit is own. Like the server, it takes the lower of own and the
+// account's limit, or else the default. 0 means unlimited, or that this credential may not ask.
 func (c *Conn) mostConsumers(ctx context.Context, own, copies int64) (int64, error) {
 	type tier struct {
 		Limits struct {

@@ -36,7 +36,7 @@ func TestFullStream(t *testing.T) {
 	}
 }
 
-// TestRefusedConsumer: what only the broker knows it refuses itself, and the error says what to do.
+// If only the broker knows the limit, it refuses the consumer, and the error has a hint.
 func TestRefusedConsumer(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint", func(o *server.Options) { o.JetStreamLimits.DefaultMaxConsumers = 1 }), load(t)
@@ -48,7 +48,7 @@ func TestRefusedConsumer(t *testing.T) {
 	}
 }
 
-// TestRoom: how many consumers a stream takes where it names no number, as a broker tells it that has a thousand of them.
+// The consumer limit of a stream that sets none, on a broker that reports a thousand consumers.
 func TestRoom(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, "joint", func(o *server.Options) { o.JetStream = false })
@@ -84,7 +84,7 @@ func TestRoom(t *testing.T) {
 		name    string
 		have    int
 		account string
-		want    string // how many it takes, "" for enough
+		want    string // the reported limit; "" if there is room
 	}{
 		{"below the default, and nobody is asked", 999, "", ""},
 		{"the account names none", 1000, limit(-1), "takes 1000"},

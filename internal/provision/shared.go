@@ -10,18 +10,18 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// sharedConn has a credential that names no holder.
+// sharedConn is a connection whose credential is not pinned to a holder.
 type sharedConn struct {
 	grants *jwt.Permissions // nil: the profile cannot be compiled without a holder
 	conn   *Conn
 	opened time.Time
 }
 
-// sharedTime is how long a shared connection takes new holders: a one-time credential ends after a minute.
+// sharedTime is how long a shared connection is reused. Its one-time credential expires after a minute.
 const sharedTime = 20 * time.Second
 
-// ShareConnections has the holders of a session, which must be worked on one after the other, share a connection in each account where
-// the contract does not pin the credential to its holder.
+// ShareConnections lets the session's holders share one connection per account, unless the contract pins the credential to its holder. The
+// caller must then process holders one at a time.
 func (s *Session) ShareConnections() { s.shared = map[[2]string]*sharedConn{} }
 
 // sharedConn returns nil where the holder needs a credential of its own.
@@ -47,7 +47,7 @@ func (l *lifecycle) sharedConn(ctx context.Context, account string) (_ *Conn, er
 	return c.conn, err
 }
 
-// grants compiles a profile with a placeholder for the user key. An error is left to whoever mints.
+// grants compiles a profile with a placeholder for the user key. It returns nil on error; minting reports the error later.
 func (sp *Space) grants(profile, account string, in compile.Input) *jwt.Permissions {
 	scope, err := compile.NewScope(sp.Contract, sp.Topology, sp.Contract.Profiles[profile], in)
 	if err != nil {

@@ -16,13 +16,12 @@ type Space struct {
 	Contract *contract.Contract
 	Topology *contract.Topology
 	Name     string
-	Settings map[string]string // names that the contract's settings bind, such as a default of a first record
-	Replicas int               // of every stream; 0 is 1
-	Adopt    []string          // of a policy: streams that get its mark
-	Single   bool              // of a policy: the broker holds one replica, whatever is declared
-	Servers  int               // of a policy: how many servers answer; 0 if that is not known
-	// Standstill is how long the wait for new replicas goes on while none comes nearer; 0 is a minute, and never less than a
-	// connection may take to open.
+	Settings map[string]string // values of the contract's settings, such as a default for an initial record
+	Replicas int               // for every stream; 0 means 1
+	Adopt    []string          // policy only: existing streams to take over
+	Single   bool              // policy only: use one replica, whatever is declared
+	Servers  int               // policy only: number of servers; 0 if unknown
+	// Standstill is how long to wait for new replicas without progress. 0 means a minute, or the connect timeout if that is longer.
 	Standstill time.Duration
 	// Connect opens a connection to an account with a credential of a profile, compiled and minted for this one use.
 	// The caller of Connect closes it.
@@ -41,22 +40,21 @@ func (sp *Space) scope() (*compile.Scope, error) {
 	return s, nil
 }
 
-// planner gathers the actions of one account over one connection; conn is nil where the account does not exist yet, so that
-// everything is to be created.
+// planner collects the actions for one account. conn is nil if the account does not exist yet, so that everything must be created.
 type planner struct {
 	space   *Space
 	scope   *compile.Scope
 	account string
 	conn    *Conn
-	lazy    func(context.Context) (*Conn, error) // for applying
+	lazy    func(context.Context) (*Conn, error) // connects when the plan is applied
 	actions []Action
 }
 
 // Session holds the connections of its plans, opened when first needed.
 type Session struct {
 	space  *Space
-	conns  map[string]*Conn          // of the space itself, by role and account
-	pinned []*Conn                   // of single lifecycles
+	conns  map[string]*Conn          // by role and account
+	pinned []*Conn                   // each pinned to one holder
 	shared map[[2]string]*sharedConn // by profile and account; nil: see ShareConnections
 }
 
@@ -82,8 +80,8 @@ func (s *Session) CloseHolders() {
 	s.pinned = nil
 }
 
-// conn is a connection to an account with the profile that provisions. One that the server has closed, as it does when the credential
-// ends, is opened anew.
+// conn returns a connection to an account with the provisioning profile. It reconnects if the server closed the last one, as it does when
+// the credential expires.
 func (s *Session) conn(ctx context.Context, account string) (*Conn, error) {
 	return s.connAs(ctx, account, contract.RoleProvision)
 }
@@ -101,7 +99,7 @@ func (s *Session) connAs(ctx context.Context, account, role string) (*Conn, erro
 	return c, nil
 }
 
-// connect opens a connection to an account with the profile of one of the tool's duties.
+// connect connects to an account with the profile that the contract assigns to role.
 func (sp *Space) connect(ctx context.Context, account, role string) (*Conn, error) {
 	profile := sp.Contract.Roles[role]
 	c, err := sp.Connect(ctx, account, profile, compile.Input{Values: map[string]any{compile.SpaceParam: sp.Name}})
@@ -111,8 +109,8 @@ func (sp *Space) connect(ctx context.Context, account, role string) (*Conn, erro
 	return c, nil
 }
 
-// Plan compares every declared stream, bucket, standing durable and first record with the broker. fresh names the accounts that
-// do not exist yet: they are not asked, everything in them is to be created.
+// Plan compares every declared stream, bucket, standing durable and initial record with the broker. fresh names accounts that do not exist
+// yet; they are planned as empty.
 func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	scope, err := s.space.scope()
 	if err != nil {
@@ -122,7 +120,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	for _, account := range s.space.Topology.Accounts {
 		p := &planner{space: s.space, scope: scope, account: account}
 		if p.nothing() && !s.space.Contract.Policy {
-			continue // nobody needs a credential there
+			continue // nothing to provision, so no credential is needed
 		}
 		p.lazy = func(ctx context.Context) (*Conn, error) { return s.conn(ctx, account) }
 		if !slices.Contains(fresh, account) {
@@ -144,7 +142,7 @@ func (s *Session) Plan(ctx context.Context, fresh []string) (*Plan, error) {
 	return plan, nil
 }
 
-// nothing reports whether no stream or bucket stands in the account: durables and first records stand where these do.
+// nothing reports whether the account has no declared stream or bucket, and hence no durable or initial record.
 func (p *planner) nothing() bool {
 	for id := range p.space.Contract.Resources {
 		if p.here(id) {

@@ -66,7 +66,7 @@ func TestPlanChangesNothing(t *testing.T) {
 	}
 }
 
-// TestDriftIsRepaired: what somebody changed by hand on an updatable stream is shown field by field and put back.
+// Manual changes to an updatable stream are listed field by field and reverted.
 func TestDriftIsRepaired(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t, edit{"resources.yaml", "protect: [deny_delete]", "protect: [deny_delete, republish, sources, allow_direct]"})
@@ -192,7 +192,7 @@ func TestDenied(t *testing.T) {
 	w.apply(t, c) // control
 }
 
-// TestNoAnswer: a request that nobody answers ends with the connection's own patience, not with the caller's.
+// An unanswered request ends at the connection's timeout, not at the caller's deadline.
 func TestNoAnswer(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint", func(o *server.Options) { o.JetStream = false }), load(t)
@@ -260,7 +260,7 @@ func TestRecords(t *testing.T) {
 	wantNone(t, w.plan(t, c))
 }
 
-// TestStandingConsumer: a mutable setting of a durable is repaired; what makes it another consumer is refused.
+// A mutable setting of a durable is repaired. A change to any other setting is refused.
 func TestStandingConsumer(t *testing.T) {
 	t.Parallel()
 	w, c := newWorld(t, "joint"), load(t)

@@ -59,7 +59,7 @@ func (p *planner) streamAction(r *contract.Resource, declared shape.Config, actu
 			write = func(ctx context.Context) error { return p.raise(ctx, name, declared) }
 		}
 		if p.follow(&a, actual, changes, declared) {
-			write = func(context.Context) error { return nil } // an earlier run has done it, and the servers are at work
+			write = func(context.Context) error { return nil } // an earlier run sent the update; only the wait remains
 		}
 	}
 	a.apply = write
@@ -70,10 +70,10 @@ func (p *planner) streamAction(r *contract.Resource, declared shape.Config, actu
 type rules struct {
 	updatable bool
 	protect   []string // settings that no update may weaken
-	grows     bool     // one that takes no other update may get more replicas
+	grows     bool     // a stream that is not updatable may still get more replicas
 }
 
-// replicas is the setting that also a create-or-verify stream may have changed, upwards.
+// replicas is the only setting of a create-or-verify stream that may change, and only upwards.
 const replicas = "num_replicas"
 
 // decide turns a difference into an action: none, an update, or a refusal where the resource is create-or-verify (D13) or the
@@ -123,10 +123,10 @@ func onlyReplicas(changes []shape.Change) bool {
 	return len(changes) == 1 && changes[0].Field == replicas
 }
 
-// streamInfo is what the broker tells of a stream.
+// streamInfo is an answer to STREAM.INFO.
 type streamInfo struct {
 	Config  shape.Config `json:"config"`
-	Cluster *peers       `json:"cluster"` // nil: the server is in none
+	Cluster *peers       `json:"cluster"` // nil on a standalone server
 	State   struct {
 		Consumers int64  `json:"consumer_count"`
 		Messages  uint64 `json:"messages"`
@@ -163,8 +163,8 @@ func (p *planner) write(ctx context.Context, verb, name string, declared shape.C
 	return writeStream(ctx, c, verb, name, declared)
 }
 
-// raise gives a create-or-verify stream more replicas. The grant reaches all of its settings, so it is held for this one request, by a
-// profile of its own; and what is sent is what the stream has now, but for the number.
+// raise adds replicas to a create-or-verify stream. The update permission covers all settings, so raise uses a separate profile for this
+// one request. It sends the stream's current configuration with only the replicas changed.
 func (p *planner) raise(ctx context.Context, name string, declared shape.Config) error {
 	c, err := p.lazy(ctx)
 	if err != nil {
@@ -193,8 +193,8 @@ func (p *planner) raise(ctx context.Context, name string, declared shape.Config)
 	return writeStream(ctx, scaler, "UPDATE", name, next)
 }
 
-// writeStream creates or updates a stream and compares what the broker made of it, because some settings silently change others
-// (docs/broker-facts.md#headers). The answer carries the configuration in force, not the one that was sent.
+// writeStream creates or updates a stream and verifies the configuration in the answer, because some settings silently change others
+// (docs/broker-facts.md#headers).
 func writeStream(ctx context.Context, c *Conn, verb, name string, declared shape.Config) error {
 	var made struct {
 		Config shape.Config `json:"config"`

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestYoungAccount: the leader of JetStream may be the last server to act on the JWT of a new account. Until it does, it answers that
-// JetStream is not enabled for it.
+// The JetStream leader may be the last server to apply a new account's JWT. Until then it answers that JetStream is not enabled for the
+// account.
 func TestYoungAccount(t *testing.T) {
 	t.Parallel()
 	servers := natstest.StartCluster(t, 3)

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// BenchmarkRecognize: a name that fits, and the worst that a stranger can give one.
+// BenchmarkRecognize measures a matching name and a worst-case hostile name.
 func BenchmarkRecognize(b *testing.B) {
 	s := declare(b, load(b), "split")
 	for name, text := range map[string]string{

@@ -9,10 +9,10 @@ import (
 	"strconv"
 )
 
-// Config is a stream or consumer configuration by JSON name, numbers as json.Number: as they are written, so that none is rounded.
+// Config is a stream or consumer configuration, keyed by JSON name. Numbers are json.Number, so none is rounded.
 type Config map[string]any
 
-// Decode reads a configuration as a broker answers it.
+// Decode parses a configuration in the server's JSON form.
 func Decode(data []byte) (Config, error) {
 	var c Config
 	if err := Unmarshal(data, &c); err != nil {
@@ -21,7 +21,7 @@ func Decode(data []byte) (Config, error) {
 	return c, nil
 }
 
-// Unmarshal decodes one JSON value, and nothing after it, with numbers as they are written.
+// Unmarshal decodes exactly one JSON value, keeping numbers as json.Number.
 func Unmarshal(data []byte, out any) error {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.UseNumber()
@@ -34,17 +34,17 @@ func Unmarshal(data []byte, out any) error {
 	return nil
 }
 
-// Number is a setting that counts, or 0.
+// Number returns a setting as an integer, or 0.
 func Number(v any) int64 {
 	n, _ := v.(json.Number)
 	i, err := n.Int64()
-	if err != nil { // "", no integer, or beyond one
+	if err != nil { // unset, not an integer, or out of range
 		return 0
 	}
 	return i
 }
 
-// normalize brings declared values to the form that decoding gives, so that both sides compare.
+// normalize converts declared values to the types that Decode returns, so that they can be compared.
 func normalize(c Config) (Config, error) {
 	out := make(Config, len(c))
 	for k, v := range c {
@@ -55,7 +55,7 @@ func normalize(c Config) (Config, error) {
 			out[k] = json.Number(strconv.Itoa(v))
 		case int64:
 			out[k] = json.Number(strconv.FormatInt(v, 10))
-		default: // whatever JSON makes of it
+		default: // round-trip through JSON
 			data, err := json.Marshal(v)
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", k, err)

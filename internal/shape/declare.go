@@ -8,10 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Space is what a contract declares for one space in one topology. It may be used by several at the same time.
+// Space is what a contract declares for one space in one topology. It is safe for concurrent use.
 type Space struct {
-	Streams  []Stream   // those of buckets too, by id
-	Durables []Consumer // that stand with the space, by id
+	Streams  []Stream   // including those behind buckets; sorted by id
+	Durables []Consumer // durables created with the space; sorted by id
 
 	c        *contract.Contract
 	t        *contract.Topology
@@ -22,17 +22,17 @@ type Space struct {
 
 // Stream is a declared stream, or the one that backs a bucket.
 type Stream struct {
-	ID      string // of the resource
+	ID      string // resource id
 	Pos     contract.Pos
-	Account string // of the topology
-	Name    string // at the broker: a bucket's stream is KV_<bucket>
+	Account string // name in the topology
+	Name    string // name at the broker; KV_<bucket> for a bucket
 	Bucket  bool
-	Update  bool // provisioning may update it; else it is create-or-verify
+	Update  bool // provisioning may update it, rather than only create or verify it
 	Config  Config
 	Protect []string // settings that no update may weaken
 }
 
-// Declare binds a contract to a space. Every stream has as many replicas; 0 is 1.
+// Declare binds a contract to a space. replicas applies to every stream; 0 means 1.
 func Declare(c *contract.Contract, t *contract.Topology, space string, replicas int) (*Space, error) {
 	scope, err := compile.NewScope(c, t, nil, compile.Input{Values: map[string]any{compile.SpaceParam: space}})
 	if err != nil {
@@ -66,7 +66,7 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 	return s, s.rows()
 }
 
-// standing adds a durable that stands with the space.
+// standing adds a durable that is created with the space.
 func (s *Space) standing(d *contract.Consumer) error {
 	stream, config, err := ConsumerConfig(s.scope, d, 0)
 	if err != nil {
@@ -110,8 +110,8 @@ func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config,
 	return normalize(out)
 }
 
-// ConsumerConfig is the stream and the complete configuration of a declared consumer in a scope that binds its name and filter.
-// frontier is the sequence after which one that starts there begins.
+// ConsumerConfig returns the stream and complete configuration of a declared consumer. s must bind its name and filter. A consumer that
+// starts after the frontier begins at sequence frontier+1.
 func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (stream string, config Config, err error) {
 	if d.Filter == nil && !d.Unpinned {
 		return "", nil, fmt.Errorf("a durable needs a filter, which the broker pins to the request")
@@ -128,7 +128,7 @@ func ConsumerConfig(s *compile.Scope, d *contract.Consumer, frontier uint64) (st
 		return "", nil, err
 	}
 	if d.Start == contract.StartAfterFrontier {
-		// The start is inclusive and a lifecycle's interval half-open: begin strictly after the frontier.
+		// opt_start_seq is inclusive, and the frontier's own message predates the lifecycle.
 		out["opt_start_seq"] = json.Number(fmt.Sprint(frontier + 1))
 	}
 	config, err = normalize(out)
@@ -180,7 +180,7 @@ func filtersOf(config Config) []string {
 	return nil
 }
 
-// settings are a consumer's but for its filter and the sequence at which it starts.
+// settings returns a consumer's configuration without its filter and start sequence.
 func settings(d *contract.Consumer, name string) Config {
 	out := Config{}
 	for k, v := range d.Config {

@@ -27,7 +27,7 @@ func (c Change) String() string {
 // durations are the settings that count nanoseconds.
 var durations = []string{"max_age", "duplicate_window", "subject_delete_marker_ttl", "ack_wait", "inactive_threshold"}
 
-// render writes one side of a change for a person: durations as such, and an absent side as what it means beside the other.
+// render formats one side of a change. Durations get units, and an unset value becomes the zero value of the other side's type.
 func (c Change) render(v, other any) string {
 	if v == nil {
 		switch other.(type) {
@@ -53,9 +53,8 @@ func (c Change) render(v, other any) string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// Diff compares what a broker holds with what is declared, sorted by field. A field that only the broker has counts where it
-// is set to anything but a zero value, since a mirror, a source or a republish added by hand is drift; the broker's own
-// "_nats." metadata is not.
+// Diff compares the broker's configuration with the declared one, sorted by field. An undeclared field with a non-zero value counts,
+// because a mirror, source or republish added by hand is drift. The server's own "_nats." metadata is ignored.
 func Diff(actual, declared Config) []Change {
 	var out []Change
 	fields := slices.Collect(maps.Keys(actual))
@@ -77,8 +76,8 @@ func Diff(actual, declared Config) []Change {
 // serverFilled are consumer settings that the broker fills in; a difference counts only where the contract declares a value.
 var serverFilled = []string{"max_ack_pending", "max_waiting", "replay_policy", "num_replicas", "metadata"}
 
-// DiffConsumer is Diff of a consumer. What the broker fills in is no difference. Where a consumer starts is one: one that starts
-// earlier than it may reads what came before its holder.
+// DiffConsumer is Diff for a consumer. It ignores defaults that the server fills in, but not the start position: a consumer that starts too
+// early reads messages that predate its holder.
 func DiffConsumer(actual, declared Config) []Change {
 	return slices.DeleteFunc(Diff(actual, declared), func(c Change) bool {
 		return c.New == nil && slices.Contains(serverFilled, c.Field)
@@ -122,22 +121,21 @@ func significant(field string, v any) any {
 	return v
 }
 
-// Weakens reports whether a change takes protection away. A setting without a known direction counts as weakened by any
-// change: the fail-closed side.
+// Weakens reports whether a change removes protection. To fail closed, any change to a setting without a known safe direction counts.
 func Weakens(c Change) bool {
 	switch {
 	case strings.HasPrefix(c.Field, "deny_") || c.Field == "sealed" || c.Field == "discard_new_per_subject":
 		return c.New == nil // true → unset
 	case strings.HasPrefix(c.Field, "allow_") || slices.Contains(opening, c.Field):
-		return c.New != nil // absence is the protection: taking one away that was added by hand is a repair
+		return c.New != nil // these are safest when unset, so removing one is a repair
 	case strings.HasPrefix(c.Field, "max_") || c.Field == "num_replicas" || c.Field == "duplicate_window":
 		return limit(c.New) < limit(c.Old)
 	}
 	return true
 }
 
-// Irreversible reports whether the broker refuses a change of an existing stream (nats-server's configUpdateCheck): it could
-// only be made anew, and its messages with it.
+// Irreversible reports whether the server refuses this change to an existing stream (nats-server's configUpdateCheck). The stream would
+// have to be recreated, losing its messages.
 func Irreversible(c Change) bool {
 	switch c.Field {
 	case "storage", "persist_mode", "allow_msg_counter":
@@ -153,7 +151,7 @@ func Irreversible(c Change) bool {
 // opening are settings that each open a way into or out of a stream, or onto its other subjects.
 var opening = []string{"no_ack", "mirror", "mirror_direct", "sources", "republish", "subject_transform", "subject_delete_marker_ttl"}
 
-// limit orders a retention bound: none at all is the weakest eviction and so the strongest protection.
+// limit converts a retention limit for comparison. No limit counts as infinite, because it keeps the most messages.
 func limit(v any) float64 {
 	n, ok := v.(json.Number)
 	if !ok {

@@ -111,7 +111,7 @@ func TestWeakens(t *testing.T) {
 	}
 }
 
-// TestDiffConsumer: what the broker fills in is no drift, what widens a durable is.
+// Defaults that the broker fills in are not drift, but a setting that widens a durable is.
 func TestDiffConsumer(t *testing.T) {
 	declared := `{"name":"d","filter_subject":"a.>","deliver_policy":"by_start_sequence","opt_start_seq":7}`
 	for _, c := range []struct {

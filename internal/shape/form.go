@@ -9,28 +9,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// most bounds the names and filters that are looked at: longer ones fit nothing. It is the broker's bound of a name (JSMaxNameLen),
-// and the format's of a subject.
+// Longer names and filters match nothing. mostName is the server's limit (JSMaxNameLen), and mostFilter is the contract format's limit for
+// a subject.
 const (
 	mostName   = 255
 	mostFilter = 1024
 )
 
-// form is what a template can become for one holder: text with places in it.
+// form is a template expanded for one holder: literal text with placeholders.
 type form []seg
 
-// seg is text, or the place of a value.
+// seg is literal text or a placeholder.
 type seg struct {
 	text  string
-	path  string         // of a place: its name in the contract, "r.endpoint"
-	typ   *contract.Type // of a place; nil: anything
-	open  string         // what stands there for a value that is absent, or ""
-	holds bool           // the path is a parameter of the holder, to which the holder's own subtrees are held
+	path  string         // the placeholder's name in the contract, such as "r.endpoint"
+	typ   *contract.Type // the placeholder's type; nil matches anything
+	open  string         // text that replaces an absent value, or ""
+	holds bool           // path is a parameter of the holder, and so limits the holder's own subtrees
 }
 
 func (g seg) place() bool { return g.path != "" }
 
-// equal reports whether two forms read the same texts the same way.
+// equal reports whether two forms match the same texts with the same values.
 func (f form) equal(other form) bool {
 	return slices.EqualFunc(f, other, func(a, b seg) bool {
 		same := a.typ == b.typ || a.typ != nil && b.typ != nil && sameScalar(a.typ, b.typ)
@@ -43,15 +43,15 @@ func sameScalar(a, b *contract.Type) bool {
 	return a.Kind == contract.TypeScalar && b.Kind == contract.TypeScalar && a.Grammar == b.Grammar
 }
 
-// reading is one reading of a text by a form: values by path.
+// reading is one way in which a form matches a text: the value of each placeholder.
 type reading struct {
 	c       *contract.Contract
 	profile *contract.Profile
-	bound   map[string]string // values, not tokens: an endpoint with its dots
-	holder  map[string]string // those of the holder's own parameters
+	bound   map[string]string // by path; decoded, so an endpoint keeps its dots
+	holder  map[string]string // the values of the holder's own parameters
 }
 
-// read calls found with every reading of a text by a form that agrees with what is bound already.
+// read calls found for every way in which f matches text without contradicting r.
 func (r reading) read(f form, text string, found func(reading)) {
 	if len(f) == 0 {
 		if text == "" {
@@ -77,7 +77,7 @@ func (r reading) read(f form, text string, found func(reading)) {
 	}
 }
 
-// with is the reading in which a place holds a token or tokens.
+// with returns r extended by matching placeholder g to token, if that is valid.
 func (r reading) with(g seg, token string) (reading, bool) {
 	have, known := r.bound[g.path]
 	switch {
@@ -102,7 +102,7 @@ func (r reading) with(g seg, token string) (reading, bool) {
 	return next, true
 }
 
-// value is the value that stands as a token: the inverse of the as-token transform, where there is one.
+// value decodes a token by reversing the as-token transform, if the type has one.
 func (g seg) value(c *contract.Contract, token string) (string, bool) {
 	switch {
 	case g.typ.Kind == contract.TypeMember:
@@ -123,7 +123,7 @@ func (g seg) value(c *contract.Contract, token string) (string, bool) {
 	return v, g.typ.Grammar.OneToken(v) == token
 }
 
-// token is how a value stands in text.
+// token encodes a value as it appears in a name or subject.
 func (g seg) token(c *contract.Contract, v string) string {
 	switch {
 	case g.typ == nil:
@@ -135,7 +135,7 @@ func (g seg) token(c *contract.Contract, v string) string {
 	return v
 }
 
-// write is a form with what is bound in its places, and their names in those that are open.
+// write fills f with the bound values. An unbound placeholder is written as {name}, and makes closed false.
 func (r reading) write(f form) (text string, closed bool) {
 	var b strings.Builder
 	closed = true

@@ -13,15 +13,15 @@ func (s *Space) Remote(st Stream) bool {
 	return s.c != nil && s.c.Resources[st.ID] != nil && s.c.Resources[st.ID].Domain != ""
 }
 
-// Unmanaged reports whether somebody else decides the settings and consumers of a declared stream.
+// Unmanaged reports whether a stream is declared with manage: false, which leaves its settings and consumers to its owner.
 func (s *Space) Unmanaged(account, stream string) bool {
 	return s.c != nil && slices.ContainsFunc(s.Streams, func(st Stream) bool {
 		return st.Account == account && st.Name == stream && s.c.Resources[st.ID] != nil && s.c.Resources[st.ID].Unmanaged
 	})
 }
 
-// StreamDiff is Diff of the settings that the contract decides. A policy leaves open the replicas that it does not state, and all
-// metadata but its mark.
+// StreamDiff is Diff limited to the settings that the contract controls. A policy ignores replicas that it does not state, and all metadata
+// except its mark.
 func (s *Space) StreamDiff(st Stream, actual Config) []Change {
 	if s.Unmanaged(st.Account, st.Name) {
 		return nil

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/spacetest"
 )
 
-// broker asks a real one as an allow-all user of each account.
+// broker calls a real broker as an unrestricted user of each account.
 type broker struct {
 	t  *testing.T
 	s  *spacetest.Space
@@ -95,7 +95,7 @@ func texts(changes []shape.Change) []string {
 	return out
 }
 
-// one is the consumer that a name is of.
+// one returns the only declared consumer that matches name.
 func one(t *testing.T, s *shape.Space, account, stream, name string) *shape.Consumer {
 	t.Helper()
 	got := s.Recognize(account, stream, name)
@@ -110,7 +110,7 @@ type oneEdit struct {
 	want    []string
 }
 
-// TestProvisioned: what provisioning makes is what is declared, and each edit by hand is told as what it is.
+// A provisioned space matches its declaration, and each manual edit shows up as the right change.
 func TestProvisioned(t *testing.T) {
 	t.Parallel()
 	c := load(t)
@@ -152,7 +152,7 @@ func (b *broker) unchanged(declared *shape.Space) {
 	}
 }
 
-// ephemerals are made by whoever uses them, and told from a durable of the same name.
+// ephemerals checks that a client's ephemeral consumer is distinguished from a durable of the same name.
 func (b *broker) ephemerals(declared *shape.Space) {
 	for _, c := range []struct{ account, stream, name, filter string }{
 		{"space", "CHAT_main", "chathist_" + owner + "-ann-" + uid, "cotal.main.chat.*.*.team"},

@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Open are the streams on which a row lets its holder create a consumer under a name of its own: as client libraries do, which make
-// one up. What stands there may fit no declared name. By name at the broker.
+// Open returns the names of the streams on which a row lets clients choose consumer names, as client libraries do. Consumers there need not
+// match a declared name.
 func (s *Space) Open() []string {
 	var out []string
 	s.each(func(row *contract.Row, at site) {
@@ -22,7 +22,7 @@ func (s *Space) Open() []string {
 		}
 		forms, err := at.forms(row.Op.Subject)
 		if err != nil {
-			return // of no form: nothing is left open by it
+			return // a subject that cannot be expanded opens nothing
 		}
 		for _, f := range forms {
 			for _, st := range s.Streams {
@@ -36,7 +36,7 @@ func (s *Space) Open() []string {
 	return slices.Compact(out)
 }
 
-// creates reports whether a form of an API tail creates consumers on a stream under any name.
+// creates reports whether f, a JetStream API subject without its prefix, can create a consumer of any name on stream.
 func (f form) creates(stream string) bool {
 	if len(f) == 0 || f[0].place() {
 		return false
@@ -45,7 +45,7 @@ func (f form) creates(stream string) bool {
 		name, ok := strings.CutPrefix(f[0].text, api+stream)
 		switch {
 		case !ok:
-		case name == "" && len(f) == 1: // the broker, or the body, says the name
+		case name == "" && len(f) == 1: // the request body or the server picks the name
 			return true
 		case strings.HasPrefix(name, ".>"), name == ".*", strings.HasPrefix(name, ".*."):
 			return true

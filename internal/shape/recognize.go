@@ -9,35 +9,36 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Consumer is a consumer as the contract declares it, with a name that it has at the broker.
+// Consumer is a declared consumer together with its name at the broker.
 type Consumer struct {
-	ID        string // of the declaration, or of the row that names it in place
+	ID        string // id of the declaration, or of the row that names the consumer inline
 	Pos       contract.Pos
-	Account   string // of the topology
-	Stream    string // at the broker
+	Account   string // name in the topology
+	Stream    string // name at the broker
 	Name      string
 	Standing  bool
 	Ephemeral bool
-	Params    map[string]string // what its name says, by the contract's names
-	// Config is what follows from the declaration: without the sequence at which one begins that starts after a frontier, and without
-	// a filter where the name does not bind all of it. Nil where a row names the consumer and states nothing but its filter.
+	Params    map[string]string // parameters parsed from Name
+	// Config is the declared configuration. It omits the start sequence of a consumer that starts after a frontier, and the filter unless
+	// Name determines all of it. It is nil for a consumer that a row names inline.
 	Config Config
-	// Filters are the filters that it may have, sorted; what the name leaves open stands as "{name}". Nil: the contract states none.
+	// Filters are the allowed filters, sorted. Parts that Name does not determine appear as "{name}". It is nil if the contract states no
+	// filter.
 	Filters []string
 
 	start   contract.Start
-	bound   bool // a row names it in place, and does not create it
+	bound   bool // a row names it inline but does not create it
 	latest  bool // its stream holds one message per subject, so that "all" and "last per subject" are the same
 	filters []filter
 }
 
-// filter is one form of a consumer's filter, with what its name says.
+// filter is one form of a consumer's filter, with the values parsed from the consumer's name.
 type filter struct {
 	stated
 	reading reading
 }
 
-// naming is a consumer whose name binds parameters.
+// naming is a declared consumer whose name contains parameters.
 type naming struct {
 	id              string
 	pos             contract.Pos
@@ -54,14 +55,14 @@ type binding struct {
 	filters []stated
 }
 
-// stated is one form of a filter as it stands for a profile.
+// stated is one form of a filter for one profile.
 type stated struct {
 	profile *contract.Profile
 	form    form
 }
 
-// Recognize returns the declared consumers whose name grammar a name on a stream fits, by id; one per reading of its parameters. The
-// standing ones are among them. None: the contract declares no such consumer.
+// Recognize returns the declared consumers, including standing ones, that match a name on a stream. There is one result for each way to
+// parse the name, sorted by id. No result means that the consumer is undeclared.
 func (s *Space) Recognize(account, stream, name string) []Consumer {
 	var out []Consumer
 	for _, d := range s.Durables {
@@ -82,7 +83,7 @@ func (s *Space) Recognize(account, stream, name string) []Consumer {
 	return out
 }
 
-// read returns the consumers of one declaration that a name can be of.
+// read returns one consumer for each distinct way in which name matches n.
 func (n *naming) read(s *Space, name string) []Consumer {
 	var out []Consumer
 	for _, b := range n.bindings {
@@ -103,7 +104,8 @@ func (n *naming) read(s *Space, name string) []Consumer {
 	return out
 }
 
-// sameValues reports whether two readings of a name say the same, one of a holder's parameters and one of a record's fields perhaps.
+// sameValues reports whether two parses of a name have the same values. Only the last part of each path is compared, so a holder's
+// parameter equals a record's field of the same name.
 func sameValues(a, b map[string]string) bool {
 	fields := func(params map[string]string) (out []string) {
 		for path, v := range params {
@@ -119,13 +121,13 @@ func (n *naming) consumer(s *Space, name string, params map[string]string) Consu
 	c := Consumer{ID: n.id, Pos: n.pos, Account: n.account, Stream: n.stream, Name: name, Params: params, latest: n.latest, bound: n.bound}
 	if n.decl != nil {
 		c.Ephemeral, c.start = n.decl.Ephemeral, n.decl.Start
-		c.Config, _ = normalize(settings(n.decl, name)) // settings of a contract are bool, int64 and string
+		c.Config, _ = normalize(settings(n.decl, name)) // cannot fail: a contract's settings are bool, int64 or string
 		SetReplicas(c.Config, n.decl, s.replicas)
 	}
 	return c
 }
 
-// close writes the filters, and puts the only one into the configuration where the name binds all of it.
+// close fills in Filters. If the name determines a single filter, that goes into Config too.
 func (c *Consumer) close() {
 	open := false
 	for _, f := range c.filters {
@@ -142,8 +144,8 @@ func (c *Consumer) close() {
 	}
 }
 
-// Diff compares what a broker holds with the declaration, sorted by field. Where one begins that starts after a frontier is not
-// known here: the sequence is left out, and that it begins at one is not.
+// Diff compares the broker's configuration with the declaration, sorted by field. For a consumer that starts after a frontier it checks the
+// deliver policy but not the sequence, which is unknown here.
 func (c *Consumer) Diff(actual Config) []Change {
 	var changes []Change
 	if c.Config != nil {
@@ -156,7 +158,7 @@ func (c *Consumer) Diff(actual Config) []Change {
 	return changes
 }
 
-// follows reports whether a difference is none, or follows from another one.
+// follows reports whether d can be ignored, because it is harmless or results from another difference.
 func (c *Consumer) follows(d Change, actual Config) bool {
 	switch d.Field {
 	case "filter_subject":
@@ -167,12 +169,12 @@ func (c *Consumer) follows(d Change, actual Config) bool {
 	case "deliver_policy":
 		return c.latest && d.Old == "last_per_subject" && d.New == "all"
 	case "max_waiting":
-		return actual["deliver_subject"] != nil // who pushes has nobody waiting
+		return actual["deliver_subject"] != nil // a push consumer has no waiting pulls
 	}
 	return false
 }
 
-// admits reports whether the contract could give the consumer of this name a filter.
+// admits reports whether the contract allows this filter for the consumer.
 func (c *Consumer) admits(text string) bool {
 	found := false
 	for _, f := range c.filters {
@@ -183,7 +185,7 @@ func (c *Consumer) admits(text string) bool {
 	return found
 }
 
-// wanted are the filters of a message: one as text, several as a list.
+// wanted returns the allowed filters for a Change: a string if there is one, else a list.
 func (c *Consumer) wanted() any {
 	if len(c.Filters) == 1 {
 		return c.Filters[0]
@@ -200,8 +202,8 @@ func (s *Space) latest(d *contract.Consumer) bool {
 	return s.c.Resources[d.Resource].Config["max_msgs_per_subject"] == int64(1)
 }
 
-// named adds a declared consumer whose name belongs to a holder, as the rows and lifecycles name it that create it; where none
-// does, as those name it that use it. One that nobody names is nobody's to have.
+// named adds a declared consumer whose name depends on its holder. The possible names come from the rows and lifecycles that create it or,
+// if there are none, from the rows that use it. If nothing refers to it, no name matches.
 func (s *Space) named(d *contract.Consumer) error {
 	n := &naming{id: d.ID, pos: d.Pos, decl: d, latest: s.latest(d)}
 	var creators, users []site
@@ -235,7 +237,7 @@ func (s *Space) named(d *contract.Consumer) error {
 	return s.place(n, d.Resource)
 }
 
-// rows adds the consumers that rows name in place.
+// rows adds the consumers that rows name inline.
 func (s *Space) rows() error {
 	var problems contract.Problems
 	byRow := map[string]*naming{}
@@ -264,7 +266,7 @@ func (s *Space) rows() error {
 	return problems.Err()
 }
 
-// each calls do for every row of the topology that gives something, with the site of each profile that has it.
+// each calls do for every allow row of the topology, once for each profile that has the row.
 func (s *Space) each(do func(*contract.Row, site)) {
 	profiles := contract.Sorted(s.c.Profiles)
 	for _, row := range s.c.Rows {
@@ -279,7 +281,7 @@ func (s *Space) each(do func(*contract.Row, site)) {
 	}
 }
 
-// add adds the forms of a name, with those of its filter, at one site; a nil filter leaves it open.
+// add adds the forms of a name and its filter at one site. A nil filter allows any.
 func (n *naming) add(at *site, name contract.Template, text *contract.Template) error {
 	names, err := at.forms(name)
 	if err != nil {
@@ -303,7 +305,8 @@ func (n *naming) add(at *site, name contract.Template, text *contract.Template) 
 	return nil
 }
 
-// state adds a form of the filter, once: for which profile it stands counts only where a place is the holder's own.
+// state adds a form of the filter unless it is a duplicate. The profile matters only if a placeholder is limited to the holder's own
+// values.
 func (b *binding) state(f stated) {
 	own := slices.ContainsFunc(f.form, func(g seg) bool { return g.typ != nil && len(g.typ.Own) > 0 })
 	if !slices.ContainsFunc(b.filters, func(have stated) bool { return f.form.equal(have.form) && (!own || have.profile == f.profile) }) {
@@ -311,7 +314,7 @@ func (b *binding) state(f stated) {
 	}
 }
 
-// place says where a naming's stream stands, and keeps the naming.
+// place resolves n's account and stream, and adds n to the space.
 func (s *Space) place(n *naming, resource string) error {
 	var err error
 	n.account = s.scope.Account(resource)

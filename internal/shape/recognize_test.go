@@ -38,7 +38,7 @@ func declare(t testing.TB, c *contract.Contract, topology string) *shape.Space {
 	if !ok {
 		t.Fatalf("no topology %q", topology)
 	}
-	s, err := shape.Declare(c, top, "main", 0) // as 1
+	s, err := shape.Declare(c, top, "main", 0) // 0 means 1
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +72,7 @@ func TestDeclare(t *testing.T) {
 	}
 }
 
-// found is a recognized consumer in short.
+// found summarizes a recognized consumer.
 type found struct {
 	ID      string
 	Params  map[string]string
@@ -134,7 +134,7 @@ func TestRecognize(t *testing.T) {
 	}
 }
 
-// TestRecognizeThirdParty: a registered kind stands in a name as one token, and is told by its own.
+// A registered kind appears in a consumer's name as one token, and is decoded to the kind's name.
 func TestRecognizeThirdParty(t *testing.T) {
 	c := *load(t)
 	key, err := contract.ParseTemplate("com_acme_build.{id}")
@@ -152,7 +152,7 @@ func TestRecognizeThirdParty(t *testing.T) {
 	}
 }
 
-// TestRecognizeFilter: a filter that no row of the contract could give the consumer of a name is a difference.
+// A filter that the contract does not allow for a consumer's name is a difference.
 func TestRecognizeFilter(t *testing.T) {
 	s := declare(t, load(t), "split")
 	hist, dec, eve, rec := "chathist_"+owner+"-ann-"+uid, "dec_"+uid+"-manager", "eve_"+uid+"-a-g-0", "rec_"+uid+"-g-0"
@@ -216,7 +216,7 @@ func TestRecognizeFilter(t *testing.T) {
 	}
 }
 
-// value draws what a parameter of a consumer's name can be, by its last name, and the token that it becomes.
+// value draws a random value for a parameter of a consumer's name, chosen by the last part of path, and returns its token too.
 func value(c *contract.Contract, rt *rapid.T, path string) (v, token string) {
 	name := path[strings.LastIndexByte(path, '.')+1:]
 	if name == "kind" {
@@ -233,7 +233,7 @@ func value(c *contract.Contract, rt *rapid.T, path string) (v, token string) {
 		name = "index"
 	}
 	g := c.Grammars[name]
-	most := 12 // of bytes in a segment
+	most := 12 // bytes in a segment
 	segment := rapid.StringMatching(g.Token.String()).Filter(func(s string) bool { return g.Token.MatchString(s) && (!g.Dotted || len(s) <= most) })
 	if !g.Dotted {
 		v = segment.Draw(rt, path)
@@ -243,7 +243,7 @@ func value(c *contract.Contract, rt *rapid.T, path string) (v, token string) {
 	return v, g.OneToken(v)
 }
 
-// TestRecognizeAny: whatever its parameters are, a name is its own consumer's and no other's, and says what they are.
+// For any parameters, a name matches only its own consumer and yields those parameters.
 func TestRecognizeAny(t *testing.T) {
 	c := load(t)
 	s := declare(t, c, "split")

@@ -11,10 +11,10 @@ type site struct {
 	profile *contract.Profile
 	each    []contract.Each
 	when    []contract.Cond
-	unbound string // of the row
+	unbound string // the row's text for an absent optional value
 }
 
-// forms are what a template can become at the site.
+// forms expands a template at the site.
 func (at *site) forms(t contract.Template) ([]form, error) {
 	space, _ := at.s.scope.Param(compile.SpaceParam)
 	all, err := compile.NewEvaluator(at.s.c, at.s.t).Forms(compile.Site{Profile: at.profile, Space: space, Each: at.each, When: at.when}, t)

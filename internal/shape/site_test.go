@@ -43,7 +43,7 @@ func tiny(t *testing.T, edits ...edit) *contract.Contract {
 	return c
 }
 
-// row adds a row, consumer a declared consumer "xD" of LOG.
+// row adds a row to the contract.
 func row(text string) edit {
 	return edit{"rows.yaml", "- {id: LOG-SHARE", "- {id: X, " + text + ", class: mediated, cite: \"§4\"}\n- {id: LOG-SHARE"}
 }
@@ -52,7 +52,7 @@ func consumer(text string) edit {
 	return edit{"resources.yaml", "  indexD:", "  xD: {stream: LOG, pull: true, ack: explicit, ack_wait: 60s, unique: \"as it is\", " + text + "}\n  indexD:"}
 }
 
-// pairs is a profile with two parameters of a grammar that admits a dash, and a list of what cases declares.
+// pairs is a profile with two parameters that may contain a dash, and a list parameter.
 var (
 	aimed = edit{"profiles/profiles.yaml", "writer:", "aimed:\n  account: main\n  trust: untrusted\n  lifetime: {class: standing, default: 24h}\n" +
 		"  params: {user: user, t: {record: target}, connId: {grammar: connId, default: user-key}}\nwriter:"}
@@ -133,8 +133,7 @@ func TestRecognizeForms(t *testing.T) {
 	}
 }
 
-// TestRowsOwn: of a consumer that a row names in place the contract says the filter and nothing else; an absent optional leaves what
-// the row says.
+// For a consumer that a row names inline, only the filter is compared. An absent optional value takes the row's fallback.
 func TestRowsOwn(t *testing.T) {
 	s := declare(t, tiny(t, row(`profile: keeper, kv: {bucket: table, watch: "user.{user}", name: watcher, unbound: "*"}`)), "joint")
 	got := s.Recognize("main", "KV_tiny_main", "watcher")

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Answer is one server's answer to a request that all get: the envelope that names the server, and either data or an error.
+// Answer is one server's answer to a ping: the server's identity, and either data or an error.
 type Answer struct {
 	Server server.ServerInfo `json:"server"`
 	Data   json.RawMessage   `json:"data"`
@@ -18,8 +18,8 @@ type Answer struct {
 	Raw []byte `json:"-"`
 }
 
-// Ping asks every server over $SYS.REQ.SERVER.PING.KIND and returns the answers, in the order they come: n of them, or fewer when
-// no more come within the wait. Of the kinds, IDZ alone is answered without the envelope.
+// Ping sends $SYS.REQ.SERVER.PING.<kind> and returns up to n answers that arrive within wait, in order of arrival. IDZ is the only kind
+// that is answered without the envelope.
 func Ping(t testing.TB, nc *nats.Conn, kind, body string, n int, wait time.Duration) []Answer {
 	t.Helper()
 	sub := must(nc.SubscribeSync(nc.NewInbox()))(t)
@@ -43,8 +43,7 @@ func Ping(t testing.TB, nc *nats.Conn, kind, body string, n int, wait time.Durat
 	return out
 }
 
-// Answering returns the servers that answer pings, by name, with the cluster that each says it is in: want of them, or fewer when
-// no more answer.
+// Answering maps the name of each server that answers a ping to its cluster. It waits for want answers, or until the timeout.
 func Answering(t testing.TB, nc *nats.Conn, want int) map[string]string {
 	t.Helper()
 	out := map[string]string{}

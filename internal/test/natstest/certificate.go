@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// WriteCertificate writes cert.pem and key.pem for hosts, names or IP addresses, into a directory. The certificate signs itself: it is the
-// authority too, and serves a client as well as a server.
+// WriteCertificate writes cert.pem and key.pem for the given host names or IP addresses into dir. The certificate is self-signed, so it
+// serves as authority, server and client certificate.
 func WriteCertificate(dir string, hosts ...string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

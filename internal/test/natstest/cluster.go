@@ -15,8 +15,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// Cluster names a cluster of a supercluster and says how many servers it has. The servers are called like it, with a number from
-// 1 on: east1, east2.
+// Cluster is the name and size of one cluster in a supercluster. Its servers are named after it: east1, east2.
 type Cluster struct {
 	Name string
 	Size int
@@ -41,9 +40,8 @@ func StartCluster(t testing.TB, n int, edit ...func(*server.Options)) []*Server 
 	return out
 }
 
-// StartSupercluster runs the servers of several clusters with one operator, joined by gateways, and returns them by cluster, in
-// the order of the list, when every gateway is up in both directions and one JetStream spans them all. edit runs for each server
-// after its names and ports are set.
+// StartSupercluster runs several clusters with one operator, joined by gateways. It returns the servers by cluster once all gateways are up
+// and one JetStream spans them. edit runs for each server after its names and ports are set.
 func StartSupercluster(t testing.TB, clusters []Cluster, edit ...func(*server.Options)) [][]*Server {
 	t.Helper()
 	o := newOperator(t)
@@ -99,8 +97,8 @@ func inner(servers []*Server) []*server.Server {
 	return out
 }
 
-// nextPort walks through ports below those that the kernel gives to outgoing connections: none of these takes a port between
-// the probe and the server's own listen. The random start keeps test binaries that run side by side apart.
+// nextPort cycles through ports below the ephemeral range, so that no outgoing connection takes a port between the probe and the server's
+// listen. The random start keeps concurrent test binaries apart.
 var nextPort = startPort()
 
 func startPort() *atomic.Int64 {
@@ -130,7 +128,7 @@ func FreePorts(t testing.TB, n int) []int {
 	return nil
 }
 
-// Await asks every 20 ms until there is nothing missing, and fails with what is.
+// Await calls missing every 20 ms until it returns "". On timeout it fails the test with the last result.
 func Await(t testing.TB, missing func() string) {
 	t.Helper()
 	deadline := time.After(ready)
@@ -149,7 +147,7 @@ func Await(t testing.TB, missing func() string) {
 	}
 }
 
-// AwaitLeader returns once one server leads JetStream, knows all of them that run it as its peers and finds them current.
+// AwaitLeader waits until JetStream has a leader that sees all JetStream servers as current peers.
 func AwaitLeader(t testing.TB, servers []*server.Server) {
 	t.Helper()
 	servers = slices.DeleteFunc(slices.Clone(servers), func(s *server.Server) bool { return !s.JetStreamEnabled() })
@@ -163,7 +161,7 @@ func AwaitLeader(t testing.TB, servers []*server.Server) {
 	})
 }
 
-// missingPeers judges what the leader says of its peers; of the others, each knows the leader alone.
+// missingPeers checks the leader's view of its peers. Followers know only the leader.
 func missingPeers(meta *server.MetaClusterInfo, servers int) string {
 	current := 1
 	if meta != nil {
@@ -210,8 +208,8 @@ func awaitGateways(t testing.TB, clusters []Cluster, servers [][]*Server) {
 	})
 }
 
-// missingGateways judges what the servers of each cluster say. A server has one gateway out to each other cluster, to any server of
-// it: of those that come in, only the sum over a cluster is known.
+// missingGateways describes a gateway connection that is not up yet, or returns "". An outbound gateway may go to any server of the remote
+// cluster, so inbound ones are counted per cluster.
 func missingGateways(clusters []Cluster, gatewayz [][]server.Gatewayz) string {
 	for i, own := range gatewayz {
 		inbound := map[string]int{}

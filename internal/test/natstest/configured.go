@@ -26,7 +26,7 @@ func StartConfigured(t testing.TB, path string) *server.Server {
 	return s
 }
 
-// Reloader plays an administrator: it reloads the servers whenever the command that does so is written to it.
+// Reloader returns a writer that acts as an administrator: it reloads the servers whenever "--signal reload" is written to it.
 func Reloader(t testing.TB, servers ...*server.Server) io.Writer { return reloader{t, servers} }
 
 type reloader struct {
@@ -34,7 +34,7 @@ type reloader struct {
 	servers []*server.Server
 }
 
-// Write is that of io.Writer.
+// Write implements io.Writer.
 func (r reloader) Write(text []byte) (int, error) {
 	if bytes.Contains(text, []byte("--signal reload")) {
 		for _, s := range r.servers {

@@ -11,19 +11,18 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Sign signs the account's claims with a change, as of a time, and stores them nowhere: a JWT for one server only, or one from
-// the past.
+// Sign returns the account's JWT, changed by edit and issued at the given time. It does not store the JWT in any resolver.
 func (a *Account) Sign(t testing.TB, at time.Time, edit func(*jwt.AccountClaims)) string {
 	t.Helper()
 	claims := must(jwt.DecodeAccountClaims(a.JWT(t)))(t)
 	edit(claims)
 	token := must(claims.Encode(a.operator.key))(t)
-	// A resolver takes two JWTs with one id for the same, and jwt/v2 gives all of one account and second the same id.
+	// Use a fresh id: jwt/v2 gives an account's JWTs of the same second the same id, and a resolver would ignore the second one.
 	id := must(must(nkeys.CreateUser())(t).PublicKey())(t)
 	return resign(t, token, a.operator.key, func(c map[string]any) { c["iat"], c["jti"] = at.Unix(), id })
 }
 
-// SetJWT makes this server alone take an account's JWT, be it older than the one it has. It needs FullResolver.
+// SetJWT stores an account's JWT on this server only, even if it is older than the current one. It needs FullResolver.
 func (s *Server) SetJWT(t testing.TB, a *Account, token string) {
 	t.Helper()
 	dir, ok := s.AccountResolver().(interface{ SaveAcc(key, token string) error }) // in a directory or a cache
@@ -60,8 +59,8 @@ func Push(t testing.TB, nc *nats.Conn, token string, n int) {
 	}
 }
 
-// Forge answers requests on a subject as another would: with each of what reply returns. A request through another server than nc's
-// may be older than the word of this subscription there.
+// Forge answers each request on subject with the messages that reply returns. A request sent through another server may arrive before the
+// subscription has spread there.
 func Forge(t testing.TB, nc *nats.Conn, subject string, reply func(request *nats.Msg) [][]byte) {
 	t.Helper()
 	sub := must(nc.Subscribe(subject, func(m *nats.Msg) {

@@ -14,11 +14,10 @@ import (
 // Layout says which stock servers StartFleet runs.
 type Layout struct {
 	Clusters []Cluster // more than one are joined by gateways
-	// Resolver is the source of the accounts: a directory per server, which takes pushes and starts with all accounts, or, false,
-	// the configuration alone.
+	// FullResolver gives each server a resolver directory that accepts pushes. If false, accounts exist only in the configuration.
 	FullResolver bool
 	Accounts     []string // further accounts beside SYS and APP
-	// Leaf "SYS" or "APP" adds a server "leaf", without JetStream, that joins the first server as a leaf node of that account.
+	// Leaf, if "SYS" or "APP", adds a server "leaf" without JetStream that joins the first server in that account.
 	Leaf string
 	// Edit, when set, returns the configuration that a server gets in place of the one given.
 	Edit func(server, config string) string
@@ -47,8 +46,8 @@ func StartProcesses(t testing.TB, n int, edit ...func(server, config string) str
 	}})
 }
 
-// StartFleet runs the servers of a layout and returns when they all know each other and one JetStream spans them. The servers of a
-// single cluster are called n1, n2 and so on, those of several like their cluster: east1.
+// StartFleet runs the servers of a layout and returns once they are connected and one JetStream spans them. Servers of a single cluster are
+// named n1, n2 and so on; otherwise they are named after their cluster, as in east1.
 func StartFleet(t testing.TB, layout Layout) *Fleet {
 	t.Helper()
 	o := newOperator(t)
@@ -71,7 +70,7 @@ func StartFleet(t testing.TB, layout Layout) *Fleet {
 	return f
 }
 
-// Server is the server of that name.
+// Server returns the server with the given name.
 func (f *Fleet) Server(t testing.TB, name string) *Process {
 	t.Helper()
 	for _, p := range f.All() {
@@ -83,7 +82,7 @@ func (f *Fleet) Server(t testing.TB, name string) *Process {
 	return nil
 }
 
-// All are the servers in the order of their start, the leaf node last.
+// All returns the servers in start order, with the leaf node last.
 func (f *Fleet) All() []*Process {
 	var out []*Process
 	for _, c := range f.Clusters {
@@ -106,7 +105,7 @@ func (f *Fleet) URLs() string {
 	return strings.Join(out, ",")
 }
 
-// AccountNamed is the account of that name.
+// AccountNamed returns the account with the given name.
 func (f *Fleet) AccountNamed(t testing.TB, name string) *Account {
 	t.Helper()
 	for _, a := range f.operator.accounts {
@@ -168,7 +167,7 @@ func (f *Fleet) run(t testing.TB, name string, jetStream bool, listeners string)
 	}
 	text += fmt.Sprintf("operator: %q\nsystem_account: %s\n", must(f.operator.claims.Encode(f.operator.key))(t), f.System.PublicKey())
 	if f.layout.FullResolver {
-		// A long interval: a server that a push has missed stays as it is.
+		// The long sync interval keeps a server that missed a push out of date.
 		text += fmt.Sprintf("resolver: { type: full, dir: %q, allow_delete: false, interval: \"1h\" }\n", filepath.Join(dir, "resolver"))
 	} else {
 		text += "resolver: MEMORY\n"
@@ -205,9 +204,9 @@ type site struct {
 	routePorts, gatewayPorts []int
 }
 
-// member is the name of the i-th server of the site among all, and the part of its configuration that joins it to the others.
+// member returns the name of the site's i-th server and the configuration that joins it to the others.
 func (s site) member(i int, all []site) (name, text string) {
-	if len(all) > 1 { // JetStream with a gateway wants routes, be it to itself
+	if len(all) > 1 { // JetStream with a gateway requires routes, even if only to itself
 		return s.Name + strconv.Itoa(i+1), s.routes(i) + s.gateway(i, all)
 	}
 	if s.Size > 1 {

@@ -11,8 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// awaitWhole asks the servers over the system account until each has a route to every other of its cluster and a gateway to every
-// other cluster, the leaf node is joined, and one JetStream server leads all others, which are current.
+// awaitWhole waits until all routes, gateways and the leaf node are up, and JetStream has a leader with current peers.
 func (f *Fleet) awaitWhole(t testing.TB) {
 	t.Helper()
 	nc := f.Clusters[0][0].Connect(t, f.System.User(t, jwt.Permissions{}))

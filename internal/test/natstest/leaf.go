@@ -13,12 +13,11 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// LeafListener is an option of Start and its like: the server takes leaf nodes on a free port.
+// LeafListener is a server option that accepts leaf nodes on a free port.
 func LeafListener(o *server.Options) { o.LeafNode = server.LeafNodeOpts{Host: "127.0.0.1", Port: -1} }
 
-// StartLeaf runs a server "leaf", without JetStream, that joins hub as a leaf node of one account: of hub.System it answers
-// $SYS pings like any server of the cluster, of hub.Account it only serves that account. The hub needs LeafListener. It returns
-// when both sides know the connection.
+// StartLeaf runs a server "leaf" without JetStream that joins hub in account a, and returns once both ends see the connection. In
+// hub.System it answers $SYS pings like any server. The hub needs LeafListener.
 func (hub *Server) StartLeaf(t testing.TB, a *Account, edit ...func(*server.Options)) *Server {
 	t.Helper()
 	port := must(hub.Varz(nil))(t).LeafNode.Port

@@ -18,7 +18,7 @@ type operator struct {
 	claims   *jwt.OperatorClaims
 	resolver *server.MemAccResolver
 	system   *Account
-	accounts []*Account // in the order of their making
+	accounts []*Account // in creation order
 }
 
 func newOperator(t testing.TB) *operator {
@@ -32,7 +32,7 @@ func newOperator(t testing.TB) *operator {
 	return o
 }
 
-// Account is an account that the operator has signed; its claims stand in the resolver.
+// Account is an account that the operator has signed and stored in the resolver.
 type Account struct {
 	// Key signs users of the account and Claims are the claims as signed.
 	Key    nkeys.KeyPair
@@ -80,8 +80,8 @@ func (a *Account) User(t testing.TB, perms jwt.Permissions, edit ...func(*jwt.Us
 	return Creds{JWT: must(claims.Encode(a.Key))(t), Seed: string(must(key.Seed())(t))}
 }
 
-// Rewrite signs a user again after edit has changed the "nats" object of its claims: for claims that jwt/v2 does not write, such
-// as an empty list.
+// Rewrite re-signs a user after edit has changed the "nats" object of its claims. Use it for claims that jwt/v2 cannot write, such as an
+// empty list.
 func (a *Account) Rewrite(t testing.TB, c Creds, edit func(nats map[string]any)) Creds {
 	t.Helper()
 	return Creds{Seed: c.Seed, JWT: resign(t, c.JWT, a.Key, func(claims map[string]any) { edit(claims["nats"].(map[string]any)) })}

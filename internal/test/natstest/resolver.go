@@ -7,8 +7,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// FullResolver is an option of Start: accounts are kept in a directory, which takes pushes from the system account and knows no
-// other account before one is pushed.
+// FullResolver is a server option that keeps accounts in a directory. It starts with the system account only; others must be pushed.
 func FullResolver(t testing.TB) func(*server.Options) {
 	t.Helper()
 	return func(o *server.Options) {
@@ -21,8 +20,7 @@ func FullResolver(t testing.TB) func(*server.Options) {
 	}
 }
 
-// CacheResolver is an option of StartCluster after [FullResolver]: the named server keeps accounts in a cache, and takes from the others
-// what it lacks.
+// CacheResolver is a cluster option, used after [FullResolver], that gives the named server a cache resolver.
 func CacheResolver(t testing.TB, name string) func(*server.Options) {
 	t.Helper()
 	return func(o *server.Options) {

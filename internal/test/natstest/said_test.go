@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// What the servers of a supercluster with two leaf nodes say of themselves and of each other. Who judges a deployment by these
-// answers relies on it; a server that says something else fails here first.
+// TestWhatServersSay pins the monitoring answers of a supercluster with two leaf nodes. The doctor relies on them, so a change in the
+// server fails here first.
 func TestWhatServersSay(t *testing.T) {
 	t.Parallel()
 	clusters := natstest.StartSupercluster(t, []natstest.Cluster{{Name: "east", Size: 2}, {Name: "west", Size: 1}}, natstest.LeafListener)
@@ -28,15 +28,15 @@ func TestWhatServersSay(t *testing.T) {
 	nc := west[0].Connect(t, east[0].System.User(t, jwt.Permissions{}))
 
 	t.Run("cluster", func(t *testing.T) {
-		// A leaf node without a cluster's name says its own.
+		// A leaf node without a cluster reports its own name as the cluster.
 		want := map[string]string{"east1": "east", "east2": "east", "west1": "west", "leaf": "leaf", "edge1": "edge"}
 		if diff := cmp.Diff(want, natstest.Answering(t, nc, len(all))); diff != "" {
 			t.Errorf("servers, with their clusters (-want +got):\n%s", diff)
 		}
 	})
 	t.Run("gateways", func(t *testing.T) {
-		// A server has one gateway out to each cluster, and names the far end by its id. The near ends of all who came in are spread
-		// over a cluster's servers.
+		// A server has one outbound gateway per cluster, and names the remote server by id. Inbound gateways are spread over a cluster's
+		// servers.
 		var inbound []string
 		for name, g := range answers[server.Gatewayz](t, nc, "GATEWAYZ", len(all)) {
 			for _, in := range g.InboundGateways["east"] {
@@ -65,14 +65,15 @@ func TestWhatServersSay(t *testing.T) {
 		}
 	})
 	t.Run("routes", func(t *testing.T) {
-		// Several connections per pair of servers in routes, one in remotes.
+		// Routes counts each pooled connection, Remotes each server.
 		v := answers[server.Varz](t, nc, "VARZ", len(all))["east1"]
 		if v.Remotes != 1 || v.Routes <= 1 {
 			t.Errorf("east1: got %d remotes, %d routes, want 1 and more", v.Remotes, v.Routes)
 		}
 	})
 	t.Run("JetStream", func(t *testing.T) {
-		// One group spans the clusters; of its peers only the leader knows more than the name. Off is no error.
+		// One meta group spans the clusters, and only its leader knows the peers' state. A server without JetStream answers without an
+		// error.
 		var jsz map[string]server.JSInfo
 		var leader string
 		natstest.Await(t, func() string {
@@ -105,8 +106,7 @@ func answers[T any](t *testing.T, nc *nats.Conn, kind string, n int) map[string]
 	return out
 }
 
-// A server reads an account when it is first used there, and until then says that there is none. A request for the account's
-// connections is a use.
+// A server reports an account as unknown until it is first used there. A CONNZ request for the account counts as a use.
 func TestAccountIsUnknownUntilUsed(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -122,8 +122,8 @@ func TestAccountIsUnknownUntilUsed(t *testing.T) {
 	}
 }
 
-// A full resolver answers a lookup with the bare JWT, which does not say whose it is, and with nothing for an account that it has
-// not. Without one nobody answers.
+// A full resolver answers a lookup with the bare JWT, which names no server, or with an empty message for an unknown account. Other
+// resolvers do not answer.
 func TestLookupNamesNoServer(t *testing.T) {
 	t.Parallel()
 	look := func(s *natstest.Server) (string, error) {

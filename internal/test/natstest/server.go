@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// ready bounds the start of one server and one answer of it; a loaded machine needs a fraction of it.
+// ready is the timeout for a server's start and for one answer. It is generous even for a loaded machine.
 const ready = 30 * time.Second
 
 // Server is a running broker. Account is the account APP, with JetStream; System is the system account.
@@ -19,7 +19,7 @@ type Server struct {
 	System  *Account
 
 	operator *operator
-	options  *server.Options // as they were asked for, before the server completed them
+	options  *server.Options // as requested, before the server filled in defaults
 }
 
 // Start runs one server on a free port of the loopback interface, with JetStream in a temporary directory and a control line
@@ -99,8 +99,7 @@ func (s *Server) SetControlLine(t testing.TB, bytes int32) {
 	s.Reload(t, func(o *server.Options) { o.MaxControlLine = bytes })
 }
 
-// Reload gives the running server the options that it was started with, changed by edit, as far as a server takes them without a
-// restart. Without an edit it puts back what an earlier one changed.
+// Reload reloads the server with its original options, changed by edit. Without edit it undoes earlier reloads.
 func (s *Server) Reload(t testing.TB, edit ...func(*server.Options)) {
 	t.Helper()
 	opts := s.options.Clone()

@@ -10,8 +10,8 @@ import (
 	"syscall"
 )
 
-// Freeze stops the process from running without ending it: its connections stay open and nothing answers. The signal comes to each
-// thread in its own time, and one that still runs would answer: where /proc tells, it returns once all of them have stopped.
+// Freeze sends SIGSTOP: the server's connections stay open, but it answers nothing. Threads stop one by one, so Freeze waits for all of
+// them where /proc is available.
 func (p *Process) Freeze() {
 	p.t.Helper()
 	p.signal(syscall.SIGSTOP)

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// BuildStock builds the nats-server of the module, once per test binary, and returns its path. The program stands beside the test
-// binary: go test removes both.
+// BuildStock builds the module's nats-server once per test binary and returns its path. It is placed next to the test binary, so go test
+// removes it.
 var BuildStock = sync.OnceValues(func() (string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -33,7 +33,7 @@ var BuildStock = sync.OnceValues(func() (string, error) {
 
 // Process is a stock nats-server in a process of its own.
 type Process struct {
-	Patience time.Duration // the longest wait for a restart or a stop; 0 is enough for a small store
+	Patience time.Duration // timeout for a restart or stop; the default suits a small store
 
 	t            testing.TB
 	name, config string
@@ -92,7 +92,7 @@ func (p *Process) launch() error {
 	return nil
 }
 
-// heard takes a line of the log, and reports whether the server says that it is ready.
+// heard records a log line and reports whether it says that the server is ready.
 func (p *Process) heard(line string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -126,7 +126,7 @@ func (p *Process) URL() string {
 // Name is the server's name in a fleet.
 func (p *Process) Name() string { return p.name }
 
-// PID is the number of the process.
+// PID returns the process id.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
 // Log is what the server has logged since it was started.
@@ -136,14 +136,13 @@ func (p *Process) Log() string {
 	return strings.Join(p.said, "\n")
 }
 
-// Stop ends the server in order and waits for its end.
+// Stop shuts the server down gracefully and waits for it to exit.
 func (p *Process) Stop() {
 	p.t.Helper()
 	p.end(syscall.SIGTERM)
 }
 
-// Kill ends the server as kill -9 does, whether it runs, is frozen or has ended, and waits for its end. The end of the test does
-// it too.
+// Kill sends SIGKILL and waits for the process to exit. It is safe on a frozen or exited process, and runs when the test ends.
 func (p *Process) Kill() {
 	p.t.Helper()
 	p.end(os.Kill)
@@ -152,7 +151,7 @@ func (p *Process) Kill() {
 func (p *Process) end(sig os.Signal) {
 	p.t.Helper()
 	if p.frozen {
-		p.Thaw() // a frozen process takes no signal but this and kill -9, and its peers should see the end
+		p.Thaw() // a stopped process would not handle SIGTERM
 	}
 	_ = p.cmd.Process.Signal(sig) // it may have ended
 	select {

@@ -15,7 +15,7 @@ type Log struct {
 	text strings.Builder
 }
 
-// Write is that of io.Writer.
+// Write implements io.Writer.
 func (l *Log) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
