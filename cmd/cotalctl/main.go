@@ -17,8 +17,6 @@ import (
 	"os"
 	"os/signal"
 	"reflect"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -26,24 +24,14 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	_ "github.com/cotalctl/cotalctl/cmd/cotalctl/internal/lategc"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
 func main() {
-	collectLater()
 	os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
-}
-
-// collectLater has the first garbage collection wait for a larger heap: most commands end before it, and would spend a fifth of their time
-// on collecting. From then on the usual pace holds.
-func collectLater() {
-	if os.Getenv("GOGC") != "" {
-		return
-	}
-	usual := debug.SetGCPercent(400)
-	runtime.AddCleanup(new([64]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
 }
 
 // grace is how long a command may take to end after a signal.
@@ -196,6 +184,9 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 		files: &source.Files{Stdin: stdin, Waiting: waiting(stderr), Settle: settle}}
 	a.resume()
 	defer func() { a.release() }()
+	if len(args) == 0 {
+		return a.report(start(a))
+	}
 	exited := -1
 	parser, err := kong.New(&cli{},
 		kong.Name("cotalctl"),

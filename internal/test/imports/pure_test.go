@@ -129,7 +129,9 @@ func TestStyle(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, fault := range styleFaults(f, slices.Contains(mains, p.short()) && name == "main.go") {
-				t.Errorf("%s/%s: %s", p.short(), name, fault)
+				if fault != "func init" || p.short() != "cmd/cotalctl/internal/lategc" { // it must run before the libraries' init
+					t.Errorf("%s/%s: %s", p.short(), name, fault)
+				}
 			}
 		}
 	}

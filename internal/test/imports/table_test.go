@@ -526,6 +526,7 @@ var table = map[string]rule{
 		"broker/services/registration", "cmd/cotalctl/internal/plane/api", "cotal/exchange", "cotal/program", "cotal/session",
 		"internal/contract", "internal/source", "wire", "wire/ep", natsGo}},
 
+	"cmd/cotalctl/internal/lategc":    {},
 	"cmd/cotalctl/internal/daemon":    {may: []string{"internal/exit", "golang.org/x/net/netutil"}},
 	"cmd/cotalctl/internal/testspace": {may: []string{all}, test: true},
 	"cmd/cotalctl/internal/cbqsd":     {may: []string{all}, never: map[string]string{opa: whyAuthPath}},

@@ -1,0 +1,19 @@
+// Package lategc delays the first garbage collection until the heap has 16 MB. Most commands end before that, and would otherwise spend
+// a quarter of their time collecting. After the first collection the usual pace applies. A GOGC of the user wins.
+//
+// It is a package with an init because main would be too late: the libraries' own initialization already triggers two collections.
+package lategc
+
+import (
+	"os"
+	"runtime"
+	"runtime/debug"
+)
+
+func init() {
+	if os.Getenv("GOGC") != "" {
+		return
+	}
+	usual := debug.SetGCPercent(400)
+	runtime.AddCleanup(new([64]byte), func(percent int) { debug.SetGCPercent(percent) }, usual)
+}
