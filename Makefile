@@ -13,8 +13,9 @@ PAGE := internal/report/testdata/browser
 .DEFAULT_GOAL := build
 .PHONY: build test test-services test-long doctor-faults lint platforms release installed fuzz bench mutants demo interop clients browser fixtures drift api check clean
 
+# Without symbols for a debugger, a quarter of the size. Stack traces and profiles keep their names.
 build:
-	$(GO) build -o $(BIN) ./cmd/cotalctl
+	$(GO) build -ldflags='-s -w' -o $(BIN) ./cmd/cotalctl
 
 # The slowest tests of -short: they kill processes, break clusters or wait for timeouts. test leaves them to test-services, which runs
 # more of them at a time.
