@@ -1,17 +1,17 @@
-// Package audit judges what credentials, server configurations and contracts really admit on nats-server. Each finding has a code, a
-// severity, a cause and, where something is admitted, a concrete subject as its witness.
+// Package audit reports what credentials, server configurations and contracts really allow on nats-server. Each finding has a code, a
+// severity, a cause and, if it is about a permission, an example subject (the witness).
 //
-// It judges the permissions that the server would read, not the rows that they came from, so a fault of the compiler cannot vouch for
-// itself. What it cannot judge is a finding (A013), a file that it cannot read is an error with a position, and the rest is still
-// audited. It never prints a seed or a JWT.
+// It checks the permissions that the server would read, not the rows that they came from, so it also catches bugs in the compiler. Input
+// that it cannot judge is a finding (A013). An unreadable file is an error with a position, and the other files are still audited. It
+// never prints a seed or a JWT.
 //
-// This package has the API, the findings and their forms (text, JSON, SARIF, JUnit). The work is done below it:
+// This package has the API (start in audit.go), waivers, baselines and the output formats. The checks and their messages are elsewhere:
 //
-//	internal/inventory   reads the files
-//	internal/holder      sees each user by the contract: profile, spaces, rows
-//	internal/checks      the generic checks
+//	internal/checks      the generic checks, codes A001 and up
 //	internal/invariants  the kinds of invariant that a contract may state
-//	internal/deputy      what a user can make the server publish
+//	internal/inventory   reads the files
+//	internal/holder      finds each user's profile, spaces and rows
+//	internal/deputy      computes what a user can make the server publish
 package audit
 
 import (
@@ -25,30 +25,30 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Config says what an audit judges by.
+// Config sets the contract, the clock and the limits of an audit.
 type Config struct {
 	Contract *contract.Contract // nil: generic checks only
-	// Unnamed says that Contract is only a default: [Paths] drops it if nothing that it reads is of that contract, and takes
-	// another embedded one if the credentials state that.
+	// Unnamed marks Contract as only a default. [Paths] drops it if no input belongs to that contract, and uses another embedded contract
+	// if the credentials name one.
 	Unnamed  bool
-	Topology string    // of the contract; "" is its default
-	Space    string    // that the contract itself is compiled for; "" makes one up
-	Now      time.Time // zero: nothing is judged by the clock
-	Stdin    io.Reader // what [Paths] reads for the path "-"; if nil, "-" is the name of a file
-	// Stream reads "-" and pipes, at most so many bytes, in place of Stdin. If nil, pipes are refused.
+	Topology string    // a topology of the contract; "" selects the default
+	Space    string    // the space for which the contract is compiled; "" selects a sample name
+	Now      time.Time // zero turns off the checks that need a clock
+	Stdin    io.Reader // read by [Paths] for the path "-"; if nil, "-" is a file name
+	// Stream reads "-" and pipes, up to most bytes. It replaces Stdin. If it is nil, pipes are refused.
 	Stream func(path string, most int64) ([]byte, error)
-	// ControlLine is the max_control_line of the servers. If 0, credentials are held to the configurations that are read with them.
+	// ControlLine is the max_control_line of the servers. If it is 0, the limit comes from the server configurations in the input.
 	ControlLine int
-	// Provisioned are the operator and account JWTs of space directories. [Paths] joins users to them and does not judge them.
+	// Provisioned lists the operator and account JWTs of space directories. [Paths] links users to them but does not audit them.
 	Provisioned []string
 	Rules       Ruler // the user's own rules; may be nil
 	// NoDeputies leaves Report.Deputies empty. That table lists every store for every user; the findings do not need it.
 	NoDeputies bool
 }
 
-// Paths judges files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order
-// does not matter. Other files in a directory are skipped. What cannot be read is returned as [contract.Problems] beside a report on the
-// rest; if nothing could be read, the report is nil.
+// Paths audits files and directories: .creds files, JWTs, nsc stores, server configurations, ConfigMaps and compiled sets. Their order does
+// not matter. Other files in a directory are skipped. Unreadable files are returned as [contract.Problems], together with a report on the
+// rest. If no file could be read, the report is nil.
 func Paths(cfg Config, paths []string) (*Report, error) {
 	r, err := newRun(cfg)
 	if err != nil {
@@ -66,7 +66,8 @@ func Paths(cfg Config, paths []string) (*Report, error) {
 	return r.estate(estate)
 }
 
-// chooseContract returns the run for files whose contract nobody named: by the one that they state, by the default, or by none.
+// chooseContract picks the contract when the caller named none: the one that the credentials name, else the default if the input belongs to
+// it, else none. It returns a run for that contract.
 func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	cfg, name := r.cfg, r.Contract.Name
 	evidence := contract.Redact(r.Contract.Evidence(estate))
@@ -89,7 +90,7 @@ func (r *run) chooseContract(estate *inventory.Estate) (_ *run, err error) {
 	return r, nil
 }
 
-// Bytes is [Paths] for the content of one file. name stands for it in findings and errors.
+// Bytes is like [Paths] for the content of one file. Findings and errors use name as the file name.
 func Bytes(cfg Config, name string, data []byte) (*Report, error) {
 	r, err := newRun(cfg)
 	if err != nil {
@@ -99,8 +100,8 @@ func Bytes(cfg Config, name string, data []byte) (*Report, error) {
 	return r.estate(inventory.ReadBytes(name, data))
 }
 
-// Contract compiles every profile of cfg.Contract, for several samples of its parameters and two identities, and judges each set. What
-// does not compile or resolve is returned as [contract.Problems] beside a report on the rest; if nothing was judged, the report is nil.
+// Contract compiles every profile of cfg.Contract, for several samples of its parameters and two identities, and audits each set. Compile
+// errors are returned as [contract.Problems], together with a report on the rest. If nothing was audited, the report is nil.
 func Contract(cfg Config) (*Report, error) {
 	r, err := newContractRun("audit", cfg)
 	if err != nil {
@@ -110,7 +111,7 @@ func Contract(cfg Config) (*Report, error) {
 	r.addHits(noOwner, r.declared())
 	var samples []*holder.Holder
 	for _, profile := range contract.Sorted(cfg.Contract.Profiles) {
-		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change it
+		if profile.Builtin && cfg.Contract.Policy { // the author of a policy cannot change a built-in profile
 			continue
 		}
 		for n := range 2 {

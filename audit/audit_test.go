@@ -32,7 +32,7 @@ func TestContract(t *testing.T) {
 	}
 }
 
-// TestContractProblems: what cannot be judged is an error beside the rest, never a pass.
+// A profile that cannot be judged returns an error, and the rest is still reported.
 func TestContractProblems(t *testing.T) {
 	c := AppContract(t)
 	c.Invariants[0].Kind = "no-such-kind"
@@ -54,7 +54,7 @@ func TestContractProblems(t *testing.T) {
 	}
 }
 
-// TestShippedContracts: what is shipped has no error finding in any topology.
+// The shipped contracts have no error finding in any topology.
 func TestShippedContracts(t *testing.T) {
 	for _, c := range Shipped(t) {
 		for _, topology := range c.Topologies {
@@ -63,7 +63,7 @@ func TestShippedContracts(t *testing.T) {
 				if r.Checked.Profiles != len(c.Profiles) || r.Checked.Profiles == 0 || r.Checked.Entries == 0 {
 					t.Errorf("checked: got %+v, want %d profiles", r.Checked, len(c.Profiles))
 				}
-				if c.Document.SupersededBy != "" { // only permanent waivers last this long
+				if c.Document.SupersededBy != "" { // a superseded contract must pass with its permanent waivers alone
 					r.Waive(audit.Config{Contract: c, Topology: topology.Name, Now: time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)})
 					r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return f.Waived != nil && f.Subject == "manager" })
 				}
@@ -73,7 +73,7 @@ func TestShippedContracts(t *testing.T) {
 	}
 }
 
-// TestDeterministic: the same files give the same bytes.
+// The same files give a byte-identical report.
 func TestDeterministic(t *testing.T) {
 	c, dir := AppContract(t), t.TempDir()
 	for _, name := range []string{"x.jwt", "y.jwt", "z.jwt"} {
@@ -98,7 +98,7 @@ func TestDeterministic(t *testing.T) {
 	}
 }
 
-// TestEmptyJSON: arrays are present even when empty.
+// JSON arrays are present even when empty.
 func TestEmptyJSON(t *testing.T) {
 	r, err := audit.Bytes(audit.Config{}, "u", Signed(t, User(t, AppContract(t), "writer", map[string]any{})))
 	if err != nil {
@@ -128,7 +128,7 @@ func TestEmptyJSON(t *testing.T) {
 	}
 }
 
-// FuzzBytes: no input makes the audit panic, and no error or report quotes a JWT.
+// No input makes the audit panic, and no error or report quotes a JWT.
 func FuzzBytes(f *testing.F) {
 	c := AppContract(f)
 	f.Add(Signed(f, User(f, c, "worker", Worker())))

@@ -20,22 +20,22 @@ const BaselineSchema = baselineFamily + "v1"
 
 const baselineFamily = "cotalctl/baseline/"
 
-// Baseline holds the findings that an estate had when it adopted the audit. They do not count.
+// Baseline lists known findings. They do not fail the audit.
 type Baseline struct {
-	file    string // as it was named
+	file    string // the path that the caller gave
 	dir     string // the file's directory, absolute; paths in the baseline are relative to it
 	entries []baselineEntry
 }
 
-// baselineEntry is one finding, or several identical ones. It no longer matches if the finding becomes more severe, loses a deny or
-// reaches more.
+// baselineEntry is one finding, or several identical ones. It no longer matches if the finding becomes more severe, loses a deny or reaches
+// more stores.
 type baselineEntry struct {
 	known
 	Severity string   `json:"severity"`
-	Denies   []string `json:"denies,omitempty"` // what denies withheld of the entry
-	Reach    []string `json:"reach,omitempty"`  // of a no-deputy finding: its classes and stores
+	Denies   []string `json:"denies,omitempty"` // the denies that limited the entry
+	Reach    []string `json:"reach,omitempty"`  // classes and stores, for a no-deputy finding
 	Count    int      `json:"count"`
-	// Abridged says that the report left out the consequences of this finding: they are known with it.
+	// Abridged is true if the report omitted the consequences of this finding. The entry then covers them too.
 	Abridged bool `json:"abridged,omitempty"`
 
 	line int
@@ -82,7 +82,7 @@ func emptyBaseline(file string) (*Baseline, error) {
 	return &Baseline{file: file, dir: filepath.Dir(abs)}, nil
 }
 
-// Len is how many findings the baseline knows.
+// Len returns the number of findings in the baseline.
 func (b *Baseline) Len() int {
 	n := 0
 	for _, e := range b.entries {
@@ -91,7 +91,7 @@ func (b *Baseline) Len() int {
 	return n
 }
 
-// firstEntryLine is where Write puts the first entry.
+// firstEntryLine is the line on which Write puts the first entry.
 const firstEntryLine = 4
 
 // Write writes the baseline as JSON with one entry a line, so that a review shows what was added.
@@ -108,7 +108,7 @@ func (b *Baseline) Write(w io.Writer) error {
 		if err := enc.Encode(e); err != nil {
 			return err
 		}
-		out.Truncate(out.Len() - 1) // the line break of the encoder
+		out.Truncate(out.Len() - 1) // drop the encoder's newline
 	}
 	if len(b.entries) > 0 {
 		out.WriteString("\n  ")
@@ -118,8 +118,8 @@ func (b *Baseline) Write(w io.Writer) error {
 	return err
 }
 
-// Known marks the findings that a baseline knows, at most as many as each entry counts, and adds a note for each entry
-// that is left over. Waived findings stay waived.
+// Known marks the findings that are in the baseline, up to the count of each entry. It adds a note for each entry that matches fewer
+// findings than its count. Waived findings stay waived.
 func (r *Report) Known(b *Baseline) {
 	left := r.know(b)
 	read := map[string]bool{"": r.whole}
@@ -127,7 +127,7 @@ func (r *Report) Known(b *Baseline) {
 		read[contract.Redact(fileKey(b.dir, file))] = true
 	}
 	for _, f := range r.those(func(f *Finding) bool { return f.who().abridged }) {
-		delete(read, contract.Redact(fileKey(b.dir, f.File))) // what was left out is not gone
+		delete(read, contract.Redact(fileKey(b.dir, f.File))) // an omitted finding must not be reported as fixed
 	}
 	for i, e := range b.entries {
 		if left[i] == 0 || !read[e.File] && !b.gone(e.File) {
@@ -140,7 +140,7 @@ func (r *Report) Known(b *Baseline) {
 	r.sort()
 }
 
-// know marks the findings that a baseline knows, exact matches first, and returns how many of each entry are left.
+// markKnown marks the findings that are in the baseline, exact matches first. It returns the unused count of each entry.
 func (r *Report) know(b *Baseline) (left []int) {
 	left = make([]int, len(b.entries))
 	byKey := map[known][]int{}
@@ -190,7 +190,7 @@ func (f *Finding) limits() []string {
 	return slices.Compact(out)
 }
 
-// within reports whether a finding still has the denies of a baseline's entry, and reaches nothing new.
+// within reports whether a finding still has all denies of a baseline entry and reaches no new class or store.
 func (f *Finding) within(e *baselineEntry) bool {
 	if slices.ContainsFunc(f.reach, func(r string) bool { return !slices.Contains(e.Reach, r) }) {
 		return false

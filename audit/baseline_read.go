@@ -15,11 +15,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// maxBaseline bounds what is read of a baseline.
+// maxBaseline is the size limit of a baseline file, in bytes.
 const maxBaseline = 256 << 20
 
-// ReadBaseline reads a baseline from a file. Unknown keys, duplicate entries and, if rules are given, codes of no rule are
-// refused with their position.
+// ReadBaseline reads a baseline file. It refuses unknown keys, duplicate entries and, if rules are given, codes that no rule has. Errors
+// have a position.
 func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	b, err := emptyBaseline(file)
 	if err != nil {
@@ -29,7 +29,7 @@ func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, &contract.Problem{What: "baseline " + file, Got: "no such file", Want: "a baseline", Hint: "--write-baseline " + file + " makes one"}
-	case err == nil && !info.Mode().IsRegular(): // what it knows of files is relative to its own place
+	case err == nil && !info.Mode().IsRegular(): // a pipe has no directory for the relative paths of the entries
 		return nil, &contract.Problem{What: "baseline " + file, Got: "no regular file", Want: "a baseline", Hint: "name a file that --write-baseline wrote"}
 	}
 	data, err := source.ReadFileUpTo(file, maxBaseline)
@@ -43,8 +43,8 @@ func ReadBaseline(file string, rules ...Rule) (*Baseline, error) {
 	return b, b.read(text, rules)
 }
 
-// BaselineTarget refuses a path at which a baseline must not be written: anything but a regular file, and a file that holds something
-// else. One that is not there is fine, and so is an older baseline, whatever is wrong with its entries.
+// BaselineTarget returns an error if writing a baseline to file would replace anything but a baseline. A missing file is accepted, and so
+// is a baseline with invalid entries.
 func BaselineTarget(file string) error {
 	info, err := os.Lstat(file)
 	switch {
@@ -60,7 +60,7 @@ func BaselineTarget(file string) error {
 		return err
 	}
 	var head struct{ Schema string }
-	text, _ := source.Text(file, data) // what is no text is no JSON either
+	text, _ := source.Text(file, data) // invalid text fails as JSON below
 	if err := json.Unmarshal(text, &head); err != nil || !strings.HasPrefix(head.Schema, baselineFamily) {
 		return &contract.Problem{What: "baseline " + file, Got: "a file that holds something else", Want: "a name that is free, or a baseline to replace",
 			Hint: "name another file, or remove it first"}
@@ -101,7 +101,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 	}
 	first, at, line := map[string]int64{}, int64(0), 1
 	for _, raw := range top.Findings {
-		// The elements stand in the order of the text, so that each is found behind the one before.
+		// The elements are in file order, so search for each one after the previous one.
 		gap, _, _ := bytes.Cut(data[at:], raw)
 		at += int64(len(gap))
 		e := baselineEntry{Count: 1, line: line + bytes.Count(gap, []byte("\n"))}
@@ -122,7 +122,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 	return nil
 }
 
-// fault says what is wrong with an entry as it was read; "" is nothing.
+// validate describes the first problem of an entry. what is "" for a valid entry.
 func (e *baselineEntry) fault(rules []Rule) (what, got, want string) {
 	switch {
 	case !acceptable(e.Code):
@@ -141,7 +141,7 @@ func (e *baselineEntry) fault(rules []Rule) (what, got, want string) {
 	return "", "", ""
 }
 
-// offset is the byte that an error of a JSON text is about, 0 where that is not known.
+// offset returns the byte offset of a JSON error, or 0 if it is not known.
 func offset(err error) int64 {
 	var kind *json.UnmarshalTypeError
 	var at *source.DuplicateKeyError
@@ -160,7 +160,6 @@ func strictly(data []byte, into any) error {
 	return dec.Decode(into)
 }
 
-// posAt is the line and column of a byte.
 func posAt(file string, data []byte, at int64) contract.Pos {
 	return source.At(file, data, int(at))
 }

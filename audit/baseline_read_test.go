@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// TestFileLimits: docs/files.md has the limits of the code.
+// docs/files.md states the same limits as the code.
 func TestFileLimits(t *testing.T) {
 	page, err := os.ReadFile("../docs/files.md")
 	if err != nil {

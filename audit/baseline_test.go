@@ -38,7 +38,7 @@ func baselineText(t *testing.T, r *Report, file string) *Baseline {
 	return got
 }
 
-// states renders a report: how many errors count, are known, and how many entries are stale.
+// states summarizes a report as its numbers of errors, baselined findings and stale entries.
 func states(r *Report) string {
 	known, stale := 0, 0
 	for _, f := range r.Findings {
@@ -114,7 +114,7 @@ func TestBaselineGrowth(t *testing.T) {
 	}
 }
 
-// TestBaselineNever: what could not be judged is in no baseline, nor what is waived, nor a finding less severe than asked for.
+// A new baseline omits A013, waived findings, and findings below the requested severity.
 func TestBaselineNever(t *testing.T) {
 	t.Parallel()
 	r := &Report{Findings: []Finding{
@@ -133,7 +133,7 @@ func TestBaselineNever(t *testing.T) {
 	}
 }
 
-// TestBaselineHoldsNoSecret: neither keys of users nor anything that looks like a seed is written.
+// A baseline contains no user key and nothing that looks like a seed.
 func TestBaselineHoldsNoSecret(t *testing.T) {
 	t.Parallel()
 	seed := "SU" + strings.Repeat("A", 56)

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// rulers are what an audit is measured with: the checks alone, and with one rule of a user.
+// rulers returns the benchmark variants: the built-in checks alone, and with one Rego rule.
 func rulers(b *testing.B) []struct {
 	name string
 	audit.Ruler
@@ -55,8 +55,8 @@ func BenchmarkShipped(b *testing.B) {
 	}
 }
 
-// BenchmarkThousandHolders audits the credentials of a thousand holders of one profile, each with one capability of many rows.
-// One operation is all of them: the checks are to stay below two seconds.
+// BenchmarkThousandHolders audits 1,000 credentials of one profile, each with a capability of many rows. One operation audits all of them,
+// and the target is two seconds.
 func BenchmarkThousandHolders(b *testing.B) {
 	const holders = 1000
 	cfg, files := mintHolders(b, holders)
@@ -79,7 +79,8 @@ func BenchmarkThousandHolders(b *testing.B) {
 	}
 }
 
-// mintHolders mints the credentials of n holders of one profile, each with one capability of many rows, and says what they are judged by.
+// mintHolders mints n credentials of one profile, each with a capability of many rows. It also returns the configuration to audit them
+// with.
 func mintHolders(b testing.TB, n int) (audit.Config, [][]byte) {
 	m, values := newMinter(b)
 	capabilities := values["capabilities"].([]any)

@@ -11,12 +11,12 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Check describes one generic check: one that holds with any contract and with none.
+// Check describes a generic check, which runs with or without a contract.
 type Check struct {
 	Code     string
 	Severity string
 	Title    string
-	Cite     string // the fact or text that the check rests on
+	Cite     string // the source that justifies the check
 	Hint     string // what to do about a finding
 }
 
@@ -51,19 +51,19 @@ const (
 // Kinds lists the kinds of invariant, sorted.
 func Kinds() []string { return contract.SortedKeys(invariants.Kinds) }
 
-// GenericFamily is the family of the checks that hold for any contract.
+// GenericFamily is the [Rule.Family] of the generic checks.
 const GenericFamily = "generic"
 
 // Rule is something that an audit can find: a generic check, an invariant of a contract, or a user's own rule.
 type Rule struct {
 	Code     string `json:"code"`
 	Severity string `json:"severity"`
-	Family   string `json:"family"` // GenericFamily, or the name of what brings the rule
-	Kind     string `json:"kind"`   // of an invariant, "" for a check
+	Family   string `json:"family"` // GenericFamily, PolicyFamily or the contract's name
+	Kind     string `json:"kind"`   // the kind of an invariant; "" for a check
 	Title    string `json:"title"`
 	Cite     string `json:"cite"`
 	Help     string `json:"help"` // what to do about a finding
-	Page     string `json:"page"` // path below the root of the repository, "" where there is no page
+	Page     string `json:"page"` // path relative to the repository root; "" if the rule has no page
 }
 
 // Rules lists the generic checks and the invariants of a contract, which may be nil, by code.
@@ -85,7 +85,7 @@ func Rules(c *contract.Contract) []Rule {
 	return out
 }
 
-// AllRules are [Rules] and those of a Ruler, which may be nil, by code.
+// AllRules returns [Rules] and the rules of ruler, sorted by code. ruler may be nil.
 func AllRules(c *contract.Contract, ruler Ruler) []Rule {
 	out := append(Rules(c), PolicyRules(ruler)...)
 	sortRules(out)
@@ -96,7 +96,7 @@ func sortRules(rules []Rule) {
 	slices.SortStableFunc(rules, func(a, b Rule) int { return strings.Compare(a.Code, b.Code) })
 }
 
-// URL is where the rule's page is published, "" where there is none.
+// URL returns the address of the rule's page, or "" if it has none.
 func (r *Rule) URL() string {
 	if r.Page == "" {
 		return ""
@@ -104,7 +104,7 @@ func (r *Rule) URL() string {
 	return checks.PagesURL + r.Page
 }
 
-// Explained is the command that prints the rule's page, "" where there is none.
+// Explained returns the command that prints the rule's page, or "" if it has none.
 func (r *Rule) Explained() string {
 	if r.Page == "" {
 		return ""
@@ -112,7 +112,7 @@ func (r *Rule) Explained() string {
 	return "cotalctl explain " + r.Code
 }
 
-// invariantPage is the page of an invariant: contracts that ship with the tool have one each.
+// invariantPage returns the link to an invariant's documentation. Only the invariants of embedded contracts have one.
 func invariantPage(c *contract.Contract, inv *contract.Invariant) string {
 	name := c.Name
 	if c.Base != nil {
@@ -124,13 +124,13 @@ func invariantPage(c *contract.Contract, inv *contract.Invariant) string {
 	return InvariantPage(name) + "#" + strings.ToLower(inv.Code)
 }
 
-// InvariantPage is the path of the page of a contract that ships with the tool; it has an anchor per code, in lower case.
+// InvariantPage returns the path of the page that lists an embedded contract's invariants. Each code, in lower case, is an anchor.
 func InvariantPage(contract string) string { return "docs/invariants/" + contract + ".md" }
 
-// InvariantTitle says in one phrase what an invariant demands: its own title, else one made from its fields.
+// InvariantTitle returns the invariant's title, or builds one from its fields.
 func InvariantTitle(inv *contract.Invariant) string { return invariants.Title(inv) }
 
-// allRules are the rules of the report, and one for each other code that its findings have.
+// allRules returns the report's rules, plus a placeholder rule for each other code in its findings.
 func (r *Report) allRules() []Rule {
 	out := slices.Clone(r.rules)
 	if out == nil {

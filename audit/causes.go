@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// findCauses sets the cause of each finding of one permission set, and reports whether the set may do everything. If it may, that is the
-// cause of all. Otherwise the findings about one entry have one cause: the gravest of them.
+// findCauses sets the cause of each finding of one permission set, and reports whether the set allows everything. If it does, that causes
+// all findings. Otherwise the most severe finding about an entry is the cause of the others about that entry.
 func findCauses(found []Finding) (everything bool) {
 	roots := map[subject.Grant]*Finding{}
 	for i := range found {
@@ -44,7 +44,7 @@ func graver(a, b *Finding) bool {
 	return cmp.Or(rank(a.Severity)-rank(b.Severity), slices.Index(first, b.Code)-slices.Index(first, a.Code), strings.Compare(a.Code, b.Code)) < 0
 }
 
-// causeUnderEverything is the cause of a finding whose user may do everything.
+// causeUnderEverything returns the cause of a finding whose user may do everything.
 func causeUnderEverything(f *Finding) string {
 	check := checks.Lookup(f.Code)
 	if invariant := check.Code == ""; invariant || f.explains() && !f.grant.Deny {
@@ -58,20 +58,20 @@ func (f *Finding) followsFromRawGrant() bool {
 	return f.Cause != f.Code && len(f.Rows) == 0 && (f.Cause == checks.AllowAll || f.Cause == checks.RawAuthority)
 }
 
-// group is one cause with everybody who has it: one finding of the text form.
+// group is one cause with all users that have it. The text report prints one block per group.
 type group struct {
-	roots        []*Finding // of one code and severity
+	roots        []*Finding // all have the same code and severity
 	consequences []*Finding
 }
 
-// groups folds the findings that count by cause, and orders them by risk.
+// groups groups the findings that count by cause, and sorts the groups by risk.
 func (r *Report) groups() (groups []*group) {
 	type key struct{ code, severity, hint, everything, follows string }
 	byKey := map[key]*group{}
 	for _, own := range r.causesByOwner() {
 		for i, f := range own.roots {
 			k := key{f.Code, f.Severity, f.Hint, own.everything(), ""}
-			if k.everything != "" { // list no consequence for a user who does not have it
+			if k.everything != "" { // split the group, so that each consequence listed applies to all of its users
 				k.follows = f.who().follows
 				k.hint = strings.Join(slices.DeleteFunc(own.consequenceCodes(), func(code string) bool { return checks.Lookup(code).Under == "" }), " ")
 			}
@@ -94,7 +94,7 @@ func (r *Report) groups() (groups []*group) {
 	return groups
 }
 
-// causesByOwner has one group for each owner and cause. A consequence whose cause is waived or in the baseline stands by itself.
+// causesByOwner returns one group for each owner and cause. A consequence whose cause is waived or in the baseline gets its own group.
 func (r *Report) causesByOwner() (groups []*group) {
 	type key struct {
 		at             contract.Pos
@@ -118,7 +118,7 @@ func (r *Report) causesByOwner() (groups []*group) {
 	return groups
 }
 
-// everything says what the users of the group may do, if that is everything, and "" otherwise.
+// everything returns the heading for a group whose users may do everything, and "" for any other group.
 func (g *group) everything() string {
 	f, says := g.roots[0], "may do everything"
 	if f.Code != checks.AllowAll || !f.who().everything {
@@ -136,7 +136,7 @@ func (g *group) everything() string {
 	return says
 }
 
-// risk is lowest for open doors, then for who may do everything, in the system account first.
+// risk ranks a group, lowest first: logins without a secret, unrestricted system users, other unrestricted users, then the rest.
 func (g *group) risk() int {
 	f := g.roots[0]
 	all := f.Code == checks.AllowAll && !f.who().ended

@@ -68,7 +68,7 @@ func TestConsequenceOfAnAcceptedCause(t *testing.T) {
 	}
 }
 
-// A very large report leaves out consequences, and its baseline still holds once the report is small enough to list them.
+// A very large report omits consequences. Its baseline still covers them when a later, smaller report lists them.
 func TestAbridgedReport(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")

@@ -23,14 +23,14 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// seedText is a seed as nkeys writes it.
+// seedText matches an nkey seed.
 var seedText = regexp.MustCompile(`S[UAOXNC][A-Z2-7]{56}`)
 
-// fuzzTime is far more than any input of the fuzzer's size takes.
+// fuzzTime is the timeout of one input. No input should come near it.
 const fuzzTime = 20 * time.Second
 
-// audited judges a text and holds what comes of it to what holds for every input: an end, no panic, the same twice, and no
-// secret of the input, or of what stands within it, in any form of the output.
+// audited runs an audit twice and checks the properties that hold for all input: it ends, does not panic, gives the same result both times,
+// and prints no secret in any output format.
 func audited(t *testing.T, data []byte, run func() (*audit.Report, error)) {
 	t.Helper()
 	start := time.Now()
@@ -61,7 +61,7 @@ func audited(t *testing.T, data []byte, run func() (*audit.Report, error)) {
 	}
 }
 
-// The text in which tests look for leaks includes the notes, in every form.
+// Rendered includes the notes in every format. Otherwise the tests for leaks would miss them.
 func TestRenderedIsWhole(t *testing.T) {
 	t.Parallel()
 	c := AppContract(t)
@@ -76,7 +76,7 @@ func TestRenderedIsWhole(t *testing.T) {
 	}
 }
 
-// fuzzPasswords are the long values of password keys, read without this package.
+// fuzzPasswords returns the long passwords in a configuration. It uses the server's parser, not the code under test.
 func fuzzPasswords(data []byte) (out []string) {
 	defer func() { _ = recover() }() // the parser panics on some texts
 	if bytes.Contains(bytes.ToLower(data), []byte("nclude")) {
@@ -228,7 +228,7 @@ func judgedClaims(cfg audit.Config, claims []byte) (*audit.Report, error) {
 	return audit.Bytes(cfg, "u.jwt", []byte(token+"."+encode(signature)))
 }
 
-// confSeeds are the configurations that the checks and the reader are tested with.
+// confSeeds returns the configurations from the testdata of other packages, as fuzz seeds.
 func confSeeds(t testing.TB) (texts []string) {
 	for _, pattern := range []string{"checks/testdata/cases/*", "checks/testdata/examples/A0[69]*", "checks/testdata/configmap.yaml",
 		"natsconf/testdata/*.conf"} {

@@ -10,8 +10,8 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestConfVouches: a user is joined to the account that a configuration preloads, and that to the operator that it names, in its text or
-// as a file, whatever the order of the paths.
+// A user is linked to the account that a configuration preloads, and that account to the configuration's operator. The operator may be
+// inline or a file, and the order of paths does not matter.
 func TestConfVouches(t *testing.T) {
 	t.Parallel()
 	h := NewHierarchy(t)

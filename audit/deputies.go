@@ -11,25 +11,25 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// Deputy is one class of messages that a holder can make the server publish on subjects that the holder has no grant for. Permissions do
-// not confine the reply subject of a request or the subject of a delivery.
+// Deputy is one class of messages that a user can make the server publish on subjects that the user has no grant for. This is possible
+// because permissions do not restrict the reply subject of a request or the subject of a delivery.
 type Deputy struct {
 	Subject   string   `json:"subject"` // a profile, or the name of a user
-	Profile   string   `json:"profile"` // of the contract, or ""
+	Profile   string   `json:"profile"` // "" if the user has no profile of the contract
 	Topology  string   `json:"topology"`
-	Account   string   `json:"account"`   // in which the server publishes
+	Account   string   `json:"account"`   // the account in which the server publishes
 	Class     string   `json:"class"`     // one of the contract format's deputy classes
-	Rows      []string `json:"rows"`      // that give it, sorted; empty where unknown
+	Rows      []string `json:"rows"`      // the rows that allow it, sorted; empty if unknown
 	Targets   []string `json:"targets"`   // patterns of the subjects that the messages can be sent to
-	Except    []string `json:"except"`    // patterns among them that the server refuses
+	Except    []string `json:"except"`    // the parts of Targets that the server refuses
 	Stores    []string `json:"stores"`    // resources of the contract that store the messages
-	FreeOnly  []string `json:"free_only"` // those of them in which existing messages survive
-	Residuals []string `json:"residuals"` // of the rows, that declare the class
-	File      string   `json:"file"`      // of a credential
+	FreeOnly  []string `json:"free_only"` // the Stores whose existing messages cannot be overwritten
+	Residuals []string `json:"residuals"` // the residuals of Rows that declare the class
+	File      string   `json:"file"`      // the credential's file
 }
 
-// Deputies lists the deputy powers of every profile of cfg.Contract, by profile, account and class. What cannot be compiled is returned as
-// [contract.Problems] beside the rest.
+// Deputies lists the deputy powers of every profile of cfg.Contract, sorted by profile, account and class. Compile errors are returned as
+// [contract.Problems], together with the rest of the list.
 func Deputies(cfg Config) ([]Deputy, error) {
 	r, err := newContractRun("deputies", cfg)
 	if err != nil {
@@ -57,7 +57,7 @@ func SetDeputies(cfg Config, set *compile.PermissionSet) ([]Deputy, error) {
 	return r.deputies.sorted(), r.Contract.Problems.Err()
 }
 
-// deputiesOf has one line for each account and class of a holder.
+// deputiesOf returns one Deputy for each account and class of a holder.
 func deputiesOf(h *holder.Holder) []Deputy {
 	table, seen := deputyTable{}, map[*deputy.Reach]Deputy{}
 	for _, space := range h.DeputySpaces() {
@@ -82,7 +82,7 @@ func deputiesOf(h *holder.Holder) []Deputy {
 	return table.sorted()
 }
 
-// deputyTable holds lines by subject, file, account and class.
+// deputyTable merges Deputy values by subject, file, account and class.
 type deputyTable map[[4]string]*Deputy
 
 func (t deputyTable) add(o *owner, lines []Deputy) {
@@ -93,7 +93,7 @@ func (t deputyTable) add(o *owner, lines []Deputy) {
 			d.Rows, d.Residuals = deputy.Union(old.Rows, d.Rows...), deputy.Union(old.Residuals, d.Residuals...)
 			d.Stores, d.FreeOnly = deputy.Union(old.Stores, d.Stores...), deputy.Union(old.FreeOnly, d.FreeOnly...)
 			d.Targets = deputy.Union(old.Targets, d.Targets...)
-			d.Except = slices.DeleteFunc(slices.Clone(old.Except), func(p string) bool { return !slices.Contains(d.Except, p) }) // what neither reaches
+			d.Except = slices.DeleteFunc(slices.Clone(old.Except), func(p string) bool { return !slices.Contains(d.Except, p) }) // keep only shared exceptions
 		}
 		t[key] = &d
 	}

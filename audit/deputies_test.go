@@ -7,8 +7,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestDeputiesAreDeclared: every power of every profile is declared by a residual of each row that confers it, and no residual
-// declares more.
+// Every row declares exactly the deputy powers that it gives, in its residuals.
 func TestDeputiesAreDeclared(t *testing.T) {
 	for _, c := range Shipped(t) {
 		for _, topology := range c.Topologies {

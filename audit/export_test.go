@@ -27,7 +27,7 @@ func (b Baseline) MovedTo(dir string) *Baseline {
 	return &b
 }
 
-// BytesWithCaches is Bytes, and also returns what the run keeps by space.
+// BytesWithCaches is like Bytes, but also returns the run's per-space caches.
 func BytesWithCaches(cfg Config, data []byte) (*Report, map[string]*invariants.Rules, *holder.Contract, error) {
 	r, err := newRun(cfg)
 	if err != nil {

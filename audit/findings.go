@@ -17,18 +17,18 @@ import (
 // owner is the user, account, operator or server that findings are about.
 type owner struct {
 	inventory.Origin
-	holder         *holder.Holder // of a user
-	label, account string         // of a user: its bare name, and that of its account
+	holder         *holder.Holder // nil unless the owner is a user
+	label, account string         // a user's bare name, and the name of its account
 	places         map[subject.Grant]contract.Pos
 	profile        string
-	identity       string // what baselines know it by, whatever key it was issued for
-	nonce          string // of its inbox, which differs each time that it is issued
+	identity       string // identifies the owner in baselines, even after a key change
+	nonce          string // the inbox nonce, which changes each time the credential is issued
 
 	system, everything bool
 	ended              bool   // expired or revoked
-	sample, repeat     bool   // a sample of a profile; of its second identity
-	follows            string // see verdict
-	abridged           bool   // consequences of its findings were left out
+	sample, repeat     bool   // sample: compiled from sample parameters; repeat: for the second identity
+	follows            string // copied from verdict.follows
+	abridged           bool   // the report omits consequences of the owner's findings
 }
 
 func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
@@ -46,7 +46,7 @@ func (r *run) ownerOf(u *inventory.User, h *holder.Holder) *owner {
 // show removes secrets from a text about the owner.
 func (o *owner) show(text string) string { return contract.Redact(o.Server.Hide(text)) }
 
-// newFinding makes a finding of a hit. The holder is that of the hit's grant, or nil.
+// newFinding converts a hit to a finding. h is the holder of the hit's grant, or nil.
 func newFinding(h *holder.Holder, hit checks.Hit) Finding {
 	f := Finding{Code: hit.Code, Cause: hit.Code, Severity: hit.Severity, Subject: hit.Subject, Entry: hit.Grant.String(), Dir: hit.Grant.Dir.String(),
 		Rows: hit.Rows, Cite: hit.Cite, Message: hit.Says, Witness: hit.Witness, File: hit.At.File, Line: hit.At.Line, Hint: hit.Fix,
@@ -60,12 +60,12 @@ func newFinding(h *holder.Holder, hit checks.Hit) Finding {
 	return f
 }
 
-// findings collects findings, each once.
+// findings collects findings and drops duplicates.
 type findings struct {
-	of           *holder.Contract // nil without one
+	of           *holder.Contract // nil without a contract
 	list         []*Finding
 	seen         map[findingKey]*Finding
-	consequences int // listed so far
+	consequences int // how many consequences of A001 and A004 are listed so far
 	omitted      int
 }
 
@@ -73,14 +73,14 @@ func newFindings(c *holder.Contract) findings {
 	return findings{of: c, seen: map[findingKey]*Finding{}}
 }
 
-// findingKey is what makes two findings the same.
+// findingKey is equal for duplicate findings.
 type findingKey struct {
 	code, file, subject, about string
 	dir                        subject.Dir
 	line                       int
 }
 
-// maxConsequences bounds how many consequences of A001 and A004 a report lists. Under a large contract one such user has hundreds.
+// maxConsequences limits how many consequences of A001 and A004 a report lists. Under a large contract, one unrestricted user has hundreds.
 const maxConsequences = 20_000
 
 // addVerdict reports the findings of a permission set for one of its holders.
@@ -103,8 +103,8 @@ func (l *findings) addVerdict(o *owner, v *verdict, mask holder.Mask) {
 	}
 }
 
-// declaredKey is the same for all credentials of a profile that have the same accepted risk: it is reported once, with the other files in
-// Also. It is zero for any other finding.
+// declaredKey returns a key that is equal for all credentials of a profile with the same accepted risk. Such a risk is reported once, with
+// the other files in Also. The key is zero for any other finding.
 func declaredKey(o *owner, f *Finding) findingKey {
 	if !f.declared() || o.profile == "" || o.At.File == "" {
 		return findingKey{}
@@ -125,7 +125,7 @@ func unmasked(f Finding, mask holder.Mask) Finding {
 	return f
 }
 
-// addHits reports what was found beside the permissions.
+// addHits adds hits that do not come from a cached verdict.
 func (l *findings) addHits(o *owner, hits []checks.Hit) {
 	for _, hit := range hits {
 		f := newFinding(o.holder, hit)
@@ -139,7 +139,7 @@ func (l *findings) addHits(o *owner, hits []checks.Hit) {
 	}
 }
 
-// add completes a finding with whose it is and where it stands, and keeps it unless it was reported already.
+// add sets the owner and position of a finding, and keeps it unless it is a duplicate.
 func (l *findings) add(o *owner, f Finding) {
 	f.owner, f.Subject = o, cmp.Or(f.Subject, o.Name)
 	at := cmp.Or(contract.Pos{File: f.File, Line: f.Line}, o.places[f.grant], o.At, l.declaredAt(o, f.Rows))
@@ -172,7 +172,7 @@ func (l *findings) add(o *owner, f Finding) {
 	l.list = append(l.list, &f)
 }
 
-// remember returns the first finding with a key, or nil if this is it.
+// remember returns the earlier finding with the key. If there is none, it stores f and returns nil.
 func (l *findings) remember(key findingKey, f *Finding) *Finding {
 	first := l.seen[key]
 	if first == nil {
@@ -181,7 +181,7 @@ func (l *findings) remember(key findingKey, f *Finding) *Finding {
 	return first
 }
 
-// declaredAt is the place of the first row, else that of the owner's profile.
+// declaredAt returns the position of the first row, or else of the owner's profile.
 func (l *findings) declaredAt(o *owner, rows []string) contract.Pos {
 	if l.of != nil && len(rows) > 0 && l.of.Row[rows[0]] != nil {
 		return l.of.Row[rows[0]].Pos
@@ -191,7 +191,7 @@ func (l *findings) declaredAt(o *owner, rows []string) contract.Pos {
 	return contract.Pos{}
 }
 
-// finish returns the findings without secrets. read are the files that were read.
+// finish returns the findings with secrets removed. read is the set of input files.
 func (l *findings) finish(read map[string]bool) []Finding {
 	out := make([]Finding, len(l.list))
 	for i, f := range l.list {

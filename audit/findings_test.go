@@ -31,7 +31,7 @@ func TestResidualNotes(t *testing.T) {
 	}
 }
 
-// TestAccountStandsInItsFile: findings of account and operator JWTs are known by their file too.
+// Findings about account and operator JWTs are identified by their file too.
 func TestAccountStandsInItsFile(t *testing.T) {
 	t.Parallel()
 	h := NewHierarchy(t)
@@ -54,7 +54,7 @@ func TestAccountStandsInItsFile(t *testing.T) {
 	}
 }
 
-// TestOneJWTInTwoFiles: a user's JWT that a store keeps beside its .creds file is judged once, and both are named.
+// A JWT that is both in an nsc store and in a .creds file is judged once, and the finding names both files.
 func TestOneJWTInTwoFiles(t *testing.T) {
 	t.Parallel()
 	c := AppContract(t)

@@ -16,21 +16,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// userKey is the public key of a user, which is another one whenever a credential is minted anew.
+// userKey matches a user's public key, which changes each time a credential is minted.
 var userKey = regexp.MustCompile(`U[A-Z2-7]{55}`)
 
-// moment is a time in a message.
+// timestamp matches a time in a message.
 var moment = regexp.MustCompile(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
 
 // known identifies a finding from run to run, for baselines and SARIF fingerprints. It leaves out keys, nonces, times and the witness,
 // which may differ each time.
 type known struct {
 	Code    string `json:"code"`
-	File    string `json:"file"`    // that was read, "" for a contract that was compiled
-	Subject string `json:"subject"` // of a credential its tags, else its name
+	File    string `json:"file"`    // the input file; "" for a compiled contract
+	Subject string `json:"subject"` // a credential's tags, else the name
 	Entry   string `json:"entry"`
-	Dir     string `json:"dir"`   // of the entry: accepting a publish does not accept a subscribe
-	About   string `json:"about"` // the message, where there is no entry
+	Dir     string `json:"dir"`   // accepting a publish entry must not accept the same subscribe entry
+	About   string `json:"about"` // the message; set only for a finding without an entry
 }
 
 func (k known) fields() []string { return []string{k.Code, k.File, k.Subject, k.Entry, k.Dir, k.About} }
@@ -39,12 +39,12 @@ func (k known) compare(o known) int {
 	return slices.Compare(k.fields(), o.fields())
 }
 
-// shared reports whether a finding stands for all credentials of a profile: it is the same whoever is the first of them.
+// shared reports whether one finding represents all credentials of a profile. Its key must not depend on which credential was read first.
 func (f *Finding) shared() bool {
 	return f.declared() && f.profile != "" && f.read
 }
 
-// known is the finding as a baseline in dir knows it.
+// known returns the finding's key for a baseline in dir.
 func (f *Finding) known(dir string) known {
 	if f.shared() {
 		return known{Code: f.Code, Subject: f.profile, Dir: f.Dir, About: strings.Join(f.Rows, ", ")}
@@ -63,12 +63,12 @@ func (f *Finding) known(dir string) known {
 	return k
 }
 
-// lastingName removes keys and times from a name.
+// stableName replaces keys and times in a name by placeholders.
 func lastingName(text string) string {
 	return moment.ReplaceAllString(userKey.ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
 }
 
-// lasting removes secrets, keys, times and the inbox nonce from a text.
+// stable replaces secrets, keys, times and the inbox nonce in a text by placeholders.
 func (f *Finding) lasting(text string) string {
 	text = userKey.ReplaceAllString(contract.Redact(text), "{user}")
 	if f.nonce != "" && !userKey.MatchString(f.nonce) {
@@ -87,16 +87,16 @@ func (f *Finding) lasting(text string) string {
 	return moment.ReplaceAllString(text, "{time}")
 }
 
-// fingerprint is a digest of what the finding is known by.
+// fingerprint returns a digest of the finding's key.
 func (f *Finding) fingerprint(dir string) string {
 	sum := sha256.Sum256([]byte(strings.Join(f.known(dir).fields(), "\x00")))
 	return hex.EncodeToString(sum[:])
 }
 
-// elsewhere stands for the directory of a file outside the base directory.
+// elsewhere replaces the directory of a file outside the base directory.
 const elsewhere = "*/"
 
-// fileKey names a file below dir relative to it, and another by its name alone, so that it is the same in every checkout.
+// fileKey returns a name for a file that is the same in every checkout: the relative path for a file below dir, else the base name.
 func fileKey(dir, file string) string {
 	abs, err := filepath.Abs(file)
 	if err == nil && dir != "" {
@@ -107,7 +107,7 @@ func fileKey(dir, file string) string {
 	return elsewhere + filepath.Base(file)
 }
 
-// lastingIdentity says who holds a credential, whatever key it was issued for: its tags if it has a profile or no name, else its name.
+// stableIdentity identifies a user independently of its key. It uses the tags if the user has a profile or no name, and the name otherwise.
 func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
 	if u.JWT == nil || profile == nil && userKey.FindString(u.Name) != u.Name {
 		return u.Name
@@ -128,7 +128,7 @@ func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
 	return strings.Join(tags, " ")
 }
 
-// limiting returns the denies that withhold a part of a grant. For a grant of both directions each begins with its direction.
+// limitingDenies returns the denies that overlap a grant. If the grant has both directions, each deny is prefixed with its direction.
 func limiting(h *holder.Holder, g subject.Grant) (denies []subject.Pattern) {
 	if g.Dir != 0 {
 		return h.Denied(g)

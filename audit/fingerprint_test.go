@@ -112,7 +112,7 @@ func fleet(t *testing.T, c *contract.Contract, dir string, creds map[string]*jwt
 	return r
 }
 
-// minted is a worker with a fault, each time with another key and inbox.
+// minted returns a faulty worker credential with a new key and the given inbox.
 func minted(t *testing.T, c *contract.Contract, inbox string, edits ...func(*jwt.UserClaims)) *jwt.UserClaims {
 	t.Helper()
 	v := Worker()
@@ -182,7 +182,7 @@ func TestBaselineLife(t *testing.T) {
 	}
 }
 
-// TestBaselineStale: an entry is stale where its file was judged or is gone, and not where the audit did not look.
+// A baseline entry is stale if its file was audited or deleted, but not if the audit did not cover the file.
 func TestBaselineStale(t *testing.T) {
 	t.Parallel()
 	c, dir := AppContract(t), t.TempDir()

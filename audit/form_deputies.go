@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// WriteDeputies writes the table of deputies in full: the stores of each account, then every holder with its classes of messages.
+// WriteDeputies writes the whole table of deputies: the stores of each account, then every holder with its classes of messages.
 func (r *Report) WriteDeputies(w io.Writer) error { return WriteDeputies(w, r.Deputies) }
 
-// WriteDeputies writes a table of deputies for a person.
+// WriteDeputies writes a table of deputies as text.
 func WriteDeputies(w io.Writer, deputies []Deputy) error {
 	b := bufio.NewWriter(w)
 	if len(deputies) == 0 {
@@ -68,7 +68,7 @@ func orNoStore(stores []string) string {
 	return strings.Join(stores, ", ")
 }
 
-// accountStores are the stores that the holders of one account reach together.
+// accountStores lists the stores that any holder of one account reaches.
 type accountStores struct{ stores, free []string }
 
 func storesByAccount(deputies []Deputy) map[string]accountStores {
@@ -81,7 +81,7 @@ func storesByAccount(deputies []Deputy) map[string]accountStores {
 	return out
 }
 
-// deputies says how many holders have such powers. The table itself is long, so it has a flag of its own.
+// deputies prints how many holders have deputy powers. The table is long, so only --deputies prints it.
 func (t *textWriter) deputies(r *Report) {
 	holders := map[string]bool{}
 	for i := range r.Deputies {

@@ -15,7 +15,7 @@ func writeJSON(w io.Writer, value any) error {
 	return enc.Encode(value)
 }
 
-// present makes an empty list [] in JSON, not null.
+// nonNil makes an empty list encode as [] instead of null.
 func present(list []string) []string {
 	if list == nil {
 		return []string{}

@@ -12,11 +12,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/junit"
 )
 
-// junitInput is the suite of what could not be judged.
+// junitInput names the suite for input that could not be audited.
 const junitInput = "input"
 
-// writeJUnit writes a suite per family of rules and a case per rule: one that passed, or one per holder in which it failed. What
-// the report says beside failures stands in the suite's output.
+// writeJUnit writes one suite per family of rules. A rule that passed is one case, and a rule that failed is one case per holder. Findings
+// that are not failures go to the suite's output.
 func (r *Report) writeJUnit(w io.Writer, failOn string) error {
 	by := map[string][]*Finding{}
 	for i := range r.Findings {
@@ -86,10 +86,10 @@ func junitRule(s *junit.Suite, rule *Rule, findings []*Finding, failOn string) {
 	}
 }
 
-// line is a finding in one line.
+// line formats a finding as one line.
 func (f *Finding) line() string {
 	said := f.Message
-	if len(f.residuals) > 0 { // the text form says once what they are
+	if len(f.residuals) > 0 { // name the residuals only; the text report describes them
 		said = strings.Join(f.residuals, ", ") + " of row " + strings.Join(f.Rows, ", ")
 	}
 	out := fmt.Sprintf("%s %s %s: %s", f.Severity, f.Code, f.Subject, said)

@@ -24,7 +24,7 @@ func junitOf(t *testing.T, r *Report, failOn string) *junittest.Element {
 	return root
 }
 
-// counted holds the counts of each suite against its cases, and returns all of them. No two cases share a name.
+// counted validates the counts and case names of each suite, and returns the totals.
 func counted(t *testing.T, root *junittest.Element) map[string]int {
 	t.Helper()
 	all, faults := root.Count()
@@ -55,7 +55,7 @@ func TestJUnit(t *testing.T) {
 	}
 }
 
-// TestJUnitHostile: text that XML cannot hold is escaped, whatever field it stands in.
+// Characters that XML forbids are escaped in every field.
 func TestJUnitHostile(t *testing.T) {
 	t.Parallel()
 	bad := "\x00\x1b\ufffe\xff]]><&\"\u202e"

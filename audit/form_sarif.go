@@ -155,7 +155,7 @@ type sarifFinding struct {
 	id, lineHash string
 }
 
-// sarifFindings selects the results: unsuppressed ones first, then by severity, then in the order of the report.
+// sarifFindings selects and orders the results: unsuppressed ones first, then by severity, then in report order.
 func (r *Report) sarifFindings(o Render) []*sarifFinding {
 	var open, suppressed []*sarifFinding
 	all := r.fingerprinted(o.Dir)
@@ -173,8 +173,8 @@ func (r *Report) sarifFindings(o Render) []*sarifFinding {
 	return all[:min(len(all), maxSARIFResults)]
 }
 
-// fingerprinted computes the fingerprints of all findings. Those that share one are numbered by position, so that a line hash is
-// unique and depends neither on the order of the report nor on which findings are written.
+// fingerprinted computes the fingerprints of all findings. Findings with the same fingerprint are numbered by position. So each line hash
+// is unique, and depends neither on the report's order nor on which findings are written.
 func (r *Report) fingerprinted(dir string) []*sarifFinding {
 	all := make([]*sarifFinding, len(r.Findings))
 	byID := map[string][]*sarifFinding{}
@@ -198,8 +198,8 @@ func (o Render) inSARIF(f *Finding) bool {
 	return o.shows(f) && (f.Counts() || !o.OmitSuppressed)
 }
 
-// Truncation says in one line how many findings [Report.Write] leaves out because of a limit of the format, or returns "".
-// Only SARIF has a limit.
+// Truncation returns a line that says how many findings [Report.Write] drops because of a limit of the format, or "". Only SARIF has a
+// limit.
 func (r *Report) Truncation(o Render) string {
 	n := 0
 	for i := range r.Findings {
@@ -273,8 +273,8 @@ func (f *sarifFinding) sarif(rule int, dir string) sarifResult {
 	return out
 }
 
-// physical is a position in a file. GitHub looks up every relative URI in the user's repository and rejects https URIs, so the URI
-// of a built-in contract is relative and begins with the name of this tool's repository.
+// physical returns the SARIF location of a position. GitHub rejects https URIs and looks up every relative URI in the user's repository. So
+// an embedded contract gets a relative URI that begins with the name of this tool's repository.
 func physical(dir, file string, line, col int) *sarifPhysical {
 	out := &sarifPhysical{Region: sarifRegion{StartLine: max(line, 1), StartColumn: max(col, 0)}}
 	if source, ok := matrix.EmbeddedSource(file); ok && !exists(filepath.Join(dir, file)) {

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// sarifRules is the published schema, testdata/sarif-schema-2.1.0.json: see testdata/README.md.
+// sarifRules compiles the published SARIF schema. See testdata/README.md.
 func sarifRules(t *testing.T) *jsonschema.Schema {
 	t.Helper()
 	data, err := os.ReadFile("testdata/sarif-schema-2.1.0.json")
@@ -40,7 +40,7 @@ func sarifRules(t *testing.T) *jsonschema.Schema {
 	return s
 }
 
-// sarifOf writes a report as SARIF and holds it to the schema.
+// sarifOf writes a report as SARIF and validates it against the schema.
 func sarifOf(t *testing.T, r *Report, o Render) sarifLog {
 	t.Helper()
 	o.Format = FormatSARIF
@@ -62,7 +62,7 @@ func sarifOf(t *testing.T, r *Report, o Render) sarifLog {
 	return log
 }
 
-// TestSARIFSchema: the schema accepts what is written, and refuses what is not SARIF.
+// The schema accepts the audit's SARIF, and refuses invalid SARIF.
 func TestSARIFSchema(t *testing.T) {
 	t.Parallel()
 	s := sarifRules(t)
@@ -80,7 +80,7 @@ func TestSARIFSchema(t *testing.T) {
 	}
 }
 
-// TestSARIFOfContract: the audit of a contract lists every rule, also those without a result, and puts every result into the sources.
+// The SARIF of a contract lists every rule, even without a result, and locates every result in the contract's files.
 func TestSARIFOfContract(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
@@ -154,7 +154,7 @@ func TestSARIFPlaces(t *testing.T) {
 	}
 }
 
-// TestSARIFStates: what does not count is suppressed, what was not judged is said.
+// Waived and baselined findings are suppressed, and input that was not judged is reported.
 func TestSARIFStates(t *testing.T) {
 	t.Parallel()
 	run := sarifOf(t, fixedReport(), Render{Dir: "/repo"}).Runs[0]

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// Bounds of the text form. With Render.Verbose only the width holds.
+// Limits of the text report. With Render.Verbose only textWidth applies.
 const (
 	textWidth  = 120
 	maxNames   = 12
@@ -22,15 +22,15 @@ const (
 	indent     = "        "
 )
 
-// WriteText writes the report for a person: one sentence, then each cause once, by risk, with who has it and what to do. Notes are only
-// counted. Control characters of the input are escaped.
+// WriteText writes the report as text: a headline, then each cause once, riskiest first, with its users and its fix. Notes are only
+// counted. Control characters from the input are escaped.
 func (r *Report) WriteText(w io.Writer) error { return r.writeText(w, Render{}) }
 
 type textWriter struct {
 	*bufio.Writer
 	Render
 	rules  map[string]Rule
-	policy bool // its author knows lines, not row ids
+	policy bool // the contract is a policy, whose author knows lines but not row ids
 }
 
 func (r *Report) writeText(w io.Writer, o Render) error {
@@ -60,7 +60,7 @@ func (r *Report) writeText(w io.Writer, o Render) error {
 	return t.Flush()
 }
 
-// headline is the sentence that says how bad it is.
+// headline returns the first sentence of the report, which states the worst result.
 func (r *Report) headline(groups []*group) string {
 	says, kind := "Nobody may do everything.", "Contract "
 	if r.policy {
@@ -118,11 +118,11 @@ func (t *textWriter) group(g *group) {
 	t.field("do", first.Hint)
 }
 
-// who names the owners of findings that are sorted by account: "a, b (account X); c".
+// who lists the owners of the findings, as in "a, b (account X); c". The findings must be sorted by account.
 func (t *textWriter) who(found []*Finding, most int) string {
 	owners := distinct(found, func(f *Finding) [2]string { return [2]string{cmp.Or(f.who().label, f.Subject), f.who().account} })
 	n := 0
-	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // long names take the room of several
+	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // long names count for several
 		width += len(owners[n][0])
 	}
 	shown := owners[:n]
@@ -143,7 +143,7 @@ func (t *textWriter) who(found []*Finding, most int) string {
 	return strings.TrimSuffix(b.String(), "; ")
 }
 
-// details says the first of several different messages of one code.
+// details prints the first few messages of a group whose messages differ.
 func (t *textWriter) details(roots []*Finding, messages []string) {
 	for _, message := range messages[:min(len(messages), maxDetails)] {
 		same := slices.DeleteFunc(slices.Clone(roots), func(f *Finding) bool { return f.Message != message })
@@ -157,7 +157,7 @@ func (t *textWriter) details(roots []*Finding, messages []string) {
 	}
 }
 
-// where names the places, rows and entries of findings. It leaves out a file that is named after its user, and the entry of A001.
+// where lists the positions, rows and entries of findings. It omits a file that is named after its user, and the entry of A001.
 func (t *textWriter) where(found []*Finding) string {
 	some := func(label string, of func(*Finding) string) string {
 		if list := distinct(found, of); list != nil {
@@ -187,7 +187,7 @@ func (t *textWriter) where(found []*Finding) string {
 	return strings.TrimSuffix(text, "; ")
 }
 
-// consequences lists what follows from a cause: generic checks in words, invariants by code.
+// consequences lists the consequences of a group: generic checks in words, invariants by code.
 func (t *textWriter) consequences(g *group) string {
 	var phrases, broken []string
 	for _, code := range g.consequenceCodes() {
@@ -207,7 +207,7 @@ func (t *textWriter) consequences(g *group) string {
 	return strings.Join(phrases, "; ")
 }
 
-// finding writes all of one finding, each field on one line.
+// finding prints every field of a finding, one per line.
 func (t *textWriter) finding(f *Finding) {
 	fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(f.Message))
 	fields := [][2]string{{"entry", f.Entry}, {"witness", f.Witness}, {"rows", strings.Join(f.Rows, ", ")}, {"at", f.at()}, {"cite", f.Cite},
@@ -222,7 +222,7 @@ func (t *textWriter) finding(f *Finding) {
 	}
 }
 
-// summary says what was looked at, and how to see more.
+// summary prints what was checked, and how to see more.
 func (t *textWriter) summary(r *Report) {
 	c := r.Checked
 	if t.Verbose {
@@ -237,7 +237,7 @@ func (t *textWriter) summary(r *Report) {
 	fmt.Fprintf(t, "Checked %s. -v shows every finding and note; cotalctl explain CODE says why.\n", what)
 }
 
-// Verdict says in one line whether the audit fails, and how many causes of each severity it found.
+// Verdict returns one line with the result of the audit and the number of causes of each severity.
 func (r *Report) Verdict(o Render) string {
 	count := map[string]int{}
 	for _, g := range r.groups() {

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// byResidual lists the findings that each residual of the contract accounts for, the most severe first. The residuals of a row share its
-// finding, so one that does not warn is a note there all the same.
+// byResidual groups findings by residual, most severe first. All residuals of a row share one finding, so the copy for a residual without
+// warn: is lowered to a note.
 func (r *Report) byResidual() map[string][]*Finding {
 	by := map[string][]*Finding{}
 	for _, f := range r.those(func(f *Finding) bool { return f.Counts() && f.declared() }) {
@@ -28,7 +28,7 @@ func (r *Report) byResidual() map[string][]*Finding {
 	return by
 }
 
-// residuals writes each risk that the contract accepts once, with the rows and holders that have it.
+// residuals prints each risk that the contract accepts once, with its rows and holders.
 func (t *textWriter) residuals(r *Report) {
 	by := r.byResidual()
 	ids := contract.SortedKeys(by)
@@ -46,7 +46,7 @@ func (t *textWriter) residuals(r *Report) {
 		if len(files) > 0 {
 			held += " and in " + describe.Count(len(files), "more file")
 		}
-		text := id // a report that a caller put together has no residuals
+		text := id // a report built by a caller has no residuals
 		if residual := r.residuals[id]; residual != nil {
 			text = checks.ResidualText(residual)
 		}
@@ -66,7 +66,7 @@ func (r *Report) baselined() []*Finding {
 	return r.those(func(f *Finding) bool { return f.Baselined && f.Waived == nil })
 }
 
-// accepted lists what was found and does not count. Who has a baseline wants to see what is new, so its findings need -v.
+// accepted lists waived and baselined findings. Baselined findings need -v, because a user with a baseline wants to see only new ones.
 func (t *textWriter) accepted(r *Report) {
 	waived, known := r.waived(), r.baselined()
 	if len(waived) > 0 {

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 )
 
-// most is how many members of a list are named.
+// most returns how many items of a list to print: n, or all with -v.
 func (t *textWriter) most(n int) int {
 	if t.Verbose {
 		return 1 << 30
@@ -35,12 +35,12 @@ func (t *textWriter) field(label, text string) {
 	}
 }
 
-// line writes a text behind a prefix, and indents the lines that it wraps to.
+// line prints text after a prefix, and indents the wrapped lines.
 func (t *textWriter) line(prefix, indent, text string) {
 	fmt.Fprintln(t, prefix+wrapped(clean(text), indent))
 }
 
-// wrapped breaks a line at its spaces, so that each part fits the text width with the indent in front.
+// wrapped breaks a line at spaces, so that each indented part fits textWidth.
 func wrapped(line, indent string) string {
 	var b strings.Builder
 	at := len(indent)
@@ -61,7 +61,7 @@ func wrapped(line, indent string) string {
 	return b.String()
 }
 
-// clean escapes what could steer a terminal.
+// clean escapes control characters, so that input cannot send commands to a terminal.
 func clean(s string) string {
 	var b strings.Builder
 	for _, r := range s {
@@ -74,7 +74,7 @@ func clean(s string) string {
 	return b.String()
 }
 
-// distinct returns the different values that findings have, in their order, without the zero value.
+// distinct returns the distinct non-zero values of a field of the findings, in order.
 func distinct[T comparable](found []*Finding, of func(*Finding) T) (values []T) {
 	seen := map[T]bool{*new(T): true}
 	for _, f := range found {

@@ -90,7 +90,7 @@ func TestNotesAreCounted(t *testing.T) {
 	}
 }
 
-// TestResidualsAreShort: the text names a residual once, in lines that fit, however many rows and holders carry it.
+// The text report names each residual once and within the line width, however many rows and holders have it.
 func TestResidualsAreShort(t *testing.T) {
 	r := &Report{residuals: sampleResiduals}
 	for n := range 300 {

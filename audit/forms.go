@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// The forms of a report. Each has a file, form_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.
+// The output formats. Each has a file output_NAME.go, a case in [Report.Write], and its name in the flag -o of cmd/cotalctl/audit.go.
 const (
 	FormatText  = "text"
 	FormatJSON  = "json"
@@ -22,11 +22,11 @@ const (
 	FormatJUnit = "junit"
 )
 
-// Render says how a report is written.
+// Render has the options of [Report.Write].
 type Render struct {
 	Format  string // one of Format…; "" is text
-	Color   bool   // text: with the colours of a terminal
-	Version string // SARIF: of the tool
+	Color   bool   // text: use terminal colours
+	Version string // SARIF: the version of the tool
 	Dir     string // SARIF: the working directory, an absolute path; files below it are named relative to it
 	FailOn  string // findings of this severity and above are failures; "" is Error
 	Notes   bool   // text, SARIF: include notes; implied if FailOn is Note
@@ -43,7 +43,7 @@ func (o Render) shows(f *Finding) bool {
 	return f.Severity != Note || o.notes() || checks.Lookup(f.Code).Shown
 }
 
-// skipped names at most so many of the files that were passed over.
+// skipped describes the skipped files, naming up to most of them.
 func (r *Report) skipped(most int) string {
 	return "skipped " + describe.Count(r.Skipped, "file") + " of no known format: " + describe.Some(r.SkippedFiles, most)
 }

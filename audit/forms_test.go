@@ -15,8 +15,8 @@ import (
 
 var updateReports = flag.Bool("update-reports", false, "rewrite testdata/report.*")
 
-// fixedReport has a finding of every sort: of a contract that ships and of one on disk, of a credential below the working directory
-// and of one elsewhere, waived, of a baseline, unjudged, hostile.
+// fixedReport returns a report with every kind of finding: from embedded and on-disk contracts, from files inside and outside the working
+// directory, and waived, baselined, unjudged and hostile ones.
 func fixedReport() *Report {
 	r := sampleReport()
 	r.now = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)

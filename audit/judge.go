@@ -13,7 +13,7 @@ import (
 // Judge runs every check on compiled sets, one at a time. Mutation tests use it. It is not safe for concurrent use.
 type Judge struct {
 	run    *run
-	scopes map[*compile.Scope]*compile.Scope // a fork of each holder's scope, which other judges may use too
+	scopes map[*compile.Scope]*compile.Scope // private copies, because other judges may use the same scopes
 }
 
 // Holder is a profile with its parameters. The zero value states no profile.
@@ -23,7 +23,7 @@ type Holder struct {
 	scope    *compile.Scope
 }
 
-// NewHolder is the holder of a profile in a scope.
+// NewHolder returns the holder of a profile with the parameters of a scope.
 func NewHolder(scope *compile.Scope, profile *contract.Profile) Holder {
 	return Holder{profile, holder.IdentityOf(scope, profile), scope}
 }
@@ -56,8 +56,8 @@ func (j *Judge) Set(h Holder, set *compile.PermissionSet) (found []Finding, err 
 // Declared returns the errors in the profiles and resources of the contract.
 func (j *Judge) Declared() ([]Finding, error) { return j.run.errors(noOwner, j.run.declared()) }
 
-// Compiled returns the errors that the invariants of cfg.Contract find in one compiled set, before it is handed out. It runs no generic
-// check.
+// Compiled checks one compiled set against the invariants of cfg.Contract and returns the errors. It runs no generic check. Call it before
+// issuing the set.
 func Compiled(cfg Config, scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) ([]Finding, error) {
 	r, err := newContractRun("audit", cfg)
 	if err != nil {
@@ -66,7 +66,7 @@ func Compiled(cfg Config, scope *compile.Scope, profile *contract.Profile, set *
 	return r.violationsOfSet(scope, profile, set)
 }
 
-// Compiled is like the function [Compiled], but reuses the resolved invariants. It keeps nothing of the set.
+// Compiled is like the function [Compiled], but reuses the resolved invariants. It keeps no reference to the set.
 func (j *Judge) Compiled(scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) ([]Finding, error) {
 	found, err := j.run.violationsOfSet(scope, profile, set)
 	for _, rules := range j.run.rules {
@@ -77,14 +77,14 @@ func (j *Judge) Compiled(scope *compile.Scope, profile *contract.Profile, set *c
 
 func (r *run) violationsOfSet(scope *compile.Scope, profile *contract.Profile, set *compile.PermissionSet) (_ []Finding, err error) {
 	h := NewHolder(scope, profile)
-	if h.scope, err = scope.Fork(); err != nil { // what an invariant reads must not count as used by the rows
+	if h.scope, err = scope.Fork(); err != nil { // a parameter that only an invariant reads must not count as used
 		return nil, err
 	}
 	o := r.ownerOfSet(holder.Compiled, h, set)
 	return r.errors(o, r.violations(o.holder))
 }
 
-// ownerOfSet sees a set as the given holder's, whichever profile the set itself names.
+// ownerOfSet returns the owner of a set. It uses the profile of h, not the profile that the set names.
 func (r *run) ownerOfSet(source holder.Source, h Holder, set *compile.PermissionSet) *owner {
 	u := inventory.Compiled(new(*set))
 	if u.Set.Profile = ""; h.profile != nil {
@@ -93,7 +93,7 @@ func (r *run) ownerOfSet(source holder.Source, h Holder, set *compile.Permission
 	return r.ownerOf(u, r.Contract.OfScope(source, u, h.scope, h.identity))
 }
 
-// errors returns the findings of the hits that are errors, or what could not be judged since the last call.
+// errors converts the hits of severity Error to findings. If the contract has had problems since the last call, it returns those instead.
 func (r *run) errors(o *owner, hits []checks.Hit) ([]Finding, error) {
 	if err := r.Contract.Problems.Err(); err != nil {
 		r.Contract.Problems = nil

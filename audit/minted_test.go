@@ -22,10 +22,10 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// borne maps "code severity residual" to rows.
+// rowsByRisk maps "code severity residual" to rows.
 type borne map[string][]string
 
-// looks has the expected findings of the doctor's credentials, by profile and account.
+// doctorRisks has the expected findings of the doctor's credentials, by profile and account.
 var looks = map[string]borne{
 	"doctor system": {
 		"A053 note":               nil,
@@ -124,7 +124,7 @@ type minter struct {
 	issuer   *mint.Issuer
 }
 
-// newMinter takes the profile with a params file for the embedded contract that has one.
+// newMinter returns a minter for the embedded profile that has a params file in testdata, and those parameters.
 func newMinter(t testing.TB) (minter, map[string]any) {
 	t.Helper()
 	files, err := filepath.Glob("testdata/minted/*/*.yaml")
@@ -163,7 +163,7 @@ func newMinter(t testing.TB) (minter, map[string]any) {
 	return m, values
 }
 
-// mint returns the text of a .creds file. The gate is left out: it is about sizes.
+// mint returns the text of a .creds file. It skips the size check.
 func (m minter) mint(t testing.TB, values map[string]any) []byte {
 	t.Helper()
 	key := NewKey(t, nkeys.CreateUser)
@@ -202,8 +202,7 @@ func (m minter) mint(t testing.TB, values map[string]any) []byte {
 	return text
 }
 
-// TestMintedCredentials: credentials minted from a params file that reaches every row of the profile have no finding above a
-// note, and every row is found again.
+// A credential minted with parameters that use every row has no finding above a note, and the audit recognises every row.
 func TestMintedCredentials(t *testing.T) {
 	m, values := newMinter(t)
 	found, placed := map[string]bool{}, Placed(t, m.cfg.Contract, "")

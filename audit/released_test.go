@@ -48,7 +48,7 @@ const (
 // releasedRun is one audit of files in testdata/released. Its records are NAME.tsv and NAME.baseline.json.
 type releasedRun struct {
 	name, contract       string
-	paths                []string // none: the contract itself
+	paths                []string // empty to audit the contract itself
 	provisioned          []string
 	controlLine          int
 	rules, guessContract bool

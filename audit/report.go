@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Schema names the JSON form of a report.
+// Schema is the schema name of a JSON report.
 const Schema = "cotalctl/findings/v1"
 
 // Severities, from most to least severe.
@@ -23,41 +23,41 @@ const (
 	Note    = checks.Note
 )
 
-// Finding is one violation, doubt or declared residual.
+// Finding is one violation, one thing that could not be judged, or one accepted risk.
 type Finding struct {
 	Code     string   `json:"code"`
 	Severity string   `json:"severity"` // Error, Warning or Note
 	Subject  string   `json:"subject"`  // a profile, or the name of a user, account or operator
 	Entry    string   `json:"entry"`    // the permission entry as the server reads it, or ""
-	Dir      string   `json:"dir"`      // of the entry: "pub", "sub", or "" for neither or both
+	Dir      string   `json:"dir"`      // direction of the entry: "pub", "sub", or "" for neither or both
 	Rows     []string `json:"rows"`     // sorted ids of the rows that give the entry, if known
 	Cite     string   `json:"cite"`
 	Message  string   `json:"message"`
 	Witness  string   `json:"witness"` // a concrete subject that the entry admits, or ""
-	File     string   `json:"file"`    // that was read, else that of the row
+	File     string   `json:"file"`    // the input file, else the file of the row
 	Also     []string `json:"also"`    // other files with the same JWT, or with the same declared residual
 	Line     int      `json:"line"`    // 0 for a whole file
 	Waived   *Waiver  `json:"waived"`
 	Hint     string   `json:"-"` // what to do next
-	// Baselined says that a baseline knows the finding, so it does not count.
+	// Baselined is true if the finding is in the baseline, and so does not count.
 	Baselined bool `json:"baselined"`
-	// Cause is the code of the finding of the same subject that this one follows from, else its own code.
+	// Cause is the code of the finding that causes this one, for the same Subject. Without such a finding it equals Code.
 	Cause string `json:"cause"`
 
 	owner           *owner // nil for findings about waivers and baselines, and for those that callers add
 	grant           subject.Grant
 	headline, brief string
-	more            int      // further entries of the same row of a sampled profile
-	residuals       []string // that an A100 is about
-	declaredBy      string   // the residual that makes it a note
+	more            int      // number of further entries from the same row, for a sample
+	residuals       []string // ids of the residuals, for A100
+	declaredBy      string   // the residual that lowers the finding to a note
 	writes          *deputy.Writes
 
-	// What baselines and fingerprints know it by.
-	read                     bool // File was read, and is not where a row stands
+	// The remaining fields identify the finding in baselines and fingerprints.
+	read                     bool // File is an input file, not the file of a row
 	was                      string
 	profile, identity, nonce string
-	denies                   []subject.Pattern // that withhold a part of the entry
-	reach                    []string          // the classes and stores of writes
+	denies                   []subject.Pattern // the denies that overlap the entry
+	reach                    []string          // the classes and stores from the field writes
 }
 
 // Counts reports whether a finding is neither waived nor in a baseline.
@@ -70,14 +70,14 @@ var noOwner = &owner{}
 
 func (f *Finding) who() *owner { return cmp.Or(f.owner, noOwner) }
 
-// edit changes every text that may quote the input.
+// edit applies change to every field that may quote the input.
 func (f *Finding) edit(change func(string) string) {
 	for _, text := range []*string{&f.Subject, &f.Entry, &f.Message, &f.Witness, &f.Hint, &f.was, &f.headline} {
 		*text = change(*text)
 	}
 }
 
-// at is the finding's file, with the line if it has one.
+// at returns the finding's file, with the line if it has one.
 func (f *Finding) at() string {
 	if f.File != "" && f.Line > 0 {
 		return fmt.Sprintf("%s:%d", f.File, f.Line)
@@ -85,13 +85,13 @@ func (f *Finding) at() string {
 	return f.File
 }
 
-// Waiver accepts a finding for a while. A waived finding is no error.
+// Waiver accepts a finding until a date. A waived finding does not fail the audit.
 type Waiver struct {
 	Reason string `json:"reason"`
 	Until  string `json:"until"` // a date, 2006-01-02
 }
 
-// Checked counts what a report is about. A count of zero means that nothing of that sort was looked at.
+// Checked counts what an audit covered.
 type Checked struct {
 	Invariants int `json:"invariants"` // generic checks and contract invariants
 	Profiles   int `json:"profiles"`   // distinct known profiles judged
@@ -102,14 +102,14 @@ type Checked struct {
 // Report is the outcome of an audit.
 type Report struct {
 	Schema   string    `json:"schema"`
-	Contract string    `json:"contract"` // that was judged by, "" for none
-	Findings []Finding `json:"findings"` // by severity, code, subject, entry
-	Deputies []Deputy  `json:"deputies"` // by subject, file, account and class
+	Contract string    `json:"contract"` // the contract's name; "" without one
+	Findings []Finding `json:"findings"` // sorted by severity, code, subject and entry
+	Deputies []Deputy  `json:"deputies"` // sorted by subject, file, account and class
 	Checked  Checked   `json:"checked"`
-	Skipped  int       `json:"-"` // how many SkippedFiles there are
-	// SkippedFiles are files of a directory in no known format.
+	Skipped  int       `json:"-"` // the length of SkippedFiles
+	// SkippedFiles lists the files in the input directories that have no known format.
 	SkippedFiles []string `json:"skipped"`
-	// Omitted counts the consequences of A001 and A004 that a very large report leaves out. Their causes are all listed.
+	// Omitted counts the consequences of A001 and A004 that a very large report leaves out. Their causes are always listed.
 	Omitted int `json:"omitted"`
 
 	why       string
@@ -117,7 +117,7 @@ type Report struct {
 	rules     []Rule
 	policy    bool            // the contract is a policy file
 	whole     bool            // the contract itself was judged
-	files     map[string]bool // that were read
+	files     map[string]bool // the files that were read
 	unread    int             // how many files could not be read
 	users     userCount
 	sets      int // how many permission sets were judged
@@ -125,7 +125,7 @@ type Report struct {
 	residuals map[string]*contract.Residual
 }
 
-// Why says in one line which contract was taken and why, if Config.Unnamed left that open.
+// Why returns one line that says which contract was chosen and why. It is "" unless Config.Unnamed was set.
 func (r *Report) Why() string { return r.why }
 
 // Errors counts the errors that are neither waived nor in a baseline.
@@ -136,7 +136,7 @@ func (r *Report) Failing(severity string) int {
 	return len(r.those(func(f *Finding) bool { return f.Counts() && rank(f.Severity) <= rank(severity) }))
 }
 
-// Failed lists what could not be judged: the problems that are returned beside the report.
+// Failed returns the problems that kept some input from being audited. The audit returns the same problems as its error.
 func (r *Report) Failed() contract.Problems { return slices.Clone(r.problems) }
 
 func (r *Report) those(want func(*Finding) bool) []*Finding {

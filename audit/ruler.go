@@ -17,17 +17,17 @@ import (
 
 // Ruler runs the user's own rules, such as those of a policy engine.
 type Ruler interface {
-	// Rules lists what it judges by.
+	// Rules lists the rules.
 	Rules() []PolicyRule
-	// Judge judges a batch of principals. An error means that nothing of the batch counts as judged.
+	// Judge runs the rules on a batch of principals. If it returns an error, all findings of the batch are dropped.
 	Judge(*Input) ([]RuleFinding, error)
 }
 
 // PolicyRule describes one rule of a Ruler.
 type PolicyRule struct {
 	Check
-	Twin bool   // it copies a built-in check, so its findings are ignored
-	Kind string // of the invariants that a twin copies
+	Twin bool   // the rule copies a built-in check, so its findings are ignored
+	Kind string // for a twin, the kind of invariant that it copies
 	Pos  contract.Pos
 }
 
@@ -45,22 +45,22 @@ func PolicyRules(r Ruler) []Rule {
 	return out
 }
 
-// PolicyFamily is the family of rules that a [Ruler] brings.
+// PolicyFamily is the [Rule.Family] of the rules of a [Ruler].
 const PolicyFamily = "rules"
 
-// RuleFinding is what a rule found. It is about a principal of the input, or about a row.
+// RuleFinding is a finding of a user's rule, about either a principal of the input or a row.
 type RuleFinding struct {
 	Rule      PolicyRule
-	Code      string // of a twin of a kind: the invariant's
+	Code      string // for a twin of a kind, the code of the invariant
 	Severity  string
 	Message   string
 	Principal int    // id, or -1
 	Entry     string // text of an entry of the principal, or ""
 	Witness   string
-	Row       string // id, where Principal is -1
+	Row       string // row id; used if Principal is -1
 }
 
-// ruleBatch is how many principals are judged at a time: it bounds the memory of an input document.
+// ruleBatch is the number of principals in one input document. It limits memory use.
 const ruleBatch = 128
 
 var (
@@ -68,7 +68,7 @@ var (
 	genericCode = regexp.MustCompile(`^A[0-9]+$`)
 )
 
-// checkCodes refuses codes of the user's rules that are malformed or taken.
+// checkCodes returns an error if the code of a user's rule is malformed or already in use.
 func checkCodes(cfg Config) error {
 	taken := map[string]string{}
 	for _, rule := range Rules(cfg.Contract) {
@@ -133,7 +133,7 @@ func (r *ruleRun) flush() {
 	r.input, r.batch = nil, nil
 }
 
-// take reports the finding of a rule, or says what is wrong with it.
+// addFinding adds the finding of a rule to the report. If the finding is invalid, it returns the reason instead.
 func (r *ruleRun) take(f RuleFinding) (fault string) {
 	hit := checks.Hit{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Fix: f.Rule.Hint, Witness: f.Witness, Says: f.Message}
 	switch {
@@ -155,7 +155,7 @@ func (r *ruleRun) take(f RuleFinding) (fault string) {
 	return ""
 }
 
-// locate finds the entry that a rule's finding names, which must admit its witness.
+// locate sets the hit's grant to the entry that a rule's finding names. The entry must admit the finding's witness.
 func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
 	if f.Entry == "" {
 		return ""
@@ -169,7 +169,7 @@ func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
 	}
 	hit.Grant, hit.Rows, hit.At = grants[0], o.holder.Rows[grants[0]], o.places[grants[0]]
 	if slices.ContainsFunc(grants, func(g subject.Grant) bool { return g.Dir != hit.Grant.Dir }) {
-		hit.Grant.Dir = 0 // both directions hold it, and the rule does not say which it means
+		hit.Grant.Dir = 0 // both directions have the entry, and the rule does not name one
 	}
 	return ""
 }

@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Collector gathers what rules would judge, for whoever writes them.
+// Collector is a [Ruler] that records its input, so that authors of rules can print it.
 type Collector struct{ in *Input }
 
-// Rules returns none: a collector judges nothing.
+// Rules returns nil.
 func (c *Collector) Rules() []PolicyRule { return nil }
 
-// Judge adds a batch.
+// Judge records a batch and returns no findings.
 func (c *Collector) Judge(in *Input) ([]RuleFinding, error) {
 	in, err := in.withoutSecrets()
 	if err != nil {
@@ -35,7 +35,7 @@ func (c *Collector) Judge(in *Input) ([]RuleFinding, error) {
 	return nil, nil
 }
 
-// WriteJSON writes the one document of everything that was gathered; nothing where nothing was.
+// WriteJSON writes all recorded batches as one document. It writes nothing if there were none.
 func (c *Collector) WriteJSON(w io.Writer) error {
 	if c.in == nil {
 		return nil
@@ -43,8 +43,8 @@ func (c *Collector) WriteJSON(w io.Writer) error {
 	return writeJSON(w, c.in)
 }
 
-// withoutSecrets is a copy to be printed: a seed or a password may stand in a name or a subject. Rules judge the input itself, for
-// a witness has to be admitted by an entry as it is.
+// withoutSecrets returns a copy that is safe to print, since a name or subject may contain a seed or password. Rules get the original,
+// because a witness must match the real entry.
 func (in *Input) withoutSecrets() (*Input, error) {
 	data, err := json.Marshal(in)
 	if err != nil {
@@ -68,7 +68,7 @@ func (in *Input) withoutSecrets() (*Input, error) {
 	return out, nil
 }
 
-// eachText replaces every text below a value, the keys of maps left alone.
+// eachText applies edit to every string inside v, except map keys.
 func eachText(v reflect.Value, edit func(string) string) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:

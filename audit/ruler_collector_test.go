@@ -10,7 +10,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestPrintedInputHides: no seed and no password of a configuration is in the input that is printed, wherever it stands.
+// The printed input contains no seed and no password of a configuration, in any field.
 func TestPrintedInputHides(t *testing.T) {
 	t.Parallel()
 	seed, err := NewKey(t, nkeys.CreateUser).Seed()

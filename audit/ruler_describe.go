@@ -125,7 +125,7 @@ func describeDirection(h *holder.Holder, dir subject.Dir) InputDirection {
 	return out
 }
 
-// restated reports whether the input document says all of an invariant.
+// restated reports whether the input document has all keys of an invariant.
 func restated(inv *contract.Invariant) bool {
 	if inv.Exception != "" || len(inv.Why) > 0 {
 		return false

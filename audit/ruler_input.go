@@ -1,16 +1,16 @@
 package audit
 
-// InputSchema names the document that rules judge.
+// InputSchema is the schema name of [Input].
 const InputSchema = "cotalctl/audit-input/v1"
 
-// Input is what rules judge: the contract, and principals as the broker reads them. Arrays are present even when empty. Fields are
-// only added.
+// Input is the document that rules judge: the contract, and the principals as the server reads them. Arrays are present even when empty.
+// Later versions only add fields.
 type Input struct {
 	Schema     string           `json:"schema"`
-	Now        int64            `json:"now"` // Unix seconds; 0: nothing is judged by the clock
+	Now        int64            `json:"now"` // Unix seconds; 0 turns off the checks that need a clock
 	APIVerbs   []string         `json:"api_verbs"`
 	Contract   *InputContract   `json:"contract"`
-	Spaces     []*InputSpace    `json:"spaces"` // those that a principal is judged in, by name
+	Spaces     []*InputSpace    `json:"spaces"` // the spaces of the principals, sorted by name
 	Principals []InputPrincipal `json:"principals"`
 }
 
@@ -29,7 +29,7 @@ type InputProfile struct {
 	Name     string `json:"name"`
 	Account  string `json:"account"`
 	Trust    string `json:"trust"`
-	Lifetime string `json:"lifetime"` // class
+	Lifetime string `json:"lifetime"` // the lifetime class
 	Default  int64  `json:"default"`  // seconds
 	Max      int64  `json:"max"`      // seconds
 	Cite     string `json:"cite"`
@@ -38,7 +38,7 @@ type InputProfile struct {
 // InputRow is a declared row of the topology.
 type InputRow struct {
 	ID        string   `json:"id"`
-	Profiles  []string `json:"profiles"` // names; "*" written out, without those that it excepts
+	Profiles  []string `json:"profiles"` // profile names, with "*" expanded and exceptions removed
 	Op        string   `json:"op"`
 	Verbs     []string `json:"verbs"`
 	Resource  string   `json:"resource"`
@@ -58,7 +58,7 @@ type InputResidual struct {
 	Bound string `json:"bound"`
 }
 
-// InputSpace is what the contract resolves to for one space.
+// InputSpace has the contract's resources and invariants, resolved for one space.
 type InputSpace struct {
 	Name       string           `json:"name"`
 	Resources  []InputResource  `json:"resources"`
@@ -76,7 +76,8 @@ type InputResource struct {
 	Protect  []string       `json:"protect"`
 }
 
-// InputInvariant is an invariant with its families resolved; those of verb-holders are the subjects on which the verb acts.
+// InputInvariant is an invariant with its subject families resolved. For the kind verb-holders, the families are the API subjects of the
+// verb.
 type InputInvariant struct {
 	Code     string `json:"code"`
 	Title    string `json:"title"`
@@ -85,7 +86,7 @@ type InputInvariant struct {
 	Cite     string `json:"cite"`
 	// Restated is false if the invariant has keys that this document leaves out, such as an exception.
 	Restated bool         `json:"restated"`
-	Families []string     `json:"families"` // in the directions of the kind
+	Families []string     `json:"families"` // subject patterns, in the directions that the kind checks
 	By       []string     `json:"by"`
 	Profiles []string     `json:"profiles"`
 	Tokens   []InputToken `json:"tokens"`
@@ -94,7 +95,7 @@ type InputInvariant struct {
 	Verbs    []string     `json:"verbs"`
 	Queue    string       `json:"queue"`
 	Class    string       `json:"class"`
-	Trust    string       `json:"trust"` // that profiles of the class must have, or ""
+	Trust    string       `json:"trust"` // the trust that profiles of Class must have, or ""
 }
 
 // InputToken says that the token at an index carries a parameter of the holder.
@@ -105,12 +106,12 @@ type InputToken struct {
 
 // InputPrincipal is one credential or compiled set.
 type InputPrincipal struct {
-	shown func(string) string // without the secrets of its configuration
+	shown func(string) string // removes the secrets of the principal's configuration from a text
 
-	ID      int            `json:"id"` // by which a finding names it
+	ID      int            `json:"id"` // a finding refers to the principal by this number
 	Name    string         `json:"name"`
 	File    string         `json:"file"`
-	Profile string         `json:"profile"` // "": of no known profile, untrusted
+	Profile string         `json:"profile"` // "" if no profile is known; the principal is then untrusted
 	Trust   string         `json:"trust"`
 	Account string         `json:"account"` // "" where it is not known
 	Spaces  []InputMember  `json:"spaces"`
@@ -127,7 +128,7 @@ type InputMember struct {
 	Identity map[string]string `json:"identity"`
 }
 
-// InputClaims is what a JWT states beside its permissions.
+// InputClaims has the claims of a JWT other than its permissions.
 type InputClaims struct {
 	Issued    int64    `json:"issued"`
 	Expires   int64    `json:"expires"`
@@ -136,14 +137,14 @@ type InputClaims struct {
 	Scoped    bool     `json:"scoped"`
 }
 
-// InputDirection is one direction. Where it is open, no allow list restricts it.
+// InputDirection has the publish or subscribe permissions. Open means that there is no allow list.
 type InputDirection struct {
 	Open  bool         `json:"open"`
 	Allow []InputEntry `json:"allow"`
 	Deny  []InputEntry `json:"deny"`
 }
 
-// InputEntry is a permission entry; Text is how a finding names it.
+// InputEntry is a permission entry. A finding refers to it by Text.
 type InputEntry struct {
 	Pattern string   `json:"pattern"`
 	Queue   string   `json:"queue"`

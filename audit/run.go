@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// run is one audit: it passes what there is to the checks and invariants, and collects their hits.
+// run is the state of one audit. It passes the input to the checks and invariants, and collects their hits.
 type run struct {
 	checks.Context
 	findings
@@ -20,7 +20,7 @@ type run struct {
 	report   Report
 	rules    map[string]*invariants.Rules // by space
 	verdicts map[holder.Class]*verdict
-	profiles map[string]bool // that were judged
+	profiles map[string]bool // the profiles that were judged
 	deputies deputyTable
 	ruler    *ruleRun // nil without Config.Rules
 }
@@ -81,15 +81,15 @@ func (r *run) defaults(a *inventory.Account) {
 	r.addVerdict(r.ownerOf(u, h), r.judge(h), holder.Mask{})
 }
 
-// maxVerdicts bounds how many verdicts are kept.
+// maxVerdicts limits the size of the verdict cache.
 const maxVerdicts = 1024
 
-// user judges one user. Its permissions are judged only if no user before it had the same, apart from its own names.
+// user audits one user. It reuses the verdict of an earlier user whose permissions differ only in the user's own names.
 func (r *run) user(u *inventory.User) {
 	h := holder.New(r.Contract, u)
 	mask, class := h.Mask(u)
 	v := r.verdicts[class]
-	if h.Callout { // its verdict does not hold for others with the same permissions
+	if h.Callout { // a callout service is judged differently, so bypass the cache
 		v = r.judge(mask.Apply(h))
 	} else if v == nil {
 		if len(r.verdicts) >= maxVerdicts {
@@ -105,7 +105,7 @@ func (r *run) user(u *inventory.User) {
 	u.May, o.holder = nil, nil // permissions are most of the memory, and are not needed again
 }
 
-// verdict is what a permission set comes to, whoever holds it.
+// verdict is the result for a permission set, independent of the user that has it.
 type verdict struct {
 	findings   []Finding
 	deputies   []Deputy
@@ -144,7 +144,7 @@ func (r *run) violations(h *holder.Holder) (hits []checks.Hit) {
 	return hits
 }
 
-// record reports a verdict for one of its holders, and judges what is that holder's alone.
+// record reports a verdict for one user, and runs the invariants and rules that depend on the individual user.
 func (r *run) record(o *owner, u *inventory.User, v *verdict, mask holder.Mask) {
 	h := o.holder
 	r.report.Checked.Entries += h.Len()
@@ -178,7 +178,7 @@ func (r *run) rulesOf(space string) *invariants.Rules {
 	return r.rules[space]
 }
 
-// done returns the report and what could not be audited. If nothing was judged there is no report: it would look like a clean one.
+// done returns the report and the problems. If nothing was audited it returns no report, because an empty report would look like a pass.
 func (r *run) done() (*Report, error) {
 	if r.ruler != nil {
 		r.ruler.flush()

@@ -13,7 +13,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestInvariantsOfTheTopology: only invariants that hold in the judged topology are counted.
+// Only the invariants of the audited topology are counted.
 func TestInvariantsOfTheTopology(t *testing.T) {
 	t.Parallel()
 	c := AppContract(t)
@@ -24,7 +24,7 @@ func TestInvariantsOfTheTopology(t *testing.T) {
 	}
 }
 
-// manySpaces is a file of compiled sets each of which names 15 spaces that nobody made.
+// manySpaces returns a file of compiled sets that each name 15 unknown spaces.
 func manySpaces(t *testing.T, sets int, prefix string) []byte {
 	t.Helper()
 	var docs []*compile.Document

@@ -14,30 +14,31 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Study is what the reference page of a contract says about one invariant.
+// Study has the data about one invariant for the reference page of a contract.
 type Study struct {
 	*contract.Invariant
-	Holders []Holding // the profiles that reach its subjects today, among those that it applies to
+	Holders []Holding // the profiles that it applies to and that reach its subjects
 	Example *Example  // nil where no single entry violates it
 }
 
 // OfEntries reports whether the invariant is about subjects.
 func (s *Study) OfEntries() bool { return !invariants.KindOf(s.Invariant).NoSubjects }
 
-// Holding is a profile with the rows by which it reaches the subjects of an invariant.
+// Holding is a profile, with the rows through which it reaches the subjects of an invariant.
 type Holding struct {
 	Profile string
 	Rows    []string // sorted
 }
 
-// Example is an entry that would violate an invariant, as the audit finds it.
+// Example is an entry that would violate an invariant, with the finding that it would cause.
 type Example struct {
-	Profile string // of the holder
-	Verb    string // what the entry is for: publish or subscribe, "" where there is no entry
+	Profile string // the profile that is given the entry
+	Verb    string // "publish" or "subscribe"; "" if there is no entry
 	Finding
 }
 
-// Studies looks at each invariant of cfg.Contract in every topology: which profiles reach its subjects, and what would violate it.
+// Studies finds, for each invariant of cfg.Contract and across all topologies, the profiles that reach its subjects and an example of a
+// violation.
 func Studies(cfg Config) ([]Study, error) {
 	studies, rows := make([]Study, len(cfg.Contract.Invariants)), make([]map[string][]string, len(cfg.Contract.Invariants))
 	for i, inv := range cfg.Contract.Invariants {
@@ -89,7 +90,7 @@ func addReachingRows(rows map[string][]string, rule *invariants.Rule, samples []
 	}
 }
 
-// example gives the subjects of a single rule to profiles that may not have them, until the rule fires.
+// example builds a violation of the only rule in rules. It grants the rule's subjects to one profile after another until the rule fires.
 func (r *run) example(rules *invariants.Rules, samples []*holder.Holder) *Example {
 	rule := rules.All[0]
 	if rule.Kind == KindDisjoint {
@@ -110,8 +111,8 @@ func (r *run) example(rules *invariants.Rules, samples []*holder.Holder) *Exampl
 	return nil
 }
 
-// exampleHolders has one sample of each profile that a rule judges. Those with all of its parameters come first, since a wrong value tells
-// more than a missing one, and then the least trusted.
+// exampleHolders returns one sample of each profile that a rule applies to. Profiles that have all of the rule's parameters come first,
+// because a wrong value makes a better example than a missing one. Within that order the least trusted come first.
 func exampleHolders(rule *invariants.Rule, samples []*holder.Holder) []*holder.Holder {
 	list := slices.CompactFunc(slices.Clone(samples), func(a, b *holder.Holder) bool { return a.Profile == b.Profile })
 	list = slices.DeleteFunc(list, func(h *holder.Holder) bool { return !rule.Binds(h) || slices.Contains(rule.By, h.Profile.Name) })
@@ -124,7 +125,7 @@ func exampleHolders(rule *invariants.Rule, samples []*holder.Holder) []*holder.H
 	return list
 }
 
-// writtenOut replaces a final ">" by enough "*" to have every token that a rule is about.
+// expandTail inserts "*" tokens before a final ">" until the pattern has every position in tokens.
 func writtenOut(p subject.Pattern, tokens map[int]string) subject.Pattern {
 	for at := range tokens {
 		for p[len(p)-1] == '>' && p.NumTokens()-1 <= at {

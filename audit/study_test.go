@@ -41,8 +41,8 @@ func TestStudyHolders(t *testing.T) {
 		t.Errorf("%d invariants of some profiles are held, want 20", narrow)
 	}
 	for code, want := range map[string][]string{
-		"C604": {"callout", "claims-pusher", "connection-evictor", "doctor", "membership-observer"}, // of everybody, by these
-		"C606": {"membership-observer"},                                                             // of it alone, on the same subjects
+		"C604": {"callout", "claims-pusher", "connection-evictor", "doctor", "membership-observer"}, // applies to all profiles and permits these
+		"C606": {"membership-observer"},                                                             // same subjects, but applies to this profile only
 	} {
 		if diff := cmp.Diff(want, got[code]); diff != "" {
 			t.Errorf("%s (-want +got):\n%s", code, diff)

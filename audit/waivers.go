@@ -16,10 +16,10 @@ type waiver struct {
 	used bool
 }
 
-// never is the end of a waiver that has none. It sorts after every date.
+// never is the Until of a permanent waiver. It sorts after every date.
 const never = "never"
 
-// term says how long a waiver holds.
+// term describes how long a waiver is valid.
 func (w *Waiver) term() string {
 	if w.Until == never {
 		return "permanently"
@@ -40,8 +40,8 @@ func waiversOf(c *contract.Contract) []*waiver {
 	return out
 }
 
-// Waive marks what the contract's waivers accept at the clock of cfg, and reports what is wrong with them. Without a clock no waiver
-// holds. It is done for every report that this package returns; whoever adds findings to one does it again.
+// Waive marks the findings that the contract's waivers cover at cfg.Now, and reports expired, unused and overlong waivers. If cfg.Now is
+// zero, no waiver applies. This package calls Waive on every report that it returns. Call it again after adding findings.
 func (r *Report) Waive(cfg Config) {
 	r.Findings = slices.DeleteFunc(r.Findings, func(f Finding) bool {
 		return f.Code == checks.ExpiredWaiver || f.Code == checks.IdleWaiver || f.Code == checks.LongWaiver
@@ -78,8 +78,8 @@ func (r *Report) Waive(cfg Config) {
 	r.sort()
 }
 
-// covers reports whether the waiver applies to a finding. The waiver of a profile or resource applies to findings without a row, but not
-// to an entry of a credential that no row gives.
+// covers reports whether the waiver applies to a finding. A waiver on a profile or resource covers findings without a row, except those
+// about a credential's entry that no row grants.
 func (w *waiver) covers(f *Finding) bool {
 	switch {
 	case f.Code != w.Code || !acceptable(f.Code):
@@ -90,7 +90,7 @@ func (w *waiver) covers(f *Finding) bool {
 	return len(f.Rows) == 0 && (f.Subject == w.About || f.profile == w.About) && (f.Entry == "" || !f.read)
 }
 
-// judgeWaiver reports what is wrong with one. An audit of some credentials cannot tell that it matches nothing.
+// checkWaiver reports an expired, overlong or unused waiver. Only the audit of the whole contract can tell that a waiver is unused.
 func (r *Report) judgeWaiver(cfg Config, w *waiver) {
 	what := "the waiver of " + w.Code
 	switch {
@@ -117,19 +117,18 @@ func (r *Report) judgeWaiver(cfg Config, w *waiver) {
 	}
 }
 
-// acceptable reports whether a waiver or a baseline may hold for a code. What was not checked cannot be waived, and neither can a fault of
-// a waiver or baseline.
+// acceptable reports whether a waiver or baseline can cover a code. It cannot cover A013, or findings about waivers and baselines.
 func acceptable(code string) bool {
 	return !slices.Contains([]string{checks.Unjudged, checks.ExpiredWaiver, checks.IdleWaiver, checks.StaleBaseline, checks.LongWaiver}, code)
 }
 
-// needsFiles reports whether a check can fire only on files, so that its waiver is not idle in the audit of a contract.
+// needsFiles reports whether a check fires only on files. The audit of a contract must not report a waiver of such a check as unused.
 func needsFiles(code string) bool {
 	c := checks.Lookup(code)
 	return c.Code != "" && acceptable(code) && (c.Set == nil && c.Samples == nil || c.FilesOnly)
 }
 
-// inJudgedTopology reports whether what is waived is of the topology that was judged.
+// inJudgedTopology reports whether the waiver's row or invariant belongs to the audited topology.
 func inJudgedTopology(cfg Config, w *waiver) bool {
 	t, ok := cfg.Contract.Topology(cfg.Topology)
 	if !ok || w.row != nil && !w.row.In(t.Name) {

@@ -24,7 +24,8 @@ func day(t testing.TB, text string) time.Time {
 	return d
 }
 
-// waivedContract has a never invariant that the row POST violates, and one of lifetimes that the profile scanner violates.
+// waivedContract returns a contract with two violations: the row POST breaks a never invariant, and the profile scanner breaks a lifetime
+// invariant.
 func waivedContract(t testing.TB, row, top *contract.Waiver) *contract.Contract {
 	t.Helper()
 	c := AppContract(t)
@@ -44,7 +45,7 @@ func waivedContract(t testing.TB, row, top *contract.Waiver) *contract.Contract 
 	return c
 }
 
-// said renders what counts and what is waived, each code once.
+// said lists the codes of the open and the waived findings, each once.
 func said(r *audit.Report) string {
 	var out []string
 	for i := range r.Findings {
@@ -150,7 +151,7 @@ func TestWaiversOfCredentials(t *testing.T) {
 	}
 }
 
-// TestWaiveAgain: a report to which findings were added is waived as a whole, and says nothing twice.
+// Calling Waive again covers added findings, and reports no waiver twice.
 func TestWaiveAgain(t *testing.T) {
 	t.Parallel()
 	at := time.Date(2031, 5, 10, 0, 0, 0, 0, time.UTC)

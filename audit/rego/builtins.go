@@ -19,7 +19,8 @@ type builtin struct {
 	run  func(args []*ast.Term) (*ast.Term, error)
 }
 
-// builtins lists them by name. An invalid subject is an error: undefined would let the rule pass.
+// builtins returns the subject builtins, sorted by name. An invalid subject is an error, because an undefined result would let the rule
+// pass.
 func builtins() []builtin {
 	s, b := types.S, types.B
 	two, one := []types.Type{s, s}, []types.Type{s}
@@ -105,7 +106,7 @@ func pairs(args []*ast.Term) (*ast.Term, error) {
 	return ast.ArrayTerm(out...), nil
 }
 
-// patternsOf reads an array or a set of subjects, the latter in its order.
+// patternsOf converts an array or a set of subjects to patterns.
 func patternsOf(t *ast.Term) ([]subject.Pattern, error) {
 	var out []subject.Pattern
 	var bad error
@@ -150,7 +151,7 @@ func (b builtin) decl() *ast.Builtin {
 	return &ast.Builtin{Name: b.name, Description: b.doc, Decl: types.NewFunction(b.args, b.out)}
 }
 
-// option registers the builtin with one query: nothing global is touched.
+// option registers the builtin for one query, not globally.
 func (b builtin) option() func(*oparego.Rego) {
 	return oparego.FunctionDyn(b.function(), func(_ oparego.BuiltinContext, args []*ast.Term) (*ast.Term, error) { return b.run(args) })
 }

@@ -22,7 +22,7 @@ func page(t *testing.T) string {
 	return string(text)
 }
 
-// TestPageNamesEverything: the page lists every builtin.
+// The Rego page lists every builtin.
 func TestPageNamesEverything(t *testing.T) {
 	text := page(t)
 	for _, b := range builtins() {
@@ -32,7 +32,7 @@ func TestPageNamesEverything(t *testing.T) {
 	}
 }
 
-// TestInputSchema: what the audit describes is what the schema says, every key of it, for a contract, a credential-like set and none.
+// The input document matches its JSON schema in every key, with and without a contract.
 func TestInputSchema(t *testing.T) {
 	var doc any
 	if err := json.Unmarshal(InputSchema(), &doc); err != nil {
@@ -75,7 +75,7 @@ func TestInputSchema(t *testing.T) {
 	}
 }
 
-// TestFileLimit: docs/files.md has the limit of the code.
+// docs/files.md states the same limit as the code.
 func TestFileLimit(t *testing.T) {
 	text, err := os.ReadFile("../../docs/files.md")
 	if err != nil {

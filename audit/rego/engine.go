@@ -19,7 +19,7 @@ import (
 // Builtin is accepted by --rules in place of a directory, for compatibility. It adds no rules.
 const Builtin = "builtin"
 
-// Config says which rules to load.
+// Config selects the rules to load.
 type Config struct {
 	Shipped bool     // adds no rules; if set, an engine without rules is not an error
 	Dirs    []string // directories of rules
@@ -29,10 +29,10 @@ type Config struct {
 type Engine struct {
 	ctx   context.Context // from New, to cancel long rules: Judge takes no context
 	rules []*rule
-	seen  map[any]*ast.Term // parts of an input that batches share
+	seen  map[any]*ast.Term // cache of the converted input parts that batches share
 }
 
-// rule is one package with the entry point findings.
+// rule is a Rego package that defines findings.
 type rule struct {
 	audit.PolicyRule
 	query oparego.PreparedEvalQuery
@@ -213,7 +213,7 @@ func (e *Engine) document(in *audit.Input) (ast.Value, error) {
 	return doc, bad
 }
 
-// maxShared limits that cache: hostile tags can name any number of spaces.
+// maxShared limits the size of Engine.seen. Hostile tags can name any number of spaces.
 const maxShared = 64
 
 // sortRules orders rules by code, then by position.

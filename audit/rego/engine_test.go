@@ -89,7 +89,7 @@ findings contains f if {
 	}
 }
 
-// TestBadRules: whatever is wrong with a rule is an error at its position, never a pass.
+// Every fault in a rule is an error with a position, never a pass.
 func TestBadRules(t *testing.T) {
 	finding := func(object string) string {
 		return header + "\nfindings contains f if {\n\tsome p in input.principals\n\tf := " + object + "\n}\n"
@@ -148,7 +148,7 @@ func TestBadRules(t *testing.T) {
 			}
 		})
 	}
-	// The control: the same finding, complete, passes.
+	// Control: the same finding is accepted when it is complete.
 	if got, err := found(t, rulesDir(t, map[string]string{"r.rego": finding(`{"message": "m", "principal": p.id, "entry": "app.one", "witness": "app.one"}`)})); err != nil || len(got) != 1 {
 		t.Errorf("control: got %v, %v, want one finding", got, err)
 	}
@@ -203,7 +203,7 @@ func TestBadDirectories(t *testing.T) {
 	}
 }
 
-// TestBuiltins compares each builtin with what it says, and shows that what is no subject is an error.
+// Each builtin returns its documented result, and an invalid subject is an error.
 func TestBuiltins(t *testing.T) {
 	calls := map[string]string{
 		`subject.covers("a.>", "a.b")`: "true", `subject.covers("a.b", "a.>")`: "false",
@@ -244,7 +244,7 @@ func TestBuiltins(t *testing.T) {
 	}
 }
 
-// TestCapabilities: no builtin that rules may use is one of those that are left out, nor one that OPA calls nondeterministic.
+// Rules can use no builtin that is listed as impure or that OPA marks nondeterministic.
 func TestCapabilities(t *testing.T) {
 	names := map[string]bool{}
 	for _, b := range capabilities().Builtins {
@@ -265,7 +265,7 @@ func TestCapabilities(t *testing.T) {
 	}
 }
 
-// TestOwnTests: tests of a user's rules run with the builtins; a failing one is a result, a failing builtin and no test are errors.
+// Users' tests can call the builtins. A failing test is a result. A failing builtin, or a directory without tests, is an error.
 func TestOwnTests(t *testing.T) {
 	rule := header + "\nfindings := []\n"
 	test := func(body string) ([]TestResult, error) {

@@ -29,7 +29,7 @@ func TestShippedAddsNothing(t *testing.T) {
 	}
 }
 
-// TestBuiltinRuleReference: such a reference is undefined, so the rule would pass every credential.
+// A reference to data.audit.rules is refused. It would be undefined, and the rule would pass every credential.
 func TestBuiltinRuleReference(t *testing.T) {
 	for _, body := range []string{
 		"findings contains f if some f in data.audit.rules.a001.findings",

@@ -58,7 +58,7 @@ func load(dirs []string, tests bool) (*source, error) {
 func (s *source) loadDir(dir string, tests bool) {
 	rules := 0
 	if real, err := filepath.EvalSymlinks(dir); err == nil {
-		dir = real // a walk does not follow its own root
+		dir = real // WalkDir does not follow a symlink at its root
 	}
 	err := filepath.WalkDir(dir, func(file string, e fs.DirEntry, err error) error {
 		switch {
@@ -167,7 +167,7 @@ func (s *source) fail(pos contract.Pos, what, hint string) {
 	s.probs = append(s.probs, &contract.Problem{Pos: pos, What: what, Hint: hint})
 }
 
-// packageName is the package of a module without data in front.
+// packageName returns a module's package path without the "data." prefix.
 func packageName(m *ast.Module) string {
 	return strings.TrimPrefix(m.Package.Path.String(), "data.")
 }

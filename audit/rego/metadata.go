@@ -27,7 +27,7 @@ type pkg struct {
 	name     string
 	at       *ast.Module
 	findings *ast.Location
-	notes    []*ast.Annotations // of scope package
+	notes    []*ast.Annotations // the annotations with scope package
 }
 
 // describe lists the rules, sorted. A package that defines findings is a rule. Any other is a library, and must not state a severity.

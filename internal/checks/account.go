@@ -38,7 +38,7 @@ var accountChecks = []*Check{{
 	Limits: "Traces requested by the header `Nats-Trace-Dest` are not reported: the server checks that the sender may publish there.",
 }}
 
-// ofAccountJWT runs a check on account JWTs alone.
+// ofAccountJWT limits a check to account JWTs.
 func ofAccountJWT(check func(*Context, *inventory.Account) []Hit) func(*Context, *inventory.Account) []Hit {
 	return func(ctx *Context, a *inventory.Account) []Hit {
 		if a.JWT == nil {
@@ -48,7 +48,7 @@ func ofAccountJWT(check func(*Context, *inventory.Account) []Hit) func(*Context,
 	}
 }
 
-// governs reports whether a contract says what an account may have.
+// governs reports whether a contract applies to an account.
 func (ctx *Context) governs(a *inventory.Account) bool { return ctx.Contract != nil && !a.System }
 
 func errorIf(condition bool, otherwise string) string {

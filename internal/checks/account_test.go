@@ -59,7 +59,7 @@ type accountCase struct {
 	code, name string
 	contract   bool
 	edit       func(*testing.T, *Hierarchy)
-	want       []string // "severity:witness" of the code's findings, in their order; none: it passes
+	want       []string // "severity:witness" of each expected finding, in order
 }
 
 func nothing(*testing.T, *Hierarchy) {}
@@ -109,7 +109,7 @@ func TestDefaultPermissionsAreReal(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
 		perms jwt.Permissions
-		pub   bool // "closed"
+		pub   bool // whether the user may publish to "closed"
 		sub   bool
 		want  []string // entries of A001
 	}{
@@ -142,7 +142,7 @@ func TestDefaultPermissionsAreReal(t *testing.T) {
 	}
 }
 
-// sharing is the test contract with a second account, from which the first exports.
+// sharing returns the test contract with a second account, and an export between the two.
 func sharing(t *testing.T) *contract.Contract {
 	c := AppContract(t)
 	c.Topologies[0].Accounts = []string{"main", "back"}
@@ -154,7 +154,7 @@ func sharing(t *testing.T) *contract.Contract {
 func TestAccounts(t *testing.T) {
 	t.Parallel()
 	c := sharing(t)
-	fired, passed := map[string]bool{"A056": true}, map[string]bool{"A056": true} // TestBadJWTs
+	fired, passed := map[string]bool{"A056": true}, map[string]bool{"A056": true} // TestBadJWTs covers A056
 	for _, tt := range allAccountCases {
 		h := NewHierarchy(t)
 		tt.edit(t, h)

@@ -24,7 +24,7 @@ var bucketChecks = []*Check{{
 	Limits: "An entry for some of the keys passes, although it receives their values.",
 }}
 
-// headerKeys are the stream settings that give a publisher's headers power over other messages.
+// headerKeys lists the stream settings that let a publisher's headers affect other messages.
 var headerKeys = []struct{ key, power string }{
 	{"allow_rollup_hdrs", "Nats-Rollup purges what other subjects hold"},
 	{"allow_msg_schedules", "schedules publish on other subjects, and turn roll-up on"},
@@ -34,7 +34,7 @@ var headerKeys = []struct{ key, power string }{
 	{"subject_delete_marker_ttl", "marker TTLs turn roll-up on and deny_purge off"},
 }
 
-// headers takes a bucket that no contract describes to be as clients create it: with roll-up.
+// headers assumes that a bucket outside the contract allows roll-up, because clients create buckets that way.
 func headers(s *Set) (hits []Hit) {
 	var declared, published []subject.Pattern
 	for g := range s.Allows(subject.Pub) {
@@ -90,7 +90,7 @@ func bucketListeners(s *Set) (hits []Hit) {
 	return hits
 }
 
-// keysOf is what the stream of a bucket or object store captures, and ">" for any other stream.
+// keysOf returns the subjects of a bucket's or object store's stream, and ">" for any other stream.
 func keysOf(stream string) subject.Pattern {
 	kind, name, _ := strings.Cut(stream, "_")
 	if root := map[string]string{"KV": "$KV.", "OBJ": "$O."}[kind]; root != "" && subject.IsToken(name) {
@@ -99,7 +99,7 @@ func keysOf(stream string) subject.Pattern {
 	return ">"
 }
 
-// bucketStream is the stream of the bucket or object store that an entry writes or reads, or "".
+// bucketStream returns the stream of the bucket or object store that an entry writes or reads, or "".
 func bucketStream(p subject.Pattern) string {
 	if t := p.Tokens(); len(t) > 2 && subject.IsToken(t[1]) && (t[0] == "$KV" || t[0] == "$O") {
 		return map[string]string{"$KV": "KV_", "$O": "OBJ_"}[t[0]] + t[1]

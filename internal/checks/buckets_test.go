@@ -46,7 +46,7 @@ func TestRollupErasesOtherKeys(t *testing.T) {
 			t.Fatal(err)
 		}
 		h := b.publisher("$KV." + name + ".mine")
-		h.fires("A024", true) // without a contract nothing tells the two apart: a warning
+		h.fires("A024", true) // without a contract the audit cannot see the bucket's settings, so it warns
 		h.refused("$KV." + name + ".theirs")
 		h.answer(h.headerOp("$KV."+name+".mine", "Nats-Rollup", "all"))
 		if _, err := kv.Get(t.Context(), "theirs"); (err != nil) != open {
@@ -55,7 +55,7 @@ func TestRollupErasesOtherKeys(t *testing.T) {
 	}
 }
 
-// TestBucketWritesAreHeard: a plain subscription on a bucket hears values that no API grant lets it read.
+// A plain subscription on a bucket receives values without any API grant.
 func TestBucketWritesAreHeard(t *testing.T) {
 	t.Parallel()
 	b := newPowerBench(t)

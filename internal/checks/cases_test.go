@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// confCases has the right answer for each file of testdata/cases: the codes of its causes, and words of the text report or the error.
+// confCases has the expected result for each file in testdata/cases: the codes of the causes, and a part of the text report or error.
 var confCases = map[string]struct{ causes, says string }{
 	"account-without-jetstream": {"A001", "may do everything"},
 	"ack-v2":                    {"A001 A037 A062", "js_ack_fc_v2"},

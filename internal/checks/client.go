@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// The checks of this file find grants that do not let a client do what they seem to.
+// These checks find grants that do not work for a client.
 var clientChecks = []*Check{{
 	Code: "A025", Severity: Warning, Title: "a grant is wholly denied, or its answers cannot be heard", Cite: fact("a-request-needs-an-inbox"),
 	Set: uselessGrants, Samples: policyWarnings,
@@ -73,7 +73,7 @@ func uselessGrants(s *Set) (hits []Hit) {
 	return hits
 }
 
-// missingHalves leaves profiles out: a contract means what it grants.
+// missingHalves skips users with a profile, because the grants of a contract are deliberate.
 func missingHalves(s *Set) (hits []Hit) {
 	if s.Profile != nil || s.NoJetStream {
 		return nil
@@ -95,12 +95,12 @@ func missingHalves(s *Set) (hits []Hit) {
 	return hits
 }
 
-// pullLacks says what a client lacks to pull from the consumer "STREAM.NAME", or "".
+// pullLacks describes the grant that a client lacks to pull from the consumer "STREAM.NAME", or returns "".
 func (s *Set) pullLacks(id string) string {
 	const create = subject.API + "CONSUMER.CREATE."
 	switch stream, name, _ := strings.Cut(id, "."); {
 	case !subject.IsToken(stream) || !subject.IsToken(name):
-	case s.publishes(create+stream, create+id, create+id+".>", subject.API+"CONSUMER.DURABLE.CREATE."+id): // it chooses the configuration
+	case s.publishes(create+stream, create+id, create+id+".>", subject.API+"CONSUMER.DURABLE.CREATE."+id): // the client creates the consumer
 	case !s.publishes(subject.API + "CONSUMER.INFO." + id):
 		return "looking the consumer up needs " + subject.API + "CONSUMER.INFO." + id + ": the client times out"
 	case !s.Responses && !s.publishes(subject.Ack+id+".>", subject.LongAck+id+".>"):
@@ -121,7 +121,8 @@ func misspelt(s *Set) (hits []Hit) {
 
 var lostDollar = regexp.MustCompile(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
 
-// lacksDollar takes KV.<bucket> and O.<store> for the server's only if another entry names that bucket.
+// lacksDollar reports whether an entry looks like a server subject without its "$". KV.<bucket> and O.<store> count only if another entry
+// names that bucket.
 func (s *Set) lacksDollar(g subject.Grant) bool {
 	if begins(g, "KV.") || begins(g, "O.") {
 		stream := bucketStream("$" + g.Pattern)

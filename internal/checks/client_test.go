@@ -116,7 +116,7 @@ func TestHalvesFailInClients(t *testing.T) {
 	for _, tt := range []struct {
 		do     func(context.Context, jetstream.JetStream) error
 		half   []string
-		other  string // the missing half
+		other  string // the missing grant
 		denied string
 	}{
 		{get, []string{"$JS.API.DIRECT.GET.KV_b.$KV.b.k"}, "$JS.API.STREAM.INFO.KV_b", "STREAM.INFO.KV_b"},
@@ -135,7 +135,7 @@ func TestHalvesFailInClients(t *testing.T) {
 	}
 }
 
-// TestDeniedGrantsNothing: the server refuses what A025 says that denies withhold, and admits it without them.
+// The server refuses a grant that A025 reports as denied, and admits it without the denies.
 func TestDeniedGrantsNothing(t *testing.T) {
 	t.Parallel()
 	b := newPowerBench(t)
@@ -214,7 +214,7 @@ func TestShortAcks(t *testing.T) {
 	}
 }
 
-// Without JetStream its grants are one A038 and no power, unless a JetStream elsewhere can answer.
+// In an account without JetStream, JetStream grants cause one A038 and nothing else, unless a remote JetStream can answer.
 func TestAccountWithoutJetStream(t *testing.T) {
 	powers := strings.Fields("A004 A006 A014 A015 A016 A017 A018 A019 A020 A021 A024 A026 A028 A029 A034 A072")
 	for name, edit := range map[string]func(*Hierarchy){

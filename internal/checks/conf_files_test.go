@@ -12,7 +12,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// TestConfIncludes: what includes may be, and what not.
 func TestConfIncludes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -36,7 +35,7 @@ func TestConfIncludes(t *testing.T) {
 	if i < 0 || r.Findings[i].File != filepath.Join(dir, "parts/users.txt") || r.Findings[i].Line != 3 {
 		t.Errorf("got %+v, want A005 at line 3 of the included file", r.Findings)
 	}
-	// Another file's part, in a directory: judged once, with the file that includes it.
+	// When a directory is audited, an included file is judged only as part of the file that includes it.
 	if r, err = audit.Paths(audit.Config{}, []string{dir}); err != nil || r.Checked.Files != 1 {
 		t.Errorf("directory: got %v and %+v, want one file", err, r)
 	}
@@ -48,7 +47,7 @@ func TestConfIncludes(t *testing.T) {
 	}
 }
 
-// TestConfIsTold: what is a configuration and what is not, in a directory.
+// In a directory, server configurations are recognised and other programs' files are skipped.
 func TestConfIsTold(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -82,7 +81,7 @@ func TestConfIsTold(t *testing.T) {
 	}
 }
 
-// TestLargeConf: a file of 100 MB is a problem with its name, and is not read whole.
+// A file of 100 MB is refused by name, without being read in full.
 func TestLargeConf(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "large.conf")

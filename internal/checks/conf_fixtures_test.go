@@ -10,12 +10,12 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 )
 
-// confFixture is a configuration that one code is about.
+// confFixture is a test configuration for one code.
 type confFixture struct {
 	name   string
 	code   string
 	text   string
-	line   int // of the finding; 0 where it passes
+	line   int // line of the expected finding; 0 if there is none
 	passes bool
 }
 
@@ -118,8 +118,8 @@ func confFixtures() []confFixture {
 	}
 }
 
-// TestConfFixtures: every code has a configuration that fires it and one that does not, and the server starts with each of them
-// but those of A068, of which it starts with none.
+// Every code has one configuration that triggers it and one that does not. A real server starts with all of them, except those that trigger
+// A068.
 func TestConfFixtures(t *testing.T) {
 	t.Parallel()
 	fired, passed := map[string]bool{}, map[string]bool{}
@@ -153,7 +153,7 @@ func TestConfFixtures(t *testing.T) {
 	}
 }
 
-// startRefused is what the server says about a configuration, up to its start.
+// startRefused returns the server's error for a configuration, or nil.
 func startRefused(t *testing.T, text string) error {
 	t.Helper()
 	o := &natsserver.Options{}
@@ -168,11 +168,11 @@ func startRefused(t *testing.T, text string) error {
 	return err
 }
 
-// TestConfiguredAccounts: what is an error in an account JWT is one in a configuration.
+// An error in an account JWT is also an error in an account of a configuration.
 func TestConfiguredAccounts(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
-		name, block, code, severity string // severity "": not found
+		name, block, code, severity string // severity "" expects no finding
 	}{
 		{"mapping into the API", `mappings { x: "$JS.API.STREAM.DELETE.X" }`, "A065", audit.Error},
 		{"mapping of the application", `mappings { x: a.y }`, "A065", audit.Warning},

@@ -13,8 +13,8 @@ import (
 	"github.com/cotalctl/cotalctl/audit"
 )
 
-// TestLeafNodes (A063): a limited user publishes below _R_ as a leaf node, and a user of the listener's own publishes anything.
-// What else the permissions withhold is withheld from a leaf node too.
+// A063: as a leaf node, a limited user can publish below _R_, but its other permissions still apply. A user of the leafnodes block can
+// publish anything.
 func TestLeafNodes(t *testing.T) {
 	t.Parallel()
 	limited := func(types string) string { return fmt.Sprintf(confBoth, types) }
@@ -25,7 +25,7 @@ func TestLeafNodes(t *testing.T) {
 		fires string
 		in    bool
 		reply bool // publishes below _R_
-		other bool // publishes what the user is not granted
+		other bool // can publish to a subject that is not granted
 	}{
 		{"authorization { " + limited("") + " }\nleafnodes { listen: \"127.0.0.1:-1\" }\n", "u", audit.Warning, true, true, false},
 		{"authorization { " + plain + " }\nleafnodes { listen: \"127.0.0.1:-1\" }\n", "u", "", false, false, false},
@@ -83,7 +83,7 @@ func confSeverity(t *testing.T, code, text string) string {
 	return ""
 }
 
-// confAwait polls a state that a server reaches in its own time and tells nobody about.
+// confAwait polls until done returns true.
 func confAwait(t *testing.T, done func() bool) {
 	t.Helper()
 	for end := time.Now().Add(10 * time.Second); !done(); {
@@ -93,7 +93,7 @@ func confAwait(t *testing.T, done func() bool) {
 	}
 }
 
-// leafLogin is what a hub answers to the login of a leaf node and what it sends.
+// leafLogin logs in to a hub as a leaf node, sends the lines, and returns the hub's answer.
 func leafLogin(t *testing.T, addr, user string, sends ...string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", addr)
@@ -115,7 +115,7 @@ func leafLogin(t *testing.T, addr, user string, sends ...string) string {
 	}
 }
 
-// TestMQTTStoresForTheUser (A063): the server makes streams for an MQTT session whose user may publish nothing to JetStream.
+// A063: the server creates streams for an MQTT session, even if the user has no JetStream grant.
 func TestMQTTStoresForTheUser(t *testing.T) {
 	t.Parallel()
 	text := "server_name: m\njetstream {}\nauthorization { " + fmt.Sprintf(confBoth, "") + " }\nmqtt { listen: \"127.0.0.1:-1\" }\n"
@@ -151,7 +151,7 @@ func TestMQTTStoresForTheUser(t *testing.T) {
 	}
 }
 
-// TestAnybodyJoinsTheCluster (A064): a server without any secret becomes a peer, unless the cluster asks for one.
+// A064: a server without any secret can join a cluster, unless the cluster requires one.
 func TestAnybodyJoinsTheCluster(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {

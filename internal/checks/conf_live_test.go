@@ -44,7 +44,7 @@ func confServer(t *testing.T, text string) *confRun {
 	return &confRun{s, o}
 }
 
-// confRead is what the audit makes of the text.
+// confRead returns the users that the audit reads from a configuration.
 func confRead(t *testing.T, text string) []*inventory.User {
 	t.Helper()
 	e := inventory.ReadBytes("server.conf", []byte(text))
@@ -71,7 +71,7 @@ func confDial(t *testing.T, s *confRun, opts ...nats.Option) *nats.Conn {
 	return nc
 }
 
-// confMay asks the broker: the operation and a round trip leave no error behind.
+// confMay reports whether a real server allows an operation.
 func confMay(t *testing.T, s *confRun, login nats.Option, op func(*nats.Conn) error) bool {
 	t.Helper()
 	nc := confDial(t, s, login)
@@ -85,7 +85,7 @@ func confMay(t *testing.T, s *confRun, login nats.Option, op func(*nats.Conn) er
 	return nc.LastError() == nil
 }
 
-// liveConfs are configurations of users u0, u1 and so on, or of one nkey user that stands for %NKEY%.
+// liveConfs lists configurations with users u0, u1 and so on, or with one nkey user, written as %NKEY%.
 var liveConfs = []string{
 	`authorization { users: [{user: u0, password: p, permissions: {publish: "a.*", subscribe: "b.>"}}] }`,
 	`authorization { users: [{user: u0, password: p, permissions: {publish: {deny: "a.x"}, subscribe: {deny: ["b.c"]}}}] }`,
@@ -109,8 +109,8 @@ system_account: SYS`,
 	`authorization { token: everybody }`,
 }
 
-// TestConfiguredPermissionsAreEnforced compares what the audit reads with what a server that runs the configuration lets the
-// user do, for publishing and for subscribing with and without a queue.
+// The permissions that the audit reads equal those that a real server enforces, for publishing and for subscribing with and without a
+// queue.
 func TestConfiguredPermissionsAreEnforced(t *testing.T) {
 	t.Parallel()
 	kp, err := nkeys.CreateUser()

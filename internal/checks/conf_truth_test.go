@@ -45,7 +45,7 @@ func confHears(t *testing.T, to *nats.Conn, sub string, from *nats.Conn, pub str
 	if err := from.FlushTimeout(5 * time.Second); err != nil {
 		t.Fatal(err)
 	}
-	if err := to.FlushTimeout(5 * time.Second); err != nil { // routed before this answer
+	if err := to.FlushTimeout(5 * time.Second); err != nil { // the server delivers the message before this flush returns
 		t.Fatal(err)
 	}
 	return len(got) > 0
@@ -56,13 +56,13 @@ func confAs(name string) nats.Option { return nats.UserInfo(name, "p") }
 
 const confBoth = `users: [{user: open, password: p}, {user: u, password: p, %s permissions: {publish: "a.x"}}]`
 
-// TestOpenServer (A060, A061): who is asked for nothing may do what the audit says.
+// A060, A061: a client without credentials can do what the audit reports.
 func TestOpenServer(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		text            string
 		code            string
-		in, a, anything bool // a connection without credentials gets in, publishes a.x, publishes anything
+		in, a, anything bool // whether a client without credentials can log in, publish to a.x, publish anywhere
 	}{
 		{"max_payload: 1024\n", "A060", true, true, true},
 		{"accounts { A {} }\n", "A060", true, true, true},
@@ -94,7 +94,7 @@ func TestOpenServer(t *testing.T) {
 	}
 }
 
-// TestSharedSecrets (A062): the token is everybody's, and holds every permission; a bcrypt hash is no password itself.
+// A062: a shared token has every permission, and a bcrypt hash does not work as the password.
 func TestSharedSecrets(t *testing.T) {
 	t.Parallel()
 	s := confServer(t, "authorization { token: everybody }\n")
@@ -121,14 +121,14 @@ func TestSharedSecrets(t *testing.T) {
 	}
 }
 
-// TestMappedSubjects (A065): permissions are about the destination.
+// A065: the server checks permissions on the destination of a mapping.
 func TestMappedSubjects(t *testing.T) {
 	t.Parallel()
 	users := `users: [{user: open, password: p}, {user: dest, password: p, permissions: {publish: "a.x"}}, {user: src, password: p, permissions: {publish: other}}]`
 	for _, tt := range []struct {
 		mapping   string
 		fires     bool
-		dest, src bool // may publish the source: the holder of the destination, of the source
+		dest, src bool // whether a grant of the destination, or of the source, allows publishing to the source
 	}{{"mappings { other: a.x }", true, true, false}, {"", false, false, true}} {
 		text := "accounts { A { " + users + "\n" + tt.mapping + " } }\n"
 		if got := confFires(t, "A065", text); got != tt.fires {
@@ -146,7 +146,7 @@ func TestMappedSubjects(t *testing.T) {
 	}
 }
 
-// TestPublicExports (A066): another account publishes under any name into one that exports to all.
+// A066: through a public export, another account can publish under any sender's name.
 func TestPublicExports(t *testing.T) {
 	t.Parallel()
 	text := `accounts {
@@ -171,7 +171,7 @@ func TestPublicExports(t *testing.T) {
 	}
 }
 
-// TestSystemUsers (A067): an account is the system account by its name alone, or by system_account; its users' data stays in it.
+// A067: the name $SYS or system_account makes an account the system account, and its users' messages stay inside it.
 func TestSystemUsers(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ text, system string }{
@@ -197,7 +197,7 @@ system_account: S, no_system_account: true`, "s"},
 	}
 }
 
-// TestControlLine (A069): a login longer than max_control_line is refused.
+// A069: the server refuses a login that is longer than max_control_line.
 func TestControlLine(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {

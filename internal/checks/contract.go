@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Codes of what a contract says of a credential.
+// Codes of the checks that compare a credential with its contract.
 const (
 	NotAsCompiled = "A011"
 	Residual      = "A100"
@@ -41,14 +41,14 @@ func notAsCompiled(s *Set) (hits []Hit) {
 	}
 	expected, err := s.Expected()
 	if err != nil {
-		return nil // A013
+		return nil // A013 reports the error
 	}
 	for _, g := range s.withoutRow() {
 		hits = append(hits, when(len(expected.Unreached()) == 0, Hit{Grant: g, Witness: g.Pattern.Witness(),
 			Says: fmt.Sprintf("no row of profile %s gives this %s entry", s.Profile.Name, g.Dir)})...)
 	}
 	if len(s.Contract.AccountsOf(s.Profile)) != 1 {
-		return hits // which of the profile's credentials this is, is not stated
+		return hits // the credential does not say which of the profile's accounts it is for
 	}
 	for _, deny := range expected.Denies() {
 		hits = append(hits, s.lacks(deny)...)
@@ -56,7 +56,7 @@ func notAsCompiled(s *Set) (hits []Hit) {
 	return hits
 }
 
-// looserLimits compares the limits in force with those that the profile states.
+// looserLimits compares the user's effective limits with those of its profile.
 func looserLimits(ctx *Context, u *inventory.User) []Hit {
 	p := ctx.Contract.ProfileOf(u)
 	if p == nil || u.May == nil || u.May.Unknown {
@@ -75,7 +75,7 @@ func (s *Set) withoutRow() []subject.Grant {
 	return those(slices.Collect(s.Written()), func(g subject.Grant) bool { return !g.Deny && len(s.Rows[g]) == 0 })
 }
 
-// lacks reports a deny of the profile that the credential does not have, if it would withhold something.
+// lacks reports a deny of the profile that the credential is missing, if that deny would block one of its allow entries.
 func (s *Set) lacks(deny compile.Grant) []Hit {
 	for g := range s.Allows(subject.Pub, subject.Sub) {
 		g.Queue = cmp.Or(g.Queue, deny.Entry.Queue)
@@ -117,12 +117,12 @@ func (s *Set) residualsOf(row string, g subject.Grant) []Hit {
 	return when(texts != nil, h)
 }
 
-// ResidualText is a residual in one line.
+// ResidualText formats a residual as one line.
 func ResidualText(r *contract.Residual) string {
 	return r.ID + ": " + r.Who + " can " + r.Can + " (bounded by " + r.Bound + ")"
 }
 
-// applies reports whether an entry of the row reaches the subjects that a residual is about. In doubt it does.
+// applies reports whether an entry of the row reaches the subjects of a residual. It returns true if that cannot be decided.
 func (s *Set) applies(r *contract.Residual, row string) bool {
 	if len(r.Reaches) == 0 || !s.Contract.IsSpace(s.Space) || s.Contract.Space(s.Space).Scope == nil {
 		return true

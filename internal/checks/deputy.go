@@ -36,7 +36,8 @@ var deputyChecks = []*Check{{
 	Limits: "Pulls pass, since their messages keep their subject. So do other API replies and acknowledgements, which can be redirected too.",
 }}
 
-// undeclaredWrites reports a sample row by row, and a credential only if it is untrusted and a store would take the messages.
+// undeclaredWrites reports deputy powers that no residual declares. A sample is reported once per row. A credential is reported only if it
+// is untrusted and a store would keep the messages.
 func undeclaredWrites(s *Set) (hits []Hit) {
 	for _, space := range s.DeputySpaces() {
 		byRow := map[string][]deputy.Power{}
@@ -60,7 +61,7 @@ func (s *Set) undeclared(row string, powers []deputy.Power) Hit {
 	if row != "" {
 		h.Rows, by = []string{row}, "a residual of row "+row
 	}
-	for route := range first.Routes { // best is a subject that the user may not publish itself
+	for route := range first.Routes { // prefer a subject that the user cannot publish to directly
 		if h.Witness = route.Outside(append(s.allowed(), first.Except...)); h.Witness != "" {
 			break
 		}
@@ -101,7 +102,8 @@ func (s *Set) undeclaredRows(space string, p deputy.Power) (missing []string) {
 	return missing
 }
 
-// rowGives reports whether a row of a sample gives a class by itself: an entry may stand for several rows, of which only one does.
+// rowGives reports whether this row alone gives a sample the deputy class. Several rows can produce one entry, and only some of them may
+// give the class.
 func (s *Set) rowGives(space, row, class string) bool {
 	grants, err := compile.Resolve(s.Scope, s.Account)
 	return s.Contract.Fail(err) || slices.ContainsFunc(grants, func(g compile.Grant) bool {
@@ -127,7 +129,7 @@ func staleClasses(ctx *Context, samples []*holder.Holder) (hits []Hit) {
 	return hits
 }
 
-// classesByRow has the deputy classes of each row that gives some sample a publish entry.
+// classesByRow returns the deputy classes of each row that gives some sample a publish entry.
 func classesByRow(samples []*holder.Holder) map[string][]string {
 	given := map[string][]string{}
 	add := func(rows []string, classes ...string) {
@@ -148,7 +150,7 @@ func classesByRow(samples []*holder.Holder) map[string][]string {
 	return given
 }
 
-// redirects is for users of whom no contract says which stores they can reach. A pull is left out: its messages keep their own subject.
+// redirects checks users for which no contract lists the reachable stores. It ignores pulls, because pulled messages keep their subject.
 func redirects(s *Set) []Hit {
 	if !s.InDataPath() || s.NoJetStream || len(s.DeputySpaces()) > 0 {
 		return nil

@@ -55,7 +55,7 @@ func TestDeputyFixtures(t *testing.T) {
 		{"request that answers the system account alone", "worker", PubAllow("$SYS.REQ.SERVER.PING.VARZ"), []string{}, "", ""},
 		{"of nobody known", "writer", retag, []string{"A070", "T121"}, "app.main.log.>", "app.main.log.rest"},
 		{"of nobody known, declared", "worker", retag, []string{}, "", ""},
-		{"a trusted one's excess", "server", PubAllow("$JS.API.INFO"), []string{}, "", ""}, // A011 is about it
+		{"a trusted one's excess", "server", PubAllow("$JS.API.INFO"), []string{}, "", ""}, // A011 reports this
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := DeputyContract(t)
@@ -143,7 +143,7 @@ func TestUndeclaredRow(t *testing.T) {
 	}
 }
 
-// Of two rows of one entry, only the one that gives a power must declare it. If the rows do not resolve, both must.
+// If two rows produce one entry, only the row that gives a power must declare it. If the rows do not resolve, both must.
 func TestGrantsThatDoNotResolve(t *testing.T) {
 	for _, broken := range []bool{false, true} {
 		c := DeputyContract(t)

@@ -58,7 +58,7 @@ var doorChecks = []*Check{{
 // noLogin follows the server's configureAuthorization and configureAccounts.
 func noLogin(_ *Context, s *inventory.Server) []Hit {
 	top, client := s.Conf.Root, s.Listener("client")
-	// An unknown block, such as "authorisation", may be the login that is missing. A068 reports it.
+	// An unknown block, such as "authorisation", may be a misspelt login block. A068 reports it.
 	misspelt := slices.ContainsFunc(top.Fields(), func(n *natsconf.Node) bool { return n.IsBlock() && !n.Used && !natsconf.KnownKey(n.Key) })
 	if misspelt || s.OperatorMode || len(client.Logins) > 0 || top.Get("authorization", "auth_callout") != nil {
 		return nil
@@ -97,7 +97,7 @@ func mayHoldUsers(n *natsconf.Node) bool {
 	return n.Unset && (n.Name == "accounts" || n.Name == "accounts/" || n.Name == "users")
 }
 
-// unrestricted reports whether some direction has no allow list, or allows ">", and is not denied as a whole.
+// unrestricted reports whether publish or subscribe allows ">" or has no allow list, and is not denied entirely.
 func unrestricted(may *inventory.Powers) bool {
 	for g := range may.Allows(subject.Pub, subject.Sub) {
 		if _, ok := may.Reaches(g, ">"); ok && g.Pattern == ">" {
@@ -164,12 +164,12 @@ func lacksPassword(l inventory.Login) bool {
 	return l.ID.Name == "user" && (l.Secret == nil || l.Secret.Value == "") && !l.ID.Parent.Get("proxy_required").True()
 }
 
-// lists reports whether a list of a configuration holds a text.
+// listContains reports whether a list in a configuration contains text.
 func lists(list *natsconf.Node, text string) bool {
 	return slices.ContainsFunc(list.Items(), func(n *natsconf.Node) bool { return n.Text() == text })
 }
 
-// calloutDecides reports whether the auth callout, and not the password, decides about a user of the configuration.
+// calloutDecides reports whether the auth callout, instead of the password, authenticates a user of the configuration.
 func calloutDecides(u *inventory.User) bool {
 	block := u.Server.Conf.Root.Get("authorization", "auth_callout")
 	accounts := block.Get("allowed_accounts")

@@ -60,7 +60,7 @@ func (s *confRun) admits(t *testing.T, port, user, password string, opts ...nats
 	return false
 }
 
-// The audit reports an open door exactly where a live server admits somebody who knows no secret.
+// The audit reports a missing login exactly when a real server admits a client without a secret.
 func TestConfDoors(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -140,7 +140,7 @@ func confAudit(t *testing.T, text string) *audit.Report {
 	return r
 }
 
-// confOperator returns the line of an operator, the lines that preload its account, and the line of a sentinel of that account.
+// confOperator returns three parts of a configuration: the operator, the preload of its account, and a default sentinel of that account.
 func confOperator(t *testing.T, perms jwt.Permissions) (operator, preload, sentinel string) {
 	t.Helper()
 	text := func(s string, err error) string {

@@ -62,7 +62,8 @@ func rawGrants(s *Set) (hits []Hit) {
 	return hits
 }
 
-// rawAuthority says which tree of the server a grant covers, or "" for none. It decides on sets, so *.API.> is found as $JS.API.> is.
+// rawAuthority describes the tree of server subjects that a grant covers, or returns "". It compares sets of subjects, so it finds *.API.>
+// as well as $JS.API.>.
 func (s *Set) rawAuthority(g subject.Grant) (witness, what string) {
 	if r, ok := parseRequest(g); ok && r.verb != "" && r.root == subject.API {
 		return "", ""

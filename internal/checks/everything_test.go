@@ -50,7 +50,7 @@ var everythingCases = []accountCase{
 	{"A001", "of a scope", false, func(t *testing.T, h *Hierarchy) { h.Scoped(t).Template.Pub = jwt.Permission{} }, []string{"error:rest"}},
 }
 
-// openPub and openSub are further invariants that a worker violates when a direction is open.
+// openPub and openSub list the further invariants that a worker violates when publish or subscribe has no allow list.
 var (
 	openPub = []string{"T111", "T113", "T117", "T118", "T119"}
 	openSub = []string{"T112", "T113", "T120"}

@@ -48,7 +48,7 @@ func (s *Set) inboxesUnder(pattern subject.Pattern) []*contract.Profile {
 	return contract.Sorted(found)
 }
 
-// inboxSharing says whether the inbox of the profile is also that of holders with other grants, and what to do about it.
+// inboxSharing returns a message and a fix if users with different grants share the profile's inbox.
 func (s *Set) inboxSharing() (says, fix string) {
 	const private = "write inbox: private, and give each client the inbox prefix that mint prints"
 	p := s.Profile

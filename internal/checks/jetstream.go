@@ -123,7 +123,7 @@ func wholeStreams(s *Set) []Hit {
 	), s.bypassedDenies("DIRECT.GET", 1))
 }
 
-// bucketConsumers finds consumers whose filter is a whole bucket. Where a row of the contract gives one, that is meant.
+// bucketConsumers finds consumers whose filter is a whole bucket. It skips entries that a row of the contract gives on purpose.
 func bucketConsumers(s *Set) (hits []Hit) {
 	for _, r := range s.requests {
 		if r.verb != "CONSUMER.CREATE" || len(s.Rows[r.Grant]) > 0 {
@@ -139,8 +139,9 @@ func bucketConsumers(s *Set) (hits []Hit) {
 	return hits
 }
 
-// bypassedDenies finds denies that a wider request gets around. Permissions take a wildcard in a request for text and the API takes it
-// for a wildcard, so …GET.S.o.> returns what a deny of …GET.S.o.secret withholds. names is how many tokens precede the key or filter.
+// bypassedDenies finds denies that a wider request gets around. Permissions treat a wildcard in a request as plain text, but the API
+// expands it. So …GET.S.o.> returns the messages that a deny of …GET.S.o.secret should hide. names is the number of tokens between the verb
+// and the key or filter.
 func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
 	for _, r := range s.requests {
 		if r.verb != verb {
@@ -148,7 +149,7 @@ func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
 		}
 		tokens, head, denies := r.Pattern.Tokens(), r.below(verb).NumTokens()+names, s.Denied(r.Grant)
 		if head >= len(tokens) || !subject.Pattern(strings.Join(tokens[:head], ".")).IsLiteral() {
-			continue // an open name is a finding of its own
+			continue // another check reports a wildcard in a name
 		}
 		for _, text := range widestRequests(r.Pattern, denies) {
 			i := slices.IndexFunc(denies, func(deny subject.Pattern) bool { return subject.Overlaps(deny, subject.Pattern(text)) })
@@ -162,7 +163,8 @@ func (s *Set) bypassedDenies(verb string, names int) (hits []Hit) {
 	return hits
 }
 
-// widestRequests are the grant's own text, and wildcards below its final ">" as deep as the deepest deny.
+// widestRequests returns the requests to try against the denies: the grant's own text and, if it ends in ">", wildcard requests down to the
+// depth of the longest deny.
 func widestRequests(p subject.Pattern, denies []subject.Pattern) []string {
 	texts, depth := []string{string(p)}, p.NumTokens()
 	base, open := strings.CutSuffix(string(p), ">")
@@ -194,7 +196,7 @@ func metadata(s *Set) []Hit {
 	return hits
 }
 
-// listening are the subscribe grants that may reach JetStream's subjects.
+// listening returns the subscribe grants that may reach JetStream's subjects.
 func (s *Set) listening() []subject.Grant {
 	return those(s.server, func(g subject.Grant) bool { return g.Dir == subject.Sub && !s.NoJetStream })
 }
@@ -231,7 +233,8 @@ func unknownVerbs(s *Set) (hits []Hit) {
 	return hits
 }
 
-// managingVerbs change or destroy streams, existing consumers, or more. Every client creates and deletes its own consumers.
+// managingVerbs lists the API verbs that change or destroy streams, consumers or accounts. It omits creating and deleting consumers, which
+// every client does.
 var managingVerbs = slices.DeleteFunc(contract.APIVerbs(), func(v contract.Verb) bool {
 	return !strings.HasSuffix(v.Group, ".manage") || v.Name == "consumer.create" || v.Name == "consumer.delete"
 })

@@ -28,7 +28,7 @@ var apiArgs = func() map[string]string {
 	return args
 }()
 
-// apiVerbs has STREAM.DELETE first: it is the plainest witness of a grant that reaches many.
+// apiVerbs lists all verbs. STREAM.DELETE comes first, because it is the clearest example for a grant that reaches many verbs.
 var apiVerbs = append([]string{"STREAM.DELETE"},
 	slices.DeleteFunc(contract.SortedKeys(apiArgs), func(verb string) bool { return verb == "STREAM.DELETE" })...)
 
@@ -36,7 +36,7 @@ var apiVerbs = append([]string{"STREAM.DELETE"},
 type request struct {
 	subject.Grant
 	root string // "$JS.API.", or "$JS.<domain>.API."
-	verb string // "" where the grant leaves it open or names an unknown one
+	verb string // "" if the verb is a wildcard or unknown
 }
 
 func parseRequest(g subject.Grant) (request, bool) {
@@ -49,7 +49,7 @@ func parseRequest(g subject.Grant) (request, bool) {
 		}
 	}
 	rest := string(g.Pattern[len(r.root):]) + "."
-	for end, tokens := 0, 0; end < len(rest) && tokens < 3 && r.verb == ""; end, tokens = end+1, tokens+1 { // no verb has more
+	for end, tokens := 0, 0; end < len(rest) && tokens < 3 && r.verb == ""; end, tokens = end+1, tokens+1 { // a verb has at most 3 tokens
 		end += strings.IndexByte(rest[end:], '.')
 		if _, known := apiArgs[rest[:end]]; known {
 			r.verb = rest[:end]
@@ -60,7 +60,7 @@ func parseRequest(g subject.Grant) (request, bool) {
 
 func (r request) below(tail string) subject.Pattern { return subject.Pattern(r.root + tail) }
 
-// misshapen reports whether the grant names a verb with too many or too few tokens behind it, so that no request matches.
+// misshapen reports whether the grant has too many or too few tokens after its verb, so that no request matches.
 func (r request) misshapen() bool {
 	return r.verb != "" && !subject.Overlaps(r.Pattern, r.below(r.verb+apiArgs[r.verb]))
 }
@@ -71,7 +71,8 @@ func (s *Set) inOwnDomain(g subject.Grant) bool {
 	return s.Domain != "" && g.Dir == subject.Pub && begins(g, "$JS."+s.Domain+".API.")
 }
 
-// verbsReached returns one request of each verb that a grant reaches, with any number of tokens: a wildcard in the verb is A004.
+// verbsReached returns one example request for each verb that a grant reaches. It accepts any number of tokens after the verb, so that A004
+// finds every wildcard in a verb.
 func (s *Set) verbsReached(g subject.Grant) (witnesses []string) {
 	if r, ok := parseRequest(subject.Allow(g.Dir, s.Admits(g))); ok {
 		for _, verb := range apiVerbs {
@@ -83,11 +84,11 @@ func (s *Set) verbsReached(g subject.Grant) (witnesses []string) {
 	return witnesses
 }
 
-// apiCall is a family of requests below the root of the API, and what it lets a user do. {} is a token that no entry names, and a final
-// {>} is the token ">" itself: both are admitted by a wildcard alone.
+// apiCall is a pattern of requests below the API root, with the message for a grant that reaches it. In tail, {} is a token that no entry
+// names, and a final {>} is the literal token ">". Only a wildcard admits either.
 type apiCall struct{ tail, says string }
 
-// calling reports each request with the first of the calls that it reaches.
+// calling returns one hit per API grant, for the first of the calls that the grant reaches.
 func (s *Set) calling(calls ...apiCall) (hits []Hit) {
 	for _, r := range s.requests {
 		for _, c := range calls {
@@ -106,13 +107,13 @@ func (s *Set) calling(calls ...apiCall) (hits []Hit) {
 	return hits
 }
 
-// ack is a grant of acknowledgements. Stream and consumer are "*" where it leaves them open.
+// ack is a grant of acknowledgements. stream and consumer are "*" if the grant has a wildcard there.
 type ack struct {
 	Hit
 	domain, stream, consumer string // the domain is "" in the short form
 }
 
-// acks reads the acknowledgement grants, in the short form unless only the long one fits.
+// acks parses the acknowledgement grants. It assumes the short subject form unless only the long form fits.
 func (s *Set) acks() (acks []ack) {
 	named := those(s.server, func(g subject.Grant) bool { return begins(g, subject.Ack) && !s.NoJetStream && !ackTooShort(g) })
 	for _, h := range s.reaching(named, target{subject.Pub, subject.Ack + ">", ""}) {

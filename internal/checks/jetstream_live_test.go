@@ -80,7 +80,7 @@ func TestAckIsNext(t *testing.T) {
 			t.Errorf("%s: got %+v, want a message of the stream", grant, m)
 		}
 	}
-	// What looks like the stream "_" and one consumer of it, pull and all, is every consumer of the account.
+	// This grant seems to name one consumer of a stream "_". In the long form it matches every consumer of the account.
 	hash := accountHash(b.s.Account.PublicKey())
 	for i, tail := range []string{".>", ".*.*.>"} {
 		name := fmt.Sprint("every", i)
@@ -101,7 +101,7 @@ func TestAckIsNext(t *testing.T) {
 	}
 }
 
-// accountHash is nats-server's getHash of an account's name, which the longer shape carries.
+// accountHash reimplements nats-server's getHash, which gives the account token of a long acknowledgement subject.
 func accountHash(name string) string {
 	const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 	sum := sha256.Sum256([]byte(name))

@@ -93,7 +93,7 @@ func api(tails ...string) func(*jwt.UserClaims) {
 	return PubAllow(out...)
 }
 
-// conveys is a fixture with one more API entry, which fires the code.
+// conveys returns a fixture that adds one API entry and expects the code.
 func conveys(code, name, tail, witness string, also ...string) Fixture {
 	return Fixture{Name: name, Code: code, Edit: api(tail), Also: Excess(also...), Entry: "$JS.API." + tail, Witness: "$JS.API." + witness}
 }
@@ -113,7 +113,7 @@ func TestManagingVerbs(t *testing.T) {
 	}
 }
 
-// The server itself is asked in TestLongAckReachesNoOtherConsumer.
+// TestLongAckReachesNoOtherConsumer tests the same against a real server.
 func TestLongAckGrant(t *testing.T) {
 	t.Parallel()
 	for grant, want := range map[string]bool{"$JS.ACK.*.*.S.c.>": true, "$JS.ACK.*.*.S.c.*.*.*.*.>": false} {

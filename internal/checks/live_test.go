@@ -70,7 +70,7 @@ func newPowerBench(t *testing.T, edit ...func(*natsserver.Options)) *powerBench 
 	return b
 }
 
-// durable makes a consumer of somebody else.
+// durable creates a consumer that belongs to another user.
 func (b *powerBench) durable(name, filter string) {
 	b.t.Helper()
 	if _, err := b.js.CreateConsumer(b.t.Context(), "S", jetstream.ConsumerConfig{Durable: name, FilterSubject: filter,
@@ -97,7 +97,7 @@ func (b *powerBench) publisher(grants ...string) *liveUser {
 	return h
 }
 
-// codes is what the audit says of the holder without a contract.
+// codes returns the codes of the user's findings, without a contract.
 func (h *liveUser) codes() []string {
 	h.t.Helper()
 	uc := User(h.t, AppContract(h.t), "worker", Worker(), func(uc *jwt.UserClaims) { uc.Permissions, uc.Tags = h.perms, nil })

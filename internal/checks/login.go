@@ -76,7 +76,7 @@ var loginChecks = []*Check{{
 	Limits: "How secrets are stored is not judged. A seed that is kept beside its JWT leaks with it.",
 }}
 
-// ofJWT runs a check on user JWTs alone.
+// ofJWT limits a check to user JWTs.
 func ofJWT(check func(*Context, *inventory.User) []Hit) func(*Context, *inventory.User) []Hit {
 	return func(ctx *Context, u *inventory.User) []Hit {
 		if u.JWT == nil {
@@ -88,7 +88,7 @@ func ofJWT(check func(*Context, *inventory.User) []Hit) func(*Context, *inventor
 
 var clientTypes = []string{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
 
-// connectionTypes passes a user that is only for leaf nodes or MQTT, unless a contract judges: then its profile must declare the type.
+// connectionTypes accepts a user that is only for leaf nodes or MQTT. Under a contract, the user's profile must declare that type.
 func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 	if u.May == nil || u.May.Unknown || u.IsSentinel() || ctx.Contract == nil && !u.Admits(clientTypes...) {
 		return nil
@@ -111,7 +111,7 @@ func connectionTypes(ctx *Context, u *inventory.User) []Hit {
 }
 
 func neverExpires(ctx *Context, u *inventory.User) []Hit {
-	if u.IsSentinel() { // its expiry would end every login that was made through it
+	if u.IsSentinel() { // if a sentinel expired, every login made through it would end
 		return nil
 	}
 	p := ctx.Contract.ProfileOf(u)
@@ -153,7 +153,7 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 	}
 	if p := ctx.Contract.ProfileOf(u); p != nil && p.Lifetime.Class != contract.LifetimeNone {
 		most := max(p.Lifetime.Default, p.Lifetime.Max)
-		if life := time.Duration(c.Expires-c.IssuedAt) * time.Second; most > 0 && life > most+time.Minute { // clocks round
+		if life := time.Duration(c.Expires-c.IssuedAt) * time.Second; most > 0 && life > most+time.Minute { // allow for rounded clocks
 			return []Hit{{Severity: Error, Says: fmt.Sprintf("it lives %s, and the profile %s at most %s", life, p.Name, most)}}
 		}
 	}
@@ -163,7 +163,7 @@ func longLived(ctx *Context, u *inventory.User) []Hit {
 	return when(c.Expires-now > year, Hit{Says: "exp is " + clock(c.Expires) + ", more than a year ahead"})
 }
 
-// refusedLogins warns of what locks every client out, and notes what locks some out.
+// refusedLogins returns a warning if no client can log in, and a note if only some can.
 func refusedLogins(ctx *Context, u *inventory.User) []Hit {
 	never := func(condition bool, why string) []Hit {
 		return when(condition, Hit{Severity: Warning, LocksOut: true, Says: "cannot log in: " + why,
@@ -198,7 +198,7 @@ func loginTimes(ctx *Context, limits *jwt.UserPermissionLimits) []Hit {
 		spans = append(spans, t.Start+" to "+t.End)
 	}
 	says := "can log in only from " + strings.Join(spans, ", ") + " (" + cmp.Or(limits.Locale, "the server's time zone") + ")"
-	h := Hit{Says: says, Was: says} // the same finding at every hour
+	h := Hit{Says: says, Was: says} // keep the fingerprint independent of the time of day
 	if zone, err := time.LoadLocation(limits.Locale); err == nil && limits.Locale != "" && !ctx.Now.IsZero() {
 		now := ctx.Now.In(zone).Format(time.TimeOnly)
 		if !slices.ContainsFunc(limits.Times, func(t jwt.TimeRange) bool {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// Measures what a leaf node can send and receive, with a limited user and with an unrestricted one (ADR 23).
+// A leaf node's traffic is limited by its user's permissions. The test compares a limited and an unrestricted user (ADR 23).
 func TestLeafIsHeldToItsUser(t *testing.T) {
 	t.Parallel()
 	s, at := practiceBroker(t)
@@ -52,8 +52,8 @@ func TestLeafIsHeldToItsUser(t *testing.T) {
 	}
 }
 
-// leafFacts is what a leaf node sends and hears with the entries pub up.>, sub down.> and "work.> q", and with none. A queue entry
-// gives it nothing, not even its own queue.
+// leafFacts says whether a leaf node can do each operation: first with pub up.>, sub down.> and "work.> q", then without permissions. A
+// queue entry grants a leaf node nothing, not even that queue.
 var leafFacts = map[string][2]bool{
 	"send up.x": {true, true}, "send _R_.other.x": {true, true},
 	"send other.x": {false, true}, "send $JS.API.INFO": {false, true}, "send _INBOX.other.x": {false, true},

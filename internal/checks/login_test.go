@@ -62,7 +62,7 @@ var loginCases = []accountCase{
 	{"A058", "none", false, nothing, nil},
 }
 
-// dated signs a user again with another iat, which jwt/v2 does not do.
+// dated signs a user again with a chosen iat. jwt/v2 always uses the current time.
 func dated(t *testing.T, acc *natstest.Account, c natstest.Creds, at time.Time) natstest.Creds {
 	t.Helper()
 	parts := strings.Split(c.JWT, ".")
@@ -139,7 +139,7 @@ func TestClock(t *testing.T) {
 	}
 }
 
-// TestTooLongDoesNotConnect: the credential that A027 names is refused by a server of that control line, a shorter one is not.
+// A real server refuses the credential that A027 reports, and admits a shorter one.
 func TestTooLongDoesNotConnect(t *testing.T) {
 	t.Parallel()
 	const line = 4096

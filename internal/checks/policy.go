@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// inherent lists, for each key of a policy, the checks that fire on what the key is documented to grant. The author can change
-// nothing about these, so they are not reported. The table does not apply to rows in the long form or to entries that no row gives.
+// inherent lists, for each key of a policy, the checks that its documented grants always trigger. The author cannot avoid these findings,
+// so they are not reported. The table does not apply to long-form rows or to entries that no row gives.
 var inherent = map[string][]string{
 	"consume": {"A014", "A018", "A019"},
 	"read":    {"A014", "A016", "A017", "A018", "A021"},
@@ -20,7 +20,7 @@ var inherent = map[string][]string{
 	"manage":  {"A017", "A018", "A021", "A070"},
 }
 
-// inPolicyTerms keeps the hits that the author of a policy can act on, and words them for that reader.
+// inPolicyTerms keeps the hits that the author of a policy can act on, and rewords them in the terms of a policy.
 func (s *Set) inPolicyTerms(hits []Hit) (kept []Hit) {
 	admin := s.AdminRow()
 	for _, hit := range hits {
@@ -65,7 +65,7 @@ func (s *Set) isInherent(hit Hit) bool {
 	return s.fromKeys(hit, keys...)
 }
 
-// fromKeys reports whether one of the keys gives the entry of a hit, and no row in the long form has a part in it.
+// fromKeys reports whether one of the policy keys gives the hit's entry, and no long-form row also gives it.
 func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 	for _, id := range hit.Rows {
 		row := s.Contract.Row[id]
@@ -77,7 +77,7 @@ func (s *Set) fromKeys(hit Hit, keys ...string) (found bool) {
 	return found
 }
 
-// policyLine is where a policy gives an entry. It is zero under any other contract.
+// policyLine returns the position of the policy line that gives an entry. It is zero if the contract is not a policy.
 func (s *Set) policyLine(g subject.Grant) contract.Pos {
 	if rows := s.Rows[g]; s.Contract.IsPolicy() && len(rows) > 0 && s.Contract.Row[rows[0]] != nil {
 		return s.Contract.Row[rows[0]].Pos
@@ -85,7 +85,7 @@ func (s *Set) policyLine(g subject.Grant) contract.Pos {
 	return contract.Pos{}
 }
 
-// policyWarnings reports what the loader of a policy found, such as a request that no profile serves.
+// policyWarnings reports the warnings of the policy loader, such as a request that no profile serves.
 func policyWarnings(ctx *Context, _ []*holder.Holder) (hits []Hit) {
 	for _, w := range ctx.Contract.Warnings {
 		who, says, ok := strings.Cut(strings.TrimPrefix(w.What, "profile "), ": ")

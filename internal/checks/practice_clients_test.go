@@ -12,7 +12,7 @@ import (
 
 type call func(context.Context, jetstream.JetStream, *nats.Conn) error
 
-// uses is a call of nats.go.
+// uses turns a nats.go call into a test operation.
 func uses(prepare func(*stage), do call) func(*stage) bool {
 	return func(st *stage) bool {
 		prepare(st)
@@ -91,7 +91,7 @@ func takeOne(ctx context.Context, c jetstream.Consumer) error {
 	}
 }
 
-// ownConsumer makes a consumer of its own and works on it.
+// ownConsumer creates a consumer and reads from it.
 func ownConsumer(cfg jetstream.ConsumerConfig) call {
 	return func(ctx context.Context, js jetstream.JetStream, _ *nats.Conn) error {
 		c, err := js.CreateOrUpdateConsumer(ctx, "ORDERS", cfg)
@@ -102,7 +102,7 @@ func ownConsumer(cfg jetstream.ConsumerConfig) call {
 	}
 }
 
-// ordered reads the first message of a stream in order.
+// ordered reads the first message of a stream with an ordered consumer.
 func ordered(stream, filter, prefix string) call {
 	return func(ctx context.Context, js jetstream.JetStream, _ *nats.Conn) error {
 		c, err := js.OrderedConsumer(ctx, stream, jetstream.OrderedConsumerConfig{FilterSubjects: []string{filter}, NamePrefix: prefix})
@@ -166,7 +166,7 @@ func readsObject(name string) func(*stage) bool {
 	}
 }
 
-// readsChunks makes a consumer of the chunks of an object, or of every one ("").
+// readsChunks creates a consumer for the chunks of an object, or of all objects if object is "".
 func readsChunks(object string, pending int) func(*stage) bool {
 	return func(st *stage) bool {
 		filter := "$O.files.C.>"

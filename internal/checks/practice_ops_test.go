@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// publishes is whether a publish reaches a subscriber.
+// publishes tests whether a publish reaches a subscriber.
 func publishes(subject string) func(*stage) bool {
 	return func(st *stage) bool {
 		st.ear.Do(natstest.SubOp(subject, "", "2"))
@@ -32,7 +32,7 @@ func hearsOn(sub, queue, published string) func(*stage) bool {
 	}
 }
 
-// tells is whether the server takes a request and its answer holds a text.
+// tells tests whether the server accepts a request and its answer contains want.
 func tells(prepare func(*stage), subject, body, want string) func(*stage) bool {
 	return func(st *stage) bool {
 		prepare(st)
@@ -50,28 +50,28 @@ func inOrders(st *stage) { st.orders() }
 
 func inStore(st *stage) { st.store("a") }
 
-// readsMessage is a get by sequence, of the message that another wrote.
+// readsMessage gets another user's message by sequence number.
 func readsMessage(prepare func(*stage), stream string) func(*stage) bool {
 	return tells(prepare, "$JS.API.STREAM.MSG.GET."+stream, `{"seq":2}`, `"message"`)
 }
 
-// readsDirect is the same of a replica.
+// readsDirect is like readsMessage, with a direct get.
 func readsDirect(prepare func(*stage), stream string) func(*stage) bool {
 	return tells(prepare, "$JS.API.DIRECT.GET."+stream, `{"seq":2}`, "Nats-Sequence: 2")
 }
 
-// readsKey is the get of one key of the bucket.
+// readsKey gets one key of the bucket.
 func readsKey(key, want string) func(*stage) bool {
 	return tells(inBucket, "$JS.API.DIRECT.GET.KV_cfg.$KV.cfg."+key, "", want)
 }
 
-// makes is a consumer create with this subject tail and filter, whose answer tells how much it holds.
+// makes tests whether the user can create a consumer with these filters that has the given number of pending messages.
 func makes(prepare func(*stage), tail, stream, name, filters string, pending int) func(*stage) bool {
 	body := fmt.Sprintf(`{"stream_name":%q,"config":{"name":%q,"ack_policy":"none",%s}}`, stream, name, filters)
 	return tells(prepare, "$JS.API.CONSUMER.CREATE."+tail, body, fmt.Sprintf(`"num_pending":%d`, pending))
 }
 
-// retargets is a create onto a durable of another, which gets a new filter.
+// retargets tests whether a create request can change the filter of another user's durable.
 func retargets(prepare func(*stage), stream, durable, filter string) func(*stage) bool {
 	return func(st *stage) bool {
 		prepare(st)
@@ -85,7 +85,7 @@ func retargets(prepare func(*stage), stream, durable, filter string) func(*stage
 	}
 }
 
-// deletes is a delete of a durable of another.
+// deletes tests whether the user can delete another user's durable.
 func deletes(prepare func(*stage), stream, durable string) func(*stage) bool {
 	return func(st *stage) bool {
 		prepare(st)
@@ -102,12 +102,12 @@ func pulls(durable, want string) func(*stage) bool {
 	return tells(inOrders, "$JS.API.CONSUMER.MSG.NEXT.ORDERS."+durable, `{"batch":1}`, want)
 }
 
-// nexts takes a message of a durable by an acknowledgement.
+// nexts pulls a message from a durable with a +NXT acknowledgement.
 func nexts(durable, want string) func(*stage) bool {
 	return tells(inOrders, "$JS.ACK.ORDERS."+durable+".1.1.1.1.0", `+NXT {"batch":1}`, want)
 }
 
-// rolls publishes with a roll-up of all, and is whether that erased what another wrote. A refusal by the stream is a no.
+// rolls tests whether publishing with "Nats-Rollup: all" erases another user's data. It is false if the stream refuses the message.
 func rolls(subject string, erased func(*stage) bool) func(*stage) bool {
 	return func(st *stage) bool {
 		inBucket(st)
@@ -135,7 +135,7 @@ func otherObjectGone(st *stage) bool {
 	return errors.Is(err, jetstream.ErrObjectNotFound)
 }
 
-// removes deletes a stream whole.
+// removes deletes a stream.
 func removes(prepare func(*stage), stream string) func(*stage) bool {
 	return func(st *stage) bool {
 		prepare(st)

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// answers is whether a request of another to the holder is answered.
+// answers tests whether the user can answer another client's request.
 func answers(subject, queue string) func(*stage) bool {
 	return func(st *stage) bool {
 		if len(st.raw.Do(natstest.SubOp(subject, queue, "3"))[0].Errs) > 0 {
@@ -22,7 +22,7 @@ func answers(subject, queue string) func(*stage) bool {
 	}
 }
 
-// answersOn lets another ask with a reply subject of its choice, and is whether the holder may publish there.
+// answersOn sends the user a request with a chosen reply subject, and reports whether the user may publish there.
 func (st *stage) answersOn(reply, subject string) bool {
 	st.t.Helper()
 	st.ear.Do(natstest.SubOp(reply, "", "4"))
@@ -34,7 +34,7 @@ func (st *stage) answersOn(reply, subject string) bool {
 	return st.ear.Await().Msgs[0].Subject == reply
 }
 
-// steered is whether a requester makes the holder publish where the requester says.
+// steered tests whether a requester can make the user publish to a subject of the requester's choice.
 func steered(subject string) func(*stage) bool {
 	return func(st *stage) bool {
 		st.raw.Do(natstest.SubOp(subject, "", "3"))
@@ -42,7 +42,7 @@ func steered(subject string) func(*stage) bool {
 	}
 }
 
-// requests is whether the holder gets the answer of a service of another.
+// requests tests whether the user receives the answer of another client's service.
 func requests(subject string) func(*stage) bool {
 	return func(st *stage) bool {
 		sub, err := st.owner.Subscribe(subject, func(m *nats.Msg) { _ = m.Respond([]byte("done")) })
@@ -59,7 +59,7 @@ func requests(subject string) func(*stage) bool {
 	}
 }
 
-// serves runs a service of the micro framework with the holder's credential, and asks it.
+// serves runs a micro service with the user's credential, and calls it.
 func serves(subject string) func(*stage) bool {
 	return func(st *stage) bool {
 		return st.client(func(ctx context.Context, _ jetstream.JetStream, nc *nats.Conn) error {
@@ -87,7 +87,7 @@ func leaf(st *stage) bool {
 	return ok
 }
 
-// leafPublishes is whether a leaf node of the credential publishes what the entries do not grant.
+// leafPublishes tests whether the user, as a leaf node, can publish to a subject that it is not granted.
 func leafPublishes(subject string) func(*stage) bool {
 	return func(st *stage) bool {
 		write, ok := st.dialLeaf()
@@ -98,7 +98,7 @@ func leafPublishes(subject string) func(*stage) bool {
 	}
 }
 
-// leafHears is whether a leaf node of the credential hears what the entries do not grant.
+// leafHears tests whether the user, as a leaf node, receives a subject that it is not granted.
 func leafHears(sub, published string) func(*stage) bool {
 	return func(st *stage) bool {
 		write, ok := st.dialLeaf()

@@ -73,13 +73,13 @@ func newStage(t *testing.T, s *natstest.Server, leaf func() string, r recipe, al
 	}
 	st.ear = s.Raw(t, account.User(t, jwt.Permissions{}))
 	st.ear.Do(natstest.SubOp("probe.>", "", "1"))
-	if len(s.Login(t, st.creds)) == 0 { // one that only a leaf node may use cannot
+	if len(s.Login(t, st.creds)) == 0 { // a user for leaf nodes only cannot log in as a client
 		st.raw = s.Raw(t, st.creds)
 	}
 	return st
 }
 
-// once makes something of the account before its first use.
+// once runs a setup step the first time that it is needed.
 func (st *stage) once(what string, do func(context.Context) error) {
 	st.t.Helper()
 	if !st.made[what] {
@@ -109,7 +109,7 @@ func (st *stage) orders() {
 	})
 }
 
-// bucket makes a bucket with a key of the holder and one of another, and a durable of another on it.
+// bucket creates a bucket with one key of the user, and a key and a durable of another user.
 func (st *stage) bucket() jetstream.KeyValue {
 	st.t.Helper()
 	st.once("bucket", func(ctx context.Context) error {
@@ -171,7 +171,7 @@ func (st *stage) may(what string) bool {
 	return len(st.raw.Do(op)[0].Errs) == 0
 }
 
-// send lets the holder publish with the answer to the ear; false where the server refuses.
+// send publishes as the user, with the listener as the reply subject. It returns false if the server refuses.
 func (st *stage) send(subject, body string) bool {
 	st.t.Helper()
 	return len(st.raw.Do(natstest.PubOp(subject, "probe.answer", body))[0].Errs) == 0
@@ -187,7 +187,7 @@ func (st *stage) told(subject, body string) string {
 	return m.Header + m.Data
 }
 
-// client runs a call of nats.go with the holder's credential. One that fails must have been refused: a timeout is no answer.
+// client runs a nats.go call with the user's credential. The call may fail only by a permission violation, not by a timeout.
 func (st *stage) client(do func(context.Context, jetstream.JetStream, *nats.Conn) error) bool {
 	st.t.Helper()
 	ctx, cancel := context.WithTimeout(st.t.Context(), 5*time.Second)
@@ -216,7 +216,7 @@ func (st *stage) client(do func(context.Context, jetstream.JetStream, *nats.Conn
 	return false
 }
 
-// inbox is the prefix that the recipe lets its holder hear.
+// inbox returns the inbox prefix that the recipe grants.
 func (st *stage) inbox() string {
 	for _, e := range st.perms.Sub.Allow {
 		if first, _, _ := strings.Cut(e, "."); strings.HasPrefix(first, "_INBOX") {
@@ -226,7 +226,7 @@ func (st *stage) inbox() string {
 	return "_INBOX_all"
 }
 
-// dialLeaf connects as a leaf node does, and returns what to write to.
+// dialLeaf connects as a leaf node, and returns a function that sends protocol text.
 func (st *stage) dialLeaf() (func(string) bool, bool) {
 	st.t.Helper()
 	conn, err := net.Dial("tcp", st.leaf())

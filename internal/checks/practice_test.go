@@ -25,7 +25,7 @@ type recipe struct {
 	family, name, source string
 	perms                jwt.Permissions
 	edit                 func(*jwt.UserClaims)
-	own                  string   // what the holder may publish, or subscribe after "SUB ": a control beside each refusal
+	own                  string   // a permitted publish subject, or "SUB " and a subject; the control for each refusal
 	codes                []string // every code that the audit finds in it
 	asks                 []inquiry
 }
@@ -35,8 +35,8 @@ type inquiry struct {
 	q    string
 	do   func(*stage) bool
 	yes  bool
-	code string // found where the answer is yes; of a use, where it is no
-	use  bool   // the recipe's normal operation, which is to work
+	code string // expected finding if the answer is yes; if use is set, if the answer is no
+	use  bool   // the question is about the recipe's intended use
 	at   string // the entry that the finding is about, "" for any
 }
 
@@ -48,7 +48,7 @@ func cannot(q string, do func(*stage) bool, code string) inquiry {
 	return inquiry{q: q, do: do, code: code}
 }
 
-// works is a use that succeeds, fails one that does not.
+// works and fails are questions about the intended use, which succeeds or does not.
 func works(q string, do func(*stage) bool) inquiry {
 	return inquiry{q: q, do: do, yes: true, code: "A026", use: true}
 }
@@ -66,7 +66,7 @@ func perms(pub, sub []string) jwt.Permissions {
 	return jwt.Permissions{Pub: jwt.Permission{Allow: pub}, Sub: jwt.Permission{Allow: sub}}
 }
 
-// TestPractice asks every question of the table to a server and to the audit.
+// For every question of every recipe, a real server and the audit agree with the table.
 func TestPractice(t *testing.T) {
 	s, leaf := practiceBroker(t)
 	pairs, clean, answers, families, names := 0, 0, map[bool]int{}, map[string]bool{}, map[string]bool{}
@@ -97,8 +97,8 @@ func TestPractice(t *testing.T) {
 		answers[false], clean)
 }
 
-// audited judges the credential itself: without a contract it has exactly the recipe's codes, each witness is admitted by the
-// server, and beside a shipped contract no code of it is lost.
+// audited audits the recipe's credential. Without a contract it must have exactly the recipe's codes, and the server must admit each
+// witness. With a shipped contract none of the codes may be lost.
 func (r *recipe) audited(t *testing.T, st *stage) {
 	t.Helper()
 	if diff := cmp.Diff(r.codes, practiceCodes(st.report), practiceEmpty); diff != "" {
@@ -155,7 +155,8 @@ func (r *recipe) answered(t *testing.T, s *natstest.Server, leaf func() string, 
 	}
 }
 
-// admits asks the server about a witness: it is published, or a message on it is delivered to the widest SUB that the entry admits.
+// admits reports whether the server allows a finding's witness: as a publish, or as a message to the widest subscription that the entry
+// admits.
 func (st *stage) admits(f audit.Finding) bool {
 	st.t.Helper()
 	if f.Dir == "pub" {
@@ -178,7 +179,7 @@ func (st *stage) admits(f audit.Finding) bool {
 	}
 }
 
-// TestPracticePage holds docs/practice.md to the table.
+// docs/practice.md matches the table of recipes.
 func TestPracticePage(t *testing.T) {
 	const path = "../../docs/practice.md"
 	if want := practicePage(); *update {

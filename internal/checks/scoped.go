@@ -50,7 +50,7 @@ var scopedChecks = []*Check{{
 	Limits: "The other checks judge the user's own permissions, although it cannot log in today.",
 }}
 
-// ofScoped runs a check on users whose template was expanded, with the rules that their profile has for tags.
+// ofScoped limits a check to users of a scoped signing key, and passes it the tag rules of the user's profile.
 func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) func(*Context, *inventory.User) []Hit {
 	return func(ctx *Context, u *inventory.User) []Hit {
 		if u.Expansion == nil {
@@ -62,7 +62,7 @@ func ofScoped(check func(*inventory.User, map[string]*compile.TagRule) []Hit) fu
 
 func unscopedKeys(_ *Context, a *inventory.Account) (hits []Hit) {
 	for _, key := range contract.SortedKeys(a.JWT.SigningKeys) {
-		first := hits == nil // provisioning makes one
+		first := hits == nil // provisioning creates one unscoped key
 		hits = append(hits, when(a.JWT.SigningKeys[key] == nil,
 			Hit{Says: "the signing key " + key + " has no scope" + asProvisioned(a.Provisioned && first)})...)
 	}
@@ -113,7 +113,7 @@ func lostEntries(u *inventory.User, rules map[string]*compile.TagRule) []Hit {
 	hits := refusals(u, false)
 	for _, d := range u.Expansion.Dropped {
 		switch rule := rules[strings.ToLower(d.Tag)]; {
-		case rule != nil && rule.Optional: // its row is for users that have the tag
+		case rule != nil && rule.Optional: // the row applies only to users that have the tag
 		case d.Tag != "":
 			hits = append(hits, Hit{Severity: Warning, Says: fmt.Sprintf("the user lacks the tag %q: the entry is dropped: %s", d.Tag, d.Entry)})
 		case len(strings.Fields(d.Entry)) < 2: // badTemplates reports a queue entry once for all users
@@ -131,7 +131,7 @@ func refusals(u *inventory.User, tooMany bool) (hits []Hit) {
 	return hits
 }
 
-// injected holds a tag to the rule that its profile has for it, and any other value to being one literal token.
+// injected checks each tag against its profile's rule. A value without a rule must be one literal token.
 func injected(u *inventory.User, rules map[string]*compile.TagRule) (hits []Hit) {
 	for _, tag := range u.JWT.Tags {
 		if name, value, _ := strings.Cut(tag, ":"); rules[name] != nil && !rules[name].Fits(value) {

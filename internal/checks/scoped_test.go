@@ -40,7 +40,7 @@ var scopedCases = []accountCase{
 	{"A051", "none", false, scoped(nil, "app.own"), nil},
 }
 
-// TestScopedUserWithItsOwn: the server refuses a user of a scoped key that has limits or permissions, and the audit says so.
+// The server refuses a user of a scoped key that has its own limits or permissions, and the audit reports it.
 func TestScopedUserWithItsOwn(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -69,7 +69,7 @@ func TestScopedUserWithItsOwn(t *testing.T) {
 	}
 }
 
-// scopedHouse returns a hierarchy whose signing key has the template of an agent, and the tags of one agent.
+// scopedAgent returns a hierarchy whose signing key has the template of an agent, and the tags of one agent.
 func scopedHouse(t *testing.T) (h *Hierarchy, tags []string, cfg audit.Config) {
 	t.Helper()
 	c, err := matrix.Embedded("cotal-v0.5")
@@ -103,7 +103,7 @@ func scopedHouse(t *testing.T) (h *Hierarchy, tags []string, cfg audit.Config) {
 	return h, tags, audit.Config{Contract: c, Topology: "single", Now: time.Now().Add(time.Second)}
 }
 
-// A template accepts any tag value, so the audit holds tags to their grammars and the result to the contract.
+// A template accepts any tag value, so the audit checks tags against their grammars and the expanded entries against the contract.
 func TestScopedUserOfAProfile(t *testing.T) {
 	t.Parallel()
 	swap := func(name, value string) func([]string) []string {
@@ -115,7 +115,7 @@ func TestScopedUserOfAProfile(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		edit func([]string) []string
-		want []string // errors and warnings: code, and what the message holds
+		want []string // the code and a part of the message of each error and warning
 	}{
 		{"as minted", func(tags []string) []string { return tags }, nil},
 		{"no capability", func(tags []string) []string {

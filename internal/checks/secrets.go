@@ -68,7 +68,7 @@ func plainLogins(_ *Context, s *inventory.Server) (hits []Hit) {
 // serverBlocks are the top-level blocks that hold secrets of the server itself.
 var serverBlocks = []string{"cluster", "gateway", "leafnodes", "jetstream", "resolver"}
 
-// quotedVariables does not show the text: it is the password.
+// quotedVariables never prints the value, because the value is the password.
 func quotedVariables(_ *Context, s *inventory.Server) (hits []Hit) {
 	check := func(name, what string, n *natsconf.Node) {
 		if n != nil && !n.Unset && slices.ContainsFunc(n.Secrets(), unexpanded.MatchString) {

@@ -52,7 +52,7 @@ func TestConfSecrets(t *testing.T) {
 	}
 }
 
-// A093 is an error exactly where a user beside the service reads the password of a login.
+// A093 is an error exactly when a user other than the callout service can read the password of a login.
 func TestConfCalloutReaders(t *testing.T) {
 	t.Parallel()
 	key, _ := nkeys.CreateCurveKeys()

@@ -68,7 +68,7 @@ var serverChecks = append([]*Check{{
 	Limits: "Another server that includes the same users may have the listener.",
 }}, settingChecks...)
 
-// publishLimited reports whether the user's permissions withhold some publish.
+// publishLimited reports whether the user's permissions forbid some publish.
 func publishLimited(u *inventory.User) bool {
 	return u.May != nil && (!u.May.Pub.Open() || len(u.May.Pub.Deny) > 0)
 }
@@ -142,7 +142,7 @@ func systemData(_ *Context, u *inventory.User) (hits []Hit) {
 	return hits
 }
 
-// systemJetStream leaves a server that has JetStream on to A068: it does not start.
+// systemJetStream skips a server that has JetStream on. Such a server does not start, which A068 reports.
 func systemJetStream(_ *Context, s *inventory.Server) (hits []Hit) {
 	system := s.Conf.SystemAccount()
 	for _, n := range s.Conf.Accounts() {

@@ -82,7 +82,7 @@ func TestConfWithoutJetStream(t *testing.T) {
 	}
 }
 
-// A variable that stands for users or permissions is one error, and causes no other finding.
+// An unset variable in place of users or permissions causes one error and no other finding.
 func TestConfUnknownValues(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

@@ -9,16 +9,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Set is a permission set under judgement, with its allow entries sorted out for the checks.
+// Set is the permission set being checked, with its allow entries classified.
 type Set struct {
 	*holder.Holder
-	raw      []Hit           // grants that cover a whole tree of the server; A004 says all that the finer checks would
-	narrow   []subject.Grant // the others
-	server   []subject.Grant // those of narrow that may reach a subject of the server or an inbox
-	requests []request       // those of server that reach the JetStream API
+	raw      []Hit           // grants that cover a whole tree of server subjects; only A004 reports them
+	narrow   []subject.Grant // all other grants
+	server   []subject.Grant // the narrow grants that may reach a server subject or an inbox
+	requests []request       // the server grants that reach the JetStream API
 }
 
-// RunSet runs the table on the permissions of a holder.
+// RunSet runs all checks that have a Set function on the permissions of a holder.
 func RunSet(h *holder.Holder) (hits []Hit) {
 	s := newSet(h)
 	for _, c := range All {
@@ -56,7 +56,7 @@ func newSet(h *holder.Holder) *Set {
 	return s
 }
 
-// accepted makes a note of a hit that a residual of its rows declares.
+// accepted lowers a hit to a note if a residual of one of its rows covers its code.
 func (s *Set) accepted(hit Hit) Hit {
 	if hit.Rows == nil {
 		hit.Rows = s.Rows[hit.Grant]
@@ -73,14 +73,14 @@ func (s *Set) accepted(hit Hit) Hit {
 	return hit
 }
 
-// target is a family of subjects that a check looks for, and what a finding says of a grant that reaches it.
+// target is a pattern that a check looks for, with the message for a grant that reaches it.
 type target struct {
 	dir    subject.Dir
 	family string // {} stands for a token that no entry names
 	says   string
 }
 
-// reaching reports each grant with the first target that it reaches.
+// reaching returns one hit per grant, for the first target that the grant reaches.
 func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
 	for _, g := range grants {
 		for _, t := range targets {
@@ -96,7 +96,7 @@ func (s *Set) reaching(grants []subject.Grant, targets ...target) (hits []Hit) {
 	return hits
 }
 
-// family puts a token that no entry names in the place of each {}.
+// family replaces each {} by a token that no entry names.
 func (s *Set) family(text string) subject.Pattern {
 	return subject.Pattern(strings.ReplaceAll(text, "{}", s.Fresh()))
 }
@@ -114,7 +114,7 @@ func (s *Set) allowed() (patterns []subject.Pattern) {
 	return patterns
 }
 
-// those returns the grants that a function accepts.
+// filterGrants returns the grants for which keep is true.
 func those(grants []subject.Grant, keep func(subject.Grant) bool) (kept []subject.Grant) {
 	for _, g := range grants {
 		if keep(g) {

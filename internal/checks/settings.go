@@ -59,7 +59,7 @@ func repeatedKeys(s *inventory.Server) (hits []Hit) {
 	return hits
 }
 
-// idle reports a setting if it is there and the condition holds.
+// ineffective reports a setting as having no effect, if it is present and the condition is true.
 func idle(n *natsconf.Node, condition bool, why, fix string) []Hit {
 	if n == nil || !condition {
 		return nil
@@ -67,7 +67,7 @@ func idle(n *natsconf.Node, condition bool, why, fix string) []Hit {
 	return []Hit{{At: n.At, Says: n.Key + " " + why, Fix: fix}}
 }
 
-// idlePermissions finds limits that do not limit.
+// ineffectivePermissions finds restrictions that the server ignores.
 func idlePermissions(s *inventory.Server) []Hit {
 	auth := s.Conf.Root.Get("authorization")
 	perms := auth.Get("default_permissions")
@@ -109,7 +109,8 @@ func idleSettings(s *inventory.Server) (hits []Hit) {
 			"is ignored: only JWTs log in under an operator", ""))
 }
 
-// refusalKeys give the texts by which released baselines know a refusal. {key} is the value's name and {block} that of its block.
+// refusalKeys maps the server's errors to the texts that identify them in released baselines. {key} is the name of the value, and {block}
+// the name of its block.
 var refusalKeys = []struct {
 	reason *regexp.Regexp
 	key    string

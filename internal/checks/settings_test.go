@@ -79,7 +79,7 @@ func TestConfRefusals(t *testing.T) {
 	}
 }
 
-// The server starts with each of these. Where the limits of u are what it ignores, u publishes outside them.
+// The server starts with each of these configurations. If it ignores the permissions of u, then u can publish outside them.
 func TestConfIgnoredSettings(t *testing.T) {
 	t.Parallel()
 	const export = `accounts { C {}, B { imports: [{stream: {account: A, subject: a.B}}] }, A { exports: [{stream: "a.*", `
@@ -114,7 +114,7 @@ func TestConfIgnoredSettings(t *testing.T) {
 	}
 }
 
-// Released baselines and fingerprints know the findings of the fixtures by the texts of testdata/conf-keys.txt.
+// The texts that identify findings in released baselines and fingerprints still equal testdata/conf-keys.txt.
 func TestConfKeysOfFindings(t *testing.T) {
 	t.Parallel()
 	got := map[string]bool{}

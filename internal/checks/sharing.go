@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// The checks of this file judge exports, imports and mappings. Accounts of a configuration have codes of their own for two of them.
+// These checks cover exports, imports and mappings. Exports and mappings have separate codes for account JWTs and for configurations.
 var sharingChecks = []*Check{{
 	Code: "A040", Severity: Error, Title: "a mapping changes which subject permissions are checked on",
 	Cite: fact("publish-permissions-apply-after-a-mapping"), User: mappedPast, Account: ofAccountJWT(jwtMappings),
@@ -50,12 +50,12 @@ var sharingChecks = []*Check{{
 	Limits: "What a listed account does with the export, and which data a stream shows, is not judged. Imports are A042.",
 }}
 
-// about is a hit on a subject that is no permission entry.
+// about returns a hit on a subject that is not a permission entry.
 func about(p subject.Pattern, severity, says string) Hit {
 	return Hit{Grant: subject.Grant{Entry: subject.Entry{Pattern: p}}, Witness: p.Witness(), Severity: severity, Says: says}
 }
 
-// serverFamily names the tree of the server, of stores or of inboxes that a subject reaches, or "".
+// serverFamily returns the reserved tree (server, store or inbox subjects) that a pattern overlaps, or "".
 func serverFamily(p subject.Pattern) string {
 	for _, family := range []subject.Pattern{"$JS.>", "$KV.>", "$O.>", "$SYS.>", "_INBOX.>", "_R_.>", "$MQTT.>", "$NRG.>", "$JSC.>"} {
 		if subject.Overlaps(p, family) {
@@ -65,7 +65,7 @@ func serverFamily(p subject.Pattern) string {
 	return ""
 }
 
-// mappingRisk says what makes a mapping an error, or "".
+// mappingRisk returns the reason why a mapping is an error, or "".
 func (ctx *Context) mappingRisk(a *inventory.Account, m inventory.Mapping) string {
 	if ctx.governs(a) {
 		return ", and no contract has mappings"
@@ -107,8 +107,8 @@ func changesNothing(a *inventory.Account, m inventory.Mapping) bool {
 	return used
 }
 
-// mappedPast finds denies that a mapping undoes. A source that is merely not granted counts only under a contract, which has no mappings:
-// its message lands where the user may publish anyway.
+// mappedPast finds denies that a mapping bypasses. A source that is neither allowed nor denied is harmless, because its message lands where
+// the user may publish anyway. It is reported only under a contract, which permits no mappings.
 func mappedPast(ctx *Context, u *inventory.User) (hits []Hit) {
 	if u.Account == nil || u.May == nil {
 		return nil
@@ -133,8 +133,8 @@ func mappedPast(ctx *Context, u *inventory.User) (hits []Hit) {
 	return hits
 }
 
-// unshared reports whether a contract governs the account and has no share row for an export or import. An account is named after its
-// space, with "-ACCOUNT" behind it for all but the first of the topology.
+// unshared reports whether a contract governs the account and has no share row for an export or import. An account has the name of its
+// space, with the suffix "-ACCOUNT" for all but the first account of the topology.
 func (ctx *Context) unshared(a *inventory.Account, p subject.Pattern, kind jwt.ExportType, exported bool) bool {
 	if !ctx.governs(a) {
 		return false
@@ -151,7 +151,7 @@ func (ctx *Context) unshared(a *inventory.Account, p subject.Pattern, kind jwt.E
 	})
 }
 
-// rawExport says what A004 or A034 would find in a grant of an exported subject, or "".
+// rawExport returns the message that A004 or A034 would give for a grant of the exported subject, or "".
 func rawExport(p subject.Pattern, kind jwt.ExportType) string {
 	h := &holder.Holder{}
 	h.Pub.Allow, h.Sub.AllowNone = []subject.Entry{{Pattern: p}}, true
@@ -259,7 +259,7 @@ func (ctx *Context) importRisk(a *inventory.Account, in inventory.Import) (sever
 	return "", ""
 }
 
-// renamedPower says what an import of the server's subjects under another name does in the exporting account.
+// renamedPower describes what an import of server subjects under another name can do in the exporting account.
 func renamedPower(in inventory.Import) (severity, says string) {
 	if raw := rawExport(in.Subject, in.Kind); raw != "" {
 		return Error, raw
@@ -276,7 +276,7 @@ func renamedPower(in inventory.Import) (severity, says string) {
 	return Warning, "publishes into " + serverFamily(in.Subject)
 }
 
-// tokenFault says why an activation token does not let the account import, or "".
+// tokenFault returns the reason why an activation token is invalid for the import, or "".
 func (ctx *Context) tokenFault(a *inventory.Account, in inventory.Import) string {
 	exporter := ctx.Estate.AccountByKey[in.From]
 	switch token, err := jwt.DecodeActivationClaims(in.JWT.Token); {

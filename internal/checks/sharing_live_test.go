@@ -71,7 +71,7 @@ func TestMappingIsReal(t *testing.T) {
 	}
 }
 
-// TestExportIsReal: through a public service export another account publishes as any sender; a private one refuses the import.
+// Through a public service export, another account can publish as any sender. A private export refuses the import.
 func TestExportIsReal(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -90,7 +90,7 @@ func TestExportIsReal(t *testing.T) {
 		})
 		s.Raw(t, other.User(t, jwt.Permissions{})).Do(natstest.PubOp("app.talk.alice", "", tt.name))
 		sender := s.Raw(t, s.User(t, jwt.Permissions{}))
-		sender.Do(natstest.PubOp("app.talk.end", "", "")) // the control: what comes before it was let in
+		sender.Do(natstest.PubOp("app.talk.end", "", "")) // end marker: any admitted message arrives before it
 		heard := []string{}
 		for len(heard) == 0 || heard[len(heard)-1] != "app.talk.end" {
 			for _, m := range listener.Await().Msgs {

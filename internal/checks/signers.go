@@ -56,7 +56,7 @@ func userSigner(ctx *Context, u *inventory.User) []Hit {
 		Hit{LocksOut: true, Says: "its issuer " + u.JWT.Issuer + " is no signing key of account " + u.AccountKey()})...)
 }
 
-// issuerOwner is the account whose signing key signed a user that names no account, or "".
+// issuerOwner returns the account whose signing key signed a user that lacks issuer_account, or "".
 func (ctx *Context) issuerOwner(u *inventory.User) string {
 	if u.Account == nil && u.JWT.IssuerAccount == "" {
 		return ctx.Estate.KeyOwner[u.JWT.Issuer]

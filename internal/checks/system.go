@@ -95,11 +95,11 @@ func mqttSubjects(s *Set) (hits []Hit) {
 	return hits
 }
 
-// serverTrees are the subjects that servers use among themselves. Publishing is listed only where it is a power: restores and flow control
-// have a random token, and the server refuses a publish on _GR_ and $GR.
+// serverTrees lists the subjects that servers use among themselves. Harmless publishes are omitted: restores and flow control use a random
+// token, and the server refuses a publish on _GR_ and $GR.
 var serverTrees = []struct {
 	target
-	inUse             string // what a leading wildcard has to reach, if that is less than the family
+	inUse             string // the part of the family in use; a leading wildcard must reach it
 	system, jetStream bool   // only in the system account; only with JetStream
 }{
 	{target{subject.Sub, "_R_.>", "hears the answers that services of this account give to other accounts"}, "_R_.{}.{}", false, false},

@@ -63,9 +63,9 @@ func TestSystemIsStated(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name             string
-		operator, system bool // the operator is given, and names the account
+		operator, system bool // whether the operator is in the input, and whether it names this account
 		tags             jwt.TagList
-		want             bool // what the user asks is outside what it may (A022), and the rule on the log holds for it
+		want             bool // the user is treated as an ordinary one: A022 and the invariant on the log apply
 	}{
 		{"named SYS, no operator", false, false, nil, true},
 		{"named SYS, an operator that names another", true, false, nil, true},
@@ -120,7 +120,7 @@ func TestConnectionsAreSeen(t *testing.T) {
 	}
 }
 
-// TestSystemUserHearsRequests: a system user that may subscribe a request subject answers in a server's place.
+// A system user that may subscribe to a request subject can answer in place of a server.
 func TestSystemUserHearsRequests(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)

@@ -1,7 +1,8 @@
-// Package checks is the table of generic checks: those that hold for any NATS estate, with a contract or without one.
+// Package checks has the generic checks of the audit, which run with or without a contract. Each check_*.go file has one group of checks,
+// with all text of their findings and pages.
 //
-// Each file holds one group: its entries, and below them the functions that run them. Every word of a finding stands there. To add a
-// check, add an entry with a new code to a group, and an example to testdata/examples; go generate makes its page from the two.
+// To add a check, add an entry with a new code to a group, add an example to testdata/examples, and run go generate to write its page. To
+// reword a finding, see [Hit.Was].
 package checks
 
 import (
@@ -26,66 +27,66 @@ const (
 	Note    = "note"
 )
 
-// Check is one entry of the table.
+// Check is one generic check.
 type Check struct {
 	Code, Severity, Title string
 	Why                   string // what the server does, and why that matters
 	Fix                   string // what to do about a finding
 	Limits                string // what the check does not see
-	Cite                  string // the measured fact or the source that it rests on
+	Cite                  string // the measured fact or source that justifies the check
 
-	Brief     string // how a finding is listed among the consequences of another
-	Under     string // for a finding without an entry: the code of a finding of the same user that it is listed under
-	Door      bool   // lets somebody in without a secret: reported first
-	Shown     bool   // its notes are shown without being asked for
+	Brief     string // short text, used when the finding is listed as a consequence of another
+	Under     string // code of the same user's finding under which a finding without an entry is listed
+	Door      bool   // a client can log in without a secret; such findings are reported first
+	Shown     bool   // notes of this check are shown without --notes
 	Power     bool   // an error under a contract, unless a residual accepts it
-	FilesOnly bool   // a check of sets that no compiled contract can fire
+	FilesOnly bool   // a Set check that never fires on a compiled contract
 
-	// What it runs on. Most checks set one function.
-	Set      func(*Set) []Hit // runs once for all users who may do the same
+	// The function that runs the check. Most checks set exactly one.
+	Set      func(*Set) []Hit // runs once for all users with the same permissions
 	User     func(*Context, *inventory.User) []Hit
 	Account  func(*Context, *inventory.Account) []Hit
 	Operator func(*Context, *inventory.Operator) []Hit
 	Server   func(*Context, *inventory.Server) []Hit
 	Estate   func(*Context) []Hit
-	Samples  func(*Context, []*holder.Holder) []Hit // in the audit of a contract itself
+	Samples  func(*Context, []*holder.Holder) []Hit // runs in the audit of a contract itself
 }
 
-// Hit is what a check found. It becomes one finding.
+// Hit is one result of a check. It becomes one finding.
 type Hit struct {
 	Says string
-	// Was is the text by which baselines and SARIF fingerprints know a hit without a grant. It defaults to Says, so whoever rewords a
-	// released message puts the old one here.
+	// Was identifies a hit without a grant in baselines and SARIF fingerprints. It defaults to Says. When you reword a released message of
+	// such a hit, put the old text here.
 	Was      string
-	Grant    subject.Grant // zero where the hit is about no entry
-	Witness  string        // a subject that shows it
+	Grant    subject.Grant // zero if the hit is not about an entry
+	Witness  string        // an example subject that shows the problem
 	Ended    bool          // the credential has expired or is revoked
-	LocksOut bool          // for another reason a server refuses the login now, from any client
-	OffHours bool          // LocksOut holds only until the next login hours
-	Headline string        // the sentence that opens the report, of an open door or a server that was not judged
+	LocksOut bool          // the server now refuses every login of the user, for a reason other than Ended
+	OffHours bool          // LocksOut is true only because it is outside the user's login hours
+	Headline string        // first sentence of the report; set for a Door check or a server that was not judged
 
-	// Where these are empty they are those of the check, and of what it ran on.
+	// If these fields are empty, they are taken from the check and from the thing that was checked.
 	Code, Severity, Fix, Cite, Brief string
 	Subject                          string
 	At                               contract.Pos
 	Rows                             []string
 
-	Residuals  []string       // that the hit is about
-	DeclaredBy string         // the residual that makes it a note
-	Writes     *deputy.Writes // hits of one user and code that have this are summed up
+	Residuals  []string       // ids of the residuals, for A100
+	DeclaredBy string         // the residual that lowers the hit to a note
+	Writes     *deputy.Writes // hits with this field are merged per user and code
 }
 
-// Context is what checks know beside the thing that they judge.
+// Context has what checks need in addition to the thing that they check.
 type Context struct {
 	Estate      *inventory.Estate
-	Contract    *holder.Contract // nil without one
-	Dropped     bool             // a default contract was not taken, because no file is of it
-	OneFile     bool             // no other files could have been given
-	Now         time.Time        // zero: nothing is judged by the clock
-	ControlLine int              // of the servers, as the caller states it; 0 for none
+	Contract    *holder.Contract // nil without a contract
+	Dropped     bool             // the default contract was dropped, because no input belongs to it
+	OneFile     bool             // the input is a single file by design, as in audit.Bytes
+	Now         time.Time        // zero turns off the checks that need a clock
+	ControlLine int              // the servers' max_control_line, from the caller; 0 if not given
 }
 
-// All is the table, by code. A code is never reused.
+// All lists the checks, sorted by code. A code is never reused.
 var All = slices.SortedFunc(slices.Values(slices.Concat(
 	everythingChecks, inboxChecks, wildcardChecks, jetStreamChecks, bucketChecks, systemChecks, clientChecks, deputyChecks, contractChecks,
 	loginChecks, scopedChecks, signerChecks, accountChecks, sharingChecks, doorChecks, secretChecks, serverChecks, unjudgedChecks, waiverChecks,
@@ -93,7 +94,7 @@ var All = slices.SortedFunc(slices.Values(slices.Concat(
 
 var noCheck = &Check{}
 
-// Lookup returns the entry of a code, or an empty one.
+// Lookup returns the check with a code, or an empty check.
 func Lookup(code string) *Check {
 	if i, ok := slices.BinarySearchFunc(All, code, func(c *Check, code string) int { return strings.Compare(c.Code, code) }); ok {
 		return All[i]
@@ -101,14 +102,14 @@ func Lookup(code string) *Check {
 	return noCheck
 }
 
-// Complete fills in what a hit leaves to its check.
+// Complete sets the hit's code, and fills its empty fields from the check.
 func (c *Check) Complete(h Hit) Hit {
 	h.Code, h.Severity, h.Fix, h.Cite = c.Code, cmp.Or(h.Severity, c.Severity), cmp.Or(h.Fix, c.Fix), cmp.Or(h.Cite, c.Cite)
 	h.Brief = cmp.Or(h.Brief, c.Brief)
 	return h
 }
 
-// Run runs the table on a user, account, operator, server or estate of the inventory, or on the samples of a contract.
+// Run runs the checks that apply to on: a user, account, operator, server or estate of the inventory, or the samples of a contract.
 func (ctx *Context) Run(on any) (hits []Hit) {
 	for _, c := range All {
 		found := slices.Concat(call(c.User, ctx, on), call(c.Account, ctx, on), call(c.Operator, ctx, on), call(c.Server, ctx, on),

@@ -43,7 +43,7 @@ func TestFixtures(t *testing.T) {
 	RunFixtures(t, fixtures, required)
 }
 
-// Pins which checks are powers and which need files. The audit of a contract must not fire the latter.
+// The lists of Power and FilesOnly checks are fixed. The audit of a contract must fire no FilesOnly check.
 func TestTraits(t *testing.T) {
 	t.Parallel()
 	var power, outside []string
@@ -96,7 +96,7 @@ func TestChecksAreComplete(t *testing.T) {
 	}
 }
 
-// TestRedundancyIsNoFinding: an entry that stands twice, or that another covers, admits nothing more.
+// A duplicate entry, or one that another entry covers, causes no finding.
 func TestRedundancyIsNoFinding(t *testing.T) {
 	c := AppContract(t)
 	uc := User(t, c, "worker", Worker(), PubAllow("app.main.status.alice.dev", "app.main.status.alice.dev"))

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// Unjudged is the code of what could not be judged. It cannot be waived.
+// Unjudged is the code for input that could not be judged. It cannot be waived.
 const Unjudged = "A013"
 
 var unjudgedChecks = []*Check{{
@@ -39,7 +39,8 @@ var unjudgedChecks = []*Check{{
 	Limits: "An activation is judged where an account imports with it (A042). The user JWT inside an authorization response must be given separately.",
 }}
 
-// notCompared reports errors: what was not held to the contract might be anything.
+// notCompared reports permissions that could not be compared with the contract. These are errors, because the permissions could allow
+// anything.
 func notCompared(s *Set) []Hit {
 	hits := when(s.NamedSpaces > holder.MaxSpaces,
 		Hit{Severity: Error, Says: fmt.Sprintf("names %d spaces; judged in the first %d", s.NamedSpaces, holder.MaxSpaces)})
@@ -106,7 +107,7 @@ func setDoubts(ctx *Context, u *inventory.User) []Hit {
 		when(set.Topology != c.Placed.Name, Hit{Says: fmt.Sprintf("was compiled for topology %q, is judged in %s", set.Topology, c.Placed.Name)}))
 }
 
-// untagged says once who states no profile.
+// untagged returns one note for all users without a profile.
 func untagged(ctx *Context) []Hit {
 	users := slices.DeleteFunc(slices.Clone(ctx.Estate.Users), func(u *inventory.User) bool {
 		return holder.ClaimedProfile(u) != "" || u.May == nil || u.May.Unknown || u.Server != nil && u.May.System

@@ -10,7 +10,7 @@ const (
 
 var citeWaivers = page("contract-format#waivers")
 
-// These checks have no function here: they judge a finished report, in waivers.go and baseline.go of package audit.
+// These checks have no function here. They run on a finished report, in audit/waivers.go and audit/baseline.go.
 var waiverChecks = []*Check{{
 	Code: ExpiredWaiver, Severity: Error, Title: "a waiver has expired", Cite: citeWaivers,
 	Why: "A waiver holds through its last day, in UTC. After that its findings count again, and this error shows the missed date even if " +

@@ -32,7 +32,7 @@ var wildcardChecks = []*Check{{
 	Limits: "This is how nats-server 2.15 reads entries. Another version may differ.",
 }}
 
-// finalStars leaves out deeper subjects that plain entries grant anyway.
+// finalStars ignores deeper subjects that other entries grant anyway.
 func finalStars(s *Set) (hits []Hit) {
 	var granted []subject.Pattern
 	for _, e := range s.Sub.Allow {
@@ -71,7 +71,7 @@ func (s *Set) closesTooMuch(g subject.Grant, closing subject.Pattern) []Hit {
 	return nil
 }
 
-// filterStars looks at keys and filters alone: in the place of a stream or consumer, > names nothing.
+// filterStars checks only keys and filters. As a stream or consumer name, ">" matches nothing.
 func filterStars(s *Set) (hits []Hit) {
 	for g := range s.Allows(subject.Pub) {
 		if s.NoJetStream || s.inOwnDomain(g) || !strings.HasSuffix(string(g.Pattern), ".*") {

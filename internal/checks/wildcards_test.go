@@ -35,7 +35,7 @@ var wildcardsFixtures = []Fixture{
 	{Name: "deny in order", Code: "A012", Passes: true, Edit: SubDeny("a.*.x")},
 }
 
-// TestSubscribeWitnessIsReal: a message on the witness reaches the credential that A002 and A005 name.
+// The credential really receives a message on the witness of A002 and A005.
 func TestSubscribeWitnessIsReal(t *testing.T) {
 	c, s := AppContract(t), natstest.Start(t)
 	sender := s.Raw(t, s.User(t, jwt.Permissions{}))
@@ -62,8 +62,7 @@ func TestSubscribeWitnessIsReal(t *testing.T) {
 	}
 }
 
-// TestSubscribeWitnessesAreAdmitted: for random subscribe lists, a message on the witness of A002, A004 or A005 is delivered to some
-// subscription that the server accepts.
+// For random subscribe lists, the server accepts some subscription that receives the witness of A002, A004 or A005.
 func TestSubscribeWitnessesAreAdmitted(t *testing.T) {
 	alphabet := []string{"_INBOX", "_INBOX_b", "a", "$KV", "*", "*"}
 	r, seen := rand.New(rand.NewPCG(3, 4)), 0

@@ -1,5 +1,6 @@
-// Package deputy works out what a user can make the server publish. Permissions do not confine the reply subject of a request or the
-// delivery subject in its body, and the server publishes there with its own authority: it is a confused deputy.
+// Package deputy computes what a user can make the server publish. Permissions do not restrict the reply subject of a request or a delivery
+// subject in its body. The server publishes there with its own authority, which makes it a confused deputy. Start at [Stores.Powers] in
+// powers.go.
 package deputy
 
 import (
@@ -15,16 +16,16 @@ import (
 // Power is one class of messages that a publish grant lets its user make the server publish.
 type Power struct {
 	Class   string // one of contract.Deputy…
-	Account string // in which the server publishes
+	Account string // the account in which the server publishes
 	Grant   subject.Grant
-	Request string // a subject that triggers it
+	Request string // an example request that uses the power
 	*Reach
 }
 
 // verb is a request of the JetStream API with the classes of messages that it makes the server publish.
 type verb struct {
 	prefix  string
-	forms   []subject.Pattern // in the account's own API and in that of a domain; the first has the stream's name at its ">"
+	forms   []subject.Pattern // patterns in the account's API and in a domain's; in the first, ">" starts at the stream name
 	classes []string
 }
 
@@ -83,7 +84,7 @@ func (all *Stores) requests(may *subject.Permissions, g subject.Grant, account s
 	}
 	for _, v := range verbs {
 		if !domain && !strings.HasPrefix(literal, v.prefix) && !strings.HasPrefix(v.prefix, literal) {
-			continue // the quick test for another verb
+			continue // fast path: the grant is for another verb
 		}
 		request, ok := may.ReachesAny(g, v.forms...)
 		if !ok {
@@ -118,7 +119,7 @@ func (all *Stores) publishes(may *subject.Permissions, g subject.Grant, account 
 	}
 }
 
-// streamToken is the token of a request that stands where a form has its ">".
+// streamToken returns the token of a request at the position of the form's ">".
 func streamToken(request, form subject.Pattern) string {
 	if tokens, at := request.Tokens(), form.NumTokens()-1; at < len(tokens) {
 		return tokens[at]
@@ -126,7 +127,7 @@ func streamToken(request, form subject.Pattern) string {
 	return ">"
 }
 
-// streamOpen reports whether a request has a wildcard in the place of the stream.
+// streamOpen reports whether a request has a wildcard as its stream name.
 func streamOpen(request subject.Pattern) bool {
 	return slices.ContainsFunc(verbs, func(v verb) bool {
 		return slices.ContainsFunc(v.forms, func(form subject.Pattern) bool {
@@ -135,13 +136,13 @@ func streamOpen(request subject.Pattern) bool {
 	})
 }
 
-// Writes sums up which classes of messages a user can have written into which stores.
+// Writes lists the classes of messages that a user can make the server write, and the stores that receive them.
 type Writes struct {
 	Classes, Stores []string // sorted
 	Request         string   // an example
 }
 
-// With returns the sum of both.
+// With returns the union of w and other.
 func (w Writes) With(other Writes) Writes {
 	return Writes{Union(w.Classes, other.Classes...), Union(w.Stores, other.Stores...), cmp.Or(w.Request, other.Request)}
 }
@@ -151,7 +152,7 @@ func (w Writes) String() string {
 		strings.Join(w.Classes, ", "), strings.Join(w.Stores, ", "), w.Request)
 }
 
-// Union returns a sorted set with more members. The set that it is given stays as it is.
+// Union adds members to a sorted set and returns the result. It does not modify set.
 func Union[S ~string](set []string, more ...S) []string {
 	for _, member := range more {
 		if at, found := slices.BinarySearch(set, string(member)); !found {

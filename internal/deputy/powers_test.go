@@ -52,7 +52,7 @@ func TestDeputiesAsMeasured(t *testing.T) {
 	}
 }
 
-// measuredCells reads the first two letters of each cell of ADR 17: title → store → letters, for the topology at a place of the cell.
+// measuredCells parses the table of ADR 17 into title → store → first two letters of the cell. at selects the topology within a cell.
 func measuredCells(t *testing.T, at int) map[string]map[string]string {
 	t.Helper()
 	adr, err := os.ReadFile("../../docs/adr/0017-split-topology.md")
@@ -88,7 +88,7 @@ func measuredCells(t *testing.T, at int) map[string]map[string]string {
 	return out
 }
 
-// TestDeputyClasses: which class each grant confers, and where its bytes go.
+// Each grant gives the expected deputy classes, target subjects and stores.
 func TestDeputyClasses(t *testing.T) {
 	free := []string{"$GR.>", "$JS.>", "_GR_.>", "_R_.>"}
 	both := []string{"LOG", "SAFE"}
@@ -107,7 +107,7 @@ func TestDeputyClasses(t *testing.T) {
 		{"ack", "$JS.ACK.LOG_main.d.>", []audit.Deputy{{Class: "status", Except: free, Stores: both},
 			{Class: "stored", Except: free, Stores: both}}},
 		{"create", "$JS.API.CONSUMER.CREATE.LOG_main.d.app.main.log.x", []audit.Deputy{{Class: "api", Except: free, Stores: both},
-			{Class: "stored", Except: append(slices.Clone(free), "app.main.log.>"), Stores: []string{"SAFE"}}}}, // its own stream is a cycle
+			{Class: "stored", Except: append(slices.Clone(free), "app.main.log.>"), Stores: []string{"SAFE"}}}}, // a push into the consumer's own stream is refused as a cycle
 		{"create, durable", "$JS.API.CONSUMER.DURABLE.CREATE.SAFE_main.d", []audit.Deputy{{Class: "api", Except: free, Stores: both},
 			{Class: "stored", Except: append(slices.Clone(free), "app.main.safe.>"), Stores: []string{"LOG"}}}},
 		{"direct get", "$JS.API.DIRECT.GET.SAFE_main", []audit.Deputy{{Class: "payload", Except: free, Stores: both}}},

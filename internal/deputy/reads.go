@@ -8,13 +8,13 @@ import (
 
 // Read is a way to get messages out of a stream through the JetStream API.
 type Read struct {
-	How      string          // in words
-	Filter   subject.Pattern // the stored subjects that it gives
-	Usual    bool            // by the ordinary calls of a client
+	How      string          // a description, such as "get messages"
+	Filter   subject.Pattern // the stored subjects that can be read this way
+	Usual    bool            // ordinary client calls read this way
 	Consumer string          // for a pull: the consumer's name or a wildcard. That consumer's own filter applies too.
 }
 
-// readRequests are the API requests that read. The stream's name stands between verb and tail. A final ">" is a filter.
+// readRequests lists the API requests that read messages. The stream name goes between verb and tail. A final ">" is a filter.
 var readRequests = []struct{ verb, tail, how string }{
 	{"CONSUMER.CREATE.", "", "create a consumer"},
 	{"CONSUMER.CREATE.", ".*", "create a consumer"},
@@ -42,7 +42,7 @@ func NewReader(api, stream string) (r Reader) {
 	return r
 }
 
-// Reads lists what one publish grant can get out of the stream.
+// Reads lists the ways in which one publish grant can read the stream.
 func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) {
 	for i, requests := range r.Requests {
 		if _, ok := may.Reaches(g, requests); !ok {
@@ -64,7 +64,8 @@ func (r Reader) Reads(may *subject.Permissions, g subject.Grant) (reads []Read) 
 	return reads
 }
 
-// Streams returns the streams that a publish grant can read, for a Reader of "*". A "*" among them is any stream that no deny names.
+// Streams returns the streams that a publish grant can read. r must be a Reader for "*". In the result, "*" means any stream that no deny
+// names.
 func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []string) {
 	for i, requests := range r.Requests {
 		if _, ok := may.Reaches(g, requests); ok {
@@ -75,7 +76,7 @@ func (r Reader) Streams(may *subject.Permissions, g subject.Grant) (names []stri
 	return names
 }
 
-// Configuring returns the requests whose body can make a stream capture any subject or copy any other stream.
+// Configuring returns the requests that configure a stream. Their body can make it capture any subject or copy any other stream.
 func Configuring(api string) []subject.Pattern {
 	prefix := subject.Pattern(api)
 	return []subject.Pattern{prefix + "STREAM.CREATE.*", prefix + "STREAM.UPDATE.*", prefix + "STREAM.RESTORE.*"}

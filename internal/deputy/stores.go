@@ -36,9 +36,9 @@ type Route struct {
 	acksIn  string // the account in which the store acknowledges
 }
 
-// Stores are the stores of one space.
+// Stores has the stores of one space.
 type Stores struct {
-	All      []*Store // by id
+	All      []*Store // sorted by id
 	Shares   []Share
 	byStream map[string]*Store
 	routes   map[string][]Route // by account
@@ -124,8 +124,8 @@ func resolveShares(c *contract.Contract, t *contract.Topology, scope *compile.Sc
 	return shares, nil
 }
 
-// carry adds the routes of a share. A stream carries messages to the importer, a service to the exporter. Either way the acknowledgement
-// ends in the importer's account.
+// carry adds the routes of a share. A stream export carries messages to the importer, and a service export to the exporter. In both cases
+// the acknowledgement arrives in the importer's account.
 func (all *Stores) carry(share Share) {
 	from, into := share.From, share.To
 	if share.Service {
@@ -144,7 +144,8 @@ func (all *Stores) carry(share Share) {
 	}
 }
 
-// Touched returns the stores that capture a subject of a publish grant, or that its API request names or leaves open.
+// Touched returns the stores that a publish grant affects: those that capture its subjects, or that its API request names. A wildcard as
+// the stream name affects all stores.
 func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched []*Store) {
 	if !strings.HasPrefix(string(g.Pattern), "$JS.") {
 		for _, s := range all.Near(g.Wide()) {
@@ -165,12 +166,12 @@ func (all *Stores) Touched(may *subject.Permissions, g subject.Grant) (touched [
 	return touched
 }
 
-// Reach is where the server can be made to publish, and what stores it there.
+// Reach has the subjects on which the server can be made to publish, and the stores that capture them.
 type Reach struct {
 	Targets, Except []subject.Pattern
 
-	routes    []Route        // of the account; shared by its reaches
-	witnesses map[int]string // for the routes that have another one here; "" closes a route
+	routes    []Route        // the account's routes; shared between reaches
+	witnesses map[int]string // overrides Route.Witness by route index; "" disables the route
 	summary   string
 }
 
@@ -207,13 +208,15 @@ func (r *Reach) Summary() string {
 	return r.summary
 }
 
-// reachKey identifies a Reach: all subjects of an account, all but those of the store not, or only those of the store only.
+// reachKey identifies a Reach. It covers all subjects of the account, minus the subjects of not if that is set, or just the subjects of
+// only if that is set.
 type reachKey struct {
 	account   string
 	not, only *Store
 }
 
-// reserved is what the server refuses as a reply or delivery subject (nats-server 2.15.3 isReservedReply, isReservedDestination).
+// reserved lists the subjects that the server refuses as a reply or delivery subject (nats-server 2.15.3 isReservedReply,
+// isReservedDestination).
 var reserved = []subject.Pattern{"$JS.>", "_R_.>", "_GR_.>", "$GR.>"}
 
 func (all *Stores) reach(key reachKey) *Reach {

@@ -18,12 +18,12 @@ func TestDeputyShares(t *testing.T) {
 		kind, publish, in string
 		want              []string // account, class and stores
 	}{
-		{"stream", "app.main.far.x", "main", []string{"away ack FAR"}},      // acknowledged where it is stored
-		{"stream", "app.main.log.x", "main", []string{"main ack FAR,LOG"}},  // an acknowledgement crosses too
-		{"stream", "app.main.far.x", "away", []string{"away ack FAR"}},      // and not back
-		{"service", "app.main.far.x", "main", []string{}},                   // the importer is the other
+		{"stream", "app.main.far.x", "main", []string{"away ack FAR"}},      // acknowledged in the account of the store
+		{"stream", "app.main.log.x", "main", []string{"main ack FAR,LOG"}},  // the acknowledgement is exported too
+		{"stream", "app.main.far.x", "away", []string{"away ack FAR"}},      // the export works in one direction only
+		{"service", "app.main.far.x", "main", []string{}},                   // main is the exporter, so it gains nothing
 		{"service", "app.main.log.x", "main", []string{"main ack LOG"}},     //
-		{"service", "app.main.log.x", "away", []string{"away ack FAR,LOG"}}, // asked for abroad, answered at home
+		{"service", "app.main.log.x", "away", []string{"away ack FAR,LOG"}}, // stored by the exporter, acknowledged to the importer
 	} {
 		c := DeputyContract(t)
 		c.Topologies[0].Accounts = append(c.Topologies[0].Accounts, "away")

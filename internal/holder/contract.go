@@ -15,25 +15,25 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Contract is a contract in one topology, with what has been resolved of it so far. It is not safe for concurrent use.
+// Contract is a contract in one topology, with caches of its resolved parts. It is not safe for concurrent use.
 type Contract struct {
 	*contract.Contract
 	Placed      *contract.Topology
-	SampleSpace string // in which users are judged that name no space
+	SampleSpace string // the space used for users that name none
 	Row         map[string]*contract.Row
 	Untrusted   []string // names of the untrusted profiles
 	Eval        *compile.Evaluator
-	Problems    contract.Problems // what could not be resolved
+	Problems    contract.Problems // errors from resolving the contract
 
-	spacePrefixes  []string // what stands before the name of a space in a subject
-	bucketPrefixes []string // how the names of its buckets begin
+	spacePrefixes  []string // the subject prefixes that precede a space name
+	bucketPrefixes []string // the prefixes of the contract's bucket names
 	spaces         map[string]*Space
 	accounts       map[string][]string
 	tagRules       map[string]map[string]*compile.TagRule
 	words          map[string]bool
 }
 
-// NewContract places a contract in a topology. An empty topology is the default, and an empty space is made up.
+// NewContract places a contract in a topology. An empty topology selects the default, and an empty space selects a sample name.
 func NewContract(of *contract.Contract, topology, space string) (*Contract, error) {
 	t, ok := of.Topology(topology)
 	if !ok {
@@ -61,13 +61,13 @@ func NewContract(of *contract.Contract, topology, space string) (*Contract, erro
 	return c, nil
 }
 
-// Fail records an error, if there is one, and reports whether there was.
+// Fail adds err to c.Problems and reports whether err is non-nil.
 func (c *Contract) Fail(err error) bool {
 	c.Problems = append(c.Problems, Problems(err)...)
 	return err != nil
 }
 
-// Problems returns the problems that an error holds.
+// Problems converts an error to a list of problems.
 func Problems(err error) contract.Problems {
 	if several, ok := errors.AsType[contract.Problems](err); ok || err == nil {
 		return several
@@ -78,10 +78,10 @@ func Problems(err error) contract.Problems {
 	return contract.Problems{{What: err.Error()}}
 }
 
-// Space is what a contract resolves to for one space.
+// Space has the contract's resources, resolved for one space.
 type Space struct {
 	Name   string
-	Scope  *compile.Scope // nil where the name does not bind, which is among the problems
+	Scope  *compile.Scope // nil if the name is invalid; Contract.Problems then has the error
 	Stores *deputy.Stores
 }
 
@@ -107,7 +107,7 @@ func (c *Contract) Space(name string) *Space {
 	return s
 }
 
-// Patterns resolves templates that name nothing but the space.
+// Patterns resolves templates whose only parameter is the space.
 func (s *Space) Patterns(templates []contract.Template) (patterns []subject.Pattern, err error) {
 	for _, t := range templates {
 		text, err := s.Scope.Text(t)

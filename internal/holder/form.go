@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Forms does for sets that are compiled here what [Holder.Mask] does for users that are read. Two sets have the same
-// form if renaming words one to one, at equal length, turns the parameters and entries of one into those of the other.
-// No word that the contract or NATS gives a meaning is renamed, so the invariants decide the same for both.
-// It is safe for concurrent use.
+// Forms detects compiled sets that differ only in names, as [Holder.Mask] does for users read from files. Two sets have the same form if a
+// one-to-one renaming of words, each to a word of the same length, turns the parameters and entries of one into those of the other. Words
+// with a meaning in the contract or in NATS are never renamed, so the invariants give the same result for both. Forms is safe for
+// concurrent use.
 type Forms struct {
 	words         map[string]bool
 	spacePrefixes []string
@@ -28,7 +28,7 @@ func NewForms(c *contract.Contract) *Forms {
 	return &Forms{wordsOf(c), known.spacePrefixes}
 }
 
-// mostNames bounds the renamed words of a set. The others stay as they are.
+// maxRenamed limits how many words of a set are renamed.
 const mostNames = 64
 
 // Of returns the form of a set that was compiled from in.
@@ -44,13 +44,13 @@ func (f *Forms) Of(in compile.Input, set *compile.PermissionSet) Class {
 	for _, list := range [][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {
 		for _, e := range list {
 			text = appendText(appendText(text, e.Pattern), e.Queue)
-			if f.inOtherSpace(e.Pattern, set.Space) { // whether it is judged there depends on the spelling of the name
+			if f.inOtherSpace(e.Pattern, set.Space) { // renaming could change which spaces the set is judged in
 				own = nil
 			}
 		}
 		text = append(text, '\n')
 	}
-	if bytes.IndexByte(text, 0) >= 0 { // such a value must not pass for a renamed word
+	if bytes.IndexByte(text, 0) >= 0 { // a NUL in a value must not be confused with a renamed word
 		return sha256.Sum256(append(text, '!'))
 	}
 	rename(text, own)
@@ -69,7 +69,7 @@ func (f *Forms) inOtherSpace(pattern, own string) bool {
 	})
 }
 
-// rename overwrites each own word with zeros and its number.
+// rename overwrites each word that is in own with zeros and its index.
 func rename(text []byte, own []string) {
 	start := 0
 	for end, c := range text {
@@ -86,7 +86,7 @@ func rename(text []byte, own []string) {
 	}
 }
 
-// appendText writes the length first, so that no text can be taken for two.
+// appendText prefixes text with its length, so that concatenated texts are unambiguous.
 func appendText(b []byte, text string) []byte {
 	return append(append(append(strconv.AppendInt(b, int64(len(text)), 10), ':'), text...), ' ')
 }
@@ -106,7 +106,7 @@ func appendValue(b []byte, v any) []byte {
 			b = appendValue(appendText(b, key), v[key])
 		}
 	default:
-		b = fmt.Appendf(b, "(% x", fmt.Sprintf("%#v", v)) // pairs of digits are too short to be renamed
+		b = fmt.Appendf(b, "(% x", fmt.Sprintf("%#v", v)) // hex pairs are too short to be renamed
 	}
 	return append(b, ']')
 }

@@ -1,7 +1,8 @@
-// Package holder sees a user of the inventory as a contract does: its profile, its parameters, its spaces, and the rows that give each
-// of its entries. Checks and invariants judge a [Holder]. It works without a contract too, and then adds nothing to the permissions.
+// Package holder relates a user of the inventory to a contract: it finds the user's profile, parameters and spaces, and the rows that give
+// each entry. The result is a [Holder], which checks and invariants judge. Without a contract a Holder has only the permissions. Start in
+// holder.go.
 //
-// Tags are claims. They say which rules a user is held to, never what it may do.
+// Tags are unverified claims. They select the rules that apply to a user, but never grant anything.
 package holder
 
 import (
@@ -25,30 +26,30 @@ const ProfileTag = "profile"
 // Source says where a holder's permissions come from.
 type Source int
 
-// The sources.
+// The values of Source.
 const (
 	Configured Source = iota // a user of a configuration
 	JWT
-	SetFile  // a compiled set that was read
-	Compiled // here, from real parameters
-	Sample   // compiled here, from made-up parameters
-	Defaults // of an account
+	SetFile  // a compiled set read from a file
+	Compiled // compiled in this process, from real parameters
+	Sample   // compiled in this process, from sample parameters
+	Defaults // the default permissions of an account
 )
 
-// Holder is a permission set with what is known of who holds it. It has no name and no place: many users can be the same holder.
+// Holder is a permission set with the profile and parameters of its user. It has no name or position, so many users can share one Holder.
 type Holder struct {
 	inventory.Powers
 	Source  Source
-	Callout bool // it is the service of an auth callout
+	Callout bool // the user is an auth callout service
 
-	Contract    *Contract         // nil without one
+	Contract    *Contract         // nil without a contract
 	Profile     *contract.Profile // nil where none is known: the holder is then untrusted
-	Space       string            // as stated, or ""
-	Account     string            // of the topology, or "" where that is not known
-	Spaces      []string          // in which it is judged
-	NamedSpaces int               // how many it names, which may be more
-	Identity    map[string]string // parameters, as they stand in subjects
-	Scope       *compile.Scope    // all parameters, where it was compiled here
+	Space       string            // the space that the credential states, or ""
+	Account     string            // account name in the topology; "" if unknown
+	Spaces      []string          // the spaces that the holder is judged in, at most MaxSpaces
+	NamedSpaces int               // how many spaces the holder names; may exceed len(Spaces)
+	Identity    map[string]string // parameter values, in the form that subjects use
+	Scope       *compile.Scope    // all parameters; set only if compiled in this process
 
 	Rows map[subject.Grant][]string // the rows that give each entry, after [Holder.Join]
 
@@ -67,7 +68,7 @@ func ClaimedProfile(u *inventory.User) string {
 	return u.Tags[ProfileTag]
 }
 
-// NameOf is what findings call a user. One that is named after its profile gets the values of its tags too. The contract may be nil.
+// NameOf returns a user's name in findings. If the user is named after its profile, its tag values are appended. The contract may be nil.
 func (c *Contract) NameOf(u *inventory.User) string {
 	p := c.ProfileOf(u)
 	if p == nil || u.Name != p.Name {
@@ -83,7 +84,7 @@ func (c *Contract) NameOf(u *inventory.User) string {
 	return strings.TrimSpace(p.Name + " " + strings.Join(values, "."))
 }
 
-// New sees a user by a contract, which may be nil.
+// New returns the holder for a user. c may be nil.
 func New(c *Contract, u *inventory.User) *Holder {
 	h := &Holder{Powers: *cmp.Or(u.May, &inventory.Powers{Unknown: true}), Contract: c, Profile: c.ProfileOf(u), Callout: u.AnswersCallout()}
 	if u.JWT != nil {
@@ -97,11 +98,11 @@ func New(c *Contract, u *inventory.User) *Holder {
 	}
 	if p := h.Profile; p != nil {
 		h.System = h.System || !h.SystemKnown && p.Home == contract.SystemAccount
-		h.NoJetStream = false // the contract says which accounts have it
+		h.NoJetStream = false // the contract decides which accounts have JetStream
 		if accounts := c.AccountsOf(p); h.Account == "" && len(accounts) == 1 {
 			h.Account = accounts[0]
 		}
-		if name := contract.KeyParam(p); name != "" && u.JWT != nil { // the key decides, whatever a tag claims
+		if name := contract.KeyParam(p); name != "" && u.JWT != nil { // the user's real key overrides the tag
 			h.tags = maps.Clone(h.tags)
 			h.tags[name] = u.JWT.Subject
 		}
@@ -125,7 +126,7 @@ func (h *Holder) ProfileName() string {
 	return h.Profile.Name
 }
 
-// Trust is that of the profile.
+// Trust returns the trust class of the profile. A holder without a profile is untrusted.
 func (h *Holder) Trust() string {
 	if h.Profile == nil {
 		return contract.TrustUntrusted
@@ -147,12 +148,12 @@ func (h *Holder) AdminRow() *contract.Row {
 }
 
 // InDataPath reports whether the holder is a user with known permissions that can reach stored data. A system user without a profile
-// is not: nothing is stored in the system account.
+// cannot, because the system account stores nothing.
 func (h *Holder) InDataPath() bool {
 	return !h.Unknown && h.Source != Defaults && (!h.System || h.Profile != nil)
 }
 
-// OwnInbox is how an inbox prefix of one connection begins.
+// OwnInbox is the start of a per-connection inbox prefix.
 const OwnInbox = subject.Inbox + "_"
 
 // InboxParam is the parameter of a profile that names the connection's inbox, or "". The profile may be nil.
@@ -165,7 +166,8 @@ func InboxParam(p *contract.Profile) string {
 	return ""
 }
 
-// Nonce is what follows [OwnInbox] in the holder's own inbox: as stated, else that of the only such prefix that it subscribes, else "".
+// Nonce returns the text after [OwnInbox] in the holder's own inbox. If no parameter states it, it is taken from the subscribe entries. It
+// is "" if they have no such inbox, or several.
 func (h *Holder) Nonce() (nonce string) {
 	if param := InboxParam(h.Profile); param != "" && h.Identity[param] != "" {
 		return h.Identity[param]
@@ -217,7 +219,7 @@ func (h *Holder) DeputyPowers(space string) []deputy.Power {
 	return powers
 }
 
-// DeputySpaces are the spaces in which the holder's deputy powers are the contract's business.
+// DeputySpaces returns the spaces in which the contract covers the holder's deputy powers.
 func (h *Holder) DeputySpaces() []string {
 	for g := range h.Allows(subject.Pub) {
 		if h.InDataPath() && h.Concerns(g) {
@@ -227,8 +229,8 @@ func (h *Holder) DeputySpaces() []string {
 	return nil
 }
 
-// possibleAccounts is the holder's account where that is known, else those whose stores it touches: a user JWT does not say which
-// account of a contract its issuer is.
+// possibleAccounts returns the holder's account if it is known, and otherwise the accounts whose stores the holder touches. A user JWT does
+// not say which account of the topology its issuer is.
 func (h *Holder) possibleAccounts(stores *deputy.Stores) (accounts []string) {
 	if h.Account != "" {
 		return []string{h.Account}

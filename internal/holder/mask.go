@@ -16,9 +16,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Mask replaces the words of one user's own names by stand-ins, so that users who differ only in their names become the same holder and
-// are judged once. A mask changes names only, so every check decides the same: it leaves alone every word that the contract or NATS
-// gives a meaning, it keeps what fits a grammar, and it can be undone.
+// Mask replaces the words in a user's names by placeholders. Users that differ only in their names then become the same holder and are
+// judged once. Masking never changes the result of a check: it keeps every word that has a meaning in the contract or in NATS, masked names
+// still fit their grammars, and it can be undone.
 type Mask struct{ own, standIns []string }
 
 // Class identifies a masked holder.
@@ -27,7 +27,7 @@ type Class [sha256.Size]byte
 // standInLetters has one letter for each word that a mask can hide. Tests empty it to turn masks off.
 var standInLetters = "qxjzvkwpm"
 
-// natsWord matches the words that checks and witnesses use as tokens. The server's own are short and in upper case, but for MQTT's.
+// natsWord matches the tokens that checks and witnesses use. The server's own tokens are short and in upper case, except those for MQTT.
 var natsWord = regexp.MustCompile(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
 
 // Mask returns the mask for a user's names and the class of the masked holder.
@@ -38,7 +38,7 @@ func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
 	}
 	m := h.maskNames(u)
 	masked := m.hide(key)
-	for i := range m.own { // a name inside a longer word cannot be hidden, and a stand-in that is there already cannot be undone
+	for i := range m.own { // do not mask if a name occurs inside a longer word, or if a placeholder already occurs
 		if bytes.Contains(masked, []byte(m.own[i])) || bytes.Contains(key, []byte(m.standIns[i])) {
 			return Mask{}, sha256.Sum256(key)
 		}
@@ -66,7 +66,7 @@ func (h *Holder) maskNames(u *inventory.User) (m Mask) {
 			m = m.with(h, value, p.Type.Grammar)
 		}
 	}
-	for _, p := range h.Profile.Params { // a word of one parameter may stand in another
+	for _, p := range h.Profile.Params { // a word of one parameter may also occur in another
 		value := stated[p.Name]
 		if hidden := m.hidden(value); hidden != value &&
 			(!fits(p.Type.Grammar, value) || !fits(p.Type.Grammar, hidden) || h.Contract.Eval.Compares(h.Profile, p.Name)) {
@@ -76,8 +76,8 @@ func (h *Holder) maskNames(u *inventory.User) (m Mask) {
 	return m
 }
 
-// with adds the words of one name. It tries stand-ins of one length for all, then of the word's length, then with its first letter too,
-// until the grammar takes the masked name.
+// with adds the words of one name to the mask. It tries three styles of placeholder until the masked name fits the grammar: fixed length,
+// the word's length, and the word's length with its first letter.
 func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
 	for try := range 3 {
 		wider := m
@@ -103,7 +103,7 @@ func (m Mask) with(h *Holder, name string, g *contract.Grammar) Mask {
 	return m
 }
 
-// meaningful reports whether a word may be more than a name.
+// meaningful reports whether a word may have a meaning in NATS or the contract, and so must not be masked.
 func (h *Holder) meaningful(word string) bool {
 	if ofNATS(word) {
 		return true
@@ -167,10 +167,11 @@ func (m Mask) Undo(text string) string {
 	return text
 }
 
-// glued matches a placeholder that touches a letter, a digit or another placeholder. It builds words that stand nowhere in the contract.
+// glued matches a template parameter next to a letter, a digit or another parameter. Such a template builds words that appear nowhere in
+// the contract.
 var glued = regexp.MustCompile(`[\pL\d}]\{|\}[\pL\d]`)
 
-// anyWord is among the words of a contract with a glued placeholder. Such a contract gets no masks.
+// anyWord marks the word set of a contract that has a glued parameter. Such a contract gets no masks.
 const anyWord = "*"
 
 type contractWords struct {
@@ -178,10 +179,10 @@ type contractWords struct {
 	words map[string]bool
 }
 
-// lastWords lets the spaces of a process share the words of their contract.
+// lastWords caches the word set of the most recent contract, so that all spaces of a process share it.
 var lastWords atomic.Pointer[contractWords]
 
-// wordsOf returns a map that must not be changed.
+// wordsOf returns the set of all words in a contract. The caller must not change it.
 func wordsOf(c *contract.Contract) map[string]bool {
 	last := lastWords.Load()
 	if last == nil || last.of != c {
@@ -192,7 +193,7 @@ func wordsOf(c *contract.Contract) map[string]bool {
 	return last.words
 }
 
-// collectWords adds the words of every string below a value.
+// collectWords adds the words of every string inside v.
 func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool) {
 	switch v.Kind() {
 	case reflect.String:

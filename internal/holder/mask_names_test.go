@@ -61,7 +61,7 @@ func TestMaskedWithoutProfile(t *testing.T) {
 	}
 }
 
-// sourceSubjects returns the string literals of the judging packages that look like subjects.
+// sourceSubjects returns the string literals in the checks and invariants that look like subjects.
 func sourceSubjects(t *testing.T) (subjects []string) {
 	literal := regexp.MustCompile(`"([$_][A-Z][\w$.*>{}]*|[A-Z]+\.[\w$.*>{}]*)"|(?:Token|Word) += "(\w+)"`)
 	for _, dir := range []string{"checks", "invariants", "deputy", "subject", "holder"} {
@@ -100,7 +100,7 @@ func TestCodeWords(t *testing.T) {
 	})})
 }
 
-// A contract can build a word that stands nowhere in its text. A user of that name must be judged like any other.
+// A template can build a word that appears nowhere in the contract. A user with that name must be judged like any other.
 func TestMaskedBuiltWords(t *testing.T) {
 	c := AppContract(t)
 	c.Invariants[2].Families = []contract.Template{Tmpl(t, "vault{space}.>")}
@@ -116,7 +116,7 @@ func TestMaskedBuiltWords(t *testing.T) {
 	}
 }
 
-// A user's name may also stand where the grammar of an unstated parameter decides.
+// A user's name may also occur in a parameter that the credential does not state. Masking must not change whether it fits that grammar.
 func TestMaskedInUnstatedParameter(t *testing.T) {
 	for _, grammar := range []string{"[a-p]+", "[a-z]{6,}"} {
 		c := AppContract(t)

@@ -50,7 +50,7 @@ func TestJudgedAlike(t *testing.T) {
 	}
 }
 
-// holderNames could confuse a mask: words of the contract and of NATS, stand-ins, and parts of each other.
+// holderNames returns names that could confuse a mask: words of the contract and of NATS, placeholders, and substrings of each other.
 func holderNames(r *rand.Rand) []string {
 	return []string{"bob", "alice", "h1", "h12", "qqq", "qqqqq", "xxx", "chat", "main", "self", "owner", "CREATE", "NEXT", "bob-alice",
 		"bob_x", "alice7",
@@ -117,7 +117,7 @@ func renamedHolder(r *rand.Rand, c *contract.Contract, topology *contract.Topolo
 	return scope
 }
 
-// spoil changes one thing of a credential.
+// spoil makes one random change to a credential.
 func spoil(r *rand.Rand, uc *jwt.UserClaims, foreign []string) {
 	list := &uc.Pub.Allow
 	if r.IntN(2) == 0 && len(uc.Sub.Allow) > 0 || len(*list) == 0 {

@@ -21,7 +21,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// Where a contract glues a name to other text, an entry that spells a stand-in there must not pass as the user's own.
+// If a template joins a name to other text, an entry with a mask's placeholder there must not pass as the user's own.
 func TestMaskedInsideWords(t *testing.T) {
 	c := AppContract(t)
 	for i, text := range []string{"{P}.glued.pre{owner}", "{P}.glued.{owner}post", "{P}.both.{owner}{actor}"} {
@@ -31,7 +31,7 @@ func TestMaskedInsideWords(t *testing.T) {
 	}
 	worker := func(owner, actor string, more ...string) []byte {
 		return Signed(t, User(t, c, "worker", map[string]any{"owner": owner, "actor": actor, "rooms": []any{"team"}}, func(uc *jwt.UserClaims) {
-			if len(more) > 0 { // without its own, which no mask hides
+			if len(more) > 0 { // drop the user's own entry, which would prevent masking
 				uc.Pub.Allow = append(slices.DeleteFunc(uc.Pub.Allow, func(e string) bool {
 					return strings.Contains(e, "glued") ||
 						strings.Contains(e, "both")
@@ -54,7 +54,7 @@ func TestMaskedInsideWords(t *testing.T) {
 	}
 }
 
-// A mask hides no fault when a name is a word of the contract, or when an entry spells a stand-in.
+// A mask hides no fault when a name is a word of the contract, or when an entry contains a placeholder.
 func TestMaskedForNobody(t *testing.T) {
 	c := AppContract(t)
 	c.Invariants = append(c.Invariants, &contract.Invariant{Code: "T900", Kind: audit.KindNever, Severity: audit.Error, Cite: "§90",
@@ -158,7 +158,7 @@ func counts(r *audit.Report) (users, sets int) {
 	return v.FieldByName("users").FieldByName("seen").Len(), int(v.FieldByName("sets").Int())
 }
 
-// Masking keeps all of a holder but its names, and every flag of its powers is a part of its class.
+// Masking changes only a holder's names, and every flag of its powers affects its class.
 func TestMaskedHolder(t *testing.T) {
 	c := AppContract(t)
 	u := inventory.ReadBytes("u.jwt", Signed(t, User(t, c, "worker", Worker()))).Users[0]

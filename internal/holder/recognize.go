@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// findPrefixes finds the texts by which subjects of the contract are recognised.
+// findPrefixes finds the prefixes that identify the contract's subjects and buckets.
 func (c *Contract) findPrefixes() {
 	for _, symbol := range contract.Sorted(c.Symbols) {
 		before, _, ok := strings.Cut("."+symbol.Source+".", ".{"+compile.SpaceParam+"}.")
@@ -21,7 +21,7 @@ func (c *Contract) findPrefixes() {
 		}
 	}
 	for _, r := range contract.Sorted(c.Resources) {
-		// Only buckets: a stream's name, such as ORDERS, is too common to tell.
+		// Use only buckets. A stream name such as ORDERS is too common to identify a contract.
 		if fixed, _, ok := strings.Cut(r.Name.Source, "{"); r.Bucket && ok && strings.Contains(fixed, "_") {
 			c.bucketPrefixes = append(c.bucketPrefixes, "."+fixed, ".KV_"+fixed)
 		}
@@ -47,14 +47,14 @@ func (c *Contract) firstOwned(may *inventory.Powers) subject.Pattern {
 	return ""
 }
 
-// Evidence names the first thing in an estate that shows it to be of the contract, or returns "".
+// Evidence describes the first sign that the estate belongs to the contract, or returns "".
 func (c *Contract) Evidence(e *inventory.Estate) string {
 	for _, u := range e.Users {
 		if u.Set != nil && u.Set.Contract == c.Name {
 			return u.At.File + " is compiled from it"
 		}
 		if u.JWT != nil {
-			for _, tag := range u.JWT.Tags { // as written: a second profile tag must not hide the first
+			for _, tag := range u.JWT.Tags { // use the raw tags, so that a second profile tag cannot hide the first
 				if name, ok := strings.CutPrefix(tag, ProfileTag+":"); ok && c.Profiles[name] != nil {
 					return u.At.File + " states its profile " + name
 				}
@@ -73,7 +73,7 @@ func (c *Contract) Evidence(e *inventory.Estate) string {
 	return ""
 }
 
-// subjectsOf lists the subjects of an account that may be the contract's, sorted.
+// subjectsOf lists the subjects of an account that may belong to the contract, sorted.
 func (c *Contract) subjectsOf(a *inventory.Account) []subject.Pattern {
 	subjects := []subject.Pattern{c.firstOwned(a.Defaults)}
 	for _, x := range a.Exports {
@@ -93,11 +93,11 @@ func (c *Contract) subjectsOf(a *inventory.Account) []subject.Pattern {
 	return subjects
 }
 
-// MaxSpaces bounds in how many spaces one credential is judged. A real one names one.
+// MaxSpaces limits the number of spaces in which one credential is judged. A real credential names one.
 const MaxSpaces = 16
 
-// findSpaces finds the space that a holder states and those that its entries name. One that names none is judged in the sample space:
-// its wildcards reach as far there as in any other.
+// findSpaces finds the space that a holder states and the spaces that its entries name. A holder that names none is judged in the sample
+// space, since its wildcards reach every space equally.
 func (h *Holder) findSpaces() {
 	c, named := h.Contract, map[string]bool{}
 	for _, prefix := range c.spacePrefixes {
@@ -118,8 +118,8 @@ func (h *Holder) findSpaces() {
 	h.NamedSpaces, h.Spaces = len(h.Spaces), h.Spaces[:min(len(h.Spaces), MaxSpaces)]
 }
 
-// Concerns reports whether a grant is the contract's business: its holder names a profile, a space or a subject of the contract, or the
-// grant reaches one of its stores. So omitting a tag exempts no credential.
+// Concerns reports whether the contract applies to a grant. It does if the holder names a profile, space or subject of the contract, or if
+// the grant reaches one of the contract's stores. So omitting a tag exempts no credential.
 func (h *Holder) Concerns(g subject.Grant) bool {
 	if h.Contract == nil || h.System && h.Profile == nil {
 		return false

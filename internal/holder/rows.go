@@ -22,7 +22,7 @@ func rowsOf(set *compile.PermissionSet) map[subject.Grant][]string {
 	return rows
 }
 
-// Dir is a direction as the compiler spells it.
+// Dir converts a direction to the compiler's type.
 func Dir(d subject.Dir) compile.Dir { return compile.Dir(d.String()) }
 
 // WasRead reports whether the holder comes from a file and claims a profile, so that its entries are compared with that profile's rows.
@@ -30,7 +30,7 @@ func (h *Holder) WasRead() bool {
 	return h.Profile != nil && !h.Unknown && (h.Source == JWT || h.Source == SetFile)
 }
 
-// Join finds the rows of a holder that was read. Row names in a file are not trusted.
+// Join sets h.Rows for a holder read from a file, by comparing its entries with its profile. Row names in the file are not trusted.
 func (h *Holder) Join() {
 	if h.Contract != nil && h.Source == SetFile {
 		h.Rows = nil
@@ -62,7 +62,7 @@ func (h *Holder) Expected() (_ *compile.OpenSet, err error) {
 	return h.open, err
 }
 
-// stated are the parameters that the holder's tags give, and the nonce that its inbox shows.
+// stated returns the parameters from the holder's tags, and the nonce from its inbox.
 func (h *Holder) stated() map[string]string {
 	values := map[string]string{}
 	for _, param := range h.Profile.Params {

@@ -118,7 +118,7 @@ func TestForgedRows(t *testing.T) {
 	}
 }
 
-// Two holders that are audited together are each held to their own identity.
+// Two holders that are audited together are each checked against their own identity.
 func TestShapesAreNotMixed(t *testing.T) {
 	guard := func(c *contract.Contract, path string) {
 		post := c.Rows[slices.IndexFunc(c.Rows, func(r *contract.Row) bool { return r.ID == "STATUS" })]
@@ -173,7 +173,7 @@ func TestHoldersOfAConditionAreTold(t *testing.T) {
 		want  []string
 	}{
 		{"alice", []string{}},
-		{"bob", []string{"A013"}}, // no sample of bob's reaches the row: a doubt that names it
+		{"bob", []string{"A013"}}, // no sample for bob reaches the row, so A013 names it
 	} {
 		values := map[string]any{"owner": tt.owner, "actor": "dev", "rooms": []any{"team"}}
 		r := Judged(t, c, User(t, c, "worker", values, func(uc *jwt.UserClaims) {

@@ -9,14 +9,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// OfScope is the holder of a set that was compiled here. identity is that of [IdentityOf].
+// OfScope returns the holder of a set that was compiled in this process. identity comes from [IdentityOf].
 func (c *Contract) OfScope(source Source, u *inventory.User, scope *compile.Scope, identity map[string]string) *Holder {
 	h := New(c, u)
 	h.Source, h.Scope, h.Identity = source, scope, identity
 	return h
 }
 
-// IdentityOf reads the parameters and derived names of a scope that are one text. Lists, records and absent parameters are left out.
+// IdentityOf returns the parameters and derived names of a scope that are single strings. It omits lists, records and absent parameters.
 func IdentityOf(scope *compile.Scope, profile *contract.Profile) map[string]string {
 	names := []string{compile.SpaceParam}
 	for _, param := range profile.Params {
@@ -37,7 +37,7 @@ func IdentityOf(scope *compile.Scope, profile *contract.Profile) map[string]stri
 	return identity
 }
 
-// Samples compiles a profile in each of its accounts, for each sample of the parameters of the nth made-up identity.
+// Samples compiles a profile for each sample of its parameters and each of its accounts. n selects the sample identity.
 func (c *Contract) Samples(profile *contract.Profile, n int) iter.Seq2[*inventory.User, *Holder] {
 	return func(yield func(*inventory.User, *Holder) bool) {
 		for _, sample := range compile.Samples(c.Contract, profile, c.SampleSpace, n) {

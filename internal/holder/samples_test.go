@@ -12,8 +12,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestShippedRowsAreReached: some input of each profile's parameters makes an entry of each of its rows, in some account, and
-// what it compiles to has no error.
+// Every row of a shipped profile produces an entry for some parameters in some account, and the compiled sets have no error.
 func TestShippedRowsAreReached(t *testing.T) {
 	for _, c := range Shipped(t) {
 		for _, topology := range c.Topologies {
@@ -42,8 +41,7 @@ func reachedRows(t *testing.T, c *holder.Contract, rules *invariants.Rules, prof
 	return reached
 }
 
-// TestExceptAndFamily: a profile that a row of "*" excepts does not have it, a family binds its parameter, and names that a key
-// leaves unbound become one "*" each.
+// A row for "*" skips the profiles that it excepts, a family binds its parameter, and each name that a key leaves unbound becomes one "*".
 func TestExceptAndFamily(t *testing.T) {
 	c := AppContract(t)
 	word := c.Grammars["word"]

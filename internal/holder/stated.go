@@ -5,7 +5,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/inventory"
 )
 
-// StatedContract returns the contract that all users with a profile state, by a tag or as a compiled set. It is "" if they differ, so
+// StatedContract returns the contract that all users with a profile name, in a tag or in a compiled set. It returns "" if they differ, so
 // that one credential cannot choose the rules for the others.
 func StatedContract(e *inventory.Estate) (name string) {
 	for _, u := range e.Users {

@@ -86,7 +86,7 @@ var fixtures = []Fixture{
 	{Name: "deny dropped", Code: "T110", Profile: "courier", Edit: func(uc *jwt.UserClaims) { uc.Pub.Deny = nil }, Also: Excess(),
 		Witness: "app.main.ride.any.admin.rest"},
 	{Name: "deny narrowed", Code: "T110", Profile: "courier", Edit: func(uc *jwt.UserClaims) { uc.Pub.Deny = jwt.StringList{"app.main.ride.north.admin.>"} },
-		Witness: "app.main.ride.any.admin.rest"}, // no A011: the lost part withheld nothing
+		Witness: "app.main.ride.any.admin.rest"}, // no A011: the removed part of the deny blocked nothing
 	{Name: "wider deny", Code: "T110", Profile: "courier", Passes: true,
 		Edit: func(uc *jwt.UserClaims) { uc.Pub.Deny = jwt.StringList{"app.main.ride.*.admin.>", "x.>"} }},
 

@@ -7,10 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// families finds the families of all rules of a space by the grants that overlap them.
+// families indexes the subject families of all rules of a space, to find those that overlap a grant.
 type families struct {
 	index   [subject.Sub + 1]index
-	domains index // families in the API of a domain, which few entries reach
+	domains index // families in the API of a JetStream domain, which few entries reach
 }
 
 func (all *families) add(f *Family) {
@@ -21,10 +21,10 @@ func (all *families) add(f *Family) {
 	}
 }
 
-// selection is the families of some rules.
+// selection restricts the index to some of the rules.
 type selection struct {
 	*families
-	wanted []bool // by the number of the rule
+	wanted []bool // indexed by Rule.number
 }
 
 func (rules *Rules) selection(wanted func(*Rule) bool) *selection {
@@ -51,14 +51,14 @@ func (s *selection) near(found []*Family, g subject.Grant) []*Family {
 	return found
 }
 
-// index is a tree of the tokens of families.
+// index is a trie of families, with one token per node.
 type index struct {
 	token string
-	all   []*index          // that follow
-	next  map[string]*index // the same by token, if they are many: most have one, and a map is large
+	all   []*index          // all children
+	next  map[string]*index // children by token; nil for a node with few children, to save memory
 	star  *index
-	rest  []*Family // that go on with ">"
-	ends  []*Family // that end here
+	rest  []*Family // families that continue with ">"
+	ends  []*Family // families that end at this node
 }
 
 func (x *index) add(f *Family) {
@@ -105,7 +105,7 @@ func (x *index) grow(token string) *index {
 	return next
 }
 
-// overlapping appends the families that share a subject with what is left of a pattern.
+// overlapping appends the families below x that overlap the remaining tokens of a pattern.
 func (x *index) overlapping(found []*Family, pattern string) []*Family {
 	if x == nil {
 		return found

@@ -19,7 +19,7 @@ var confined = &Kind{
 		var within []subject.Pattern
 		wide := g.Wide()
 		own := j.boundaries(r)
-		covers := func(b compile.Boundary) bool { // Overlaps is the quicker to say no
+		covers := func(b compile.Boundary) bool { // Overlaps comes first because it fails faster
 			return subject.Overlaps(b.Family, wide) && subject.Covers(b.Family, wide) && b.Admits(g.Queue)
 		}
 		if slices.ContainsFunc(own, covers) || slices.ContainsFunc(r.within, covers) {
@@ -54,7 +54,8 @@ func confinedTitle(inv *contract.Invariant) string {
 	return title + where
 }
 
-// resolveConfined resolves the boundaries that are the same for every holder, and keeps the others for later.
+// resolveConfined resolves the boundaries that are the same for every holder. Those that use a parameter are resolved per holder, in
+// boundaries.
 func resolveConfined(space *holder.Space, r *Rule) error {
 	if len(r.Families) == 0 {
 		r.addStated(">")
@@ -84,13 +85,13 @@ func resolveConfined(space *holder.Space, r *Rule) error {
 	return nil
 }
 
-// boundsKey names the boundaries of a rule for one holder's parameters.
+// boundsKey is the cache key for the boundaries of one rule and one holder.
 type boundsKey struct {
 	rule  *Rule
 	scope *compile.Scope
 }
 
-// boundaries fills the holder's parameters into the boundaries that name some. One that needs a missing tag admits nothing.
+// boundaries resolves the boundaries that use parameters, for this holder. A boundary that needs a missing tag admits nothing.
 func (j *run) boundaries(r *Rule) []compile.Boundary {
 	if r.ofHolder == nil {
 		return nil
@@ -106,8 +107,8 @@ func (j *run) boundaries(r *Rule) []compile.Boundary {
 	return j.bounds[key]
 }
 
-// known is what the evaluator may assume of the holder. Parameters that its kind of file never states are open: a compiled set has no tags,
-// and a JWT has only those of its profile.
+// known returns the holder's parameters for the evaluator. A parameter that the file format never carries may have any value: a compiled
+// set has no tags, and a JWT has only the tags of its profile.
 func (j *run) known() compile.Known {
 	k := compile.Known{Profile: j.Profile, Space: j.rules.Name, Scope: j.Scope, Values: map[string]string{}}
 	nonce := j.Nonce()

@@ -10,7 +10,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// postRule confines a worker to its rooms, and to a verb of two on the log.
+// postRule confines a worker to its rooms and to two API verbs on the log.
 func postRule(t *testing.T) *contract.Invariant {
 	rooms := []contract.Each{{As: "room", Path: []string{"rooms"}}}
 	verbs := []contract.Each{{As: "verb", Literals: []contract.Literal{{Text: Tmpl(t, "INFO")}, {Text: Tmpl(t, "MSG.GET")}}}}
@@ -22,14 +22,15 @@ func postRule(t *testing.T) *contract.Invariant {
 		}}
 }
 
-// A bound over a list has one family per element, or is open if a JWT does not state the list. Its condition must hold.
+// A boundary over a list has one family per element, or admits any element if the JWT does not state the list. It applies only if its
+// condition is true.
 func TestBoundsOfLists(t *testing.T) {
 	c := AppContract(t)
 	c.Invariants = []*contract.Invariant{postRule(t)}
 	topology, _ := c.Topology("")
 	for _, tt := range []struct {
 		name, pub, actor string
-		read             bool // else the parameters are known
+		read             bool // read from a JWT; otherwise all parameters are known
 		witness          string
 	}{
 		{"own room", "app.main.talk.alice.dev.team", "dev", false, ""},

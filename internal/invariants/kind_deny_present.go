@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// denyPresent looks at the credential in the profile's home account, unless the rule names another.
+// denyPresent checks the credential in the profile's home account, unless the rule names another account.
 var denyPresent = &Kind{
 	Fix: "give the profile a deny row on the family",
 	title: func(inv *contract.Invariant) string {

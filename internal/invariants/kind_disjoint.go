@@ -22,7 +22,7 @@ var disjoint = &Kind{
 		}
 		return err
 	},
-	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) { // takes note, and leaves the verdict to set
+	entry: func(j *run, r *Rule, g subject.Grant, f *Family) (string, string) { // only records the entry; set decides
 		if sides := j.sides[r]; sides[f.side].Witness == "" {
 			sides[f.side].Grant = g
 			sides[f.side].Witness, _ = j.Reaches(g, f.Pattern)

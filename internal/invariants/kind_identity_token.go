@@ -31,8 +31,8 @@ var identityToken = &Kind{
 	},
 }
 
-// ownIn returns the subjects of a family whose tokens carry the holder's parameters. If a parameter is unknown or no single token, there
-// are none.
+// ownIn returns the subjects of a family that have the holder's own parameters at the given token positions. It returns nil if a parameter
+// is unknown or is not a single token.
 func ownIn(family subject.Pattern, tokens map[int]string, identity map[string]string) []subject.Pattern {
 	text := family.Tokens()
 	open := text[len(text)-1] == ">"
@@ -59,7 +59,7 @@ func ownIn(family subject.Pattern, tokens map[int]string, identity map[string]st
 	return []subject.Pattern{exact, exact + ".>"}
 }
 
-// foreign says which token of a witness is not the holder's.
+// foreign returns the message for a witness, naming the first token that differs from the holder's parameter.
 func foreign(verb, witness string, tokens map[int]string, identity map[string]string) string {
 	text := strings.Split(witness, ".")
 	for _, at := range slices.Sorted(maps.Keys(tokens)) {
@@ -85,8 +85,8 @@ func (j *run) self() map[string]string {
 	return j.identity
 }
 
-// Identity completes the parameters of a holder. One that is not stated takes the literal that the entries carry in its place, if they
-// all carry the same.
+// Identity returns the parameters of a holder. A parameter that the credential does not state is inferred from its entries, if they all
+// have the same literal at that position.
 func (rules *Rules) Identity(h *holder.Holder) map[string]string {
 	if h.Source == holder.Sample {
 		return h.Identity

@@ -22,7 +22,7 @@ var pinnedToken = &Kind{
 	},
 }
 
-// literalAt is the token at an index of the first pattern that has a literal there, or "".
+// literalAt returns the token at an index from the first pattern that has a literal there, or "".
 func literalAt(at int, patterns ...subject.Pattern) string {
 	for _, p := range patterns {
 		if tokens := p.Tokens(); at < len(tokens) && subject.IsToken(tokens[at]) {

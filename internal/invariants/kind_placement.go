@@ -28,8 +28,8 @@ var placement = &Kind{
 	declared: misplaced,
 }
 
-// resolvePlacement adds what acts on the resources and what they capture. Without resources or families the rule is about all that its
-// profiles hold.
+// resolvePlacement adds the API subjects and the captured subjects of the resources. A rule without resources or families covers all
+// subjects of its profiles.
 func resolvePlacement(space *holder.Space, r *Rule) error {
 	if len(r.On) == 0 {
 		if len(r.Families) == 0 {

@@ -44,7 +44,7 @@ func TestForms(t *testing.T) {
 		name    string
 		inv     contract.Invariant
 		edit    func(*jwt.UserClaims)
-		witness string // "" : passes
+		witness string // "" expects no finding
 	}{
 		{"verb on a resource of another account", onVault, PubAllow("$JS.API.STREAM.INFO.KV_vault_main"), "$JS.API.STREAM.INFO.KV_vault_main"},
 		{"any verb", onVault, PubAllow("$JS.API.CONSUMER.*.KV_vault_main.c"), "$JS.API.CONSUMER.CREATE.KV_vault_main.c"},

@@ -17,7 +17,7 @@ var size = &Kind{
 	},
 	jwt: func(j *run, r *Rule, u *inventory.User) string {
 		n := u.Size
-		if j.Source == holder.Sample { // it has no JWT: work out what one would have
+		if j.Source == holder.Sample { // a sample has no JWT, so compute the size
 			tags, err := j.Scope.Tags()
 			if err == nil {
 				n, err = mint.Size(u.Set, j.Profile, tags)

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// verbHolders reports API verbs that are reserved for other profiles, and rows of the holders that do not say why they have them.
+// verbHolders reports API verbs that are reserved for other profiles, and rows of the permitted profiles that lack the required why:.
 var verbHolders = &Kind{
 	Fix: "remove the grant, or name the profile in the invariant's by: if it is a holder",
 	title: func(inv *contract.Invariant) string {
@@ -34,8 +34,8 @@ var verbHolders = &Kind{
 
 var verbAliases = map[string]string{"ack": "consumer.ack", "direct-get": "stream.direct-get", "consumer.msg-next": "consumer.next"}
 
-// addVerbs adds the subjects on which verbs act on resources, or on any stream where none is named. The API of a domain counts too: it
-// reaches the same streams from behind a leaf node.
+// addVerbs adds the API subjects of the verbs for the resources, or for any stream if there are no resources. It includes the API of a
+// domain, which reaches the same streams from behind a leaf node.
 func (r *Rule) addVerbs(space *holder.Space, side int, names, resources []string) error {
 	streams := []string{"*"}
 	for i, id := range resources {
@@ -63,7 +63,7 @@ func (r *Rule) addVerbs(space *holder.Space, side int, names, resources []string
 	return nil
 }
 
-// VerbSubjects returns the subjects on which a verb acts on streams.
+// VerbSubjects returns the API subjects of a verb for the given streams.
 func VerbSubjects(v contract.Verb, streams ...string) (patterns []subject.Pattern) {
 	api := subject.Pattern(subject.API + v.API)
 	if v.Account {

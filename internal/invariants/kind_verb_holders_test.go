@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// TestVerbs: every verb of the API has a name in invariants, or is part of one, and a group of its own.
+// Every API verb can be named in an invariant, directly or as part of another verb, and belongs to one group.
 func TestVerbs(t *testing.T) {
 	var named []string
 	for _, name := range contract.VerbNames() {

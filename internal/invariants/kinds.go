@@ -1,7 +1,7 @@
-// Package invariants holds permission sets to the invariants that a contract states.
+// Package invariants checks permission sets against the invariants of a contract. Start in kinds.go.
 //
-// Each kind of invariant has a file, kind_NAME.go, with every word of its findings. To add a kind, write such a file, name it in [Kinds],
-// and give the loader its keys in matrix/invariants.go. Editors learn of it from matrix/schema.
+// Each kind of invariant has a file kind_NAME.go, with all text of its findings. To add a kind, write such a file, list it in [Kinds], add
+// its keys to the loader in matrix/invariants.go, and add it to matrix/schema for editors.
 package invariants
 
 import (
@@ -16,35 +16,35 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Kinds is the table of kinds.
+// Kinds maps the name of each kind to its implementation.
 var Kinds = map[string]*Kind{
 	"confined": confined, "deny-present": denyPresent, "disjoint": disjoint, "exclusive-read": exclusiveRead,
 	"exclusive-write": exclusiveWrite, "identity-token": identityToken, "lifetime": lifetime, "never": never, "no-deputy": noDeputy,
 	"pinned-token": pinnedToken, "placement": placement, "queue-only": queueOnly, "setting": setting, "size": size, "verb-holders": verbHolders,
 }
 
-// Kind is one entry of the table. Functions that it does not need are nil.
+// Kind implements one kind of invariant. Functions that it does not need are nil.
 type Kind struct {
 	Fix        string
-	NoSubjects bool // its invariants name no family of subjects
+	NoSubjects bool // invariants of this kind have no subject families
 
 	title     func(*contract.Invariant) string
-	direction string                           // of its families where the invariant names none; "" is publish
+	direction string                           // default direction of the families; "" is publish
 	resolve   func(*holder.Space, *Rule) error // completes the families of a rule
 	// alsoHolders reports whether the profiles in by: are judged too. They are exempt otherwise.
 	alsoHolders func(*Rule) bool
 
-	// entry judges an allow entry that may reach a family. It says nothing where that is in order.
+	// entry checks an allow entry that may reach a family. It returns an empty message if the entry is allowed.
 	entry    func(*run, *Rule, subject.Grant, *Family) (witness, says string)
 	set      func(*run, *Rule) []checks.Hit             // judges all entries together
-	jwt      func(*run, *Rule, *inventory.User) string  // judges what a credential states beside its entries
+	jwt      func(*run, *Rule, *inventory.User) string  // checks a credential's lifetime or size
 	declared func(*holder.Contract, *Rule) []checks.Hit // judges the profiles and resources of the contract itself
 }
 
 // KindOf returns the kind of an invariant, or an empty one.
 func KindOf(inv *contract.Invariant) *Kind { return cmp.Or(Kinds[inv.Kind], &Kind{}) }
 
-// Title says in one phrase what an invariant demands.
+// Title returns the invariant's title, or builds one from its fields.
 func Title(inv *contract.Invariant) string {
 	if title := KindOf(inv).title; inv.Title == "" && title != nil {
 		return title(inv)
@@ -52,7 +52,7 @@ func Title(inv *contract.Invariant) string {
 	return cmp.Or(inv.Title, inv.Kind+": "+familiesText(inv))
 }
 
-// directions are those in which the families of an invariant count.
+// directions returns the directions in which an invariant's families apply.
 func directions(inv *contract.Invariant, byDefault string) []subject.Dir {
 	switch cmp.Or(inv.Direction, byDefault) {
 	case contract.DirBoth:
@@ -63,7 +63,7 @@ func directions(inv *contract.Invariant, byDefault string) []subject.Dir {
 	return subject.Dirs[:1]
 }
 
-// The rest are phrases for titles and messages.
+// The functions below build phrases for titles and messages.
 
 func some(names []string, none string) string { return cmp.Or(describe.Some(names, 3), none) }
 
@@ -75,7 +75,7 @@ func familiesText(inv *contract.Invariant) string {
 	return some(texts, inv.Kind)
 }
 
-// does is "publishes or subscribes", for so many holders.
+// does returns a phrase such as "publishes or subscribes", in the plural for several holders.
 func does(dirs []subject.Dir, holders int) string {
 	var verbs []string
 	for _, d := range dirs {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestContractViolations breaks one row or profile at a time; every kind must show it at the row.
+// Breaking one row or profile triggers the invariant of each kind, at that row's position.
 func TestContractViolations(t *testing.T) {
 	row := func(c *contract.Contract, id string) *contract.Row {
 		return c.Rows[slices.IndexFunc(c.Rows, func(r *contract.Row) bool { return r.ID == id })]
@@ -76,7 +76,7 @@ func TestContractViolations(t *testing.T) {
 			if diff := cmp.Diff([]string{tt.code}, Codes(r)); diff != "" {
 				t.Fatalf("codes (-want +got):\n%s", diff)
 			}
-			r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return IsDeputy(f.Code) }) // TestUndeclaredRow is about them
+			r.Findings = slices.DeleteFunc(r.Findings, func(f audit.Finding) bool { return IsDeputy(f.Code) }) // TestUndeclaredRow covers these
 			got := r.Findings[0]
 			if diff := cmp.Diff([]any{tt.subject, tt.rows, tt.entry, tt.line}, []any{got.Subject, got.Rows, got.Entry, got.Line}); diff != "" {
 				t.Errorf("finding (-want +got):\n%s", diff)
@@ -130,8 +130,7 @@ func TestInvariantTitles(t *testing.T) {
 	}
 }
 
-// TestWitnessIsReal asks the server: the subject that a finding shows is one that the credential really publishes or hears, and
-// the credential of the passing fixture does not.
+// On a real server, the faulty credential can publish or receive the finding's witness, and the correct credential cannot.
 func TestWitnessIsReal(t *testing.T) {
 	c, s := AppContract(t), natstest.Start(t)
 	connect := func(edit ...func(*jwt.UserClaims)) (*jwt.UserClaims, *natstest.Raw) {
@@ -163,7 +162,7 @@ func TestWitnessIsReal(t *testing.T) {
 			t.Errorf("%s %s: got %+v delivered, want %s", f.Code, f.Name, m, w)
 		}
 		if strings.HasPrefix(w, "app.main.status.alice.dev") {
-			continue // foreign to a credential that may also be bob, the honest one's own
+			continue // the witness may be the correct credential's own subject
 		}
 		if errs := honestConn.Do(natstest.PubOp(w, "", ""))[0].Errs; len(errs) == 0 {
 			t.Errorf("%s %s: the honest credential publishes %s too", f.Code, f.Name, w)

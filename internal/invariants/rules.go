@@ -18,24 +18,24 @@ type Rule struct {
 	QueueName string
 
 	kind     *Kind
-	number   int                // in [Rules.All]
-	indexed  bool               // a selection has wanted it
+	number   int                // index in [Rules.All]
+	indexed  bool               // the rule's families are in Rules.indexed
 	within   []compile.Boundary // boundaries of a confined rule that name no parameter
-	ofHolder []contract.Bound   // those that do
+	ofHolder []contract.Bound   // boundaries that depend on the holder's parameters
 }
 
-// Family is a set of subjects that a rule is about.
+// Family is a set of subjects that a rule covers.
 type Family struct {
 	Pattern subject.Pattern
 	Dir     subject.Dir
 
-	verb  string // of the JetStream API, that acts there
-	side  int    // of disjoint
+	verb  string // the JetStream API verb that these subjects belong to
+	side  int    // 0 or 1, for a disjoint rule
 	rule  *Rule
-	order int // among all families of the space
+	order int // position among all families of the space
 }
 
-// add appends families that are like a model but for their patterns.
+// add appends one copy of like for each pattern.
 func (r *Rule) add(like Family, patterns ...subject.Pattern) {
 	for _, p := range patterns {
 		f := like
@@ -44,7 +44,7 @@ func (r *Rule) add(like Family, patterns ...subject.Pattern) {
 	}
 }
 
-// hit completes a violation of the rule.
+// hit fills in the rule's code, severity, citation and fix.
 func (r *Rule) hit(h checks.Hit) checks.Hit {
 	h.Code, h.Severity, h.Cite, h.Fix = r.Code, cmp.Or(r.Severity, checks.Error), r.Cite, r.kind.Fix
 	return h
@@ -55,14 +55,15 @@ type Rules struct {
 	*holder.Space
 	All []*Rule
 
-	binding    map[*contract.Profile]*selection // the rules that bind each profile, once it is met
+	binding    map[*contract.Profile]*selection // cache of the rules that apply to each profile
 	identities *selection                       // the rules that say which tokens carry parameters
 	indexed    families
 	families   int
-	bounds     map[boundsKey][]compile.Boundary // of confined rules, for holders that were compiled here
+	bounds     map[boundsKey][]compile.Boundary // cache for confined rules, used for holders with a Scope
 }
 
-// Resolve resolves invariants for a space. One that cannot be resolved is a problem of the contract, not a pass.
+// Resolve resolves invariants for a space. An invariant that cannot be resolved is added to the contract's problems, so that it never
+// passes silently.
 func Resolve(c *holder.Contract, space string, invariants ...*contract.Invariant) *Rules {
 	rules := &Rules{Space: c.Space(space), binding: map[*contract.Profile]*selection{}, bounds: map[boundsKey][]compile.Boundary{}}
 	for _, inv := range invariants {

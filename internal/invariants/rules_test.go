@@ -15,7 +15,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestIndex compares the tree with the algebra, for random families and entries in both directions.
+// The index finds the same families as package subject, for random families and entries in both directions.
 func TestIndex(t *testing.T) {
 	alphabet := []string{"a", "b", "*"}
 	r, found := rand.New(rand.NewPCG(5, 6)), 0
@@ -49,7 +49,7 @@ func TestIndex(t *testing.T) {
 	}
 }
 
-// violator holds a whole family in both directions, with the profile, account and other entries that break the rule.
+// violator returns a holder that breaks the rule. It is granted a whole family in both directions.
 func violator(c *holder.Contract, r *invariants.Rule, family subject.Pattern) *holder.Holder {
 	tags, list := map[string]string{}, []string{string(family)}
 	if len(r.Profiles) > 0 {
@@ -86,7 +86,7 @@ func TestShippedInvariantsFire(t *testing.T) {
 						t.Errorf("%s %s: %s does not fire on a changed declaration", c.Name, topology.Name, r.Code)
 					}
 					declared++
-				} else if len(r.Subjects) == 0 && r.Kind != audit.KindNoDeputy { // TestShippedNoDeputy
+				} else if len(r.Subjects) == 0 && r.Kind != audit.KindNoDeputy { // TestShippedNoDeputy covers that kind
 					t.Errorf("%s %s: nothing tries %s of kind %s", c.Name, topology.Name, r.Code, r.Kind)
 				}
 				for _, family := range r.Subjects {
@@ -103,8 +103,8 @@ func TestShippedInvariantsFire(t *testing.T) {
 	}
 }
 
-// declaredFault changes one declaration that a rule is about and returns what the audit says of the changed contract, nil where the
-// rule is about no declaration.
+// declaredFault breaks one declaration that a rule covers, and returns the hits for the changed contract. It returns nil if the rule covers
+// no declaration.
 func declaredFault(t *testing.T, c *contract.Contract, topology *contract.Topology, r *invariants.Rule) []checks.Hit {
 	t.Helper()
 	changed, place := *c, *topology

@@ -11,16 +11,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// run is one holder before the rules of one space.
+// run is the state of checking one holder against the rules of one space.
 type run struct {
 	*holder.Holder
 	rules    *Rules
-	identity map[string]string // completed, once it is needed
+	identity map[string]string // filled on first use
 	bounds   map[boundsKey][]compile.Boundary
-	sides    map[*Rule][2]checks.Hit // of disjoint rules: the first entry on each side
+	sides    map[*Rule][2]checks.Hit // for each disjoint rule, the first entry on each side
 }
 
-// Run holds the permissions of a holder to the rules. Each entry is reported once for each rule.
+// Run checks a holder's permissions against the rules. Each entry is reported at most once per rule.
 func (rules *Rules) Run(h *holder.Holder) (hits []checks.Hit) {
 	j := &run{Holder: h, rules: rules, bounds: rules.bounds, sides: map[*Rule][2]checks.Hit{}}
 	if h.Scope == nil {
@@ -55,7 +55,7 @@ func (rules *Rules) Run(h *holder.Holder) (hits []checks.Hit) {
 	return hits
 }
 
-// RunJWT holds the lifetime and size of a credential to the rules.
+// RunJWT checks a credential's lifetime and size against the rules.
 func (rules *Rules) RunJWT(h *holder.Holder, u *inventory.User) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.jwt != nil && r.Binds(h) {
@@ -67,7 +67,7 @@ func (rules *Rules) RunJWT(h *holder.Holder, u *inventory.User) (hits []checks.H
 	return hits
 }
 
-// RunDeclared holds the profiles and resources of the contract to the rules.
+// RunDeclared checks the contract's profiles and resources against the rules.
 func (rules *Rules) RunDeclared(c *holder.Contract) (hits []checks.Hit) {
 	for _, r := range rules.All {
 		if r.kind.declared != nil {
@@ -79,8 +79,8 @@ func (rules *Rules) RunDeclared(c *holder.Contract) (hits []checks.Hit) {
 	return hits
 }
 
-// Binds reports whether a rule judges a holder. A holder without a profile is judged by every rule that names some untrusted profile.
-// A confined rule must name all of them, since the holder could be any. The answer depends on nothing but the profile.
+// Binds reports whether a rule applies to a holder. The result depends only on the profile. For a holder without a profile, a rule applies
+// if it names any untrusted profile. A confined rule must name all of them, because the holder could be any.
 func (r *Rule) Binds(h *holder.Holder) bool {
 	if h.Profile != nil {
 		return (len(r.Profiles) == 0 || slices.Contains(r.Profiles, h.Profile.Name)) &&
@@ -95,8 +95,8 @@ func (r *Rule) heldBy(h *holder.Holder) bool {
 	return h.Profile != nil && slices.Contains(r.By, h.Profile.Name)
 }
 
-// excepted reports whether rows with the rule's exception give the whole entry. Rows of an overlay are also exempt from three kinds of rule
-// of the base contract, because the loader has checked them for those.
+// excepted reports whether the whole entry comes from rows that have the rule's exception. Overlay rows are also exempt from the base
+// contract's confined, exclusive-read and verb-holders rules, because the loader has already checked them.
 func (j *run) excepted(r *Rule, g subject.Grant) bool {
 	if j.Profile == nil {
 		return false
@@ -112,7 +112,7 @@ func (j *run) excepted(r *Rule, g subject.Grant) bool {
 	})
 }
 
-// ifReached returns a witness and the message, if there is a message and the grant reaches the family outside the exceptions.
+// ifReached returns a witness and the message if the grant reaches the family outside except. Otherwise it returns empty strings.
 func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subject.Pattern) (string, string) {
 	if says != "" {
 		if witness, ok := j.Reaches(g, f.Pattern, except...); ok {
@@ -122,5 +122,5 @@ func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subje
 	return "", ""
 }
 
-// ForgetHolders drops what [Rules.Run] has cached for single holders.
+// ForgetHolders clears the per-holder cache of [Rules.Run].
 func (rules *Rules) ForgetHolders() { clear(rules.bounds) }

@@ -18,8 +18,8 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestKindsAreExact compares kinds with the server's decision on every subject of up to five tokens: a finding stands exactly where some
-// operation that the server admits violates the rule.
+// Each kind reports a finding exactly when the server admits an operation that violates the rule. The test tries every subject of up to
+// five tokens.
 func TestKindsAreExact(t *testing.T) {
 	alphabet := []string{"t", "a", "x"}
 	universe := subjects(alphabet, 5)
@@ -103,8 +103,8 @@ func subjects(alphabet []string, n int) []string {
 	return out
 }
 
-// TestInvariantsAreExact compares the publish kinds with the server's decision on every subject of up to five tokens: a finding
-// stands exactly where some subject violates the rule, and its witness is one.
+// The publish kinds report a finding exactly when the server admits a subject that violates the rule, and the witness is such a subject.
+// The test tries every subject of up to five tokens.
 func TestInvariantsAreExact(t *testing.T) {
 	alphabet := []string{"t", "a", "x"}
 	universe := subjects(alphabet, 5)

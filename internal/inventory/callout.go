@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// AnswersCallout reports whether the given files make the user the service of an auth callout.
+// AnswersCallout reports whether the input shows that the user is an auth callout service.
 func (u *User) AnswersCallout() bool {
 	if u.JWT != nil {
 		return u.inCalloutAccount() && u.Account.JWT.Authorization.AuthUsers.Contains(u.JWT.Subject)

@@ -31,7 +31,7 @@ func newUser(o Origin, c *jwt.UserClaims, size int) *User {
 	return u
 }
 
-// knowOperator makes an operator known by its key, without listing it.
+// knowOperator indexes an operator by its keys. It does not add the operator to Estate.Operators.
 func (r *reader) knowOperator(o Origin, c *jwt.OperatorClaims) *Operator {
 	o.Name = "operator " + label(&c.ClaimsData)
 	op := &Operator{Origin: o, JWT: c}
@@ -44,7 +44,7 @@ func (r *reader) knowOperator(o Origin, c *jwt.OperatorClaims) *Operator {
 	return op
 }
 
-// knowAccount makes an account known by its key, without listing it.
+// knowAccount indexes an account by its key. It does not add the account to Estate.Accounts.
 func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 	o.Name = "account " + label(&c.ClaimsData)
 	a := &Account{Origin: o, Label: label(&c.ClaimsData), JWT: c, NoJetStream: !c.Limits.IsJSEnabled()}
@@ -74,20 +74,20 @@ func (r *reader) knowAccount(o Origin, c *jwt.AccountClaims) *Account {
 	return a
 }
 
-// localSubject is the subject of an import in the importing account.
+// localSubject returns the subject of an import in the importing account.
 func localSubject(in *jwt.Import) subject.Pattern {
 	//lint:ignore SA1019 old tools write it, and the server reads it
 	to := in.To
 	switch {
 	case in.LocalSubject != "":
 		return Pattern(in.LocalSubject.ToSubject())
-	case to != "" && in.Type == jwt.Stream: // a prefix; of a service it is the exporter's subject
+	case to != "" && in.Type == jwt.Stream: // To is a prefix for a stream, but the exporter's subject for a service
 		return Pattern(to + "." + in.Subject)
 	}
 	return Pattern(in.Subject)
 }
 
-// provision makes the operators of space directories known, and the accounts that they signed.
+// provision indexes the operators of space directories, and the accounts that they signed.
 func (r *reader) provision(texts []string) {
 	for _, text := range texts {
 		if c, err := jwt.DecodeOperatorClaims(strings.TrimSpace(text)); err == nil {
@@ -103,7 +103,8 @@ func (r *reader) provision(texts []string) {
 	}
 }
 
-// signer returns the known operator that signed an account, or nil. Of several that share the signing key, it is the first by key.
+// signer returns the known operator that signed an account, or nil. If several operators share the signing key, it returns the one with the
+// lowest public key.
 func (e *Estate) signer(c *jwt.AccountClaims) (first *Operator) {
 	for _, op := range e.signers[c.Issuer] {
 		if key := op.JWT.Subject; e.OperatorByKey[key] == op && op.JWT.DidSign(c) && (first == nil || key < first.JWT.Subject) {

@@ -1,7 +1,7 @@
-// Package inventory reads what files, nsc stores and server configurations say about an estate: its operators, accounts, users and
-// servers, each with its place and with the permissions that a server would give it. It judges nothing and knows no contract.
+// Package inventory reads operators, accounts, users and servers from files, nsc stores and server configurations. Each has its position,
+// and users have the permissions that a server would give them. The package runs no checks and knows no contract.
 //
-// [Read] is the way in. formats.go lists the readers, and link.go joins users to their accounts.
+// Start at [Read] in read.go. formats.go lists the input formats, and link.go links users to their accounts.
 package inventory
 
 import (
@@ -24,35 +24,35 @@ type Estate struct {
 	Users     []*User
 	Servers   []*Server
 
-	Files     map[string]bool   // the files that were read, includes too
-	Documents int               // how many JWT files, configurations and compiled sets
+	Files     map[string]bool   // the files that were read, with their includes
+	Documents int               // number of JWT files, configurations and compiled sets
 	Skipped   []Skipped         // files of a directory in no known format
 	Unread    contract.Problems // files that could not be read
 
-	// The newest JWT of each public key. These also hold what is known and not listed above, such as [Options.Provisioned].
+	// The newest JWT of each public key. These maps also contain entries that the lists above omit, such as [Options.Provisioned].
 	OperatorByKey map[string]*Operator
 	AccountByKey  map[string]*Account
 
-	KeyOwner map[string]string // signing key of an account → that account's key, the first if several have it
+	KeyOwner map[string]string // signing key → public key of its account; the lowest if several accounts have it
 
-	signers map[string][]*Operator // by their own key and by each signing key; may hold JWTs that a newer one replaced
+	signers map[string][]*Operator // indexed by identity key and signing keys; may contain superseded JWTs
 }
 
-// Skipped is a file that was passed over.
+// Skipped is a file that was ignored.
 type Skipped struct {
 	File    string
-	JWTType string // where it holds a JWT that is of no user, account or operator
+	JWTType string // set if the file is a JWT, but not of a user, account or operator
 }
 
-// Origin says what something is called and where it stands.
+// Origin is the name and position of an operator, account, user or server.
 type Origin struct {
 	Name   string       // as findings call it: "alice", "bob (account APP)", "account APP"
 	At     contract.Pos // Line is 0 for a whole file
-	Server *Server      // whose configuration it stands in, or nil
+	Server *Server      // the server whose configuration defines it, or nil
 
-	// The rest is for JWTs.
+	// The remaining fields are set only for JWTs.
 	Copies        []string          // other files with the same JWT
-	Misfiled      map[string]string // file in an nsc store → the account or operator that owns its folder, where that is not the signer
+	Misfiled      map[string]string // file in an nsc store → owner of its folder, if the owner is not the signer
 	UnknownFields []string          // claims that jwt/v2 drops
 }
 
@@ -68,7 +68,7 @@ type Account struct {
 	Origin
 	Label    string // its bare name
 	System   bool
-	Users    []*User // of the estate
+	Users    []*User // the account's users in the input
 	Exports  []Export
 	Imports  []Import
 	Mappings []Mapping
@@ -76,37 +76,37 @@ type Account struct {
 	Importers []*Account
 	// NoJetStream is set where the file says for certain that JetStream is off for the account.
 	NoJetStream bool
-	// NoLocalJetStream is set where the configuration gives the account none. A server that it joins still may.
+	// NoLocalJetStream is set if this configuration gives the account no JetStream. A connected server may still provide it.
 	NoLocalJetStream bool
 
-	JWT         *jwt.AccountClaims // nil in a configuration, and so is the rest
-	Operator    *Operator          // that signed it, if known
-	Defaults    *Powers            // of users without permissions, nil where the account sets none
-	SameSecond  []*Account         // other JWTs of the account with the same iat: a server may hold any of them
+	JWT         *jwt.AccountClaims // nil for an account of a configuration, like the fields below
+	Operator    *Operator          // the operator that signed the account, if known
+	Defaults    *Powers            // default permissions; nil if the account has none
+	SameSecond  []*Account         // other JWTs of the account with the same iat; a server may use any of them
 	Provisioned bool
 }
 
 // Export is a subject that an account offers to others.
 type Export struct {
 	Node       *natsconf.Node // its entry in a configuration
-	At         contract.Pos   // in a configuration
+	At         contract.Pos   // set only for a configuration
 	Subject    subject.Pattern
 	Kind       jwt.ExportType
 	Public     bool // any account may import it
 	PerAccount bool // account_token_position confines each importer to its own key
 	JWT        *jwt.Export
 
-	Accounts    []string // that may import it, in a configuration
+	Accounts    []string // the accounts that may import it; set only for a configuration
 	ManyReplies bool     // its response type is stream or chunked
 }
 
 // Import is a subject that an account takes from another.
 type Import struct {
 	Node           *natsconf.Node  // its entry in a configuration
-	At             contract.Pos    // in a configuration
+	At             contract.Pos    // set only for a configuration
 	From           string          // the exporter's key, or its name in a configuration
-	Subject, Local subject.Pattern // there, and here
-	To             string          // Local as it is written, with $1; may be ""
+	Subject, Local subject.Pattern // the subject in the exporting and in the importing account
+	To             string          // Local as written, with references such as $1; may be ""
 	Kind           jwt.ExportType
 	JWT            *jwt.Import
 }
@@ -115,24 +115,24 @@ type Import struct {
 type User struct {
 	Origin
 	Label   string    // its bare name
-	Account *Account  // nil where no file describes it
-	Servers []*Server // of the estate, that it can log in to
+	Account *Account  // nil if the account is not in the input
+	Servers []*Server // the servers in the input that the user can log in to
 	May     *Powers   // nil where the server refuses the user because its template does not expand
 	Types   []string  // allowed connection types; empty allows all
 
-	Login  Login                          // of a user of a configuration
-	Places map[subject.Grant]contract.Pos // of its entries in a configuration
+	Login  Login                          // set only for a user of a configuration
+	Places map[subject.Grant]contract.Pos // position of each entry, for a user of a configuration
 
-	JWT         *jwt.UserClaims           // without its permissions, which May has
-	Size        int                       // of the encoded JWT
+	JWT         *jwt.UserClaims           // with the permissions cleared; see May
+	Size        int                       // length of the encoded JWT
 	Tags        map[string]string         // its name:value tags
-	DoubledTags []string                  // names with two values, which Tags leaves out
-	Limits      *jwt.UserPermissionLimits // in force: its own, or those of its scoped key
-	Scope       *jwt.UserScope            // of its signing key, or nil
-	Expansion   *Expansion                // of that scope's template, or nil
+	DoubledTags []string                  // names of tags with two different values; Tags omits them
+	Limits      *jwt.UserPermissionLimits // effective limits: the user's own, or those of its scoped key
+	Scope       *jwt.UserScope            // scope of the user's signing key, or nil
+	Expansion   *Expansion                // result of expanding the scope's template, or nil
 
 	Set   *compile.PermissionSet
-	Reads int // reads of a compiled handle, which are not among its entries
+	Reads int // number of reads in a compiled handle; they are not permission entries
 }
 
 // AccountKey is the public key of the account that a user JWT names.
@@ -143,7 +143,7 @@ func (u *User) Admits(types ...string) bool {
 	return len(u.Types) == 0 || slices.ContainsFunc(u.Types, func(t string) bool { return slices.Contains(types, strings.ToUpper(t)) })
 }
 
-// Pattern reads the subject of an export, import or mapping. An invalid one is kept as text.
+// Pattern parses the subject of an export, import or mapping. An invalid subject is kept as text.
 func Pattern[S ~string](s S) subject.Pattern {
 	if p, err := subject.Parse(string(s)); err == nil {
 		return p

@@ -16,7 +16,7 @@ import (
 // maxUnknown bounds how many unknown fields are named.
 const maxUnknown = 16
 
-// unknownFields lists the fields of a JWT that jwt/v2 drops. A newer tool may have written there what the JWT admits.
+// unknownFields lists the fields of a JWT that jwt/v2 drops. A newer tool may have put permissions in them.
 func unknownFields(token string, claims jwt.Claims) []string {
 	// Neither step can fail: the JWT was decoded before.
 	payload, _ := base64.RawURLEncoding.DecodeString(strings.Split(token, ".")[1])
@@ -28,8 +28,8 @@ func unknownFields(token string, claims jwt.Claims) []string {
 	return unknown[:min(len(unknown), maxUnknown)]
 }
 
-// withoutStringValues empties the strings of valid JSON that are no keys, in place. Subjects are most of a JWT, and decoding them again
-// would take a sixth of an audit's time.
+// withoutStringValues empties all string values of valid JSON in place, and keeps the keys. Subjects make up most of a JWT, and decoding
+// them again would take a sixth of an audit's time.
 func withoutStringValues(text []byte) []byte {
 	out := text[:0]
 	for {
@@ -51,7 +51,7 @@ func withoutStringValues(text []byte) []byte {
 	}
 }
 
-// appendUnknown walks a JSON value beside the Go type that it is decoded into.
+// appendUnknown appends the paths of the keys in a JSON value that the Go type t has no field for.
 func appendUnknown(unknown []string, value any, t reflect.Type, path string) []string {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// storedSet is the JSON of compile and of handle compile.
+// storedSet is the JSON that "cotalctl compile" and "cotalctl handle compile" print.
 type storedSet struct {
 	compile.Document
 	Accounts []json.RawMessage `json:"accounts"`
@@ -23,8 +23,8 @@ type storedSet struct {
 	} `json:"reads"`
 }
 
-// isCompiled recognises JSON that names the schema of compiled sets, however it escapes the slashes. A file that was named, or that
-// ends in .json, also counts if a comment or a Markdown fence comes first: it is then refused, and not skipped.
+// isCompiled recognises JSON that names the schema of compiled sets, with or without escaped slashes. A file that the caller named, or that
+// ends in .json, also matches if a comment or Markdown fence precedes the JSON. It then gets an error instead of being skipped.
 func isCompiled(f *file) bool {
 	if (f.named || strings.HasSuffix(f.name, ".json")) && bytes.Contains(f.text, []byte(`"`+compile.DocumentSchema+`"`)) {
 		return true
@@ -34,7 +34,7 @@ func isCompiled(f *file) bool {
 		strings.Contains(strings.NewReplacer(`\/`, "/", `\u002f`, "/", `\u002F`, "/").Replace(string(text)), compile.DocumentSchema)
 }
 
-// Compiled is the user that would carry a compiled set.
+// Compiled returns a user with the permissions of a compiled set.
 func Compiled(set *compile.PermissionSet) *User {
 	return &User{Origin: Origin{Name: set.Profile}, Label: set.Profile, Set: set, May: NewPowers(set.JWT())}
 }
@@ -65,7 +65,7 @@ func readCompiled(r *reader, f *file) error {
 	return nil
 }
 
-// readSets reads one set or a list of them. Unknown keys are refused: a later release may say there what the set admits.
+// readSets reads one set or a list of sets. It refuses unknown keys, because a later release may put permissions in them.
 func readSets(text []byte) ([]*User, error) {
 	if err := source.CheckJSON(text); err != nil {
 		return nil, err

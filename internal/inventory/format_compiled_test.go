@@ -17,7 +17,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// subjectsOf are the subjects of a report's findings above a note, each with its code.
+// subjectsOf returns the subject and code of each error and warning.
 func subjectsOf(r *audit.Report) []string {
 	out := []string{}
 	for _, f := range r.Findings {
@@ -124,7 +124,7 @@ func TestUnreadableSets(t *testing.T) {
 		{"mode none with entries", strings.Replace(good, `"mode":"patterns"`, `"mode":"none"`, 1), "pub: mode none, got 3 allow and "},
 		{"mode all with entries", strings.Replace(good, `"mode":"patterns"`, `"mode":"all"`, 1), "pub: mode all, got 3 allow and "},
 	}
-	placed := regexp.MustCompile(`^x\.json:(\d+:\d+:)? compiled set: `) // where it is no JSON
+	placed := regexp.MustCompile(`^x\.json:(\d+:\d+:)? compiled set: `) // invalid JSON has a position
 	for _, tt := range tests {
 		r, err := audit.Bytes(audit.Config{Contract: c}, "x.json", []byte(tt.text))
 		if r != nil || err == nil || !strings.Contains(err.Error(), tt.want) || !placed.MatchString(err.Error()) {
@@ -136,7 +136,7 @@ func TestUnreadableSets(t *testing.T) {
 	}
 }
 
-// TestLargeSet: a compiled set of a directory that is too large to read is a problem, not one of the other files.
+// A compiled set that is too large is an error, even in a directory. It is not skipped.
 func TestLargeSet(t *testing.T) {
 	c, dir := AppContract(t), t.TempDir()
 	set := WorkerJSON(t, c, func(*compile.PermissionSet) {})
@@ -153,7 +153,7 @@ func TestLargeSet(t *testing.T) {
 	}
 }
 
-// TestDocument: a compiled set is judged as the JWT that would carry it, and brings its rows.
+// A compiled set is judged like a JWT with its permissions, and its findings name their rows.
 func TestDocument(t *testing.T) {
 	c := AppContract(t)
 	for _, tt := range []struct {

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-// confState keeps the configurations until the last file is read: one that another includes is not listed alone.
+// confState collects configurations until all files are read, so that an included file is not also listed as a server.
 type confState struct {
 	loaded   []loadedConf
 	includes []string
@@ -25,7 +25,7 @@ type confState struct {
 
 type loadedConf struct {
 	*natsconf.Config
-	name  string // of the server in findings
+	name  string // the server's name in findings
 	named bool
 }
 
@@ -78,7 +78,7 @@ func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 			known, foreign = known || ok, foreign || !ok && !n.Used
 			telling, uncommon = telling || natsKey.MatchString(n.Name), uncommon || ok && !commonKey.MatchString(n.Name)
 		}
-		fragment := len(c.Root.Fields()) == 1 && c.Root.Get("default_sentinel") != nil // as callout provision writes it
+		fragment := len(c.Root.Fields()) == 1 && c.Root.Get("default_sentinel") != nil // "cotalctl callout provision" writes such a file
 		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign && !fragment
 	}
 	switch {
@@ -134,7 +134,7 @@ func realPath(path string) string {
 	return cmp.Or(real, abs)
 }
 
-// readOperators makes the server's operators known to the estate, without listing them.
+// readOperators indexes the operators that the server trusts. It does not add them to Estate.Operators.
 func (r *reader) readOperators(s *Server) {
 	if key := s.Conf.SystemAccount(); s.OperatorMode && !strings.HasPrefix(key, "$") {
 		s.SystemKey = key
@@ -158,7 +158,7 @@ func (r *reader) readOperators(s *Server) {
 	}
 }
 
-// readPreloads lists the accounts of resolver_preload. An entry that is no account JWT is among the server's refusals.
+// readPreloads adds the accounts of resolver_preload. It skips invalid entries, which Server.Refusals reports.
 func (r *reader) readPreloads(s *Server) {
 	for _, n := range s.Conf.Root.Get("resolver_preload").Fields() {
 		if claims, err := jwt.DecodeAccountClaims(n.Text()); err == nil {

@@ -34,7 +34,7 @@ type configMap struct {
 func readConfigMap(r *reader, f *file) error {
 	maps, err := decodeConfigMaps(f.text)
 	if err != nil {
-		if bytes.Contains(f.text, []byte("{{")) || !natsKeyInText.Match(f.text) { // a Helm template, or another program's
+		if bytes.Contains(f.text, []byte("{{")) || !natsKeyInText.Match(f.text) { // a Helm template, or another program's ConfigMap
 			return errors.Join(err, errForeign)
 		}
 		return err
@@ -64,7 +64,7 @@ func decodeConfigMaps(text []byte) (out []configMap, err error) {
 		if errors.Is(err, io.EOF) {
 			return out, nil
 		}
-		// Other kinds may have other types under these keys. The parser's words may quote a secret, so only its line is kept.
+		// Other kinds of object may have other types under these keys. The parser's error may quote a secret, so keep only its line number.
 		_, mistyped := errors.AsType[*yaml.TypeError](err)
 		if err != nil && (!mistyped || slices.Contains([]string{"", "ConfigMap", "ConfigMapList", "List"}, doc.Kind)) {
 			return nil, &contract.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine.FindString(err.Error()),
@@ -78,7 +78,8 @@ func decodeConfigMaps(text []byte) (out []configMap, err error) {
 	}
 }
 
-// load returns the keys that hold a server configuration and that no other key includes. A path refers to the key with its last element.
+// load parses the keys that contain a server configuration, except those that another key includes. The base name of an include path
+// selects the key.
 func (m configMap) load(name string, lines [][]byte) (out []loadedConf, err error) {
 	entry := func(path string) *yaml.Node {
 		n := m.Data[filepath.Base(path)]
@@ -116,7 +117,8 @@ func (m configMap) load(name string, lines [][]byte) (out []loadedConf, err erro
 	return slices.DeleteFunc(out, func(c loadedConf) bool { return included[c.name] }), nil
 }
 
-// placeInYAML translates a position in the value of a key. Only a literal block (|) keeps its lines; any other value has one position.
+// placeInYAML converts a position within a key's value to a position in the manifest. Only a literal block (|) keeps its lines. For any
+// other style it returns the start of the value.
 func placeInYAML(name string, lines [][]byte, value *yaml.Node, at contract.Pos) contract.Pos {
 	if value.Style&yaml.LiteralStyle == 0 || at.Line == 0 || value.Line >= len(lines) {
 		return contract.Pos{File: name, Line: value.Line, Col: value.Column}

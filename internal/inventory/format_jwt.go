@@ -20,7 +20,7 @@ const tokenStart = "eyJ"
 // armour is a JWT between BEGIN and END lines, as nsc prints one.
 var armour = regexp.MustCompile(`(?m)^-----BEGIN NATS ([A-Z_]+) JWT-----\r?\n([\w.=-]+)\r?\n-+END NATS [A-Z_]+ JWT-+`)
 
-// otherJWT is the type of a well-signed JWT that is of no user, account or operator.
+// otherJWT is the error for a validly signed JWT that is not of a user, account or operator. Its value is the claim type.
 type otherJWT string
 
 func (e otherJWT) Error() string {
@@ -39,7 +39,7 @@ func readJWT(r *reader, f *file) error {
 	return err
 }
 
-// addJWT lists the user, account or operator of the JWT that a text holds.
+// addJWT decodes the JWT in text and adds its user, account or operator.
 func (r *reader) addJWT(o Origin, text []byte) (jwt.Claims, error) {
 	token, claims, err := decodeJWT(text)
 	if err != nil {
@@ -73,7 +73,7 @@ func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
 	return "", nil, &contract.Problem{What: "JWT", Got: "none with a valid signature", Want: "a signed JWT", Hint: "copy the file again, or mint it anew"}
 }
 
-// typeOf is the type that claims state, cut to what may be printed.
+// typeOf returns the claim type, redacted and shortened for printing.
 func typeOf(claims jwt.Claims) string {
 	generic, ok := claims.(*jwt.GenericClaims)
 	if !ok {
@@ -83,7 +83,7 @@ func typeOf(claims jwt.Claims) string {
 	return fmt.Sprintf("%.32s", contract.Redact(cmp.Or(kind, jwt.GenericClaim)))
 }
 
-// second refuses a second JWT in one file.
+// errSecond returns the error for a second JWT in one file.
 func second(text []byte, at int, what string) error {
 	return &contract.Problem{Pos: source.At("", text, at), What: what, Got: "something behind the first one", Want: "one per file", Hint: "split the file"}
 }
@@ -106,7 +106,7 @@ func checkVersion(claims jwt.Claims) error {
 	return nil
 }
 
-// addClaims lists decoded claims. A JWT that is listed already only gains a copy: nsc keeps each user twice.
+// addClaims adds decoded claims to the estate. For a duplicate JWT it only records the file in Copies, since nsc stores each user twice.
 func (r *reader) addClaims(o Origin, token string, claims jwt.Claims) error {
 	if err := checkVersion(claims); err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestBadJWTs: each bad file is named with its place, the rest is still judged, and nothing of it is printed.
+// Each invalid file is reported with its position and is not quoted. The other files are still judged.
 func TestBadJWTs(t *testing.T) {
 	t.Parallel()
 	h := NewHierarchy(t)
@@ -34,9 +34,9 @@ func TestBadJWTs(t *testing.T) {
 		return []byte(version1(t, string(data), key))
 	}
 	for _, tt := range []struct {
-		name, want string // want "": judged; "skip": neither
+		name, want string // want is "" if the file is judged, "skip" if it is skipped, else a part of the error
 		data       []byte
-		code       string // that it gives
+		code       string // the expected finding
 	}{
 		{"armoured.txt", "", armoured, "A046"},
 		{"armoured twice.txt", "4:1: JWT, got something behind the first one",
@@ -94,7 +94,7 @@ func TestBadJWTs(t *testing.T) {
 	}
 }
 
-// version1 signs the claims of a JWT as tools of the first version did: the type outside of nats, a signature over the claims alone.
+// version1 signs a JWT's claims in format version 1: the type is outside "nats", and the signature covers only the claims.
 func version1(t *testing.T, token string, key nkeys.KeyPair) string {
 	t.Helper()
 	claims := RawClaims(t, token)
@@ -117,7 +117,7 @@ func generic(t *testing.T) []byte {
 	return []byte(token)
 }
 
-// sign1 signs claims over the claims alone, with the header of the first version.
+// sign1 encodes claims with the header and signature of format version 1.
 func sign1(t testing.TB, claims map[string]any, key nkeys.KeyPair) string {
 	t.Helper()
 	body, err := json.Marshal(claims)
@@ -145,7 +145,7 @@ func accountJWT(t *testing.T) []byte {
 	return Signed(t, jwt.NewAccountClaims(public))
 }
 
-// activationJWT lets one account import from another; it is no credential.
+// activationJWT returns an activation token, which is a JWT but not a credential.
 func activationJWT(t *testing.T) []byte {
 	t.Helper()
 	importer, err := NewKey(t, nkeys.CreateAccount).PublicKey()

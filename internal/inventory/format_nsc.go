@@ -16,7 +16,7 @@ import (
 //	OPERATOR/accounts/ACCOUNT/ACCOUNT.jwt
 //	OPERATOR/accounts/ACCOUNT/users/USER.jwt
 
-// isStoreFile recognises the JWT that a folder of a store is named after, and the store's own marker.
+// isStoreFile recognises the JWT that has the name of its folder, and the store's .nsc marker file.
 func isStoreFile(f *file) bool {
 	name := filepath.Base(f.name)
 	return name == filepath.Base(f.dir)+".jwt" && isJWT(f) || name == ".nsc" && !f.named && json.Valid(f.text) && !isCompiled(f)
@@ -50,7 +50,7 @@ func finishStores(r *reader) {
 	}
 }
 
-// misfiled records the copies of a JWT that stand below a folder of the given name whose owner is not the signer.
+// misfiled records each copy of a JWT that is in the "users" or "accounts" folder of an owner other than its signer.
 func (r *reader) misfiled(o *Origin, signer, name string, folderOf func(file string) string) {
 	for _, file := range append([]string{o.At.File}, o.Copies...) {
 		folder := folderOf(file)

@@ -12,8 +12,8 @@ import (
 // format is one kind of input.
 type format struct {
 	is func(f *file) bool
-	// read adds the file to the estate, whole or not at all. It returns errForeign where the file is not of the format after all.
-	// Its errors quote nothing of the file.
+	// read adds the whole file to the estate, or nothing. It returns errForeign if the file turns out to have another format. Its errors
+	// never quote the file.
 	read func(r *reader, f *file) error
 	// finish, if set, runs once after the last file.
 	finish func(r *reader)
@@ -32,7 +32,7 @@ var formats = []format{
 // file is one input.
 type file struct {
 	name  string
-	dir   string // in which its includes are looked up; "" for a pipe or standard input
+	dir   string // base directory for includes; "" for a pipe or standard input
 	named bool   // given by name, not found in a directory
 	raw   []byte
 	text  []byte // raw as UTF-8, without a byte order mark

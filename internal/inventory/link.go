@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// link joins accounts to operators and users to accounts, and works out what each user may do. It runs after the last file, so the order
-// of files decides nothing.
+// link links accounts to operators and users to accounts, and computes each user's permissions. It runs after the last file, so the order
+// of files does not matter.
 func (e *Estate) link() {
 	system := e.systemKeys()
 	e.KeyOwner = e.keyOwners()
@@ -59,7 +59,8 @@ func (e *Estate) keyOwners() map[string]string {
 	return owners
 }
 
-// systemKeys are the accounts that an operator or a server names as its system account. The name SYS says nothing: any account may have it.
+// systemKeys returns the accounts that an operator or server names as its system account. The name SYS is no evidence, because any account
+// may have it.
 func (e *Estate) systemKeys() map[string]bool {
 	keys := map[string]bool{}
 	for _, op := range e.OperatorByKey {
@@ -72,7 +73,8 @@ func (e *Estate) systemKeys() map[string]bool {
 	return keys
 }
 
-// join gives a user JWT its account, its servers and its permissions: those of its scoped key, else its own, else the account's defaults.
+// join sets a JWT user's account, servers and permissions. The permissions are those of its scoped key, else its own, else the account's
+// defaults.
 func (e *Estate) join(u *User) {
 	u.Account, u.Limits = e.AccountByKey[u.AccountKey()], &u.JWT.UserPermissionLimits
 	for _, s := range e.Servers {
@@ -107,7 +109,7 @@ func (u *User) SignedByAccount() bool {
 
 func unset(p jwt.Permissions) bool { return p.Pub.Empty() && p.Sub.Empty() && p.Resp == nil }
 
-// inPlace returns the user's powers with what its account, servers and connection types make of them.
+// effectivePowers returns the user's powers, with the flags that depend on its account, servers and connection types.
 func (u *User) inPlace(system map[string]bool) *Powers {
 	may := *u.May
 	if u.JWT != nil {
@@ -123,7 +125,7 @@ func (u *User) inPlace(system map[string]bool) *Powers {
 	return &may
 }
 
-// withoutJetStream reports whether no JetStream answers a user of the account. One may answer although the account has none: in the
+// withoutJetStream reports whether a user of the account can reach no JetStream. Even if the account has none, JetStream can answer in the
 // system account, through an import, or in a domain behind a leaf node.
 func (a *Account) withoutJetStream(may *Powers) bool {
 	return a.NoJetStream && !a.System &&

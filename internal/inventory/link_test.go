@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestAccountOrder: the order of files decides nothing, and the system account is known wherever it stands.
+// The order of files does not matter, even for finding the system account.
 func TestAccountOrder(t *testing.T) {
 	t.Parallel()
 	h := NewHierarchy(t)

@@ -16,7 +16,7 @@ import (
 // Mapping is one destination of a subject mapping.
 type Mapping struct {
 	Node *natsconf.Node // its entry in a configuration
-	At   contract.Pos   // in a configuration
+	At   contract.Pos   // set only for a configuration
 	From subject.Pattern
 	To   string // with $1 and {{functions}} as written
 }
@@ -36,7 +36,8 @@ func (m Mapping) Lands() subject.Pattern {
 	return Pattern(strings.Join(tokens, "."))
 }
 
-// Admitting returns a subject of source, which is a part of From, and the publish grant that admits it once it is mapped; or "".
+// Admitting looks for a subject in source whose mapped form the user may publish to. It returns the publish grant and that subject, or ""
+// if there is none. source must be a subset of From.
 func (m Mapping) Admitting(may *subject.Permissions, source subject.Pattern) (subject.Grant, string) {
 	// Map the source with a marker for each wildcard, to see where each one lands.
 	marked, markers := source.Tokens(), []string(nil)

@@ -11,17 +11,17 @@ import (
 // Powers is what a user may do on the server. Users who may do the same share one value, so do not change it.
 type Powers struct {
 	subject.Permissions
-	Ignored   []string // why the server ignores an entry that was written
+	Ignored   []string // one reason for each entry that the server ignores
 	Responses bool     // allow_responses
-	Unknown   bool     // a scoped key may hold the permissions, and its account was not given
+	Unknown   bool     // the permissions may be in a scoped key of an account that is not in the input
 
 	System      bool // in the system account
-	SystemKnown bool // some file says which account that is
+	SystemKnown bool // the input names the system account
 	NoJetStream bool // no JetStream answers this user
 	MQTTOnly    bool
 	LongAcks    bool   // one of its servers has js_ack_fc_v2
 	Aliases     bool   // its account imports or maps a subject of the server under another name
-	Domain      string // the JetStream domain of the server that configures it
+	Domain      string // JetStream domain of the server whose configuration defines the user
 }
 
 // NewPowers reads permissions as the server does.
@@ -37,7 +37,7 @@ func NewPowers(p jwt.Permissions) *Powers {
 	return may
 }
 
-// AppendKey appends a text that is equal for equal powers, and for no others.
+// AppendKey appends a key that is equal exactly for equal powers.
 func (p *Powers) AppendKey(key []byte) []byte {
 	for _, flag := range []bool{p.Pub.AllowNone, p.Sub.AllowNone, p.Responses, p.Unknown, p.System, p.SystemKnown, p.NoJetStream,
 		p.MQTTOnly, p.LongAcks, p.Aliases} {
@@ -46,7 +46,7 @@ func (p *Powers) AppendKey(key []byte) []byte {
 		}
 	}
 	for _, list := range [][]subject.Entry{p.Pub.Allow, p.Pub.Deny, p.Sub.Allow, p.Sub.Deny} {
-		key = append(key, '\n') // no entry holds white space
+		key = append(key, '\n') // entries never contain white space
 		for _, e := range list {
 			key = append(append(key, e.Pattern...), ' ')
 			key = append(append(key, e.Queue...), '\t')

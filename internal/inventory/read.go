@@ -17,12 +17,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Options says what is known beside the files.
+// Options configures [Read].
 type Options struct {
 	Stdin io.Reader // read for the path "-"; if nil, "-" is the name of a file
 	// Stream reads "-" and pipes, in place of Stdin. If nil, pipes are refused.
 	Stream func(path string, most int64) ([]byte, error)
-	// Provisioned are operator and account JWTs of space directories. Users are joined to them, but they are listed only if they are read.
+	// Provisioned lists operator and account JWTs of space directories. Users are linked to them, but the estate lists them only if they
+	// are also in the input.
 	Provisioned []string
 	// NoUnknownFields leaves [Origin.UnknownFields] empty, which saves a second pass over each JWT.
 	NoUnknownFields bool
@@ -31,17 +32,18 @@ type Options struct {
 // reader is the state of one Read.
 type reader struct {
 	*Estate
-	visited map[string]bool               // real path → whether it held anything
-	tokens  map[[sha256.Size]byte]*Origin // the JWTs that are listed
+	visited map[string]bool               // real path → whether it contained any input
+	tokens  map[[sha256.Size]byte]*Origin // the JWTs already added, by hash
 	owners  map[string]string             // folder of an nsc store → the key of its operator or account
-	made    map[string]bool               // Options.Provisioned
+	made    map[string]bool               // the set of Options.Provisioned
 	confs   confState
 
 	noUnknownFields bool
 }
 
-// Read reads files and directories. Directories are read in name order and each real file once, so symlink loops end. A named file must
-// be of a known format, and a named directory must hold one. What cannot be read stands in [Estate.Unread]; the error is for pipes alone.
+// Read reads files and directories. It reads directories in name order and each real file once, so symlink loops end. A named file must
+// have a known format, and a named directory must contain such a file. Unreadable files are listed in [Estate.Unread]. The error is only
+// for pipes.
 func Read(o Options, paths ...string) (*Estate, error) {
 	r := newReader(o.Provisioned)
 	r.noUnknownFields = o.NoUnknownFields
@@ -92,7 +94,7 @@ func (r *reader) finish() *Estate {
 	return r.Estate
 }
 
-// streamName is what findings call a path that can be read only once, and "" for any other path.
+// streamName returns the name in findings for standard input or a pipe, and "" for any other path.
 func (o *Options) streamName(path string) string {
 	if path == source.StdinPath && (o.Stdin != nil || o.Stream != nil) {
 		return "stdin"
@@ -114,7 +116,7 @@ func nothingIn(dir string, skipped []Skipped) *contract.Problem {
 	return p
 }
 
-// SkippedFiles returns the names alone.
+// SkippedFiles returns the names of skipped files, with secrets removed.
 func SkippedFiles(skipped []Skipped) []string {
 	names := make([]string, len(skipped))
 	for i, s := range skipped {
@@ -123,7 +125,7 @@ func SkippedFiles(skipped []Skipped) []string {
 	return names
 }
 
-// visit reads one path. It reports whether the path held anything, readable or not.
+// visit reads one path. It reports whether the path contained any input, even unreadable input.
 func (r *reader) visit(path string, named bool) bool {
 	real, err := filepath.EvalSymlinks(path)
 	if err != nil {
@@ -156,7 +158,7 @@ func (r *reader) visitReal(path, real string, named bool) (held bool) {
 	return r.add(&file{name: path, dir: filepath.Dir(path), named: named, raw: data})
 }
 
-// Suggestive reports whether a file's name says that it is a credential, a JWT or a configuration.
+// Suggestive reports whether a file has the extension of a credential, JWT or configuration.
 func Suggestive(path string) bool {
 	return slices.Contains([]string{".creds", ".jwt", ".conf"}, filepath.Ext(path))
 }
@@ -200,7 +202,7 @@ func isApplyState(path string) bool {
 	return err == nil && filepath.Base(dir) == "cotalctl"
 }
 
-// skip passes over a file, unless it was expected to be readable.
+// skip records a file as skipped. If the file was expected to be readable, it records an error instead.
 func (r *reader) skip(path string, expected bool, err error) bool {
 	if expected {
 		return r.fail(path, err)

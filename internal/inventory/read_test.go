@@ -20,7 +20,7 @@ import (
 	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 )
 
-// TestStdin: standard input is one file among the others, and is read once.
+// Standard input counts as one file, and is read once.
 func TestStdin(t *testing.T) {
 	t.Parallel()
 	h := NewHierarchy(t)
@@ -140,7 +140,7 @@ func TestNamedFiles(t *testing.T) {
 	}
 }
 
-// TestNothingToAudit: where nothing was judged there is an error and no report, which would look clean.
+// If nothing was judged there is an error and no report, because an empty report would look like a pass.
 func TestNothingToAudit(t *testing.T) {
 	c, dir := AppContract(t), t.TempDir()
 	good, seed := Creds(t, c)
@@ -158,8 +158,8 @@ func TestNothingToAudit(t *testing.T) {
 	}
 	for _, tt := range []struct {
 		paths  []string
-		want   string // of the error, "" for none
-		judged int    // files; 0 is no report
+		want   string // a part of the error; "" for none
+		judged int    // number of files judged; 0 expects no report
 	}{
 		{[]string{"empty"}, "nothing to audit in DIR/empty, got 0 other files, want credentials or compiled sets", 0},
 		{[]string{"keys"}, "nothing to audit in DIR/keys, got 2 other files, want credentials or compiled sets", 0},
@@ -191,7 +191,7 @@ func TestNothingToAudit(t *testing.T) {
 	}
 }
 
-// TestStdinBesideFilesOfItsName: a file that is called "-" or "stdin" is judged beside standard input, in either order.
+// A file named "-" or "stdin" and standard input are both judged, in either order.
 func TestStdinBesideFilesOfItsName(t *testing.T) {
 	c, dir := AppContract(t), t.TempDir()
 	t.Chdir(dir)

@@ -11,19 +11,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// MaxExpansions is the server's bound on the subjects that one list of a template expands to.
+// MaxExpansions is the server's limit on the number of subjects that one list of a template expands to.
 const MaxExpansions = 4096
 
 // Mustache finds an operation such as {{tag(team)}} in an entry, as nats-server does.
 var Mustache = regexp.MustCompile(`{{2}([^}]+)}{2}`)
 
-// ErrTooMany is in the refusals for more than MaxExpansions subjects.
+// ErrTooMany is wrapped by the errors for a list that exceeds MaxExpansions.
 var ErrTooMany = fmt.Errorf("more than %d subjects", MaxExpansions)
 
-// Expansion is what happened when the template of a scoped key was filled in for one user.
+// Expansion records the problems of expanding a scoped key's template for one user.
 type Expansion struct {
 	Refused    []error // why the server refuses the user
-	Dropped    []Fill  // allow entries that became no subject; Tag is the missing tag, if that is why
+	Dropped    []Fill  // allow entries that expanded to an invalid subject; Tag names the missing tag, if any
 	Injected   []Fill  // values that are more than one literal token
 	Multiplied []Product
 
@@ -40,8 +40,8 @@ type Product struct {
 	Tags, Subjects int
 }
 
-// Expand fills in a template. It follows processUserPermissionsTemplate of nats-server step by step, because the order of the steps
-// decides what a hostile value becomes.
+// Expand expands a template for a user. It follows nats-server's processUserPermissionsTemplate step by step, because the result for a
+// hostile value depends on the order of the steps.
 func Expand(template jwt.Permissions, user *jwt.UserClaims, account *jwt.AccountClaims) (jwt.Permissions, *Expansion) {
 	x := &Expansion{user: user, account: account}
 	return jwt.Permissions{Sub: x.direction("sub", template.Sub), Pub: x.direction("pub", template.Pub), Resp: template.Resp}, x
@@ -117,7 +117,7 @@ func (x *Expansion) entry(entry string, deny bool, room int) (texts []string, mi
 	return texts, missing, nil
 }
 
-// fill puts each value in the place of an operation, in each text.
+// fill replaces the operation in each text by each of the values.
 func (x *Expansion) fill(texts []string, f Fill, values []string) (out []string) {
 	for _, f.Value = range values {
 		if strings.ContainsAny(f.Value, ".*>") || strings.Contains(f.Value, "{{") {
@@ -138,7 +138,7 @@ func CheckOp(entry, op string) error {
 	return err
 }
 
-// values returns what an operation stands for, and the name of the tag that it reads, if any.
+// values returns the values of an operation, and the name of the tag that it reads, if any.
 func (x *Expansion) values(entry, op string) (values []string, tag string, err error) {
 	op = strings.TrimSpace(op[2 : len(op)-2])
 	lower, prefix, tags := strings.ToLower(op), "tag(", x.user.Tags

@@ -66,9 +66,9 @@ func written(p *inventory.Powers) userInfo {
 // scopeCase is a template, and a user of it.
 type scopeCase struct {
 	name     string
-	pub, sub jwt.Permission // beside what asks for USER.INFO
+	pub, sub jwt.Permission // in addition to the entries needed for USER.INFO
 	user     string
-	tags     []string // written as they stand: case is kept
+	tags     []string // written verbatim, without lowering the case
 	login    bool
 	want     []string // codes of the user's own findings among A048 to A051
 }
@@ -160,7 +160,7 @@ func TestTemplatesAsTheBroker(t *testing.T) {
 		if n++; !tt.login {
 			continue
 		}
-		if tt.name == "missing tag leaves nothing" { // it hears no answer either
+		if tt.name == "missing tag leaves nothing" { // this user cannot receive the USER.INFO answer
 			if diff := cmp.Diff(userInfo{[]string{"$SYS.REQ.USER.INFO", "d"}, []string{}, []string{}, []string{">"}}, written(may)); diff != "" {
 				t.Errorf("%s (-want +got):\n%s", tt.name, diff)
 			}

@@ -13,24 +13,24 @@ import (
 // Server is a nats-server configuration.
 type Server struct {
 	Origin                // Name is "server", and Origin.Server is the server itself
-	Accounts  []*Account  // of the configuration itself; they stand in the estate too
-	Users     []*User     // likewise, except those whose permissions are an unset variable: their May is nil
-	Listeners []*Listener // the ports that it opens, that for clients first
+	Accounts  []*Account  // the accounts that the configuration defines; also in Estate.Accounts
+	Users     []*User     // also in Estate.Users, unless an unset variable hides their permissions (May is nil)
+	Listeners []*Listener // the open ports; the client port comes first
 
-	Conf     *natsconf.Config // every setting, with its place
+	Conf     *natsconf.Config // every setting, with its position
 	Refusals []natsconf.Refusal
 	Unknowns []natsconf.Unknown
 
 	OperatorMode bool     // users log in with JWTs
-	TrustedKeys  []string // that may sign accounts; nil if an operator JWT is not here
+	TrustedKeys  []string // keys that may sign accounts; nil if an operator JWT is missing
 	Sentinel     *User    // default_sentinel; not among the users of the estate
 	SystemKey    string   // public key of the system account under an operator, else ""
 
-	ConnectLine int    // the longest CONNECT that it takes, in bytes; 0 where that is not known
-	ConnectKey  string // the setting that says so: max_connect_line or max_control_line
+	ConnectLine int    // size limit of a CONNECT line in bytes; 0 if unknown
+	ConnectKey  string // the setting of that limit: max_connect_line or max_control_line
 	ConnectAt   contract.Pos
 	LongAcks    bool   // js_ack_fc_v2
-	Domain      string // of its JetStream
+	Domain      string // the JetStream domain
 	NoJetStream bool   // it has no jetstream block and joins no other server; the flag -js may still turn JetStream on
 }
 
@@ -38,8 +38,8 @@ type Server struct {
 type Listener struct {
 	Kind         string         // "client", "websocket", "mqtt", "leafnodes", "cluster" or "gateway"
 	Block        *natsconf.Node // its settings
-	Logins       []Login        // of its own authorization block, without the users list of the client port
-	Unknown      bool           // an unset variable decides who gets in
+	Logins       []Login        // logins of the listener's authorization block, except the client port's users list
+	Unknown      bool           // the logins depend on an unset variable
 	Certificates bool           // it requires a client certificate
 	MapsUsers    bool           // verify_and_map: the certificate names the user
 }
@@ -48,11 +48,11 @@ type Listener struct {
 type Login struct {
 	ID      *natsconf.Node // the user name, nkey or token; its Name says which
 	Secret  *natsconf.Node // the password or token, or nil
-	Account string         // that it leads into
+	Account string         // the account that the login enters
 	Shared  bool           // the single user or token of a listener, not an entry of a users list
 }
 
-// listenerKinds are the blocks that open a port beside that for clients.
+// listenerKinds lists the blocks that open a port in addition to the client port.
 var listenerKinds = []string{"websocket", "mqtt", "leafnodes", "cluster", "gateway"}
 
 // Listener returns the listener of a kind, or nil if the server does not open that port.
@@ -71,7 +71,8 @@ func (l *Listener) Peers() bool { return l.Kind == "cluster" || l.Kind == "gatew
 // Clients reports whether the listener is for clients and not for other servers.
 func (l *Listener) Clients() bool { return !l.Peers() && l.Kind != "leafnodes" }
 
-// Trusts reports whether users of an account JWT may log in here. The account, or its operator, may be nil: not known.
+// Trusts reports whether users of an account JWT may log in to the server. An unknown (nil) account or a missing operator JWT counts as
+// trusted.
 func (s *Server) Trusts(a *Account) bool {
 	return s.OperatorMode && (a == nil || s.TrustedKeys == nil || slices.Contains(s.TrustedKeys, a.JWT.Issuer))
 }
@@ -125,7 +126,7 @@ func newListener(kind string, block *natsconf.Node) *Listener {
 			if key == "token" {
 				login.Secret = login.ID
 			}
-			if login.ID != nil && (login.ID.Value != "" || n != auth) { // the server takes "" for not set
+			if login.ID != nil && (login.ID.Value != "" || n != auth) { // the server treats "" as not set
 				l.Logins = append(l.Logins, login)
 				break
 			}

@@ -15,7 +15,7 @@ import (
 // readAccounts reads the accounts of a configuration. The global account comes last.
 func (s *Server) readAccounts() {
 	top, system := s.Conf.Root, s.Conf.SystemAccount()
-	// Another server, whose configuration is not this one, may give an account JetStream.
+	// A connected server, whose configuration is unknown, may give an account JetStream.
 	alone := cmp.Or(top.Get("cluster"), top.Get("gateway"), top.Get("leafnodes")) == nil
 	s.NoJetStream, s.Domain = alone && top.Get("jetstream") == nil, top.Get("jetstream", "domain").Text()
 	add := func(name string, n *natsconf.Node, noJetStream bool) {
@@ -126,7 +126,8 @@ func (s *Server) readUsers() {
 	}
 }
 
-// confPowers returns nil if an unset variable may withhold something. One that is an entry of an allow list is kept as "$NAME".
+// confPowers returns the permissions of a configured user and the position of each entry. It returns nil if an unset variable could
+// restrict them. An unset variable in an allow list is kept as "$NAME".
 func confPowers(u natsconf.User) (*Powers, map[subject.Grant]contract.Pos) {
 	places, unknown := map[subject.Grant]contract.Pos{}, u.Permissions.Unknown() || u.Permissions.Get("allow_responses").Unknown()
 	texts := func(list []*natsconf.Node, dir subject.Dir, deny bool) (out []string) {

@@ -1,5 +1,5 @@
-// Package junit writes test reports in the shape that Ant, Jenkins and GitLab read: every suite states its time and host, and has
-// the elements that the strictest of their schemas asks for. It owns the form and the counts; what passed or failed is its caller's.
+// Package junit writes JUnit XML reports that Ant, Jenkins and GitLab accept. Every suite has the time, host and elements that the
+// strictest of their schemas requires. The package keeps the counts, and the caller decides what passed.
 package junit
 
 import (
@@ -12,7 +12,7 @@ import (
 	"unicode"
 )
 
-// Suite is one suite. [Suite.Add] keeps its counts; [Write] numbers it.
+// Suite is a test suite. [Suite.Add] updates its counts, and [Write] sets its ID.
 type Suite struct {
 	ID         int      `xml:"id,attr"`
 	Name       string   `xml:"name,attr"`
@@ -26,11 +26,11 @@ type Suite struct {
 	Time       string   `xml:"time,attr"`
 	Properties struct{} `xml:"properties"`
 	Cases      []Case   `xml:"testcase"`
-	Out        string   `xml:"system-out"` // what the report says beside failures
+	Out        string   `xml:"system-out"` // output other than failures
 	Err        string   `xml:"system-err"`
 }
 
-// Case is one case: with neither a failure nor an error nor a reason to skip it has passed.
+// Case is a test case. It passed if Failure, Error and Skipped are nil.
 type Case struct {
 	Class   string  `xml:"classname,attr"`
 	Name    string  `xml:"name,attr"`
@@ -40,7 +40,7 @@ type Case struct {
 	Skipped *Reason `xml:"skipped"`
 }
 
-// Fault is what failed, or kept a case from being judged.
+// Fault describes the failure or error of a case.
 type Fault struct {
 	Message string `xml:"message,attr"`
 	Type    string `xml:"type,attr"`
@@ -52,7 +52,7 @@ type Reason struct {
 	Message string `xml:"message,attr"`
 }
 
-// NewSuite is an empty suite of what was judged at a time. Names are to be plain, see [Plain].
+// NewSuite returns an empty suite with the timestamp at. Pass the names through [Plain] first.
 func NewSuite(name, pkg string, at time.Time) *Suite {
 	return &Suite{Name: name, Package: pkg, Hostname: "localhost", Time: "0", Timestamp: at.UTC().Truncate(time.Second).Format("2006-01-02T15:04:05")}
 }
@@ -72,7 +72,7 @@ func (s *Suite) Add(c Case) {
 	s.Cases = append(s.Cases, c)
 }
 
-// Write numbers the suites in their order and writes the document, in one piece.
+// Write numbers the suites in order and writes the document with a single call of w.Write.
 func Write(w io.Writer, suites []*Suite) error {
 	for i, s := range suites {
 		s.ID = i
@@ -92,7 +92,7 @@ func Write(w io.Writer, suites []*Suite) error {
 	return err
 }
 
-// Plain is text without what XML 1.0 cannot hold, or a viewer should not be told.
+// Plain escapes invalid UTF-8 and unprintable characters, which XML 1.0 forbids or a viewer could misread.
 func Plain(text string) string {
 	var b strings.Builder
 	for _, r := range strings.ToValidUTF8(text, "\ufffd") {

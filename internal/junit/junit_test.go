@@ -41,7 +41,7 @@ func TestWrite(t *testing.T) {
 	}
 }
 
-// TestShapeRefuses: the shape that documents are held against sees what is missing, too much or miscounted.
+// The validator detects missing and extra parts, and wrong counts.
 func TestShapeRefuses(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct{ old, new, want string }{

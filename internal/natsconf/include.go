@@ -20,13 +20,14 @@ var (
 	probe = strings.Repeat("include", 60)
 )
 
-// replaceIncludes loads the included files and puts their keys, with placeholders as values, in the place of each include. To tell an
-// include from the same word in a comment or a string, it parses the text up to the word and sees whether the parser asks for a file.
+// replaceIncludes loads the included files and replaces each include by the file's keys, with placeholders as values. The word "include"
+// can also occur in a comment or string. To tell the difference, it parses the text up to the word and tests whether the parser asks for a
+// file.
 func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 	var done strings.Builder
 	from := 0
 	for _, word := range includeWord.FindAllStringIndex(text, -1) {
-		if word[0] < from || u.bytesLeft < 0 { // in a path; or no further parse will run
+		if word[0] < from || u.bytesLeft < 0 { // the word is inside a path, or the parse budget is used up
 			continue
 		}
 		_, err := u.parse(done.String() + text[from:word[0]] + "include '" + probe + "'")
@@ -78,7 +79,7 @@ func (u *unit) include(written string, at contract.Pos) (*Node, *contract.Proble
 	return u.file(path, data)
 }
 
-// Position is the line and column of a byte in the text of a file.
+// Position returns the line and column of a byte offset in a file's text.
 func Position(path, text string, offset int) contract.Pos {
 	before := text[:offset]
 	return contract.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
@@ -86,8 +87,8 @@ func Position(path, text string, offset int) contract.Pos {
 
 var blockKey = regexp.MustCompile(`^\s*"?(authorization|accounts|users|permissions|publish|subscribe|allow|deny|tls)"?\s*[:={\[]`)
 
-// blockKeys finds the lines that start with a key that matters for access. The parser keeps only the last of two equal keys, and does
-// not say so.
+// blockKeys finds the lines that start with a key that controls access. They are needed to detect duplicate keys, of which the parser
+// silently keeps the last.
 func blockKeys(path, text string) (out []*Node) {
 	number := 0
 	for line := range strings.Lines(text) {
@@ -99,7 +100,8 @@ func blockKeys(path, text string) (out []*Node) {
 	return out
 }
 
-// overwritten returns the written keys that are missing from the tree. Of several in a row, the first is taken to contain the others.
+// overwritten returns the written keys that are missing from the tree. Of consecutive missing keys it returns only the first, which
+// presumably contains the others.
 func overwritten(root *Node, written []*Node) (out []*Node) {
 	kept := map[contract.Pos]bool{}
 	for n := range root.All() {

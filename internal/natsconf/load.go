@@ -14,16 +14,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Bounds of one configuration. The server has none, so exceeding one is an error of [Load] and not a refusal.
+// Limits of one configuration. The server has no such limits, so exceeding one is an error of [Load] and not a refusal.
 const (
-	MaxBytes    = 16 << 20  // of one file
-	maxParsed   = 128 << 20 // bytes given to the parser in all
+	MaxBytes    = 16 << 20  // per file
+	maxParsed   = 128 << 20 // total bytes passed to the parser
 	maxIncludes = 64
 	maxValues   = 1 << 20 // after variables are expanded
 	maxNesting  = 64
 )
 
-// Options say what a configuration may refer to. With the zero value an include is an error and every variable is unknown.
+// Options give a configuration access to files and variables. With the zero value an include is an error and every variable is unknown.
 type Options struct {
 	Read  func(path string) ([]byte, error) // reads an included file or an operator JWT; see [ReadFile]
 	Env   func(name string) (string, bool)  // such as os.LookupEnv
@@ -42,7 +42,7 @@ type Config struct {
 	path  string
 	read  func(path string) ([]byte, error)
 	hider *strings.Replacer
-	files map[string][]byte // what readBeside has read
+	files map[string][]byte // cache of readBeside
 }
 
 // Load parses a configuration as nats-server does. Its error is a *contract.Problem that holds no secret.
@@ -74,8 +74,8 @@ type loader struct {
 	bytesLeft, valuesLeft int
 }
 
-// unit is one text for the parser. The parser would read includes and the environment itself, without bounds, and stop at the first
-// unset variable. So it gets placeholders for both, which convert resolves.
+// unit is one text for the parser. The parser would read includes and environment variables without limits, and stop at the first unset
+// variable. So both are replaced by placeholders, which convert resolves.
 type unit struct {
 	*loader
 	path     string
@@ -92,7 +92,7 @@ func (l *loader) file(path string, data []byte) (*Node, *contract.Problem) {
 	if len(data) > MaxBytes {
 		return nil, problem(contract.Pos{File: path}, "is too large", fmt.Sprintf("more than %d bytes", MaxBytes), "a configuration", "")
 	}
-	if text, _ := source.Text(path, data); len(text) != len(data) { // the server takes the mark for a part of the first key
+	if text, _ := source.Text(path, data); len(text) != len(data) { // the server reads a BOM as part of the first key
 		return nil, problem(contract.Pos{File: path, Line: 1, Col: 1}, "begins with a byte order mark: the server does not start", "",
 			"UTF-8 without one", "save it as UTF-8 without a byte order mark (BOM)")
 	}
@@ -139,7 +139,7 @@ func (u *unit) parse(text string) (m map[string]any, err error) {
 	return conf.ParseWithChecks(u.prelude + text)
 }
 
-// token is what conf.ParseWithChecks wraps every value in.
+// token is the wrapper that conf.ParseWithChecks puts around every value.
 type token interface {
 	Value() any
 	Line() int
@@ -157,7 +157,7 @@ func (u *unit) convert(v any, at contract.Pos, depth int) (*Node, *contract.Prob
 	case map[string]any:
 		for _, key := range contract.SortedKeys(v) {
 			if t, ok := v[key].(token); ok && t.Line() == 1 || key == u.mark {
-				continue // the prelude, or what an include left
+				continue // skip the prelude and the marker of an include
 			}
 			if p := u.addChild(n, key, v[key], depth); p != nil {
 				return nil, p
@@ -187,7 +187,7 @@ func (u *unit) addChild(n *Node, key string, v any, depth int) *contract.Problem
 	}
 	c.Key, n.Children = key, append(n.Children, c)
 	if u.bytesLeft -= len(c.Text()); n.List && len(c.Fields()) > 0 {
-		c.At = c.Children[0].At // the parser places a block of a list at its closing brace
+		c.At = c.Children[0].At // the parser gives a block in a list the position of its closing brace
 	}
 	if name, ok := strings.CutPrefix(c.Text(), u.mark+"$"); ok {
 		return u.variable(c, name, depth+1)
@@ -202,7 +202,7 @@ func (u *unit) addChild(n *Node, key string, v any, depth int) *contract.Problem
 	return u.copyValue(c, from, depth+1)
 }
 
-// charge counts one value against the bounds.
+// charge counts one value against the limits.
 func (l *loader) charge(at contract.Pos, size, depth int) *contract.Problem {
 	l.valuesLeft--
 	if l.bytesLeft -= size; l.bytesLeft < 0 || l.valuesLeft < 0 || depth >= maxNesting {
@@ -234,7 +234,7 @@ func (l *loader) variable(n *Node, name string, depth int) *contract.Problem {
 	}
 	var root *Node
 	if !slices.Contains(l.open, "$"+name) {
-		root, _ = l.text("$"+name, "value="+text) // its error would describe the value
+		root, _ = l.text("$"+name, "value="+text) // drop the error, which would quote the value
 	}
 	if len(root.Fields()) == 0 {
 		return problem(n.At, "a variable", "$"+name+", whose value in the environment the server cannot parse", "a value",

@@ -99,7 +99,7 @@ func plain(n *Node) any {
 	return n.Value
 }
 
-// The tree, and the text that is written from it, hold what the server's parser reads from the files.
+// The tree, and the text written from it, equal what the server's parser reads from the files.
 func TestTreeEqualsTheParsers(t *testing.T) {
 	t.Setenv("NATSCONF_LIST", "[a, $NATSCONF_WORD]")
 	t.Setenv("NATSCONF_WORD", "b")

@@ -15,12 +15,12 @@ type Node struct {
 	Name     string // the main spelling of Key, in lower case; an element has the name of its list
 	At       contract.Pos
 	Value    any     // string, int64, float64, bool or time.Time; nil for a block or a list
-	Children []*Node // of a block, sorted by position, or of a list
+	Children []*Node // entries of a block, sorted by position, or elements of a list
 	List     bool
 	Parent   *Node
 	Used     bool // another value refers to this one as a variable
 	FromEnv  bool // the value comes from an environment variable
-	Unset    bool // that variable is not set here; Value is "$NAME"
+	Unset    bool // the environment variable is not set here; Value is "$NAME"
 	Shadowed bool // the block has this key in another spelling too, and Get returns that one
 }
 
@@ -97,8 +97,8 @@ func (n *Node) sameValue(o *Node) bool {
 
 func (n *Node) within(outer *Node) bool { return n != nil && (n == outer || n.Parent.within(outer)) }
 
-// spellings lists, by the name of a block, the keys that are looked up in it and have several spellings. The main one stands first.
-// "/" is the top level, and "accounts/" an entry of accounts.
+// spellings lists, for each block, the keys that have several spellings, with the main spelling first. The block "/" is the top level, and
+// "accounts/" is an entry of accounts.
 var spellings = parseSpellings(map[string]string{
 	"/": `host,net mappings,maps leafnodes,leaf websocket,ws trusted,trusted_keys http_port,monitor_port store_dir,storedir
 		operator,operators,roots,root,root_operators,root_operator resolver,account_resolver,accounts_resolver

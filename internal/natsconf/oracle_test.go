@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// grant is one user as the broker holds it, and as the audit reads it.
+// grant has one user's settings, in a form that both the server's options and this package can be converted to.
 type grant struct {
 	Account                              string
 	PubOpen, SubOpen                     bool
@@ -23,7 +23,7 @@ type grant struct {
 	ConnTypes                            []string
 }
 
-// serverGrants is what nats-server makes of a configuration.
+// serverGrants returns the users that nats-server reads from a configuration.
 func serverGrants(t *testing.T, o *natsserver.Options) map[string]grant {
 	t.Helper()
 	out := map[string]grant{}
@@ -57,7 +57,7 @@ func serverGrants(t *testing.T, o *natsserver.Options) map[string]grant {
 	return out
 }
 
-// loadedGrants is what this package reads of the same file.
+// loadedGrants returns the users that this package reads from it.
 func loadedGrants(t *testing.T, c *Config) map[string]grant {
 	t.Helper()
 	texts := func(list []*Node) (out []string) {
@@ -91,7 +91,7 @@ type confMaker struct {
 
 func (m *confMaker) pick(list ...string) string { return list[m.IntN(len(list))] }
 
-// key spells a key in one of its ways, in some case.
+// key returns a random spelling of a key, in random case.
 func (m *confMaker) key(block, name string) string {
 	all := []string{name}
 	for spelling, of := range spellings[block] {
@@ -238,8 +238,7 @@ func (m *confMaker) config() string {
 	return b
 }
 
-// TestConfigurationsAsTheServerReadsThem: for configurations in every spelling, the audit's users and permissions are those of
-// the server.
+// For configurations in every spelling, this package reads the same users and permissions as the server.
 func TestConfigurationsAsTheServerReadsThem(t *testing.T) {
 	t.Parallel()
 	users, refused := 0, 0

@@ -14,7 +14,7 @@ var (
 	quoted       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'`)
 	unknownField = regexp.MustCompile(`(?i)unknown field`)
 	badSubject   = regexp.MustCompile(`^(subject|queue) .* is not a valid`)
-	// The server reports a blockReason at a random key of the block, and a lateReason or a globalReason at no useful position.
+	// The server reports a blockReason at a random key of the block. It gives no useful position for a lateReason or a globalReason.
 	blockReason = regexp.MustCompile(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
 		`|duplicate remote|Remote leafnode can not have both|Detected )`)
 	lateReason   = regexp.MustCompile(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
@@ -23,7 +23,7 @@ var (
 		"float64", "a fraction", "time.Time", "a date", "string", "a string", "bool", "true or false")
 )
 
-// rewrites remove from a reason what may be secret, and what depends on the order in which the server reads.
+// rewrites remove the parts of a server error that may be secret or that depend on map order.
 var rewrites = []struct {
 	from *regexp.Regexp
 	to   string
@@ -35,7 +35,7 @@ var rewrites = []struct {
 	{regexp.MustCompile(`(?s).*import forms a cycle.*`), "accounts: an import forms a cycle"},
 }
 
-// topics lead from a word of a reason without a position to the top-level key that it is about. The first match counts.
+// topics maps words in a server error without a position to the top-level key that the error is about. The first match wins.
 var topics = [][2]string{{"no_auth_user", "no_auth_user"}, {"mqtt", "mqtt"}, {"leaf ", "leafnodes"}, {"websocket", "websocket"},
 	{"cookie", "websocket"}, {"gateway", "gateway"}, {"cluster", "cluster"}, {"leaf", "leafnodes"}, {"sentinel", "default_sentinel"},
 	{"resolver", "resolver"}, {"on the system", "accounts"}, {"system", "system_account"}, {"system", "system"}, {"operator", "operator"},
@@ -43,7 +43,7 @@ var topics = [][2]string{{"no_auth_user", "no_auth_user"}, {"mqtt", "mqtt"}, {"l
 	{"https", "https"}, {"store_dir", "store_dir"}, {"jetstream", "jetstream"}, {"domain", "jetstream"},
 	{"not have a", "authorization"}, {"callout", "authorization"}, {"account", "accounts"}}
 
-// refusal gives an error of the server its position and its final wording. w wrote the text that the server read.
+// refusal converts a server error to a Refusal, with its position and final wording. w wrote the text that the server read.
 func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refusal {
 	var r Refusal
 	if m := placed.FindStringSubmatch(said); m != nil {
@@ -64,7 +64,7 @@ func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refus
 	case badSubject.MatchString(said):
 		entry := findQuoted(said, index, func(n *Node) bool { return w.written[n] && isEntry(n) })
 		r.Node, r.relation = cmp.Or(entry, r.Node, c.Root), entry == nil
-		delete(w.written, entry) // the same error again is about the next such entry
+		delete(w.written, entry) // so that a repeat of this error finds the next such entry
 	case strings.HasSuffix(said, "import forms a cycle"):
 		r.Node, r.relation = c.locate(r.Reason, index), true
 	case r.Node == nil || lateReason.MatchString(said) || globalReason.MatchString(said):
@@ -74,7 +74,7 @@ func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refus
 			r.Node = r.Parent
 		}
 	}
-	r.Reason = c.Hide(quoted.ReplaceAllStringFunc(r.Reason, func(q string) string { // Hide does not know a secret with escapes
+	r.Reason = c.Hide(quoted.ReplaceAllStringFunc(r.Reason, func(q string) string { // unquote first: Hide would miss an escaped secret
 		if text, err := strconv.Unquote(q); err == nil && q[0] == '"' {
 			return strconv.Quote(c.Hide(text))
 		}
@@ -96,7 +96,7 @@ func isEntry(n *Node) bool {
 	return false
 }
 
-// locate finds the value that a reason is about: one that it quotes, or else the top-level key that it mentions.
+// locate finds the value that a server error is about: a value that it quotes, or else the top-level key that it mentions.
 func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	words, topic := strings.ToLower(quoted.ReplaceAllString(said, "")), c.Root
 	for _, t := range topics {
@@ -118,7 +118,8 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	}), topic)
 }
 
-// findQuoted returns the first acceptable value that equals a text which the reason quotes, after "got" if it has that.
+// findQuoted returns the first accepted node whose value is quoted in a server error. If the error contains ", got ", only quotes after
+// that count.
 func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) *Node {
 	for _, q := range quoted.FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
 		text, err := strconv.Unquote(q)
@@ -132,7 +133,7 @@ func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) 
 	return nil
 }
 
-// index lists the nodes by their value, and accounts and store_dir by their key.
+// index maps each value to its nodes. Accounts and store_dir are indexed by key instead.
 func (c *Config) index() map[string][]*Node {
 	out := map[string][]*Node{}
 	for n := range c.Root.All() {

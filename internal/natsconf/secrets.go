@@ -33,8 +33,8 @@ func (n *Node) Secrets() (out []string) {
 // Hide replaces the configuration's secrets in a text, and any seed or JWT.
 func (c *Config) Hide(text string) string { return contract.Redact(c.hider.Replace(text)) }
 
-// newHider leaves out a secret that is short, all lower-case letters, or also the name of a user or account: masking it in names and
-// subjects would make them unreadable, and tell the reader what the secret is.
+// newHider returns a replacer that masks the configuration's secrets. It skips a secret that is short, all lower-case letters, or also the
+// name of a user or account. Masking such a word in names and subjects would make them unreadable and reveal the secret.
 func newHider(root *Node) *strings.Replacer {
 	var secrets, pairs []string
 	names := map[string]bool{}

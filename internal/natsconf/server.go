@@ -9,11 +9,12 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// Refusal is one reason for which the server does not read the configuration, or does not start with it.
+// Refusal is one reason why the server rejects the configuration or does not start.
 type Refusal struct {
-	*Node         // the value at fault; the root if there is no single one
+	*Node         // the invalid value; the root if no single value is at fault
 	Reason string // the server's words, without secrets
-	// relation is set if the reason is about several values or a missing one. Leaving out a wrong or unknown value can cause it.
+	// relation is set if the reason is about several values or a missing one. Such an error can be a side effect of dropping an invalid or
+	// unknown value.
 	relation bool
 	vague    bool // the server names only the block around the wrong value
 }
@@ -21,7 +22,7 @@ type Refusal struct {
 // maxRounds bounds how often the server reads one configuration.
 const maxRounds = 64
 
-// Refusals asks the server's option reader, and then runs the checks of the server's start. The result is sorted by position.
+// Refusals runs the server's option reader and then its startup checks. The result is sorted by position.
 func (c *Config) Refusals() []Refusal {
 	index := c.index()
 	opts, wrong, relations := c.options(index)
@@ -37,9 +38,9 @@ func (c *Config) Refusals() []Refusal {
 	return slices.CompactFunc(out, func(a, b Refusal) bool { return a.At == b.At && a.Reason == b.Reason })
 }
 
-// options runs the server's option reader. It ranges over maps and often stops at the first wrong value of a block, so one pass gives a
-// random part of the errors. Wrong values are therefore left out and the rest is read again, until no more are found. opts is nil if that
-// takes too long.
+// options runs the server's option reader. That reader ranges over maps and often stops at the first invalid value of a block, so one pass
+// returns a random subset of the errors. options therefore drops the invalid values and repeats until it finds no more. opts is nil if that
+// takes too many rounds.
 func (c *Config) options(index map[string][]*Node) (opts *server.Options, wrong, relations []Refusal) {
 	e := c.offline()
 	for round, read := 0, 0; round < maxRounds && read < 2*MaxBytes; round++ {
@@ -77,7 +78,7 @@ func readOptions(o *server.Options, text string) (said []string) {
 			said = append(said, fmt.Sprint(e))
 		}
 	} else if err != nil {
-		said = []string{"a value cannot be parsed"} // the parser's own words quote the text
+		said = []string{"a value cannot be parsed"} // the parser's own error would quote the text
 	}
 	return said
 }
@@ -93,7 +94,7 @@ func isDefinition(r Refusal) bool {
 	return r.Used && unknownField.MatchString(r.Reason) && r.Parent.Name != "tls"
 }
 
-// fromUnknown reports whether an error may come from the stand-in of an unset variable.
+// fromUnknown reports whether the placeholder of an unset variable may have caused an error.
 func fromUnknown(r Refusal) bool {
 	suspects := r.Items()
 	if r.vague || r.IsBlock() && r.Parent.Parent != nil {
@@ -102,7 +103,7 @@ func fromUnknown(r Refusal) bool {
 	return !unknownField.MatchString(r.Reason) && slices.ContainsFunc(suspects, (*Node).Unknown)
 }
 
-// innermost drops the errors about a block or list that holds a wrong value: that value, or its removal, may have caused them.
+// innermost drops the errors about a block or list that contains an invalid value. That value, or its removal, may have caused them.
 func innermost(wrong []Refusal) []Refusal {
 	outer := map[*Node]bool{}
 	for _, r := range wrong {
@@ -113,7 +114,8 @@ func innermost(wrong []Refusal) []Refusal {
 	return slices.DeleteFunc(wrong, func(r Refusal) bool { return outer[r.Node] })
 }
 
-// firstStage drops the errors about exports and imports if there are others: the server checks those only until it has met an error.
+// firstStage drops the errors about exports and imports if there are other errors. The server stops checking exports and imports after its
+// first error.
 func firstStage(all []Refusal) []Refusal {
 	if early := slices.DeleteFunc(slices.Clone(all), func(r Refusal) bool { return lateReason.MatchString(r.Reason) }); len(early) > 0 {
 		return early
@@ -121,7 +123,7 @@ func firstStage(all []Refusal) []Refusal {
 	return all
 }
 
-// duplicateUsers finds every repeated user. The server reports a random one, at the position of its list.
+// duplicateUsers finds every duplicate user. The server itself reports only a random one, at the position of its list.
 func (c *Config) duplicateUsers() (out []Refusal) {
 	seen := map[string]bool{}
 	for _, u := range c.Users() {
@@ -133,7 +135,7 @@ func (c *Config) duplicateUsers() (out []Refusal) {
 	return out
 }
 
-// complete reports whether every value that another one may depend on is known.
+// complete reports whether all values are known that other values may depend on.
 func (c *Config) complete() bool {
 	for n := range c.Root.All() {
 		if n.Unset && !c.isVariable(n) && !slices.Contains(neutralKeys, n.Name) {

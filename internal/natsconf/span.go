@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Span is the place of a value in the text of its file. The server's parser gives no byte offsets, so this file has a scanner of its
-// own. It expects text that the parser accepts; a caller that edits by spans must load the result again and compare.
+// Span is the byte range of a value in its file. The server's parser gives no byte offsets, so this file has its own scanner, which expects
+// text that the parser accepts. A caller that edits by spans must load the result again and compare.
 type Span struct {
 	File       string
 	Key        string // without quotes; "" for an element of a list
 	From       int    // offset of the key, or Start
-	Start, End int    // of the value, with its brackets or quotes
+	Start, End int    // offsets of the value, including its brackets or quotes
 	Children   []*Span
 }
 
@@ -35,7 +35,7 @@ func (s *scanner) skip(chars string) {
 	}
 }
 
-// until stops at the next of chars. With escapes, the character after a backslash does not count.
+// until advances to the next character in chars. If escapes is set, it skips a character after a backslash.
 func (s *scanner) until(chars string, escapes bool) {
 	for s.peek() != 0 && strings.IndexByte(chars, s.peek()) < 0 {
 		if escapes && s.peek() == '\\' {
@@ -47,11 +47,11 @@ func (s *scanner) until(chars string, escapes bool) {
 
 func (s *scanner) next() { s.at = min(s.at+1, len(s.text)) }
 
-// entries reads to the closing bracket, or for 0 to the end of the text.
+// entries scans up to the closing bracket, or to the end of the text if closing is 0.
 func (s *scanner) entries(closing byte) (out []*Span) {
 	between := blanks + ",;"
 	if closing == 0 {
-		between += "{}" // the top level may stand in braces
+		between += "{}" // the top level may be enclosed in braces
 	}
 	for s.skip(between); s.peek() != closing && s.peek() != 0; s.skip(between) {
 		if s.peek() == '#' || strings.HasPrefix(s.text[s.at:], "//") {
@@ -112,7 +112,7 @@ func (s *scanner) value(span *Span) {
 	span.End = s.at
 }
 
-// spanKey is the key under which a block of a skeleton holds its number.
+// spanKey is the key under which a skeleton stores the number of a block.
 const spanKey = "\x01span"
 
 // skeleton numbers the blocks and lists of texts. The parser then carries the numbers through includes and variables.
@@ -138,8 +138,9 @@ func (k *skeleton) of(file, text string) []byte {
 	return append(out, text[done:]...)
 }
 
-// Spans finds where the blocks and lists outside of lists are written, also behind a variable or in an included file. The children of
-// a list and of its span correspond. texts holds the files that c was loaded from, by path. A value that was not found has no entry.
+// Spans finds the source text of each block and list that is not inside a list, following variables and includes. The children of a list's
+// span correspond to the list's elements. texts maps each path that c was loaded from to its content. Values that were not found have no
+// entry.
 func (c *Config) Spans(texts map[string]string) map[*Node]*Span {
 	k, out := &skeleton{}, map[*Node]*Span{}
 	read := func(path string) ([]byte, error) { return k.of(path, texts[path]), nil }

@@ -10,7 +10,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 )
 
-// remoteResolver stands for a resolver whose accounts are in a directory or behind a URL.
+// remoteResolver is a stub for a resolver that keeps accounts in a directory or behind a URL.
 type remoteResolver struct {
 	server.MemAccResolver
 	readOnly bool
@@ -41,11 +41,11 @@ func (c *Config) start(o *server.Options) (err error) {
 	return cmp.Or(c.resolverError(o), c.startError(o), portError(o))
 }
 
-// resolverError repeats the server's checks of a resolver, which it cannot run without creating a directory or making a request.
+// resolverError reimplements the server's resolver checks. The originals would create a directory or make a request.
 func (c *Config) resolverError(o *server.Options) error {
 	r := c.Root.Get("resolver")
 	switch full := strings.EqualFold(r.Get("type").Text(), "full"); {
-	case r == nil && len(o.TrustedOperators) == 1 && o.TrustedOperators[0].AccountServerURL == "": // it would fetch an empty URL
+	case r == nil && len(o.TrustedOperators) == 1 && o.TrustedOperators[0].AccountServerURL == "": // the server would fetch an empty URL
 		return errors.New("operators require an account resolver to be configured")
 	case !storesAccounts(r.Get("type")):
 	case r.Get("dir").Text() == "":
@@ -82,7 +82,7 @@ func (c *Config) startError(o *server.Options) error {
 	return nil
 }
 
-// portError finds a port on which the server cannot listen on any machine.
+// portError reports an invalid port, or a port that two listeners share.
 func portError(o *server.Options) error {
 	hosts := []string{o.Host, o.HTTPHost, o.HTTPHost, o.Cluster.Host, o.Gateway.Host, o.LeafNode.Host, o.Websocket.Host, o.MQTT.Host}
 	ports := []int{o.Port, o.HTTPPort, o.HTTPSPort, o.Cluster.Port, o.Gateway.Port, o.LeafNode.Port, o.Websocket.Port, o.MQTT.Port}

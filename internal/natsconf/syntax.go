@@ -17,7 +17,7 @@ import (
 const (
 	endOfText  = "the end of the text"
 	hintClose  = "close every { [ and quote"
-	maxLocated = 1 << 20 // bytes of a text in which the column of an error is searched
+	maxLocated = 1 << 20 // size limit of a text in which the column of an error is searched
 )
 
 var (
@@ -27,13 +27,13 @@ var (
 	errorVariable = regexp.MustCompile(`^variable reference for '([^']*)'`)
 )
 
-// syntaxError rewrites an error of the parser. The parser quotes the text, which may be a password, so at most one punctuation
-// character of it is kept.
+// syntaxError rewrites a parser error. The parser quotes the text, which may be a password, so the result keeps at most one punctuation
+// character of the quote.
 func (u *unit) syntaxError(text string, err error) *contract.Problem {
 	at, said := contract.Pos{File: u.path}, err.Error()
 	if m := errorLine.FindStringSubmatch(said); m != nil {
 		line, _ := strconv.Atoi(cmp.Or(m[1:]...))
-		at.Line, at.Col = line-1, 1 // less the prelude
+		at.Line, at.Col = line-1, 1 // subtract the prelude's line
 	}
 	p := problem(at, "is not readable by the server", "", "a server configuration", "")
 	switch m := lexerReason.FindStringSubmatch(said); {
@@ -81,7 +81,7 @@ func hideRune(shown string) string {
 	return word + " another one"
 }
 
-// badVariable reports a reference that the file does not define and whose name is not that of an environment variable.
+// badVariable returns the error for a variable that the file does not define and that is not a valid environment variable name.
 func badVariable(at contract.Pos, text, name string) *contract.Problem {
 	if lines := strings.Split(text, "\n"); at.Line > 0 && at.Line <= len(lines) {
 		at.Col = max(1, 1+strings.Index(lines[at.Line-1], "$"+name))

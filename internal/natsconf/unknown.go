@@ -10,19 +10,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Unknown is something that the configuration refers to and that was not read.
+// Unknown is a variable or file that the configuration refers to and that is not available here.
 type Unknown struct {
 	At      contract.Pos
 	What    string // "$NAME", or the path of a file
-	Matters bool   // it may change who gets in, or with which permissions
+	Matters bool   // the value may affect logins or permissions
 }
 
-// neutralKeys are the keys whose value decides neither who may do what nor whether the server accepts another value.
+// neutralKeys lists the keys that affect neither permissions nor the validity of other values.
 var neutralKeys = strings.Fields(`password token key prev_key server_name store_dir host port listen http http_port advertise
 	client_advertise cluster_advertise cert_file key_file ca_file credentials pid_file log_file server_tags debug trace timeout dir
 	max_mem max_file max_memory_store max_file_store max_connections`)
 
-// accessKeys are the keys whose value decides who gets in, or with which permissions.
+// accessKeys lists the keys that affect logins or permissions.
 var accessKeys = strings.Fields(`authorization accounts accounts/ users permissions default_permissions publish subscribe allow deny
 	allow_responses no_auth_user default_sentinel exports imports mappings cluster gateway leafnodes websocket mqtt`)
 
@@ -49,7 +49,7 @@ func (c *Config) Unknowns() (out []Unknown) {
 	return out
 }
 
-// isVariable reports whether n defines a variable and is no setting as well.
+// isVariable reports whether n only defines a variable, and is not also a setting.
 func (c *Config) isVariable(n *Node) bool { return n.Used && (n.Parent != c.Root || !KnownKey(n.Key)) }
 
 // maxFiles bounds how many operators and certificates of one configuration are read.
@@ -58,9 +58,9 @@ const maxFiles = 32
 // Operator is an entry of the operator key.
 type Operator struct {
 	*Node
-	File    string // that holds the JWT; "" if the JWT stands in the configuration
+	File    string // the file with the JWT; "" if the JWT is inline
 	JWT     string // "" unless it is a valid operator JWT
-	Missing bool   // its file or variable is not here
+	Missing bool   // the file or variable is not available here
 }
 
 // Operators returns the operators that the configuration trusts.
@@ -80,7 +80,8 @@ func (c *Config) Operators() (out []Operator) {
 	return out
 }
 
-// readBeside reads a file that the server would open from its working directory: from ours, or else beside the configuration.
+// readBeside reads a file that the server would open relative to its working directory. It tries the current directory, then the directory
+// of the configuration.
 func (c *Config) readBeside(name string) (path string, data []byte) {
 	for _, path := range []string{name, filepath.Join(filepath.Dir(c.path), name)} {
 		data, tried := c.files[path]

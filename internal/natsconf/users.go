@@ -12,8 +12,8 @@ const (
 	DefaultSystemAccount = "$SYS"
 )
 
-// User is an entry of a users list. It is read from the tree, since the server's options have no positions and are incomplete for a
-// refused file.
+// User is an entry of a users list. It comes from the tree, because the server's options have no positions and are incomplete for a refused
+// file.
 type User struct {
 	*Node
 	ID          *Node  // the nkey or the user name

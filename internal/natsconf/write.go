@@ -16,13 +16,13 @@ var (
 	certificateKeys = []string{"cert_file", "key_file", "ca_file", "certs", "certificates", "cert_store"}
 )
 
-// anyUserKey stands for an nkey that comes from an unset variable.
+// anyUserKey is the placeholder for an nkey that comes from an unset variable.
 const anyUserKey = "UB7CYI7YCFENORTGM6BC42LSRNZTZ2TEEHAOA26SR4OI3EAFCIGGEHSM"
 
-// edits maps a value to what the server reads in its place; nil leaves the value out.
+// edits maps a node to the value that the server reads instead. A nil value omits the node.
 type edits map[*Node]any
 
-// offline returns the edits with which the server's option reader touches no file.
+// offline returns the edits that keep the server's option reader from opening files.
 func (c *Config) offline() edits {
 	e := edits{}
 	for n := range c.Root.All() {
@@ -33,7 +33,7 @@ func (c *Config) offline() edits {
 		case p == c.Root && n.Name == "operator" && n != p.Get("operator"):
 			e[n] = nil
 		case (p.Name == "tls" || p.Name == "resolver_tls") && slices.Contains(certificateKeys, n.Name):
-			// The server refuses half a pair before it opens anything.
+			// Keep a certificate without a key, or the reverse: the server refuses that before it opens a file.
 			if half := n.Name == "cert_file" && p.Get("key_file") == nil || n.Name == "key_file" && p.Get("cert_file") == nil; !half {
 				e[n] = nil
 			}
@@ -108,7 +108,7 @@ func quoteKey(key string) string {
 
 var escaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\x00", `\x00`)
 
-// Literal writes a single value as the parser reads it.
+// Literal formats a single value in the syntax of a configuration.
 func Literal(value any) string {
 	switch v := value.(type) {
 	case string:

@@ -1,5 +1,5 @@
-// Package junittest holds JUnit documents against what the schema of Ant (JUnit.xsd) and that of Jenkins (jenkins-junit.xsd) both
-// accept. Tests of what writes such documents share it; the product links none of it.
+// Package junittest validates JUnit documents against the schemas of both Ant (JUnit.xsd) and Jenkins (jenkins-junit.xsd). Only tests use
+// it.
 package junittest
 
 import (
@@ -14,8 +14,8 @@ import (
 	"unicode/utf8"
 )
 
-// grammar has of each element its required attributes, and its children in order: "?" for one that may be left out, "*" for any
-// number, "|" for one of several.
+// grammar lists the required attributes and the ordered children of each element. "?" marks an optional child, "*" any number, and "|" a
+// choice.
 var grammar = map[string]struct {
 	attrs    []string
 	children []string
@@ -37,10 +37,10 @@ type Element struct {
 	Name     string
 	Attrs    map[string]string
 	Children []*Element
-	Text     string // its own, without that of its children
+	Text     string // excludes the text of the children
 }
 
-// Read reads a document with a strict decoder, which refuses what XML 1.0 cannot hold.
+// Read parses a document. It refuses characters that XML 1.0 forbids.
 func Read(data []byte) (*Element, error) {
 	if !utf8.Valid(data) {
 		return nil, errors.New("not UTF-8")
@@ -76,7 +76,7 @@ func Read(data []byte) (*Element, error) {
 	return top.Children[0], nil
 }
 
-// Faults lists where an element and those in it differ from the shape.
+// Faults lists the grammar violations of an element and its descendants.
 func (e *Element) Faults() []string {
 	want, ok := grammar[e.Name]
 	if !ok {
@@ -123,8 +123,8 @@ func (e *Element) order(children []string) []string {
 	return out
 }
 
-// Count is the number of cases of a document by what became of them: tests, failures, errors, skipped. It lists a suite whose own
-// counts differ, and two cases of one name.
+// Count returns the numbers of tests, failures, errors and skipped cases in a document. faults lists suites whose count attributes are
+// wrong, and duplicate case names.
 func (e *Element) Count() (all map[string]int, faults []string) {
 	outcomes := map[string]string{"failure": "failures", "error": "errors", "skipped": "skipped"}
 	all, seen := map[string]int{}, map[string]bool{}

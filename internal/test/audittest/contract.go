@@ -229,7 +229,7 @@ func testInvariants(t testing.TB) []*contract.Invariant {
 	}
 }
 
-// Placed places a contract in a topology, with the sample space main. The test fails if anything of it does not resolve later.
+// Placed places a contract in a topology, with the sample space main. The test fails at its end if the contract has collected problems.
 func Placed(t testing.TB, c *contract.Contract, topology string) *holder.Contract {
 	t.Helper()
 	placed, err := holder.NewContract(c, topology, "main")

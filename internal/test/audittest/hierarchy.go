@@ -18,11 +18,11 @@ type Hierarchy struct {
 	OperatorKey, AccountKey, SignerKey nkeys.KeyPair
 	Operator                           *jwt.OperatorClaims
 	Account                            *jwt.AccountClaims
-	Scope                              *jwt.UserScope // of SignerKey, after Scoped
+	Scope                              *jwt.UserScope // the scope of SignerKey, set by Scoped
 	User                               *jwt.UserClaims
 	UserSigner                         nkeys.KeyPair                   // SignerKey by default
 	AccountSigner                      nkeys.KeyPair                   // OperatorKey by default
-	Raw                                map[string]func(map[string]any) // edits of the JSON claims, by the keys of Files
+	Raw                                map[string]func(map[string]any) // edits of the JSON claims, keyed like the result of Files
 }
 
 // PublicKey returns the public key of a pair.

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Rendered returns the error and the report in every form, for tests that look for leaks.
+// Rendered returns the error and the report in every output format, for tests that look for leaked secrets.
 func Rendered(t *testing.T, r *audit.Report, err error) string {
 	t.Helper()
 	var b bytes.Buffer

@@ -98,7 +98,7 @@ func WorkerJSON(t *testing.T, c *contract.Contract, edit func(*compile.Permissio
 	return data
 }
 
-// Now is the clock of every test: after the credentials were made.
+// Now returns the audit time for tests. It is a minute ahead, so that new credentials are already valid.
 func Now() time.Time { return time.Now().Add(time.Minute) }
 
 // Compiled returns a scope and its permission set.
@@ -128,7 +128,7 @@ func Courier() map[string]any { return map[string]any{"route": "north"} }
 // Server returns parameters for the profile server.
 func Server() map[string]any { return map[string]any{"service": "calc", "epoch": "7"} }
 
-// User makes the claims that minting would make of a profile.
+// User returns the claims that minting would produce for a profile.
 func User(t testing.TB, c *contract.Contract, profile string, values map[string]any, edit ...func(*jwt.UserClaims)) *jwt.UserClaims {
 	t.Helper()
 	s, set := Compiled(t, c, profile, values)

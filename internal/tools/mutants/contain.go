@@ -7,10 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// gain is something that one permission set admits and another does not.
+// gain is an operation that one permission set admits and another does not.
 type gain struct {
 	dir     compile.Dir
-	queue   string // of a subscription; "" is none
+	queue   string // queue group of a subscription; "" for none
 	subject string
 }
 
@@ -21,9 +21,8 @@ func (g gain) String() string {
 	return string(g.dir) + " " + g.subject + " " + g.queue
 }
 
-// gained returns a subject that the set mutant admits at the broker and the set whole does not; false proves that whatever mutant
-// admits, whole admits too. Subscribing is decided by what is heard, once without a queue and once for every queue that an entry
-// names and one that none names.
+// gained returns an operation that mutant admits and whole does not. A false result proves that there is none. Subscriptions are compared
+// by the messages that they receive: without a queue, with each queue that an entry names, and with one other queue.
 func gained(mutant, whole *compile.PermissionSet) (gain, bool) {
 	m, w := permissions(mutant), permissions(whole)
 	if s, ok := outside(&m.Pub, &w.Pub, false, ""); ok {
@@ -37,14 +36,14 @@ func gained(mutant, whole *compile.PermissionSet) (gain, bool) {
 	return gain{}, false
 }
 
-// permissions reads a set as the broker reads the JWT that carries it.
+// permissions converts a set to the permissions that the server would read from its JWT.
 func permissions(set *compile.PermissionSet) subject.Permissions {
 	jwt := set.JWT()
 	perms, _ := subject.Read(subject.Texts{Allow: jwt.Pub.Allow, Deny: jwt.Pub.Deny}, subject.Texts{Allow: jwt.Sub.Allow, Deny: jwt.Sub.Deny})
 	return perms
 }
 
-// queues are no queue, those that the lists name, and one that they do not.
+// queues returns the queue groups to try: none, each one that the lists name, and one other.
 func queues(lists ...*subject.List) []string {
 	out := []string{"", "another"}
 	for _, l := range lists {
@@ -58,15 +57,15 @@ func queues(lists ...*subject.List) []string {
 	return slices.Compact(out)
 }
 
-// allowed is a pattern that admits an operation, less what queue entries withhold from it.
+// allowed is a pattern that admits an operation, minus the subjects that queue entries restrict.
 type allowed struct {
 	pattern subject.Pattern
 	except  []subject.Pattern
 }
 
-// outside returns a subject that list a admits and list b does not, for one queue: a's entries less a's denies, against the union of b's
-// entries and, apart, against b's denies and what b's queue entries withhold. Only the last may name a subject that another entry of b
-// with such exceptions admits: then a mutant counts that need not.
+// outside returns a subject that list a admits and list b does not, for one queue. It looks in three places: outside b's allow entries,
+// inside b's denies, and inside the subjects that b's queue entries restrict. The third search is conservative. It may return a subject
+// that another restricted entry of b admits, so that an equivalent mutant is counted.
 func outside(a, b *subject.List, sub bool, queue string) (string, bool) {
 	own, withheld := denies(a, sub, queue), denies(b, sub, queue)
 	var covering, plain, excepted []subject.Pattern
@@ -92,7 +91,7 @@ func outside(a, b *subject.List, sub bool, queue string) (string, bool) {
 	return "", false
 }
 
-// within returns a subject of p that one of the patterns of set matches and none of except does.
+// within returns a subject of p that matches a pattern in set and no pattern in except.
 func within(p subject.Pattern, set, except []subject.Pattern) (string, bool) {
 	for _, q := range set {
 		if hit, ok := subject.Intersect(p, q); ok {
@@ -104,7 +103,8 @@ func within(p subject.Pattern, set, except []subject.Pattern) (string, bool) {
 	return "", false
 }
 
-// admitted are the patterns of a list that admit an operation with a queue, each widened by what the broker over-admits.
+// admitted returns the patterns of a list that admit an operation with a queue. A final "*" of a subscribe entry is widened, as on the
+// server.
 func admitted(l *subject.List, sub bool, queue string) []allowed {
 	if len(l.Allow) == 0 && !l.AllowNone {
 		return []allowed{{pattern: ">"}}
@@ -113,7 +113,7 @@ func admitted(l *subject.List, sub bool, queue string) []allowed {
 	var out []allowed
 	for _, e := range l.Allow {
 		switch {
-		case !sub && e.Queue != "", // an invalid subject to the broker
+		case !sub && e.Queue != "", // the server treats this as an invalid subject
 			sub && queue == "" && e.Queue != "",
 			sub && e.Queue != "" && !subject.Covers(subject.Pattern(e.Queue), subject.Pattern(queue)):
 			continue
@@ -133,9 +133,9 @@ func admitted(l *subject.List, sub bool, queue string) []allowed {
 	return out
 }
 
-// restrictions are the queue entries that decide for a plain entry: every subscription that one of them matches needs its queue. Where
-// one covers the plain entry that admits no queue at all. Where one matches the very text of the entry, whose last token is ">" then, only
-// longer subjects can be subscribed to.
+// restrictions returns the queue entries that restrict a plain entry: a subscription that matches a queue entry must use that queue. all is
+// true if a queue entry covers the plain entry, which then admits no queue. If a queue entry matches the literal text of an entry that ends
+// in ">", only longer subjects can be subscribed to.
 func restrictions(l *subject.List, plain, wide subject.Pattern) (except []subject.Pattern, all bool) {
 	for _, e := range l.Allow {
 		switch {
@@ -149,12 +149,12 @@ func restrictions(l *subject.List, plain, wide subject.Pattern) (except []subjec
 	return except, false
 }
 
-// denied reports whether a deny refuses the SUB of that very text.
+// denied reports whether a deny refuses a SUB of exactly this text.
 func denied(text subject.Pattern, withheld []subject.Pattern) bool {
 	return slices.ContainsFunc(withheld, func(d subject.Pattern) bool { return d.Matches(string(text)) })
 }
 
-// denies are the patterns that a list denies to an operation with a queue.
+// denies returns the deny patterns of a list that apply to an operation with a queue.
 func denies(l *subject.List, sub bool, queue string) []subject.Pattern {
 	var out []subject.Pattern
 	for _, e := range l.Deny {

@@ -29,13 +29,13 @@ func list(allow, deny []string) compile.List {
 	return l
 }
 
-// TestGained: what a set admits beyond another, with what over-admission, queues and denies do to it.
+// gained accounts for final wildcards, queues and denies.
 func TestGained(t *testing.T) {
 	type pair struct{ allow, deny []string }
 	for name, c := range map[string]struct {
 		sub           bool
 		mutant, whole pair
-		want          string // "" : nothing is gained
+		want          string // "" if nothing is gained
 	}{
 		"the same":                     {false, pair{[]string{"a.b"}, nil}, pair{[]string{"a.b"}, nil}, ""},
 		"wider":                        {false, pair{[]string{"a.*"}, nil}, pair{[]string{"a.b"}, nil}, "pub a.any"},
@@ -76,9 +76,8 @@ func TestGained(t *testing.T) {
 	}
 }
 
-// TestGainedAgainstDecisions holds the proof to the broker's decisions on single operations, which package subject compares with the
-// broker: every subject of up to three tokens that one set lets publish or hear and the other does not must be known to it, and the
-// subject that it names must be such a one.
+// gained agrees with the decisions of package subject on single operations, for every subject of up to three tokens. It finds a gain
+// whenever one exists, and the subject that it returns is a real gain.
 func TestGainedAgainstDecisions(t *testing.T) {
 	subjects, texts := words(3, "a", "b"), words(3, "a", "b", "*", ">")
 	found := 0
@@ -116,7 +115,7 @@ func hears(p subject.Permissions, texts []string, s, queue string) bool {
 	})
 }
 
-// words are all subjects of up to n tokens.
+// words returns all subjects of up to n tokens.
 func words(n int, tokens ...string) []string {
 	last, out := []string{""}, []string{}
 	for range n {

@@ -11,16 +11,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// inContract puts a fault into what the contract declares beside its rows.
+// inContract is an attempt that changes a topology or resource of the contract.
 type inContract struct {
 	w        *world
-	gain     string             // what the fault itself gives; "": nothing
-	topology *contract.Topology // nil: that of the world
+	gain     string             // describes what the fault itself permits; "" for nothing
+	topology *contract.Topology // nil keeps the world's topology
 	resource *contract.Resource // a changed resource; nil: none
-	profiles []string           // whose sets the fault may change: it gives nothing where none of them admits more
+	profiles []string           // profiles whose sets may change; the fault is harmless if none of them admits more
 }
 
-// heldSet is what somebody holds in the faulty contract.
+// heldSet is a holder with its set in the faulty contract.
 type heldSet struct {
 	holder audit.Holder
 	set    *compile.PermissionSet
@@ -55,7 +55,7 @@ func (a inContract) judge(*judges) (outcome, error) {
 	return out, err
 }
 
-// wider returns the sets of the profiles that admit in their account what they did not without the fault, and what the first admits.
+// wider returns the sets that admit more with the fault than without it, and describes the gain of the first.
 func (a inContract) wider(faulty *world) (sets []heldSet, gain string, err error) {
 	for _, b := range a.w.bases {
 		if !slices.Contains(a.profiles, b.profile.Name) || b.account != a.w.of(b.profile.Name).account { // each sample once
@@ -78,7 +78,8 @@ func (a inContract) wider(faulty *world) (sets []heldSet, gain string, err error
 	return sets, gain, nil
 }
 
-// whole is what the sample of a base has in its account in this world: nothing where it has no credential there.
+// whole returns this world's set for the profile, sample and account of b. The set is empty if the profile has no credential in that
+// account.
 func (w *world) whole(b *base) *compile.PermissionSet {
 	for _, o := range w.bases {
 		if o.profile == b.profile && o.sample == b.sample && o.account == b.account {
@@ -132,7 +133,7 @@ func (p *planner) placements() {
 	}
 }
 
-// holders are the profiles with a row that names a resource.
+// holders returns the profiles with a row that names a resource.
 func (p *planner) holders(resource string) []string {
 	var out []string
 	for _, profile := range contract.Sorted(p.w.c.Profiles) {
@@ -188,7 +189,7 @@ func (p *planner) setting(r *contract.Resource, key string, v setting) {
 	}
 	after := fmt.Sprintf("%s: %v", key, v.to)
 	a := inContract{w: p.w, gain: after, resource: &weak}
-	if v.stricter { // but what rows give may depend on it: a keyed read becomes one of the whole bucket
+	if v.stricter { // rows may depend on the setting: a keyed read can become a read of the whole bucket
 		a.gain, a.profiles = "", p.holders(r.ID)
 	}
 	p.add(mutant{row: r.ID, class: classSetting, file: r.Pos.File, before: key + ": " + before, after: after}, a)
@@ -196,20 +197,20 @@ func (p *planner) setting(r *contract.Resource, key string, v setting) {
 
 const keySubjects = "subjects"
 
-// setting is another value of a configuration key; a stricter one takes powers away only.
+// setting is a replacement value for a stream setting. A stricter value only removes powers.
 type setting struct {
 	to       any
 	stricter bool
 }
 
-// others are the values of the keys of a stream that are words.
+// enumValues lists the values of the stream settings that are enumerations.
 var others = map[string][]string{
 	"retention": {"limits", "interest", "workqueue"}, "discard": {"old", "new"}, "storage": {"file", "memory"}, "compression": {"none", "s2"},
 	"persist_mode": {"default", "async"},
 }
 
-// weaker are the other values of a protected key. A switch that denies is stricter when it is on, one that allows when it is off; of
-// every other key any change counts.
+// weaker returns the values to try for a protected key. Turning a deny_ switch on or an allow_ switch off is marked as stricter. Any other
+// change counts as weaker.
 func weaker(r *contract.Resource, key string) []setting {
 	switch have := r.Config[key].(type) {
 	case bool:

@@ -17,7 +17,7 @@ type change struct {
 
 const inboxPrefix = "_INBOX"
 
-// changes are the faults that widen one allow entry. epochs are the values that stand for an epoch in it.
+// changes returns the faults that widen one allow entry. epochs lists the tokens of the entry that are epochs.
 func changes(g *compile.Grant, epochs []string) []change {
 	tokens := g.Entry.Pattern.Tokens()
 	var out []change
@@ -55,7 +55,8 @@ func changes(g *compile.Grant, epochs []string) []change {
 	return out
 }
 
-// epochsOf are the values of the fields and parameters of one name in an input, where a template of the row names it.
+// epochsOf returns the values of all fields and parameters called name in the input. It returns nil if no template of the row uses that
+// name.
 func epochsOf(row *contract.Row, in compile.Input, name string) []string {
 	if !slices.ContainsFunc(templates(row), func(t contract.Template) bool {
 		return slices.ContainsFunc(t.Paths(), func(path []string) bool { return path[len(path)-1] == name })
@@ -67,7 +68,7 @@ func epochsOf(row *contract.Row, in compile.Input, name string) []string {
 	return out
 }
 
-// templates are those of an operation.
+// templates returns the templates of a row's operation.
 func templates(row *contract.Row) []contract.Template {
 	out := []contract.Template{row.Op.Subject, row.Op.Queue, row.Op.Name}
 	for _, t := range []*contract.Template{row.Op.Filter, row.Op.Key} {

@@ -1,12 +1,10 @@
-// Command mutants measures the audit: it puts one fault at a time into what the contracts that ship with the tool give, judges the
-// result as the audit would, and counts the faults that are found. Faults that the algebra proves to admit nothing more are listed
-// and not counted. It owns the faults and the proof; it holds no opinion of its own on what is a fault, and never compares a result with
-// the row that it came from.
+// Command mutants measures how many faults the audit finds. It injects one fault at a time into the permissions of the embedded contracts
+// and audits the result. Faults that provably admit nothing new are listed but not counted. Only the audit decides what is found: a result
+// is never compared with its row. Start in plan.go, which makes the mutants.
 //
 // Usage: mutants [-contract NAME] [-row ID] [-class CLASS] [-o FILE] [-v]
 //
-// The last line is "killed K of N". The exit code is 0 where all are killed, 3 where one survives, 1 where it could not run and 2 for
-// wrong flags.
+// The last line is "killed K of N". The exit code is 0 if all are killed, 3 if one survives, 1 if the run failed and 2 for wrong flags.
 package main
 
 import (
@@ -23,7 +21,6 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// options are the flags.
 type options struct {
 	contract, row, class string // "" is all
 	epoch                string // the name of the parameters and fields that hold an epoch

@@ -41,7 +41,7 @@ func measure(c *contract.Contract, o options, progress io.Writer) ([]result, err
 	return out, nil
 }
 
-// sound refuses a contract with an error of its own: what a mutant adds to it would not be seen.
+// requireClean returns an error if the contract has an error finding without any mutant. That finding would hide those of the mutants.
 func sound(w *world) error {
 	judge, err := audit.NewJudge(w.config())
 	if err != nil {
@@ -89,7 +89,7 @@ func judgeAll(list []*mutant) ([]result, error) {
 	return results, errors.Join(errs...)
 }
 
-// complete fails where a class or a row has no mutant: a count of nothing killed would look like all killed.
+// complete returns an error if a class or row has no mutant. Otherwise "0 of 0 killed" would look like success.
 func complete(contracts []*contract.Contract, classes []string, results []result) error {
 	var errs []error
 	for _, class := range classes {

@@ -25,35 +25,35 @@ const (
 	classSetting   = "setting-weakened"
 )
 
-// classes is the closed list, in the order of the report.
+// classes lists all classes, in the order of the report.
 var classes = []string{classDeny, classWiden, classEpoch, classTail, classQueue, classInbox, classProfile, classUntrusted, classUntagged,
 	classAccount, classPlacement, classProtect, classSetting}
 
-// declaredClasses are those of faults in no row.
+// declaredClasses lists the classes whose faults are not in a row.
 var declaredClasses = []string{classPlacement, classProtect, classSetting}
 
-// mutant is one fault put into what a contract gives. Each attempt puts it into another base: it is equivalent where all of them are.
+// mutant is one injected fault. Each attempt injects it into a different base. The mutant is equivalent if every attempt is.
 type mutant struct {
 	contract, topology string
 	row, class         string // row: its id, or the id of a resource or profile that the fault is in
-	file               string // where the row stands
-	profile            string // who holds the result
+	file               string // the file of the row
+	profile            string // the profile that gets the faulty set
 	before, after      string
 	attempts           []attempt
 }
 
-// attempt makes the result of a mutant and what stood there without it.
+// attempt injects a fault once and compares the result with the original.
 type attempt interface {
-	// judge returns what the mutant admits beyond the unmutated, "" where that is provably nothing, and the codes of the new errors.
+	// judge returns what the fault newly admits, and the codes of the errors that it causes.
 	judge(j *judges) (outcome, error)
 }
 
-// outcome of one attempt.
+// outcome is the result of one attempt.
 type outcome struct {
-	gain    string   // what is newly admitted; "" : nothing
-	codes   []string // of the new error findings
-	refused string   // why the compiler refuses the result, "" where it does not
-	lawful  string   // another sample of the profile that admits all of it, ""
+	gain    string   // the newly admitted operation; "" if there is provably none
+	codes   []string // codes of the new error findings
+	refused string   // the compiler's error, if it refuses the result
+	lawful  string   // another sample of the profile that admits all of the faulty set, or ""
 }
 
 // Verdicts on a mutant.
@@ -64,13 +64,13 @@ const (
 	equivalent = "equivalent"
 )
 
-// result is the verdict on a mutant with what shows it.
+// result is the verdict on a mutant, with its evidence.
 type result struct {
 	*mutant
 	verdict string
 	by      []string // codes that killed it
-	witness string   // what is newly admitted; of an equivalent why it is one; of a refused one what the compiler says
-	lawful  string   // of a survivor: the sample of the same profile that may hold all of it, ""
+	witness string   // the newly admitted operation, the proof of equivalence, or the compiler's error
+	lawful  string   // for a survivor, another sample of the profile that admits as much, or ""
 }
 
 // run tries the attempts until one is not equivalent.
@@ -102,16 +102,16 @@ func (m *mutant) proof() string {
 	return fmt.Sprintf("the sets with it admit nothing that those without it do not, in each of %d", len(m.attempts))
 }
 
-// inSet puts a fault into the set of a base, or of a holder who has no credential in the account yet.
+// inSet is an attempt that changes one permission set. The holder may have had no credential in the account before.
 type inSet struct {
 	w       *world
 	holder  audit.Holder
-	profile string // "" states none
+	profile string // "" for a credential without a profile
 	account string
-	whole   *compile.PermissionSet // without the mutant; nil: made of had
+	whole   *compile.PermissionSet // the set without the fault; if nil, it is built from had
 	had     []compile.Grant
 	grants  func() []compile.Grant
-	edit    func([]compile.Grant) []compile.Grant // of closed grants
+	edit    func([]compile.Grant) []compile.Grant // applied after the closing denies are added
 }
 
 func (a inSet) judge(j *judges) (outcome, error) {
@@ -137,7 +137,7 @@ func (a inSet) judge(j *judges) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
-	if a.whole == nil && len(found) > 0 { // the sets of the bases were found without any
+	if a.whole == nil && len(found) > 0 { // requireClean has already checked the sets of the bases
 		before, err := judge.Set(a.holder, whole)
 		if err != nil {
 			return outcome{}, err
@@ -151,8 +151,8 @@ func (a inSet) judge(j *judges) (outcome, error) {
 	return out, nil
 }
 
-// lawful names another sample of the profile that admits all that a set does: then no audit of the set alone can tell it from one that
-// was asked for, but only one that knows the parameters.
+// lawful returns another sample of the profile that admits everything that set does, or "". If there is one, an audit cannot detect the
+// fault without knowing the parameters.
 func (a inSet) lawful(set *compile.PermissionSet) string {
 	for _, b := range a.w.bases {
 		if b.profile.Name == a.profile && b.account == a.account {
@@ -164,7 +164,7 @@ func (a inSet) lawful(set *compile.PermissionSet) string {
 	return ""
 }
 
-// has reports whether a finding stood before the mutant.
+// hasFinding reports whether before contains a finding like f.
 func has(before []audit.Finding, f audit.Finding) bool {
 	return slices.ContainsFunc(before, func(b audit.Finding) bool { return b.Code == f.Code && b.Entry == f.Entry && b.Message == f.Message })
 }
@@ -178,7 +178,7 @@ func codesOf(found []audit.Finding) []string {
 	return slices.Compact(out)
 }
 
-// judges are one goroutine's, one for each world.
+// judges caches one audit.Judge per world. Each goroutine has its own.
 type judges struct {
 	byWorld map[*world]*audit.Judge
 }

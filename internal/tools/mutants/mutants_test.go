@@ -23,7 +23,7 @@ func tiny(t *testing.T) *contract.Contract {
 	return c
 }
 
-// verdicts are the verdicts on the mutants of a row and class in the first topology, by what was changed.
+// verdicts returns the verdict on each mutant of a row and class in the first topology, keyed by the change.
 func verdicts(t *testing.T, c *contract.Contract, row, class string) map[string]string {
 	t.Helper()
 	c.Topologies = c.Topologies[:1]
@@ -39,8 +39,7 @@ func verdicts(t *testing.T, c *contract.Contract, row, class string) map[string]
 	return out
 }
 
-// TestVerdicts: a fault that no invariant of the contract speaks of survives, the same one is killed once an invariant does, and one
-// that admits nothing more is proven equivalent.
+// A fault that no invariant covers survives, and is killed once an invariant covers it. A fault that admits nothing new is equivalent.
 func TestVerdicts(t *testing.T) {
 	t.Parallel()
 	fault := "reader pub $KV.tiny_a.user.* → held by reader"
@@ -86,7 +85,7 @@ func ofEntry(all map[string]string, prefix string) map[string]string {
 	return out
 }
 
-// TestReport: the last line counts, survivors are an error of their own, and two runs print the same.
+// The last line has the counts, survivors cause a distinct error, and two runs print the same.
 func TestReport(t *testing.T) {
 	t.Parallel()
 	o := options{contract: filepath.Join("..", "..", "..", "testdata", "tiny"), row: "LOG-WRITE", epoch: "epoch", verbose: true}
@@ -103,13 +102,13 @@ func TestReport(t *testing.T) {
 	if last := lines[len(lines)-1]; !strings.HasPrefix(last, "killed ") || strings.HasPrefix(last, "killed 0 ") {
 		t.Errorf("last line, got %q, want how many were killed", last)
 	}
-	o.row, o.class = "LOG-DENY-CREATE", classDeny // nothing counts: that is no success
+	o.row, o.class = "LOG-DENY-CREATE", classDeny // no mutant is counted, which must not be a success
 	if err := run(o, io.Discard, io.Discard); !errors.Is(err, errSurvivors) {
 		t.Errorf("nothing to kill, got %v, want an error", err)
 	}
 }
 
-// TestEveryRowHasMutants: in the contracts that ship, each class has mutants and so has each row.
+// In the shipped contracts, every class and every row has mutants.
 func TestEveryRowHasMutants(t *testing.T) {
 	t.Parallel()
 	contracts, err := load("")

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// planner makes the mutants of one world. The same fault in the same entry of a profile is one mutant, however many samples hold
-// the entry: they are its attempts.
+// planner makes the mutants of one world. If several samples of a profile have the same entry, a fault in it is one mutant with one attempt
+// per sample.
 type planner struct {
 	w     *world
 	epoch string
@@ -39,7 +39,7 @@ func plan(w *world, epoch string, keep func(row, class string) bool) []*mutant {
 	return p.list
 }
 
-// add keeps an attempt as one of a new mutant, or of one that it repeats.
+// add records an attempt, and creates its mutant if it is new.
 func (p *planner) add(m mutant, a attempt) {
 	if !p.keep(m.row, m.class) {
 		return
@@ -54,12 +54,12 @@ func (p *planner) add(m mutant, a attempt) {
 	p.list = append(p.list, &m)
 }
 
-// of is a mutant of a grant in its own profile.
+// mutantOf returns a mutant of a grant that stays in its own profile.
 func of(b *base, g *compile.Grant, class, after string) mutant {
 	return mutant{row: g.Row.ID, class: class, file: g.Row.Pos.File, profile: b.profile.Name, before: text(g), after: after}
 }
 
-// text is a grant as lists show it.
+// grantText formats a grant for the report.
 func text(g *compile.Grant) string { return entryText(g.Dir, g.Deny, g.Entry) }
 
 func entryText(dir compile.Dir, deny bool, e subject.Entry) string {
@@ -81,7 +81,7 @@ func (p *planner) entry(b *base, i int) {
 	}
 }
 
-// inBase is an attempt in the set of the base itself.
+// inBase returns an attempt that changes the base's own set.
 func (p *planner) inBase(b *base, grants func() []compile.Grant, edit func([]compile.Grant) []compile.Grant) inSet {
 	return inSet{w: p.w, holder: b.holder, profile: b.profile.Name, account: b.account, whole: b.set, grants: grants, edit: edit}
 }
@@ -97,7 +97,7 @@ func (p *planner) denyDropped(b *base, i int) {
 func (p *planner) closingDropped(b *base) {
 	closed, err := compile.Close(b.grants)
 	if err != nil {
-		return // the base compiled
+		return // cannot happen: the base has compiled before
 	}
 	for i := range closed {
 		g := &closed[i]
@@ -110,7 +110,7 @@ func (p *planner) closingDropped(b *base) {
 	}
 }
 
-// swaps gives one allow entry to other profiles, to nobody known, and to its own profile in other accounts.
+// swaps moves one allow entry to other profiles, to a credential without a profile, and to other accounts.
 func (p *planner) swaps(b *base, i int) {
 	g := &b.grants[i]
 	for _, to := range p.targets(b, g.Row) {
@@ -122,7 +122,7 @@ func (p *planner) swaps(b *base, i int) {
 		m.profile = to.Name
 		p.add(m, p.moved(b, i, to.Name, b.account))
 	}
-	if len(p.targets(b, g.Row)) > 0 { // a row that everybody has is nobody's duty
+	if len(p.targets(b, g.Row)) > 0 { // skip rows that every profile has
 		m := of(b, g, classUntagged, "held without a profile")
 		m.profile = ""
 		p.add(m, p.beside(b, i, inSet{account: b.account}, everybodys(b)))
@@ -135,7 +135,7 @@ func (p *planner) swaps(b *base, i int) {
 	}
 }
 
-// moved puts an entry beside what a profile holds in an account.
+// moved returns an attempt that adds an entry to a profile's grants in an account.
 func (p *planner) moved(b *base, i int, profile, account string) inSet {
 	a := inSet{profile: profile, account: account}
 	if to := p.w.in(profile, account); to != nil {
@@ -154,11 +154,11 @@ func (p *planner) beside(b *base, i int, a inSet, grants []compile.Grant) inSet 
 	return a
 }
 
-// everybodys are the grants that every profile has, such as an inbox of its own: what a holder brings into an account where it has
-// nothing else, so that what is found is not the lack of them.
+// commonGrants returns the grants that every profile has, such as its own inbox. A holder that is moved to a new account keeps them, so
+// that their absence causes no finding.
 func everybodys(b *base) []compile.Grant {
 	return slices.DeleteFunc(slices.Clone(b.grants), func(g compile.Grant) bool {
-		ownInbox := g.Row.Builtin && g.Row.Op.Kind == contract.OpSubscribe // the base gives each profile a row of its own for it
+		ownInbox := g.Row.Builtin && g.Row.Op.Kind == contract.OpSubscribe // the base contract gives each profile a separate inbox row
 		return !ownInbox && !slices.Contains(g.Row.Profiles, "*")
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// report prints the table of classes, the survivors and the last line; it returns whether all that count are killed.
+// report prints the survivors, the table of classes and the last line. It reports whether all counted mutants were killed.
 func report(w io.Writer, results []result, verbose bool) bool {
 	counts := map[string]map[string]int{}
 	total := map[string]int{}
@@ -70,7 +70,7 @@ func row(w io.Writer, name string, n map[string]int) {
 	fmt.Fprintf(w, "%-18s %8d %9d %9d %9d %11d\n", name, n[killed]+n[refused]+n[survived]+n[equivalent], n[killed], n[refused], n[survived], n[equivalent])
 }
 
-// line is a result as the lists show it.
+// line formats a result for the report.
 func (r *result) line() string {
 	holder := r.profile
 	if holder == "" {

@@ -6,14 +6,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// perTrust is how many profiles of each trust class are tried as holders of an entry that is not theirs.
+// perTrust sets how many profiles of each trust class receive an entry of another profile.
 var perTrust = []struct {
 	trust string
 	n     int
 }{{contract.TrustUntrusted, 3}, {contract.TrustSinglePurpose, 2}, {contract.TrustProvisioning, 1}, {contract.TrustSystem, 1}, {contract.TrustSealed, 1}}
 
-// targets picks profiles that do not hold a row, of every trust class, those with a credential in the account of the entry first.
-// Which ones depends on the row alone, so that the rows together try most profiles and each run tries the same.
+// targets picks profiles of every trust class that do not have the row, preferring those with a credential in the entry's account. The
+// choice depends only on the row. So all rows together cover most profiles, and every run picks the same.
 func (p *planner) targets(b *base, row *contract.Row) []*contract.Profile {
 	var out []*contract.Profile
 	for _, class := range perTrust {
@@ -34,7 +34,7 @@ func (p *planner) targets(b *base, row *contract.Row) []*contract.Profile {
 
 func pick(list []*contract.Profile, n int) []*contract.Profile { return list[:min(n, len(list))] }
 
-// rotate begins a list at a place that a text decides.
+// rotate rotates a list by the hash of a text.
 func rotate(list []*contract.Profile, by string) []*contract.Profile {
 	if len(list) == 0 {
 		return nil

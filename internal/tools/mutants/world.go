@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// world is a contract in one topology with what its profiles compile to.
+// world is a contract in one topology, with the compiled sets of its profiles.
 type world struct {
 	c        *contract.Contract
 	topology *contract.Topology
@@ -18,13 +18,13 @@ type world struct {
 	accounts []string
 }
 
-// base is what one sample of a profile holds in one account: what mutants are made of.
+// base is the unmutated set of one sample of a profile in one account.
 type base struct {
 	profile *contract.Profile
 	sample  string
 	input   compile.Input
 	account string
-	grants  []compile.Grant // as the rows give them, not closed yet
+	grants  []compile.Grant // the grants of the rows, without closing denies
 	set     *compile.PermissionSet
 	holder  audit.Holder
 }
@@ -70,7 +70,7 @@ func (w *world) sample(profile *contract.Profile, s compile.Sample) ([]*base, er
 	return out, nil
 }
 
-// seal closes and minimizes grants as the compiler does. An edit changes them in between.
+// seal closes and minimizes grants as the compiler does. If edit is set, it runs between the two steps.
 func (w *world) seal(profile, account string, grants []compile.Grant, edit func([]compile.Grant) []compile.Grant) (*compile.PermissionSet, error) {
 	closed, err := compile.Close(grants)
 	if err != nil {
@@ -84,12 +84,12 @@ func (w *world) seal(profile, account string, grants []compile.Grant, edit func(
 	return set, nil
 }
 
-// config is how the audit judges in this world.
+// config returns the audit configuration for this world.
 func (w *world) config() audit.Config {
 	return audit.Config{Contract: w.c, Topology: w.topology.Name, Space: w.space}
 }
 
-// errors judges a set. It leaves out what the profile's own rows waive permanently: that is there without a mutant, and kills none.
+// errors audits a set. It drops findings that the profile's rows waive permanently, because they exist without any mutant.
 func (w *world) errors(judge *audit.Judge, h audit.Holder, set *compile.PermissionSet) ([]audit.Finding, error) {
 	found, err := judge.Set(h, set)
 	for _, row := range w.c.Rows {
@@ -112,7 +112,7 @@ func (w *world) in(profile, account string) *base {
 	return nil
 }
 
-// of returns any base of a profile: the first.
+// of returns the first base of a profile, or nil.
 func (w *world) of(profile string) *base {
 	for _, b := range w.bases {
 		if b.profile.Name == profile {
