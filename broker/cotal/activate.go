@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Activate gives an alias that is new or retired a lifecycle with a new UID, at epoch 1. grants are the parameters of the
-// profile agent without those that say who it is. They are fixed for the lifecycle; [Plane.Grants] returns them.
+// Activate starts a lifecycle for a new or retired alias, with a new UID, at epoch 1. grants are the parameters of the profile agent,
+// except owner, actor and uid. They are fixed for the lifecycle; [Plane.Grants] returns them.
 func (p *Plane) Activate(ctx context.Context, op Op, who wire.Principal, grants Params) (wire.Holder, error) {
 	if err := checkPrincipal(who); err != nil {
 		return wire.Holder{}, err
@@ -26,7 +26,7 @@ func (p *Plane) Activate(ctx context.Context, op Op, who wire.Principal, grants 
 		}
 	}
 	r := request{Owner: who.Owner, Actor: who.Actor}
-	// A resumed operation has decoded its grants, and must encode them to the same bytes.
+	// A resumed operation decodes its grants and must encode them to the same bytes, so normalize them now.
 	if data, err := json.Marshal(grants); err != nil || json.Unmarshal(data, &r.Grants) != nil {
 		return wire.Holder{}, refuse(BadRequest, "the grants cannot be stored as JSON")
 	}
@@ -115,7 +115,8 @@ func (o *operation) createGate(ctx context.Context) error {
 	return err
 }
 
-// gateOpened tells a finished activation from a lost one, whose gate is retired at generation 0.
+// gateOpened reports whether the activation has opened its gate. If it lost the alias to another activation, its gate is retired at
+// generation 0 and gateOpened returns that error.
 func (o *operation) gateOpened(ctx context.Context) (bool, error) {
 	g, _, err := get[rows.Gate](ctx, o.p.auth, o.family().Gate)
 	if err == nil && g.State == rows.Retired && o.owns(g) {
@@ -165,7 +166,7 @@ func (o *operation) provision(ctx context.Context) error {
 	return o.p.config.Provisioner.Provision(ctx, agentParams(o.holder(), o.Grants))
 }
 
-// Grants returns what a lifecycle was activated with. It does not say whether the lifecycle is still current.
+// Grants returns the grants that a lifecycle was activated with. It does not check that the lifecycle is still current.
 func (p *Plane) Grants(ctx context.Context, h wire.Holder) (Params, error) {
 	if err := checkHolder(h); err != nil {
 		return nil, err

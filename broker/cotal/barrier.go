@@ -22,7 +22,7 @@ func (o *operation) family() rows.Family {
 	return rows.OfLifecycle(o.holder().LifecycleUID)
 }
 
-// stamp is how a gate or a head names this operation.
+// stamp returns the mark that this operation writes into a gate or a head.
 func (o *operation) stamp() rows.Op {
 	return rows.Op{ID: o.id, Kind: strings.TrimPrefix(o.kind, "instance-")}
 }
@@ -31,7 +31,7 @@ func (o *operation) owns(g rows.Gate) bool {
 	return g.Op.ID == o.id && g.Op.Kind == o.stamp().Kind && g.Generation == o.basis.Generation
 }
 
-// gateClosed says why a gate that is not open admits nothing.
+// gateClosed returns the error for a gate that is frozen or retired.
 func gateClosed(key string, g rows.Gate) error {
 	if g.State == rows.Retired {
 		return refuse(Expired, "%s was retired by operation %s", key, g.Op.ID)
@@ -39,13 +39,13 @@ func gateClosed(key string, g rows.Gate) error {
 	return refuse(Conflict, "%s is frozen by %s %s", key, g.Op.Kind, g.Op.ID).hint("ask again when that operation has finished")
 }
 
-// errStale answers a read that is older than a known write, as a deposed leader can give.
+// errStale is the error for a read that is older than a known write. A deposed leader can return such a row.
 func errStale(key string) error {
 	return refuse(Unavailable, "%s: the broker answered with an old row", key).hint("ask again")
 }
 
-// freeze closes the gate at the generation of the basis. If the gate has moved on, the last step of the operation decides
-// whether that was its own work.
+// freeze closes the gate at the generation that the operation started from. If the gate is at a later generation, the operation's last step
+// decides whether an earlier attempt moved it.
 func (o *operation) freeze(ctx context.Context) error {
 	key := o.family().Gate
 	_, err := update(ctx, o.p, key, func(g *rows.Gate, revision uint64) (bool, error) {
@@ -65,8 +65,8 @@ func (o *operation) freeze(ctx context.Context) error {
 	return err
 }
 
-// passed reports whether the gate has left this operation's freeze behind. It is asked after the freeze, so a gate that is
-// neither frozen by the operation nor past it can only be an old row.
+// passed reports whether this operation's freeze has ended. It is called after the freeze, so a gate that is neither frozen by the
+// operation nor past it is a stale read.
 func (o *operation) passed(g rows.Gate) (bool, error) {
 	if g.Generation <= o.basis.Generation && !o.owns(g) {
 		return false, errStale(o.family().Gate)
@@ -82,12 +82,12 @@ func (o *operation) gatePassed(ctx context.Context) (bool, error) {
 	return o.passed(g)
 }
 
-// whileFrozen is a step that is skipped once the gate has moved on, so that a late attempt cannot touch a successor.
+// whileFrozen returns a step that is skipped once the freeze has ended, so that a late attempt cannot affect a successor.
 func (o *operation) whileFrozen(name string, do func(context.Context) error) ledger.Step {
 	return ledger.Step{Name: name, Done: o.gatePassed, Do: do}
 }
 
-// leaveGate ends the freeze, unless that has been done.
+// leaveGate ends the freeze by applying change. It does nothing if the freeze has already ended.
 func (o *operation) leaveGate(ctx context.Context, change func(*rows.Gate)) error {
 	_, err := update(ctx, o.p, o.family().Gate, func(g *rows.Gate, _ uint64) (bool, error) {
 		if passed, err := o.passed(*g); err != nil || passed {

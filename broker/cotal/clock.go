@@ -14,11 +14,11 @@ import (
 )
 
 const (
-	clockAge  = 10 * time.Second // after which the broker is asked for the time again
-	rowMargin = 5 * time.Minute  // by which a row outlives its credential, for servers whose clocks differ
+	clockAge  = 10 * time.Second // how long a reading of the broker's clock is used
+	rowMargin = 5 * time.Minute  // how long a row outlives its credential, to allow for clock skew between servers
 )
 
-// brokerClock follows the clock that ends credentials and rows. Between readings it runs on the monotonic clock.
+// brokerClock tracks the broker's time, by which credentials and rows expire. Between readings it uses the local monotonic clock.
 type brokerClock struct {
 	nc      *nats.Conn
 	bucket  string
@@ -47,14 +47,14 @@ func (c *brokerClock) read(ctx context.Context, wait time.Duration) error {
 
 func (c *brokerClock) now(ctx context.Context) time.Time {
 	if time.Since(c.last.Load().local) > clockAge && c.reading.TryLock() {
-		_ = c.read(ctx, time.Second) // the last reading serves while the leader is away
+		_ = c.read(ctx, time.Second) // keep the last reading while there is no leader
 		c.reading.Unlock()
 	}
 	last := c.last.Load()
 	return last.broker.Add(time.Since(last.local))
 }
 
-// now is the time for deciding what has expired. It fails while the plane's clock and the broker's disagree.
+// now returns the time for expiry checks. It fails while the plane's clock and the broker's differ by more than MaxSkew.
 func (p *Plane) now(ctx context.Context) (time.Time, error) {
 	broker := p.clock.now(ctx)
 	now := p.config.Now()
@@ -65,8 +65,8 @@ func (p *Plane) now(ctx context.Context) (time.Time, error) {
 	return now, nil
 }
 
-// retention keeps a row until the broker itself considers the credential expired. A bearer root stays for ever: if its
-// revoked row vanished, the next exchange would create it again.
+// retention returns the TTL that keeps a row until its credential has expired by the broker's clock. A bearer root gets no TTL: if its
+// revoked row expired, the next exchange would create it again.
 func (p *Plane) retention(ctx context.Context, c rows.Cred) []ledger.Option {
 	if c.BearerRoot() {
 		return nil

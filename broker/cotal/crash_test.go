@@ -17,7 +17,7 @@ type operation struct {
 	scenario     func(*world) pt.Scenario
 }
 
-// operations are all that the plane does to lifecycles and instances, each with its writes in the order of SPEC 13.1.
+// operations lists every operation on lifecycles and instances, each with its writes in the order of SPEC 13.1.
 var operations = append([]operation{
 	{"activation", "intent uid gate lifecycle grants acl CREATE CREATE gate intent", func(*world) pt.Scenario {
 		return pt.Scenario{Do: activateAda, Durable: true}
@@ -122,7 +122,7 @@ func familiesOf(writes ...string) string {
 	return aclKey.ReplaceAllString(writeDetails.ReplaceAllString(strings.Join(writes, " "), ""), "acl")
 }
 
-// TestOrderOfWrites also kills operations in their middle, and again during the recovery.
+// TestOrderOfWrites also kills each operation halfway, and again during its recovery.
 func TestOrderOfWrites(t *testing.T) {
 	t.Parallel()
 	rig := pt.New(t, "single")

@@ -37,8 +37,8 @@ func (c Credential) key() (string, error) {
 	return rows.Cred{ID: c.ID, UID: c.LifecycleUID, Endpoint: c.Endpoint}.Key(), nil
 }
 
-// MintRoot returns the credential that a bearer of the lifecycle must name, valid at least until expires. Its id stays the
-// same until the next takeover (SPEC 10). The bearer may be handed out once MintRoot has succeeded.
+// MintRoot records the credential that the lifecycle's bearers must name, valid at least until expires. Its id stays the same until the
+// next takeover (SPEC 10). Hand out a bearer only after MintRoot has succeeded.
 func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expires time.Time) (Credential, error) {
 	seen, err := p.observeAt(ctx, h, epoch)
 	if err != nil {
@@ -54,7 +54,8 @@ func (p *Plane) MintRoot(ctx context.Context, h wire.Holder, epoch uint64, expir
 	return credentialOf(c), nil
 }
 
-// stampRoot is pinned to the incarnation: a slow exchange must not write its revoked root into a successor's head.
+// stampRoot writes the root's id into the head, unless the lifecycle or its epoch has changed: a slow exchange must not write a revoked
+// root into a successor's head.
 func (p *Plane) stampRoot(ctx context.Context, who wire.Holder, epoch uint64, id string) error {
 	_, err := updateRecord(ctx, p, minter(who, false), rows.HeadKey(who.Principal), func(h *rows.Head, _ uint64) (bool, error) {
 		if h.UID != who.LifecycleUID || h.Epoch != epoch || h.State != rows.Active {
@@ -106,8 +107,8 @@ func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, t
 	return credentialOf(c), nil
 }
 
-// Verify checks what a bearer claims against the ledger, as a login does (SPEC 10), and returns the row. It reads ID,
-// Principal, LifecycleUID and Endpoint. The bearer's signature is the caller's to check.
+// Verify checks a bearer's claims against the ledger, as a login does (SPEC 10), and returns the row. It uses only ID, Principal,
+// LifecycleUID and Endpoint. The caller must verify the bearer's signature.
 func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, error) {
 	key, err := claimed.key()
 	if err != nil {
@@ -128,7 +129,7 @@ func (p *Plane) Verify(ctx context.Context, claimed Credential) (Credential, err
 
 func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
 	if c.Endpoint == "" {
-		who, _ := wire.ParsePrincipal(c.Holder) // the schema has checked it
+		who, _ := wire.ParsePrincipal(c.Holder) // validated when the row was parsed
 		if h, err := p.current(ctx, wire.Holder{Principal: who, LifecycleUID: c.UID}); err != nil {
 			return err
 		} else if c.BearerRoot() && h.Root != c.ID {

@@ -14,7 +14,7 @@ type Mapping struct {
 	Revision uint64 // mappingRevision: the store's revision of the head
 }
 
-// Resolve returns the current mapping of an alias. One that is retiring or retired has none: the code is [Expired].
+// Resolve returns the current mapping of an alias. For a retiring or retired alias the error has the code [Expired].
 func (p *Plane) Resolve(ctx context.Context, who wire.Principal) (Mapping, error) {
 	h, revision, err := p.head(ctx, who)
 	if err == nil {
@@ -59,7 +59,7 @@ func (p *Plane) head(ctx context.Context, who wire.Principal) (rows.Head, uint64
 	return h, revision, err
 }
 
-// headOf reads the head of an alias, which must name that lifecycle, in any state.
+// headOf reads the head of an alias, and fails if it names another lifecycle. The lifecycle may be in any state.
 func (p *Plane) headOf(ctx context.Context, who wire.Holder) (rows.Head, error) {
 	h, _, err := p.head(ctx, who.Principal)
 	if err == nil && h.UID != who.LifecycleUID {
@@ -77,15 +77,15 @@ func (p *Plane) current(ctx context.Context, who wire.Holder) (rows.Head, error)
 	return h, checkActive(h)
 }
 
-// observed is an open gate and whom it mints for. An epoch moves only behind a frozen gate, so a compare-and-set of the
-// gate at this generation also proves the epoch.
+// observed is an open gate as a mint read it, with the principal that the gate belongs to. An epoch changes only while the gate is frozen,
+// so a compare-and-set of the gate at this generation also proves the epoch.
 type observed struct {
 	principal, uid, endpoint string // uid is the instance id if endpoint is set
 	generation, epoch        uint64
-	head                     rows.Head // of a lifecycle
+	head                     rows.Head // unset for an instance
 }
 
-// observe is the first step of a mint for a lifecycle.
+// observe reads the open gate of a current lifecycle. It is the first step of a mint.
 func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) {
 	if err := checkHolder(who); err != nil {
 		return observed{}, err
@@ -103,13 +103,13 @@ func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) 
 		return observed{}, refuse(Internal, "%s is active, and %s is missing", who.Principal, key).hint(hintDamage)
 	case g.State != rows.Open:
 		return observed{}, gateClosed(key, g)
-	case h.Epoch != g.Generation: // both begin at 1, and only a takeover moves either
+	case h.Epoch != g.Generation: // both start at 1, and only a takeover increments them
 		return observed{}, refuse(Conflict, "%s was taken over meanwhile", who.Principal).hint("ask again")
 	}
 	return observed{principal: who.Dot(), uid: h.UID, generation: g.Generation, epoch: h.Epoch, head: h}, nil
 }
 
-// observeAt also refuses any epoch but the current one.
+// observeAt is observe, but also fails unless epoch is the current one.
 func (p *Plane) observeAt(ctx context.Context, who wire.Holder, epoch uint64) (observed, error) {
 	seen, err := p.observe(ctx, who)
 	if err == nil && seen.epoch != epoch {

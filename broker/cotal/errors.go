@@ -36,7 +36,7 @@ var (
 	ErrUnfinished = errors.New("the operation is not finished")
 )
 
-// refusal is an error with a code and, perhaps, a hint.
+// refusal is an error with a code and an optional hint.
 type refusal struct {
 	error
 	code Code
@@ -56,7 +56,7 @@ func (r *refusal) hint(next string) *refusal { return &refusal{r.error, r.code, 
 
 const hintDamage = "something other than the plane wrote this row; restore the bucket from a backup"
 
-// causes gives codes to the errors of other packages. The first match applies.
+// causes maps the errors of other packages to codes and hints. The first match applies.
 var causes = []refusal{
 	{ledger.ErrMarker, Internal, hintDamage},
 	{ledger.ErrCorrupt, Internal, hintDamage},
@@ -101,5 +101,5 @@ func CodeOf(err error) Code {
 	return classify(err).code
 }
 
-// HintOf says what to do about an error of this package. It can be empty.
+// HintOf returns the suggested next step for an error of this package, or "".
 func HintOf(err error) string { return classify(err).next }

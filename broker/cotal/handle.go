@@ -13,8 +13,8 @@ const kindHandleRevocation = "handle-revocation"
 
 func handleWriter() writer { return writer{"handle-writer", Params{}} }
 
-// RegisterHandle verifies a chain, root first, and stores its last handle, which must be sturdy. Until then that handle confers
-// nothing. It can be repeated. For anyone but the operator, call [Plane.CheckIssuer] first.
+// RegisterHandle verifies a chain, root first, and stores its last handle, which must be sturdy. A sturdy handle grants nothing until it is
+// stored. The call is idempotent. Unless the operator is asking, call [Plane.CheckIssuer] first.
 func (p *Plane) RegisterHandle(ctx context.Context, chain [][]byte) error {
 	v, err := p.verifier(ctx)
 	if err != nil {
@@ -36,7 +36,8 @@ func (p *Plane) RegisterHandle(ctx context.Context, chain [][]byte) error {
 	return explain(p.storeHandle(ctx, h, chain[len(chain)-1]))
 }
 
-// checkSources refuses handles whose revocation has begun. That shows at the source gate first, and in the status last.
+// checkSources fails if the revocation of any of the handles has begun. It reads the source gates, because a revocation freezes the gate
+// first and writes the status last.
 func (p *Plane) checkSources(ctx context.Context, handles ...string) error {
 	for _, name := range handles {
 		if g, _, err := get[rows.SourceGate](ctx, p.auth, "srcgate."+name); err != nil {

@@ -11,7 +11,7 @@ import (
 
 const sessionEnd = "session cred epcred evict evict session"
 
-// handleOperations are the part of operations that concerns signers, handles and sessions.
+// handleOperations are the operations on signers, handles and sessions.
 var handleOperations = []operation{
 	handleOperation("signer", "signer signer", func(w *handleWorld) pt.Scenario {
 		return pt.Scenario{Setup: w.withSigners, Do: func(p *pt.Process) error { return errOf(p.AddSigner(p.Ctx, w.anchor("ben", "local.ben"))) }}
@@ -61,14 +61,15 @@ func handleOperation(name, writes string, scenario func(*handleWorld) pt.Scenari
 	return operation{name, writes, func(w *world) pt.Scenario { return scenario(&handleWorld{world: w}) }}
 }
 
-// sessionBarrier is a barrier of one party, which must end both halves.
+// sessionBarrier returns a case in which one party is taken over or retired, which must end both halves of the session.
 func sessionBarrier(name, state, writes string, do func(*handleWorld, *pt.Process) error) operation {
 	return handleOperation("session "+name, writes, func(w *handleWorld) pt.Scenario {
 		return pt.Scenario{Setup: w.withSession, Do: func(p *pt.Process) error { return do(w, p) }, Check: w.ended(state), Durable: true}
 	})
 }
 
-// opening is not resumed, since the grant is used up. Both halves are valid or neither is, and the sweep collects the rest.
+// opening interrupts OpenSession, which is never resumed because the grant is used up. Either both halves are valid or neither is, and the
+// sweep cleans up.
 func (w *handleWorld) opening() pt.Scenario {
 	var grant []byte
 	open := func(p *pt.Process) error { return errOf(p.OpenSession(p.Ctx, w.ben.root, grant)) }

@@ -158,7 +158,7 @@ func TestSignerAndHandleRecords(t *testing.T) {
 	wantRefusal(t, errOf(redeem(p, "3", w.ann, w.parent)), cotal.PermissionDenied, "valid only")
 }
 
-// interleave runs do, and all of rival before do's write number n. It reports whether do had that many writes.
+// interleave runs do, and runs rival to completion just before do's write number n. It reports whether do made that many writes.
 func interleave(t testing.TB, p *pt.Process, n int, rival, do func() error) (reached bool, err error) {
 	p.Before(func(string) {
 		if n--; n == -1 {
@@ -172,7 +172,7 @@ func interleave(t testing.TB, p *pt.Process, n int, rival, do func() error) (rea
 	return n < 0, err
 }
 
-// TestRevocationAtEveryWriteOfARedemption: the redemption fails, or it had passed the source gate and its credential is revoked.
+// Either the redemption fails, or it has passed the source gate and the revocation ends its credential.
 func TestRevocationAtEveryWriteOfARedemption(t *testing.T) {
 	w, p := newHandleWorld(t)
 	rival := w.Twin(t, p)
@@ -220,7 +220,7 @@ func TestLongRedemptionsRaceARevocation(t *testing.T) {
 			done.Go(func() {
 				for n := 0; ; n++ {
 					a, err := redeem(p, fmt.Sprint(worker, "-", n), w.ben, w.parent, leaf)
-					if n == 0 { // the control: before the revocation, all are released
+					if n == 0 { // control: before the revocation, every redemption succeeds
 						wantSame(t, "", cotal.CodeOf(err))
 						warm.Done()
 					}

@@ -65,7 +65,7 @@ func (w *handleWorld) withHandles(t testing.TB, p *pt.Process) {
 	pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent, w.child}))
 }
 
-// withRedeemed has Ann connected through the parent, and Ben through the child.
+// withRedeemed connects Ann through the parent handle, and Ben through the child.
 func (w *handleWorld) withRedeemed(t testing.TB, p *pt.Process) {
 	w.withHandles(t, p)
 	w.doom(t, pt.Must(redeem(p, "r", w.ann, w.parent))(t), pt.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
@@ -77,7 +77,7 @@ func (w *handleWorld) doom(t testing.TB, all ...cotal.Access) {
 	}
 }
 
-// use connects with the permissions and tags that a login would give. It signs by the real clock, since the rig's stands still.
+// use connects with the permissions and tags that a login would get. It signs with the real time, because the rig's clock is frozen.
 func (w *handleWorld) use(t testing.TB, a cotal.Access) *nats.Conn {
 	nc := pt.Must(w.Dial("space", a.Profile, a.Params))(t)
 	t.Cleanup(nc.Close)
@@ -99,7 +99,7 @@ func signerKey(name string) nkeys.KeyPair {
 	return key
 }
 
-// signAs signs a text after replacing pairs of old and new in it.
+// signAs applies edits, which are pairs of old and new text, and signs the result.
 func signAs(t testing.TB, key, text string, edits ...string) []byte {
 	return pt.Must(wire.Sign([]byte(strings.NewReplacer(edits...).Replace(text)), signerKey(key)))(t)
 }
@@ -129,7 +129,7 @@ func (w *handleWorld) childWith(t testing.TB, key string, edits ...string) []byt
 	return signAs(t, key, w.draft("ann", "child", w.ben), append(edits, `"v":1`, link)...)
 }
 
-// live is a live child at epoch 1, which needs no registration.
+// live returns a live child handle at epoch 1, which needs no registration.
 func (w *handleWorld) live(t testing.TB, key string, edits ...string) []byte {
 	return w.childWith(t, key, append(edits, `"sturdy":true`, `"sturdy":false,"epoch":1`, `"child"`, `"live"`)...)
 }
@@ -142,7 +142,7 @@ func revokeParent(p *pt.Process) error { return p.RevokeHandle(p.Ctx, opID("op")
 
 func stateOf(s pt.State, key string) string {
 	var row struct{ State string }
-	_ = json.Unmarshal([]byte(s[key]), &row) // an absent row has none
+	_ = json.Unmarshal([]byte(s[key]), &row) // an absent row leaves the zero value
 	return row.State
 }
 

@@ -36,7 +36,7 @@ func (p *Plane) instanceGate(ctx context.Context, i Instance) (rows.Gate, error)
 	return g, err
 }
 
-// observeInstance is the first step of a mint for an instance.
+// observeInstance reads the open gate of an instance at the given epoch. It is the first step of a mint.
 func (p *Plane) observeInstance(ctx context.Context, i Instance, epoch uint64) (observed, error) {
 	g, err := p.instanceGate(ctx, i)
 	switch {
@@ -52,8 +52,8 @@ func (p *Plane) observeInstance(ctx context.Context, i Instance, epoch uint64) (
 	return observed{principal: g.Principal, uid: i.ID, endpoint: i.Endpoint, generation: g.Generation, epoch: g.Epoch}, nil
 }
 
-// MintInstance is [Plane.MintStatic] for an instance. The JWT must be of the profile endpoint-serve, for the gate's principal.
-// generation is the gate's, read before the registration that the JWT's grants were compiled from.
+// MintInstance is [Plane.MintStatic] for an instance. The JWT must be of the profile endpoint-serve, for the gate's principal. Read
+// generation from the gate before reading the registration that the JWT's grants are compiled from.
 func (p *Plane) MintInstance(ctx context.Context, i Instance, epoch, generation uint64, userJWT string) (Credential, error) {
 	seen, err := p.observeInstance(ctx, i, epoch)
 	if err != nil {
@@ -95,7 +95,7 @@ func (o *operation) beginInstance(ctx context.Context) error {
 
 func (o *operation) outcomeKey() string { return "stage." + o.id + ".outcome" }
 
-// checkNoOutcome refuses the id of an old operation, whose outcome outlives its intent.
+// checkNoOutcome rejects the id of a finished operation. Its outcome row remains after its intent has expired.
 func (o *operation) checkNoOutcome(ctx context.Context) error {
 	_, revision, err := get[rows.Outcome](ctx, o.p.auth, o.outcomeKey())
 	if err == nil && revision != 0 {
@@ -124,8 +124,8 @@ func (o *operation) instanceRetirement() []ledger.Step {
 	}
 }
 
-// stageOutcome decides, once, where the gate reopens. An open gate names no operation, so the row also proves later that
-// this one held it.
+// stageOutcome stores the coordinates at which the gate will reopen; the first write wins. An open gate names no operation, so this row is
+// also the later proof that this operation held the gate.
 func (o *operation) stageOutcome(ctx context.Context, change func(*rows.Coordinates) error) (rows.Outcome, error) {
 	return update(ctx, o.p, o.outcomeKey(), func(out *rows.Outcome, revision uint64) (bool, error) {
 		if revision != 0 {

@@ -56,7 +56,7 @@ func TestReconcilerNeedsProofOfDeath(t *testing.T) {
 	w, p := newWorld(t)
 	w.withDeadRegistration(t, p)
 	key := "epgate.com_acme_billing." + billing.ID
-	w.Put(t, "auth", key, strings.Replace(w.State(t)[key], `"registration"}`, `"registration","successor":"99"}`, 1)) // nothing staged says so
+	w.Put(t, "auth", key, strings.Replace(w.State(t)[key], `"registration"}`, `"registration","successor":"99"}`, 1)) // forge a revision that no staged outcome has
 	before := w.State(t)
 	silent := w.Twin(t, p, func(c *cotal.Config) { c.Evictor = silentEvictor{c.Evictor} })
 	wantRefusal(t, silent.Reconcile(p.Ctx, billing), cotal.Unavailable, "cannot tell whether local.manager is gone")

@@ -53,9 +53,9 @@ func TestMintThatLosesTheGate(t *testing.T) {
 	w, p := newWorld(t)
 	twin := w.Twin(t, p)
 	meanwhile(t, p, "gate", func() error { return errOf(twin.MintRoot(twin.Ctx, w.ada, 1, w.inAnHour())) })
-	w.addStatic(t, p) // losing to another mint is no reason to give up
+	w.addStatic(t, p) // a mint retries after losing to another mint
 
-	// The gate was read as open, and the barrier cannot see the row.
+	// The mint has read the gate as open, and the barrier runs before the mint's row exists.
 	meanwhile(t, p, "cred", func() error { return w.takeover(twin) })
 	late := w.agent(t, "late", pt.UserKey("late"))
 	wantRefusal(t, errOf(p.MintStatic(p.Ctx, w.ada, 1, late.JWT)), cotal.Conflict, "generation 2, not 1")
@@ -88,7 +88,7 @@ func TestLateAttemptsSpareTheSuccessor(t *testing.T) {
 	retirer := func(p *pt.Process) error { return p.Retire(p.Ctx, opID("retirer"), w.ada) }
 	w.Twin(t, p).KillAfter(t, 1, loser)
 	w.Twin(t, p).KillAfter(t, 1, retirer)
-	w.Twin(t, p).KillAfter(t, 6, w.takeover) // all but the end of its intent
+	w.Twin(t, p).KillAfter(t, 6, w.takeover) // every write except the one that ends the intent
 	next := pt.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
 	nc := pt.Must(w.Connect(w.agent(t, "next", next.ID)))(t)
 
@@ -110,7 +110,7 @@ func TestNoTakeoverWithoutRevocationAndEviction(t *testing.T) {
 	wantRefusal(t, err, cotal.Unavailable, "n2 is silent")
 	wantSame(t, true, errors.Is(err, cotal.ErrUnfinished))
 
-	// Only that operation, asked by the same executor, moves the gate.
+	// Only the same operation, with the same executor, may move the gate.
 	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.Conflict, "frozen by takeover op")
 	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Conflict, "frozen by takeover op")
 	wantRefusal(t, p.Retire(p.Ctx, opID("other"), w.ada), cotal.Conflict, "frozen by takeover op")
@@ -125,7 +125,7 @@ func TestNoTakeoverWithoutRevocationAndEviction(t *testing.T) {
 func TestRetirementWaitsForObligations(t *testing.T) {
 	w, p := newWorld(t)
 	oblig := func(uid string) string { return "oblig." + uid + ".billing.local.bob." + pt.SomeID + ".1" }
-	w.Put(t, "records", oblig(pt.SomeID), `{"state":"provisional"}`) // of another lifecycle
+	w.Put(t, "records", oblig(pt.SomeID), `{"state":"provisional"}`) // another lifecycle's obligation must not matter
 	for value, code := range map[string]cotal.Code{
 		`{"state":"provisional"}`: cotal.FailedPrecondition, `{"state":"accepted"}`: cotal.FailedPrecondition,
 		`{"stream":"DM","seq":1}`: cotal.Internal, "DEL": cotal.Internal,
@@ -151,7 +151,7 @@ func TestSuccessorInheritsNothing(t *testing.T) {
 	w, p := newWorld(t)
 	send := func() { pt.Must(w.Admin("DM").Publish("cotal.main.inst.local.Ada.local.bob", nil))(t) }
 	send()
-	w.Twin(t, p).KillAfter(t, 11, w.retire) // all but the end of its intent
+	w.Twin(t, p).KillAfter(t, 11, w.retire) // every write except the one that ends the intent
 	wantSame(t, map[string]uint64{"DM": 1, "DLV": 0}, pt.Must(p.Show(p.Ctx, ada))(t).Frontier)
 	send()
 	next := pt.Must(p.Activate(p.Ctx, opID("next"), ada, nil))(t)

@@ -1,8 +1,8 @@
-// Package cotal is the authority plane of a Cotal space (SPEC 13.1): it activates, takes over and retires lifecycles,
-// and records every credential in a ledger before it is handed out.
+// Package cotal is the authority plane of a Cotal space (SPEC 13.1): it activates, takes over and retires lifecycles, and records every
+// credential in a ledger before it is handed out. Start in operation.go: its table of kinds names the steps of each operation.
 //
-// A [Plane] holds no key and signs nothing. Its caller signs credentials, and hands one out only after the plane has
-// recorded it. [CodeOf] gives the specification's code for every error.
+// A [Plane] holds no key and signs nothing. Its caller signs credentials, and hands one out only after the plane has recorded it. [CodeOf]
+// returns the specification's code for every error.
 package cotal
 
 import (
@@ -34,11 +34,11 @@ type Config struct {
 	Claim       Claim
 	Evictor     Evictor
 	Provisioner Provisioner
-	// RevokeKeys revokes users in their accounts and returns nil only when every server enforces that. It may be given a key
-	// again. If it is nil, the plane records no static credential, and refuses a barrier that meets one.
+	// RevokeKeys revokes users in their accounts, and returns nil only when every server enforces the revocation. It must be idempotent. If
+	// it is nil, the plane records no static credential, and an operation that has to revoke one fails.
 	RevokeKeys func(ctx context.Context, keys []UserKey) error
-	// Drain ends all work that is bound to a retiring lifecycle, and returns nil only when nobody that it has used for that can
-	// write any more (SPEC 13.1). It can be repeated. If it is nil, a retirement waits until others have ended the work.
+	// Drain ends all work that is bound to a retiring lifecycle. It returns nil only when the connections that it used for this can no
+	// longer write (SPEC 13.1). It must be idempotent. If it is nil, a retirement waits until the work has ended otherwise.
 	Drain func(ctx context.Context, opID, lifecycleUID string) error
 
 	Now      func() time.Time // time.Now if nil
@@ -58,14 +58,14 @@ type Claim interface {
 	Err() error
 	// Fence ends the claim. The plane calls it when the broker refuses a fenced write.
 	Fence(cause error)
-	// ScanLedger returns all rows of the auth bucket whose keys match a pattern, or an error: never a part of them.
-	// A deletion marker among them is [ledger.ErrMarker].
+	// ScanLedger returns all rows of the auth bucket whose keys match a pattern, or an error; never a partial result. A deletion marker
+	// causes [ledger.ErrMarker].
 	ScanLedger(ctx context.Context, pattern string) ([]ledger.Row, error)
 	// ScanRecords does the same for keys below "oblig." in the records bucket.
 	ScanRecords(ctx context.Context, pattern string) ([]ledger.Row, error)
 }
 
-// Evictor finds and drops connections. Both methods fail unless every server has answered. [evictor.Client] is one.
+// Evictor finds and drops connections. Both methods fail unless every server has answered. [evictor.Client] implements it.
 type Evictor interface {
 	// Evict drops the connections of a principal and verifies that they are gone. With tags in only, such as "uid:abc", it
 	// spares a connection that has a tag of such a name and none of the listed values.
@@ -73,11 +73,11 @@ type Evictor interface {
 	PrincipalLiveness(ctx context.Context, principal string, only ...string) (evictor.Verdict, error)
 }
 
-// Provisioner manages the durables and the ACL row of a lifecycle. params are those of the profile agent. Each method can be repeated.
+// Provisioner manages the durables and the ACL row of a lifecycle. params are those of the profile agent. All methods must be idempotent.
 type Provisioner interface {
-	Check(params Params) error // refuses parameters that no credential or durable can be made of
+	Check(params Params) error // rejects parameters that give no valid credential or durable
 	Provision(ctx context.Context, params Params) error
-	Frontiers(ctx context.Context, params Params) (map[string]uint64, error) // the last sequence of each stream that bounds it
+	Frontiers(ctx context.Context, params Params) (map[string]uint64, error) // returns the last sequence of each stream that the lifecycle reads
 	Remove(ctx context.Context, params Params) error
 }
 
@@ -99,7 +99,7 @@ type Plane struct {
 // keepIntents is how long the id of a finished operation is recognized.
 const keepIntents = 7 * 24 * time.Hour
 
-// Open connects and proves the shape of both buckets. Call [Plane.Resume] next.
+// Open connects and checks the configuration of both buckets. Call [Plane.Resume] next.
 func Open(ctx context.Context, c Config) (*Plane, error) {
 	if err := wire.ValidateSpace(c.Space); err != nil {
 		return nil, refuse(BadRequest, "%w", err)
@@ -160,14 +160,14 @@ func (p *Plane) connect(ctx context.Context, profile string, params Params) (*na
 	return nc, nil
 }
 
-// Close closes the plane's own connections. The claim stays with the caller.
+// Close closes the plane's own connections. It does not release the claim.
 func (p *Plane) Close() {
 	for _, nc := range p.conns {
 		nc.Close()
 	}
 }
 
-// held fails once this process is no longer the plane of its space.
+// checkClaim fails once this process has lost or released the claim on its space.
 func (p *Plane) held() error {
 	if err := p.config.Claim.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ledger.ErrFenced, err)

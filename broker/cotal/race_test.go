@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// hookedEvictor calls before ahead of each eviction, and fails with its error.
+// hookedEvictor calls its hook before each eviction, and fails if the hook does.
 type hookedEvictor struct {
 	cotal.Evictor
 	before func() error
@@ -34,7 +34,7 @@ func beforeEviction(f func() error) func(*cotal.Config) {
 	return func(c *cotal.Config) { c.Evictor = hookedEvictor{c.Evictor, f} }
 }
 
-// race is one round: callers mint for one lifecycle at once. Every fifth exchanges a root and logs in with it.
+// race is one round in which callers mint concurrently for one lifecycle. Every fifth caller mints a root and logs in with it.
 type race struct {
 	*world
 	p       *pt.Process
@@ -57,7 +57,7 @@ func (r *race) call(i int) (nc *nats.Conn, c cotal.Credential, err error) {
 	return nc, c, err
 }
 
-// start launches n callers and returns when so many of them have their answer.
+// start launches n callers, and returns when answered of them have finished.
 func (r *race) start(n, answered int) {
 	begin, done := make(chan struct{}), make(chan struct{}, n)
 	for i := range n {
@@ -79,7 +79,7 @@ func (r *race) start(n, answered int) {
 	}
 }
 
-// escaped runs when the barrier has revoked what its first list found. A mint that got past the freeze would be active now.
+// escaped fails if a mint got past the freeze. It runs after the barrier has revoked the rows of its first list.
 func (r *race) escaped() error {
 	r.callers.Wait()
 	status, err := r.p.Show(r.p.Ctx, r.who.Principal)
@@ -114,7 +114,7 @@ func (r *race) judge(t *testing.T) (lost int) {
 	return lost
 }
 
-// runRaces runs the control without a freeze, and then the rounds. Every other freeze comes over another connection.
+// runRaces runs a control round without a freeze, and then the rounds. Every second freeze uses another connection.
 func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 	w := &world{Rig: pt.New(t, "split")}
 	var current atomic.Pointer[race]
@@ -131,11 +131,11 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 			r.start(callers, callers)
 		case round%2 == 0:
 			r.start(callers, random.IntN(callers/10))
-		default: // the freeze waits on the wire
+		default: // the freeze is held back in the socket
 			meanwhile(t, barriers[1], "gate", func() error { r.start(callers, random.IntN(callers/10)); return nil })
 		}
 		_, err := barriers[round%2].Takeover(p.Ctx, opID("t"+name), r.who)
-		if errors.Is(err, ledger.ErrUnknown) { // the freeze was held back for longer than the store waits
+		if errors.Is(err, ledger.ErrUnknown) { // the freeze was held back until the store timed out
 			err = p.Resume(p.Ctx)
 		}
 		pt.OK(t, err)

@@ -22,8 +22,8 @@ const (
 // user JWT would survive its revocation.
 type Access struct {
 	Credential Credential
-	Profile    string // redeemed, session-caller or session-serve
-	Params     Params // of that profile, without space
+	Profile    string // "redeemed", "session-caller" or "session-serve"
+	Params     Params // the profile's parameters, except space
 }
 
 // Redemption asks for the credential that a handle confers.
@@ -33,7 +33,7 @@ type Redemption struct {
 	Chain     [][]byte      // signed handles, root first
 	Commands  wire.Registry // the registered commands; never take them from the presenter
 	TTL       time.Duration // 5 minutes if 0, at most an hour
-	// Check, if set, can refuse before anything is written, for example grants that no credential has room for.
+	// Check, if set, can reject the redemption before anything is written, for example because the grants do not fit a credential.
 	Check func(Access) error
 }
 
@@ -67,8 +67,8 @@ func (p *Plane) Redeem(ctx context.Context, r Redemption) (Access, error) {
 	return access, nil
 }
 
-// mintRedeemed reads the source gates once more after the mint. Safety does not need that: it keeps the holder of a handle that
-// was revoked meanwhile from getting a dead credential, or the advice to ask again.
+// mintRedeemed mints, and then reads the source gates again. This is not needed for safety. If the handle was revoked meanwhile, its holder
+// gets that error instead of a revoked credential or a hint to retry.
 func (p *Plane) mintRedeemed(ctx context.Context, seen observed, c rows.Cred) (rows.Cred, error) {
 	stored, err := p.mint(ctx, seen, c)
 	if err != nil && CodeOf(err) != Conflict {
@@ -109,7 +109,7 @@ func (p *Plane) confer(ctx context.Context, who presented, r Redemption) (rows.C
 	return c, conferral.Params, nil
 }
 
-// derivedID is a credential id that a repeated request finds again.
+// derivedID returns a deterministic credential id, so that a repeated request gets the same credential.
 func derivedID(kind, from string) string {
 	sum := sha256.Sum256([]byte(from))
 	return kind + "-" + hex.EncodeToString(sum[:16])

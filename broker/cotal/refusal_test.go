@@ -101,7 +101,7 @@ func TestDamagedRowsAreNeverAbsence(t *testing.T) {
 		{"auth", "epgate.com_acme_billing." + billing.ID, func() error { return registerBilling(p, "again", 2) }},
 		{"auth", "stage.birth.intent", func() error { return p.Resume(p.Ctx) }},
 		{"records", "lifecycle.local.Ada", func() error { return activateAda(p) }},
-		{"records", "uid." + uid, func() error { // a new process draws that UID first
+		{"records", "uid." + uid, func() error { // the first UID that a new process generates
 			return errOf(w.Twin(t, p).Activate(p.Ctx, opID("b"), biller, nil))
 		}},
 		{"auth", "cred." + uid + ".c", func() error { return w.retire(p) }},

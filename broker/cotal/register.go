@@ -12,7 +12,7 @@ import (
 
 var errNoOutcome = errors.New("no outcome is staged yet")
 
-// Revisions are the store revisions that a registration rests on.
+// Revisions are the store revisions of the records that a registration is based on.
 type Revisions struct {
 	Registration  uint64 `json:"registrationRevision"` // of the instance's service spec
 	NameAuthority uint64 `json:"nameAuthorityRevision"`
@@ -147,7 +147,7 @@ func (o *operation) registration() []ledger.Step {
 	}
 }
 
-// waitsForExecutor reports whether this is a registration that only its executor, or the reconciler, may move.
+// waitsForExecutor reports whether this is a registration that only its executor or [Plane.Reconcile] may continue.
 func (o *operation) waitsForExecutor(ctx context.Context) (bool, error) {
 	if o.kind != rows.Registration {
 		return false, nil

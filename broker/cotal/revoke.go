@@ -43,7 +43,7 @@ func (o *operation) revocation() []ledger.Step {
 	}}}
 }
 
-// existing reads credentials by key. One without a row was never released or has expired.
+// existing reads credentials by key. It skips keys without a row: such a credential was never released, or has expired.
 func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred, err error) {
 	for _, key := range keys {
 		if c, revision, err := get[rows.Cred](ctx, p.auth, key); err != nil {
@@ -55,12 +55,12 @@ func (p *Plane) existing(ctx context.Context, keys ...string) (creds []rows.Cred
 	return creds, nil
 }
 
-// revocation is what one call of revoke takes back.
+// revocation lists what one call of revoke ends.
 type revocation struct {
 	creds        []rows.Cred
-	sessions     []string // ids, beside those that creds derive from
-	sessionState string   // in which the sessions end, unless they have ended
-	also         eviction // beside the connections of creds
+	sessions     []string // session ids, in addition to the sessions that creds derive from
+	sessionState string   // the final state for sessions that are still open
+	also         eviction // connections to evict in addition to those of creds
 }
 
 type eviction struct {
@@ -68,8 +68,8 @@ type eviction struct {
 	only      []string
 }
 
-// revoke is the one way in which credentials end: sessions, rows, keys, connections, and last the sessions' marks.
-// It can be repeated. Rows that are already revoked count too, since their eviction may not have finished.
+// revoke is the only path by which credentials end. In order, it ends sessions, revokes rows and keys, evicts connections, and marks the
+// sessions as revoked. It is idempotent. Rows that are already revoked are included, since their eviction may not have finished.
 func (p *Plane) revoke(ctx context.Context, r revocation) error {
 	for _, c := range r.creds {
 		r.sessions = append(r.sessions, c.Sessions()...)
@@ -142,7 +142,7 @@ func (p *Plane) revokeRow(ctx context.Context, c rows.Cred) error {
 	return err
 }
 
-// revokeKeys keeps static credentials out. Their logins read no row.
+// revokeKeys revokes static credentials in their accounts. Revoking the row is not enough, because they connect without the callout.
 func (p *Plane) revokeKeys(ctx context.Context, creds []rows.Cred) error {
 	var keys []UserKey
 	for _, c := range creds {
@@ -166,8 +166,8 @@ func errNoKeyRevocation() error {
 	return refuse(FailedPrecondition, "this plane cannot revoke static credentials").hint("run a plane that can sign and push the accounts")
 }
 
-// evictions names the revoked connections as narrowly as their tags allow. A valid connection that is dropped comes back,
-// and the eviction could then not be verified.
+// evictions selects the revoked connections as narrowly as their tags allow. A valid client that is dropped by mistake reconnects, and the
+// eviction could then not be verified.
 func (r revocation) evictions() (all []eviction) {
 	const idsPerRequest = 28
 	if r.also.principal != "" {

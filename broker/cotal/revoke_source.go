@@ -7,11 +7,11 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 )
 
-// staleReads outlasts the moment in which a deposed leader still answers reads, which was measured at 0.2 s.
+// staleReads is longer than a deposed leader keeps answering reads, which was measured at 0.2 s.
 const staleReads = time.Second
 
-// revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all that derives from it.
-// Like revokeFamily it ends with a later list that finds nothing new.
+// revokeSource freezes the source gate of the handle <issuerKeyId>.<id>, then revokes and evicts all credentials derived from it. Like
+// revokeFamily, it lists again until it finds nothing new.
 func (p *Plane) revokeSource(ctx context.Context, handle string) error {
 	var unused bool // a mint creates the gate before its rows
 	_, err := update(ctx, p, "srcgate."+handle, func(g *rows.SourceGate, revision uint64) (bool, error) {
@@ -28,7 +28,7 @@ func (p *Plane) revokeSource(ctx context.Context, handle string) error {
 		if err != nil || len(creds) == 0 && !first {
 			return err
 		}
-		if len(creds) == 0 { // no eviction separates the two lists
+		if len(creds) == 0 { // no eviction will delay the second list, so wait here
 			select {
 			case <-time.After(staleReads):
 			case <-ctx.Done():

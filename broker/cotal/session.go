@@ -45,7 +45,7 @@ func (p *Plane) OpenSession(ctx context.Context, presenter Credential, grant []b
 
 const hintNewGrant = "ask the endpoint for a new grant"
 
-// createSession is the one use of a grant.
+// createSession stores the session's row, which uses up the grant.
 func (p *Plane) createSession(ctx context.Context, g *wire.SessionGrant) (rows.Session, error) {
 	return update(ctx, p, "session."+g.ID, func(s *rows.Session, revision uint64) (bool, error) {
 		if revision != 0 {
@@ -87,8 +87,8 @@ func (p *Plane) issueSession(ctx context.Context, s rows.Session, holder, servin
 	return c, err
 }
 
-// abandonSession ends a session that could not be opened, and leaves eviction and marks to the sweep. It ignores the marks,
-// because a close may have set them before the credentials had rows.
+// abandonSession ends a session that could not be opened, and revokes its rows; the sweep evicts later. It ignores the revocation marks,
+// because a concurrent close may have set them before the credentials had rows.
 func (p *Plane) abandonSession(ctx context.Context, s rows.Session) error {
 	if _, err := p.endSession(ctx, s.ID, rows.Closed); err != nil {
 		return err
@@ -100,8 +100,8 @@ func (p *Plane) abandonSession(ctx context.Context, s rows.Session) error {
 	return err
 }
 
-// AcceptSession returns the serving half of an active session. presenter is a credential of [Plane.MintInstance] for the very
-// instance that the session names, which the caller has authenticated. It writes nothing and can be repeated.
+// AcceptSession returns the serving half of an active session. presenter is an authenticated credential from [Plane.MintInstance], for the
+// instance that the session names. The call writes nothing and can be repeated.
 func (p *Plane) AcceptSession(ctx context.Context, presenter Credential, id string) (Access, error) {
 	s, c, err := p.party(ctx, presenter, id)
 	if err != nil {
@@ -123,7 +123,7 @@ func (p *Plane) AcceptSessionOf(ctx context.Context, i Instance, epoch uint64, i
 	return p.servingHalf(ctx, s)
 }
 
-// ErrOpening is in the error for a session whose redemption has not finished.
+// ErrOpening is wrapped by the error for a session whose redemption has not finished.
 var ErrOpening = errors.New("the session is issuing")
 
 func (p *Plane) servingHalf(ctx context.Context, s rows.Session) (Access, error) {
@@ -143,8 +143,8 @@ func (p *Plane) servingHalf(ctx context.Context, s rows.Session) (Access, error)
 	return sessionAccess(s, c), nil
 }
 
-// CheckParty succeeds if presenter is in force and is a root credential of the session's holder or serving instance, or one of
-// the session's own two.
+// CheckParty succeeds if presenter is valid and belongs to the session: it is a root credential of the holder or the serving instance, or
+// one of the session's two credentials.
 func (p *Plane) CheckParty(ctx context.Context, presenter Credential, id string) error {
 	_, _, err := p.party(ctx, presenter, id)
 	return explain(err)
@@ -178,7 +178,7 @@ func (p *Plane) session(ctx context.Context, id string) (rows.Session, error) {
 }
 
 func sessionAccess(s rows.Session, c Credential) Access {
-	who, _ := wire.ParsePrincipal(c.Principal) // the schema has checked it
+	who, _ := wire.ParsePrincipal(c.Principal) // validated when the row was parsed
 	params := Params{"endpoint": s.Endpoint, "sessionId": s.ID, "epoch": strconv.FormatUint(s.Epoch, 10),
 		"owner": who.Owner, "actor": who.Actor, "credential": c.ID}
 	if c.Endpoint != "" {

@@ -52,7 +52,8 @@ func (p *Plane) sweepSession(ctx context.Context, r ledger.Row) error {
 	return p.revoke(ctx, revocation{sessions: []string{s.ID}, sessionState: state})
 }
 
-// dueState returns the state in which a session must end, or "" if it goes on. A clock that has jumped ends none.
+// dueState returns the state in which a session must end now, or "" if it continues. No session expires while the plane's clock disagrees
+// with the broker's.
 func (p *Plane) dueState(ctx context.Context, s rows.Session) (string, error) {
 	if s.Ended() {
 		return s.State, nil

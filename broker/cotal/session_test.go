@@ -39,13 +39,13 @@ func (w *handleWorld) withServer(t testing.TB, p *pt.Process) {
 	w.serve(t, p)
 }
 
-// withSession has both halves connected.
+// withSession opens a session and connects both halves.
 func (w *handleWorld) withSession(t testing.TB, p *pt.Process) {
 	w.withServer(t, p)
 	w.doom(t, pt.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t)))(t), pt.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t))
 }
 
-// ended checks that the session is in one of these states, with both marks, and that no half is left.
+// ended returns a check that the session is in one of the states, has both revocation marks, and has no valid half.
 func (w *handleWorld) ended(states ...string) func(testing.TB, *pt.Process) {
 	return func(t testing.TB, p *pt.Process) {
 		t.Helper()
@@ -178,7 +178,7 @@ func TestSweepFinishesAFailedClose(t *testing.T) {
 	p := w.Start(t)
 	w.withSession(t, p)
 	failing := w.Twin(t, p, func(c *cotal.Config) { c.Evictor, c.MaxSkew = failingEvictor{}, time.Hour })
-	w.Advance(24 * time.Hour) // a clock that has jumped expires nothing, and does not hinder a close
+	w.Advance(24 * time.Hour) // a clock jump expires nothing, and does not prevent a close
 	wantRefusal(t, sweepSessions(failing), cotal.FailedPrecondition, "clocks")
 	wantSame(t, rows.Active, stateOf(w.State(t), "session."+sessionID))
 	wantRefusal(t, closeSession(failing), cotal.Unavailable, "silent")

@@ -12,8 +12,8 @@ import (
 
 func spaceOperator() writer { return writer{"space-operator", Params{}} }
 
-// AddSigner registers a trust anchor, given as [wire.ParseAnchor] reads it (SPEC 13.10). The key of a principal is bound to its
-// current lifecycle. Adding an anchor again changes nothing, except that an earlier validTo closes its window for a rotation.
+// AddSigner registers a trust anchor in the format of [wire.ParseAnchor] (SPEC 13.10). The key of a principal is bound to its current
+// lifecycle. Adding an anchor again changes nothing, except that an earlier validTo shortens its validity, as a key rotation needs.
 func (p *Plane) AddSigner(ctx context.Context, anchor []byte) (*wire.Anchor, error) {
 	a, err := wire.ParseAnchor(anchor)
 	var spec rows.Signer
@@ -72,7 +72,7 @@ func (p *Plane) RevokeSigner(ctx context.Context, keyID string) error {
 	return explain(p.revokeRecord(ctx, spaceOperator(), "signer."+keyID))
 }
 
-// CheckIssuer succeeds if presenter is a root credential in force of the lifecycle that owns the key.
+// CheckIssuer succeeds if presenter is a valid root credential of the lifecycle that owns the key.
 func (p *Plane) CheckIssuer(ctx context.Context, presenter Credential, keyID string) error {
 	if err := checkID("keyId", keyID); err != nil {
 		return err

@@ -25,7 +25,7 @@ func get[T rows.Value](ctx context.Context, s *ledger.Store, key string) (v T, r
 	return v, r.Revision, err
 }
 
-// require reads a row that other rows imply.
+// require is get for a row that must exist. A missing row is [ledger.ErrCorrupt].
 func require[T rows.Value](ctx context.Context, s *ledger.Store, key string) (T, error) {
 	v, revision, err := get[T](ctx, s, key)
 	if err == nil && revision == 0 {
@@ -51,7 +51,7 @@ func list[T rows.Value](ctx context.Context, s *ledger.Store, pattern string) (a
 	return all, nil
 }
 
-// edit changes a row in place and says whether to write it. An absent row is the zero value at revision 0.
+// edit changes a row in place and reports whether to write it. An absent row is the zero value at revision 0.
 type edit[T rows.Value] func(v *T, revision uint64) (write bool, err error)
 
 func (e edit[T]) apply(r ledger.Row, v *T) (next []byte, err error) {
@@ -101,7 +101,7 @@ func minter(h wire.Holder, retirement bool) writer {
 func updateRecord[T rows.Value](ctx context.Context, p *Plane, w writer, key string, e edit[T]) (v T, err error) {
 	const attempts = 3
 	for range attempts {
-		// Update only reads and keeps other callers waiting here: its own connection cannot write.
+		// Update only reads the row and serializes callers. Its connection cannot write, so putRecord does.
 		_, err = p.records.Update(ctx, key, func(r ledger.Row) (_ []byte, err error) {
 			if r.Value, err = e.apply(r, &v); r.Value == nil {
 				return nil, err

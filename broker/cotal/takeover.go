@@ -57,7 +57,7 @@ func (o *operation) advanceEpoch(ctx context.Context) error {
 	})
 }
 
-// confirmEpoch keeps a takeover from claiming the completion of another that began at the same generation.
+// confirmEpoch fails unless this takeover advanced the epoch. Another takeover may have started at the same generation and won.
 func (o *operation) confirmEpoch(ctx context.Context) error {
 	key := rows.HeadKey(o.holder().Principal)
 	h, err := require[rows.Head](ctx, o.p.records, key)

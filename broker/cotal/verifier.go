@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// presented is a lifecycle that has shown a root credential.
+// presented is a lifecycle whose root credential has been verified.
 type presented struct {
 	wire.Holder
 	seen    observed
-	expires time.Time // of that credential
+	expires time.Time // when that credential expires
 }
 
-// present observes the gate before it checks the credential. In the other order a takeover between the two would let the old
+// present verifies a root credential. It reads the gate first: in the other order, a takeover between the two reads would let the old
 // process mint in its successor's generation.
 func (p *Plane) present(ctx context.Context, claimed Credential) (presented, error) {
 	principal, err := wire.ParsePrincipal(claimed.Principal)
@@ -41,7 +41,7 @@ func (p *Plane) verifier(ctx context.Context) (wire.Verifier, error) {
 	return wire.Verifier{Space: p.config.Space, Now: now, MaxSturdy: p.config.MaxSturdy, Records: leaderRecords{ctx, p}}, err
 }
 
-// denied turns the error of a verifier into one of the plane, with the same code.
+// denied converts a [wire.Denial] into an error of this package with the same code.
 func denied(err error) error {
 	if d, ok := errors.AsType[*wire.Denial](err); ok {
 		return refuse(Code(d.Code), "%w", d.Err).hint(HintOf(d.Err))

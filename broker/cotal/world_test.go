@@ -24,7 +24,7 @@ var (
 
 func opID(id string) cotal.Op { return cotal.Op{ID: id, By: "local.manager"} }
 
-// world is a rig with Ada's lifecycle and the clients that an operation is to drop.
+// world is a rig with Ada's lifecycle, and the clients that an operation must evict.
 type world struct {
 	*pt.Rig
 	ada    wire.Holder
@@ -33,7 +33,7 @@ type world struct {
 	doomed []*nats.Conn
 }
 
-// newWorld has Ada active, with a root.
+// newWorld activates Ada and mints her root.
 func newWorld(t *testing.T) (*world, *pt.Process) {
 	t.Parallel()
 	w := &world{Rig: pt.New(t, "split")}
@@ -48,7 +48,7 @@ func (w *world) activate(t testing.TB, p *pt.Process) {
 	w.ada, w.doomed = pt.Must(p.Activate(p.Ctx, opID("birth"), ada, adaGrants))(t), nil
 }
 
-// withRoot adds a root, and a client with its tags that only an eviction ends.
+// withRoot mints a root, and connects a client with its tags that stays until it is evicted.
 func (w *world) withRoot(t testing.TB, p *pt.Process) {
 	w.activate(t, p)
 	w.root = pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)

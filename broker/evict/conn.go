@@ -25,11 +25,11 @@ type Conn struct {
 	Name    string   // chosen by the client
 	User    string   // the name that a callout gave; a client with a static credential can choose it
 	UserKey string   // public key of a static user JWT; empty for a login through a callout and for a bearer JWT
-	Tags    []string // of the user JWT
+	Tags    []string // the tags of the user JWT
 
 	Subscriptions []string // only from [Evictor.Listeners]
 
-	// TagsUnknown is set if this may be a login through a callout, on a server release that drops the tags of those.
+	// TagsUnknown is set if this may be a login through a callout, and the server's release does not report the tags of such logins.
 	TagsUnknown bool
 }
 
@@ -58,13 +58,13 @@ type connInfo struct {
 // query is a request for CONNZ.
 type query struct {
 	User  string `json:"user"`
-	Auth  bool   `json:"auth"` // users and tags too, for which the server verifies each JWT again
+	Auth  bool   `json:"auth"` // include users and tags; costly, because the server verifies each JWT again
 	Subs  bool   `json:"subscriptions"`
 	Limit int    `json:"limit"`
 }
 
-// connections lists the accounts on the servers, for one user name or for all. It asks for a single page: paging by offset skips
-// connections when others close in between.
+// connections lists the connections of the configured accounts on the given servers, for one user name or for all. It requests a single
+// page: paging by offset skips connections when others close in between.
 func (e *Evictor) connections(ctx context.Context, servers []server, ask query) (conns []Conn, failure error) {
 	if len(servers) == 0 {
 		return nil, fmt.Errorf("%w: no server answered", ErrIncomplete)
@@ -95,7 +95,7 @@ func (e *Evictor) connections(ctx context.Context, servers []server, ask query) 
 	return conns, failure
 }
 
-// page reads a CONNZ reply. The total of a filtered page is not checked, because older releases count before they filter.
+// page parses a CONNZ reply. The total of a filtered page is not checked, because older releases count before they filter.
 func (r *reply) page(account string, filtered bool) (conns []Conn, err error) {
 	s, data := r.Server, r.Data
 	switch {

@@ -21,7 +21,7 @@ import (
 
 // Defaults of a [Config].
 const (
-	DefaultWait    = 3 * time.Second // the server's default auth timeout without TLS, and one second
+	DefaultWait    = 3 * time.Second // the server's default auth timeout without TLS, plus one second
 	DefaultTimeout = 5 * time.Second
 )
 
@@ -32,7 +32,7 @@ const (
 
 // The reasons why absence could not be verified.
 var (
-	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer unusable; try again
+	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
 	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
 	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
 	ErrReturns    = errors.New("the client connects again")         // its credential is still valid
@@ -42,7 +42,7 @@ var (
 type Config struct {
 	Observer *nats.Conn // requests $SYS.REQ.SERVER.PING.JSZ, $SYS.REQ.SERVER.PING.STATSZ and $SYS.REQ.ACCOUNT.<account>.CONNZ
 	Kicker   *nats.Conn // requests $SYS.REQ.SERVER.*.KICK; only Evict needs it
-	Accounts []string   // public keys; names in configuration mode
+	Accounts []string   // public keys, or account names if the servers have no operator
 
 	Wait    time.Duration // from the first complete scan to the last; must exceed the auth timeout of every server
 	Timeout time.Duration // for the answers to one request
@@ -51,7 +51,7 @@ type Config struct {
 // Evictor scans the connections of some accounts. It is safe for concurrent use.
 type Evictor struct {
 	config    Config
-	listeners atomic.Pointer[map[connID]Conn] // as last listed with their users
+	listeners atomic.Pointer[map[connID]Conn] // cache of the last listing that included users and tags
 	scans     chan struct{}
 	pause     func(context.Context, time.Duration) error
 }
@@ -76,8 +76,8 @@ func New(c Config) (*Evictor, error) {
 	return &Evictor{config: c, scans: make(chan struct{}, parallelScans), pause: pause}, nil
 }
 
-// Sweep returns the connections that match, or all if match is nil. Only a nil error proves that there are no others; with an error
-// come those that were seen. A match that reads tags must heed [Conn.TagsUnknown], as [Evictor.Find] does.
+// Sweep returns the connections that match, or all if match is nil. Only a nil error proves that there are no others; with an error it
+// returns the connections seen so far. A match that reads tags must check [Conn.TagsUnknown], as [Evictor.Find] does.
 func (e *Evictor) Sweep(ctx context.Context, match func(Conn) bool) ([]Conn, error) {
 	servers, rosterErr := e.roster(ctx)
 	conns, err := e.connections(ctx, servers, query{Auth: true})

@@ -26,7 +26,7 @@ func TestWhoseConnection(t *testing.T) {
 	}
 	clients := map[string]struct {
 		conn  *nats.Conn
-		round int // in which it goes; 3 is never
+		round int // the round in which the client disconnects; 3 means never
 	}{
 		"one credential":           {dial(s.Account, "", aliceTag, "uid:old", "credential:a"), 0},
 		"another listed one":       {dial(s.Account, "", aliceTag, "uid:old", "credential:B"), 0},
@@ -174,7 +174,7 @@ func TestWrongSetup(t *testing.T) {
 	wantEvicted(t, must(New(good)), 1)
 }
 
-// TestFindOnlyObserves also shows that no sweep can take another's answers, even if the inbox prefix is known.
+// TestFindOnlyObserves also shows that a sweep's inbox cannot be guessed, even if the inbox prefix is known.
 func TestFindOnlyObserves(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)

@@ -11,13 +11,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// server is how a server describes itself in every reply.
+// server is the server block of every system reply.
 type server struct {
 	ID, Name, Cluster, Domain string
 	Version                   string `json:"ver"`
 }
 
-// reply holds the fields that are read of JSZ, CONNZ, STATSZ and KICK.
+// reply has the fields that this package reads from JSZ, CONNZ, STATSZ and KICK replies.
 type reply struct {
 	Server server
 	Error  *struct{ Description string }
@@ -34,7 +34,7 @@ type reply struct {
 // replies are the answers to one request, by server ID.
 type replies map[string]*reply
 
-// gather sends one request and collects replies until missing names no server. It also returns them with an error.
+// gather sends one request and collects replies until missing returns no server. On an error it returns the replies so far.
 func (e *Evictor) gather(ctx context.Context, subject string, body []byte, missing func(replies) []string) (replies, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()
@@ -47,7 +47,7 @@ func (e *Evictor) gather(ctx context.Context, subject string, body []byte, missi
 
 func (e *Evictor) collect(ctx context.Context, subject string, body []byte, got replies, missing func(replies) []string) error {
 	nc := e.config.Observer
-	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // the library's inboxes are sequential
+	sub, err := nc.SubscribeSync(nc.NewInbox() + rand.Text()) // add randomness, because the library's inboxes are predictable
 	if err != nil {
 		return err
 	}

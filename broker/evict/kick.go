@@ -15,7 +15,7 @@ import (
 
 const (
 	parallelKicks = 32
-	closeTime     = 50 * time.Millisecond // for a server to unlist a connection that it is closing
+	closeTime     = 50 * time.Millisecond // time for a server to stop listing a connection that it is closing
 )
 
 type connID struct {
@@ -29,11 +29,11 @@ type eviction struct {
 	target  target
 	dropped int
 	kicked  map[connID]bool
-	keys    map[string]bool // of the static credentials that were kicked
+	keys    map[string]bool // user keys of the kicked static credentials
 }
 
-// first drops what is connected now. Servers list the connections of one user name much faster than all, and a login is named
-// after its principal, so these go first. Their tags still decide.
+// first drops the target's current connections. It starts with a query by user name, which servers answer much faster: a login is named
+// after its principal. The tags still decide which connections are dropped.
 func (v *eviction) first(ctx context.Context) error {
 	servers, failure := v.roster(ctx)
 	for _, user := range []string{v.target.principal, ""} {
@@ -56,13 +56,14 @@ func (v *eviction) last(ctx context.Context) error {
 			return err
 		}
 		if closing {
-			_ = pause(ctx, closeTime<<round) // the next scan reports an ended context
+			_ = pause(ctx, closeTime<<round) // the next scan reports a cancelled context
 		}
 	}
 	return fmt.Errorf("%w: %s was still connected in %d scans; revoke its credentials first", ErrReturns, v.target.principal, maxRounds)
 }
 
-// returned reports a static credential that is back after a kick. A scan between two of its attempts would be clean and prove nothing.
+// returned fails if a static credential has reconnected after a kick. A scan between two of its reconnects would find nothing, and wrongly
+// report success.
 func (v *eviction) returned(found []Conn) error {
 	for _, c := range found {
 		if c.UserKey != "" && v.keys[c.UserKey] && !v.kicked[c.id()] {
@@ -95,7 +96,7 @@ func (v *eviction) drop(ctx context.Context, conns []Conn) error {
 	return err
 }
 
-// kick reports whether the server still had the connection.
+// kick closes a connection, and reports whether the server still had it.
 func (e *Evictor) kick(ctx context.Context, c Conn) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, e.config.Timeout)
 	defer cancel()

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Listeners returns the connections that have a subscription that begins with prefix. With an error come those that were seen.
-// Such a connection has finished its login and keeps its user and tags, so the servers are asked for those only when one is new.
+// Listeners returns the connections with a subscription that begins with prefix. With an error it returns those seen so far. A subscribed
+// connection keeps its user and tags, so these are cached and requested again only when a new connection appears.
 func (e *Evictor) Listeners(ctx context.Context, prefix string) ([]Conn, error) {
 	deaf := func(c Conn) bool {
 		return !slices.ContainsFunc(c.Subscriptions, func(subject string) bool { return strings.HasPrefix(subject, prefix) })
@@ -28,7 +28,7 @@ func (e *Evictor) Listeners(ctx context.Context, prefix string) ([]Conn, error) 
 	return conns, cmp.Or(rosterErr, err)
 }
 
-// identify adds users and tags, and reports whether all connections were known.
+// identify fills in users and tags from the cache, and reports whether all connections were in it.
 func (e *Evictor) identify(conns []Conn) bool {
 	known := e.listeners.Load()
 	for i, c := range conns {

@@ -73,7 +73,8 @@ func awaitEviction(t *testing.T, e *Evictor) {
 	})
 }
 
-// wantRefused fails at any success. It repeats until the reason is the expected one, because a slow server gives another.
+// wantRefused fails if an eviction succeeds. It retries until the error is the expected one, because a slow server causes a different
+// error.
 func wantRefused(t *testing.T, e *Evictor, want error, text string) {
 	t.Helper()
 	e.config.Timeout = 250 * time.Millisecond

@@ -14,7 +14,7 @@ type metaGroup struct {
 	Replicas []struct{ Name string }
 }
 
-// roster returns the servers that must answer a scan. With an error it returns those that did answer.
+// roster returns the servers that must answer a scan. With an error it returns the servers that did answer.
 func (e *Evictor) roster(ctx context.Context) ([]server, error) {
 	id, name := e.config.Observer.ConnectedServerId(), e.config.Observer.ConnectedServerName()
 	if id == "" {
@@ -47,7 +47,8 @@ func (got replies) has(name string) bool {
 	return false
 }
 
-// cluster returns the servers of own's cluster that answered. Leaf nodes that share only the system account answer too.
+// cluster returns the answering servers that are in own's cluster. It filters out leaf nodes, which answer too if they share the system
+// account.
 func (got replies) cluster(own *reply) []server {
 	var servers []server
 	for _, r := range got {
@@ -103,7 +104,7 @@ func (got replies) checkGroup(own *reply, servers []server, members []string) er
 	return nil
 }
 
-// checkLinks refuses routes and gateways that lead out of the group. The silence of a server behind one would go unnoticed.
+// checkLinks rejects routes and gateways that lead out of the group: a scan would not notice if a server behind them stayed silent.
 func (e *Evictor) checkLinks(ctx context.Context, servers []server, members []string) error {
 	got, err := e.gather(ctx, "$SYS.REQ.SERVER.PING.STATSZ", nil, allOf(servers))
 	if err != nil {

@@ -77,7 +77,7 @@ func TestLongRemovedServer(t *testing.T) {
 		}
 		return ""
 	})
-	wantRefused(t, e, ErrTopology, "n3") // it still takes clients
+	wantRefused(t, e, ErrTopology, "n3") // the server still accepts clients
 	servers[2].Shutdown()
 	awaitEviction(t, e)
 }

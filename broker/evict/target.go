@@ -11,7 +11,7 @@ import (
 type target struct {
 	principal string
 	only      []string
-	match     func(Conn) bool // if set, it alone decides, and principal is for messages
+	match     func(Conn) bool // if set, it replaces the match by tags, and principal only appears in messages
 }
 
 func newTarget(principal string, only []string) (target, error) {
@@ -43,7 +43,7 @@ func (t target) matches(c Conn) bool {
 	return true
 }
 
-// filter narrows the result of a scan to the target. A connection with unknown tags may be the target's, so it is an error.
+// filter keeps the target's connections from a scan. A connection with unknown tags might be the target's, so it causes an error.
 func (t target) filter(conns []Conn, err error) ([]Conn, error) {
 	var found []Conn
 	for _, c := range conns {

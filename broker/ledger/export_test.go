@@ -1,6 +1,6 @@
 package ledger
 
-// Waiting counts those who wait for the turn of a key that somebody holds.
+// Waiting returns how many callers wait for the lock of a key, which must be held.
 func (s *Store) Waiting(key string) int {
 	s.turns.mu.Lock()
 	defer s.turns.mu.Unlock()

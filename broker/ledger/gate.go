@@ -17,7 +17,7 @@ type Gate struct {
 	key   string
 }
 
-// Gate returns the gate at key. It costs no request and need not be kept.
+// Gate returns the gate at key. It sends no request.
 func (s *Store) Gate(key string) *Gate { return &Gate{s, key} }
 
 // Observe returns the generation of an open gate. The error for a missing gate is both [ErrClosed] and [ErrAbsent].
@@ -29,8 +29,8 @@ func (g *Gate) Observe(ctx context.Context) (generation uint64, err error) {
 	return g.open(r)
 }
 
-// Finish proves by a compare-and-set, sent after the call began, that the gate is still open at that generation.
-// One write serves all callers who are waiting when it is sent. After any error the caller must hand out nothing.
+// Finish confirms that the gate is still open at that generation, by a compare-and-set sent after the call began. Concurrent callers share
+// one write. After any error the caller must not hand out its credential.
 func (g *Gate) Finish(ctx context.Context, generation uint64) error {
 	s := g.store
 	arrived := s.turns.clock.Add(1)

@@ -33,7 +33,7 @@ func TestGateStates(t *testing.T) {
 	want(t, g.Finish(ctx, 2), nil)
 }
 
-// Those who arrive during a write are not served by it, and share the next one.
+// Callers that arrive during a write are not covered by it, and share the next write.
 func TestGateWritesOnceForAllWhoWait(t *testing.T) {
 	r, ctx := newRig(t), t.Context()
 	move(ctx, r.Store, "gate.a", `{"state":"open"}`)
@@ -66,7 +66,7 @@ func TestLongFreezeOnThreeServers(t *testing.T) {
 	raceFreeze(rigOn(t, natstest.StartCluster(t, 3)[0], 3), 20)
 }
 
-// raceFreeze lets two stores issue until a third freezes the gate.
+// raceFreeze lets two stores issue credentials until a third freezes the gate.
 func raceFreeze(r *rig, rounds int) {
 	ctx, issuers := r.t.Context(), []*ledger.Store{r.open(), r.open()}
 	for round := range rounds {

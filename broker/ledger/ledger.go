@@ -1,14 +1,12 @@
 // Package ledger keeps rows that decide who may connect in a JetStream key-value bucket.
 //
-// A [Store] reads from the stream's leader and writes only by create or compare-and-set, after checking the write against
-// a [Table]. A [Gate] orders writers against a freeze. [Operations] runs work of several writes so that another process
-// can finish it.
+// A [Store] reads from the stream's leader and writes only by create or compare-and-set, after checking the write against a [Table]. A
+// [Gate] orders writers against a freeze. [Operations] runs multi-write operations that another process can finish after a crash.
 //
-// A read is never a fence: a leader that was cut off can answer with old rows for a moment. Only a write proves that
-// what was read is still current.
+// A read can be stale: a leader that was cut off briefly answers with old rows. Only a successful write proves that a row was current.
 //
-// Reading needs the grants $JS.API.STREAM.INFO.KV_<bucket> and $JS.API.STREAM.MSG.GET.KV_<bucket>, and writing needs
-// $KV.<bucket>.<key>. The package creates no consumer and deletes nothing.
+// Reading needs the grants $JS.API.STREAM.INFO.KV_<bucket> and $JS.API.STREAM.MSG.GET.KV_<bucket>, and writing needs $KV.<bucket>.<key>.
+// The package creates no consumer and deletes nothing.
 package ledger
 
 import (
@@ -28,9 +26,9 @@ var (
 	ErrKey = errors.New("invalid key")
 	// ErrAbsent means that the leader has no such row.
 	ErrAbsent = errors.New("no such row")
-	// ErrMarker means that somebody deleted or purged the row. That is damage and never counts as absence.
+	// ErrMarker means that the row was deleted or purged. The ledger never does that, so it counts as damage, not as absence.
 	ErrMarker = errors.New("the row has a deletion marker")
-	// ErrCorrupt means that a stored row is no JSON object, or has a state that its family does not know.
+	// ErrCorrupt means that a stored row is not a JSON object, or has a state that its family does not define.
 	ErrCorrupt = errors.New("the row is corrupt")
 	// ErrMove means that the table does not allow the write. Nothing was sent.
 	ErrMove = errors.New("the write is not allowed")
@@ -58,7 +56,7 @@ type Row struct {
 	seen *snapshot
 }
 
-// snapshot is what the store held at a revision. It saves Put a read.
+// snapshot is a row's stored content at a revision. It lets Put validate a write without reading the row again.
 type snapshot struct {
 	subject  string
 	revision uint64
@@ -76,6 +74,6 @@ func (r Row) Decode(v any) error {
 
 // With returns the row with v, encoded as JSON, as its value. If v cannot be encoded, Put refuses the row.
 func (r Row) With(v any) Row {
-	r.Value, _ = json.Marshal(v) // an empty value is no JSON object
+	r.Value, _ = json.Marshal(v) // on error Value is empty, which Put rejects
 	return r
 }

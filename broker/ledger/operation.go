@@ -18,50 +18,50 @@ const (
 	Lost    = "lost"
 )
 
-// Intent is the row that an operation writes first and moves last.
+// Intent is the row that records an operation. It is the operation's first write, and its change of state is the last.
 type Intent struct {
 	ID     string          `json:"opId"`
 	State  string          `json:"state"`
 	Kind   string          `json:"kind"`
-	Args   json.RawMessage `json:"args"`             // what was asked for
-	Basis  json.RawMessage `json:"basis,omitempty"`  // what Kind.Begin returned
-	Reason string          `json:"reason,omitempty"` // why it is lost
+	Args   json.RawMessage `json:"args"`             // the arguments of Run
+	Basis  json.RawMessage `json:"basis,omitempty"`  // the result of Kind.Begin
+	Reason string          `json:"reason,omitempty"` // the error that ended it, in the state Lost
 }
 
-// Intents returns the family of intents with keys of that pattern, for the table of their store.
+// Intents returns the [Family] for intents whose keys match pattern. Add it to the store's table.
 func Intents(pattern string) Family {
 	return Family{Pattern: pattern, Born: []string{Running}, Moves: map[string][]string{Running: {Done, Lost}}, Expires: true}
 }
 
-// Step is one part of an operation. Progress is not recorded: every attempt goes through all steps in order, and each
-// step finds out from the rows whether it was made.
+// Step is one part of an operation. Progress is not recorded: every attempt runs all steps in order, and each step checks the rows to see
+// whether its work is already done.
 type Step struct {
 	Name string
-	Done func(context.Context) (bool, error) // whether to skip Do; nil if Do can be repeated
+	Done func(context.Context) (bool, error) // reports whether to skip Do; nil if Do is idempotent
 	Do   func(context.Context) error
 }
 
 // Kind is one kind of operation. An error of Steps or of a step that wraps [ErrAbandoned] ends the operation as lost.
 // Any other error leaves it running.
 type Kind struct {
-	// Begin, if set, runs before the intent is created and writes nothing. It can refuse the operation, or return what
-	// every attempt must build on, such as a revision.
+	// Begin, if set, runs before the intent is created and must not write. It can reject the operation, or return state that all attempts
+	// share, such as a revision.
 	Begin func(context.Context, Intent) (basis any, err error)
 	// Steps is called once for each attempt.
 	Steps func(context.Context, Intent) ([]Step, error)
 }
 
-// Operations runs work of several writes so that it can be finished after a crash. It is safe for concurrent use.
+// Operations runs multi-write operations so that they can be finished after a crash. It is safe for concurrent use.
 type Operations struct {
 	Store   *Store
 	Pattern string // the keys of intents, with one * for the id, such as "stage.*.intent"
 	Kinds   map[string]Kind
 	Fence   *Row          // if set, every write of an intent carries this [Fence]
-	Keep    time.Duration // how long an intent stays after its end, and so how long its id is recognized; 0 is for ever
+	Keep    time.Duration // how long a finished intent is kept, and so how long its id is recognized; 0 means forever
 }
 
-// Run starts the operation with that id, or continues it, and returns nil once it is done. Asking again with the same
-// kind and arguments is the same operation; with others it is [ErrConflict].
+// Run starts or continues the operation with that id, and returns nil once it is done. Reusing an id with another kind or other arguments
+// is [ErrConflict].
 func (o *Operations) Run(ctx context.Context, id, kind string, args any) error {
 	if !validToken(id) || strings.Count(o.Pattern, "*") != 1 {
 		return fmt.Errorf("%w: the id %.80q does not fit %s", ErrKey, id, o.Pattern)
@@ -76,8 +76,8 @@ func (o *Operations) Run(ctx context.Context, id, kind string, args any) error {
 	return o.attempt(ctx, strings.Replace(o.Pattern, "*", id, 1), &Intent{ID: id, State: Running, Kind: kind, Args: encoded})
 }
 
-// Resume continues every running operation, oldest first. One that fails does not hold up the others. The error names
-// those that are still running and the intents that cannot be read.
+// Resume continues every running operation, oldest first. A failure does not stop the others. The error lists the operations that are still
+// running and the intents that cannot be read.
 func (o *Operations) Resume(ctx context.Context) error {
 	var keys []string
 	var errs []error
@@ -104,7 +104,7 @@ func (o *Operations) Resume(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// attempt runs the operation at key. asked is nil if it is only to be resumed.
+// attempt runs the operation at key. If asked is nil, it only resumes an existing one.
 func (o *Operations) attempt(ctx context.Context, key string, asked *Intent) error {
 	_, release, err := o.Store.turns.take(ctx, "operation "+key)
 	if err != nil {
@@ -134,7 +134,7 @@ func (o *Operations) attempt(ctx context.Context, key string, asked *Intent) err
 	return o.finish(ctx, r, in)
 }
 
-// abandoned repeats the error with which an operation ended.
+// abandoned is the stored error of a lost operation.
 type abandoned string
 
 func (a abandoned) Error() string { return string(a) }
@@ -174,7 +174,7 @@ func (o *Operations) steps(ctx context.Context, in Intent) error {
 	if plan == nil {
 		return errors.New("this program does not know that kind of operation")
 	}
-	if o.Fence != nil { // a resumed operation has made no fenced write yet
+	if o.Fence != nil { // check the fence by a read, because a resumed operation has made no fenced write yet
 		if _, err := o.Store.current(ctx, *o.Fence); errors.Is(err, ErrLost) {
 			return o.Store.fail(o.Fence.Key, ErrFenced, nil)
 		} else if err != nil {

@@ -12,7 +12,7 @@ import (
 
 var errKilled = errors.New("killed")
 
-// operations stop at the given boundary: 1 is before the first write, 2 after it, and 0 is never.
+// operations returns operations that crash at stop: 1 is before the first write, 2 after it, and so on; 0 is never.
 func (r *rig) operations(fence ledger.Row, stop int) *ledger.Operations {
 	s := r.open(ledger.Intercept(func(_ context.Context, _ ledger.Row, write func() error) error {
 		if stop -= 2; stop == -1 {

@@ -30,8 +30,8 @@ func (s *Store) Get(ctx context.Context, key string) (Row, error) {
 
 // List reads the rows that match a pattern from the leader, oldest write first, with one request for each.
 //
-// It yields every row that exists from the start of the listing to its end. A row that is rewritten meanwhile, also by
-// the loop itself, can come again. After [ErrMarker] and [ErrCorrupt] the loop may go on; any other error is the last.
+// It yields every row that exists throughout the listing. A row that is rewritten meanwhile, even by the loop itself, may be yielded again.
+// The iteration continues after [ErrMarker] and [ErrCorrupt], and ends after any other error.
 func (s *Store) List(ctx context.Context, pattern string) iter.Seq2[Row, error] {
 	return s.ListAfter(ctx, pattern, 0)
 }

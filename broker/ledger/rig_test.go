@@ -44,7 +44,7 @@ func shape() jetstream.StreamConfig {
 	return jetstream.StreamConfig{Name: "KV_b", Subjects: []string{"$KV.b.>"}, MaxMsgsPerSubject: 1, AllowMsgTTL: true}
 }
 
-// rig has a store whose reader and writer hold only the grants that the package names.
+// rig has a store whose reader and writer have only the grants listed in the package comment.
 type rig struct {
 	*ledger.Store
 	t                     *testing.T

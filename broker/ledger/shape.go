@@ -29,9 +29,8 @@ type streamConfig struct {
 	AllowTTL      bool       `json:"allow_msg_ttl"`
 }
 
-// Prove checks that the bucket is the primary copy, on disk and writable, and that no limit removes or blocks rows.
-// The store repeats the proof by itself after its reader has reconnected. After [ErrShape] it refuses every read and
-// write until the shape is right again.
+// Prove checks that the bucket is the primary copy, on disk and writable, and that no limit removes or blocks rows. The store repeats the
+// check after its reader has reconnected. After [ErrShape] every read and write fails until the bucket's configuration is fixed.
 func (s *Store) Prove(ctx context.Context) error {
 	epoch := s.reader.Stats().Reconnects + 1
 	a, _, err := s.request(ctx, s.reader, &nats.Msg{Subject: "$JS.API.STREAM.INFO.KV_" + s.name})

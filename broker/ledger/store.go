@@ -17,16 +17,16 @@ type Store struct {
 	writer *nats.Conn
 }
 
-// bucket is what a store shares with those that [Store.Writer] derives from it.
+// bucket is the state that a store shares with the stores returned by [Store.Writer].
 type bucket struct {
 	reader    *nats.Conn
 	name      string
-	prefix    string // of the subjects of rows
+	prefix    string // the subject prefix of rows
 	table     Table
 	noDirect  bool
 	patience  time.Duration
 	intercept func(context.Context, Row, func() error) error
-	proved    atomic.Uint64 // 1 + the reader's reconnects at the last proof of the shape; 0 after a wrong shape
+	proved    atomic.Uint64 // the reader's reconnect count + 1 at the last successful Prove; 0 after ErrShape
 	history   atomic.Bool   // whether the bucket keeps older values of a key
 	turns     turns
 }
@@ -47,7 +47,7 @@ func Intercept(f func(ctx context.Context, r Row, write func() error) error) Ope
 	return func(b *bucket) { b.intercept = f }
 }
 
-// Open binds a bucket after proving its shape, as [Store.Prove] does.
+// Open returns the store for a bucket, after checking it with [Store.Prove].
 func Open(ctx context.Context, nc *nats.Conn, name string, t Table, options ...OpenOption) (*Store, error) {
 	if !validToken(name) {
 		return nil, fmt.Errorf("%w: %q is no name of a bucket", ErrShape, name)
@@ -96,7 +96,7 @@ func codeOf(err error) int {
 	return 0
 }
 
-// answer holds the fields of every answer that the package asks for.
+// answer has the fields of all JetStream responses that this package reads.
 type answer struct {
 	Error    *apiError     `json:"error"`
 	Config   *streamConfig `json:"config"`
@@ -105,7 +105,7 @@ type answer struct {
 	Sequence uint64        `json:"seq"`
 }
 
-// request sends m until the server decides or time is up. silent tells whether an attempt stayed without an answer.
+// request retries m until the server accepts or rejects it, or the patience runs out. silent reports whether any attempt got no answer.
 func (b *bucket) request(ctx context.Context, nc *nats.Conn, m *nats.Msg) (a answer, silent bool, err error) {
 	end := time.Now().Add(b.patience)
 	for pause := time.Millisecond; ; pause = min(2*pause, 200*time.Millisecond) {

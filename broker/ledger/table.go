@@ -51,7 +51,7 @@ func (f *Family) born(state string) bool {
 	return slices.Contains(f.Born, state) || len(f.Born) == 0 && state == ""
 }
 
-// checkStored refuses a value that no sequence of allowed writes leads to.
+// checkStored rejects a value whose state the family does not define.
 func (f *Family) checkStored(value []byte) error {
 	state, err := f.state(value)
 	if err != nil || f.born(state) {
@@ -104,7 +104,7 @@ func matches(pattern, key string) bool {
 	}
 }
 
-// checkKey admits the keys of NATS key-value clients, and patterns over them if wildcards is set.
+// checkKey accepts the keys that NATS key-value clients accept, and also patterns if wildcards is set.
 func checkKey(key string, wildcards bool) error {
 	if len(key) > maxKey {
 		return fmt.Errorf("%w: it has more than %d bytes", ErrKey, maxKey)

@@ -6,18 +6,18 @@ import (
 	"sync/atomic"
 )
 
-// turns is a set of locks by name. A lock exists only while somebody holds it or waits for it.
+// turns is a set of named locks. A lock exists only while a goroutine holds it or waits for it.
 type turns struct {
 	mu    sync.Mutex
 	named map[string]*turn
-	clock atomic.Uint64 // orders arrivals at gates against the writes that confirm them
+	clock atomic.Uint64 // logical clock that orders calls of Gate.Finish against its writes
 }
 
 type turn struct {
 	held  chan struct{}
 	users int // guarded by turns.mu
 
-	// Of a gate: the clock before its last confirming write, and the generation that it confirmed.
+	// For a gate: the clock just before its last confirming write, and the generation that the write confirmed.
 	confirmed, generation uint64
 }
 

@@ -26,18 +26,18 @@ type writeOptions struct {
 	ttl   *time.Duration
 }
 
-// TTL lets the row vanish after d, rounded up to seconds. A later write without TTL keeps the row for ever. A row that
-// has vanished can be created again, so d must outlast whatever the row forbids.
+// TTL makes the row expire after d, rounded up to seconds. A later write without TTL makes it permanent. An expired row can be created
+// again, so d must outlast whatever the row forbids.
 func TTL(d time.Duration) Option { return func(o *writeOptions) { o.ttl = &d } }
 
-// Fence stores the write only while another row of the same bucket is still at its revision.
+// Fence makes a write succeed only while another row of the same bucket is still at its revision.
 //
-// The server compares one revision for each write, so the store itself compares that of the written row: by a read,
-// making such writes one at a time. This is sound if every write of that row is fenced and one store holds the fence.
+// The server compares only one revision per write. So the store checks the written row's revision itself, by a read, and serializes fenced
+// writes. This is safe if every write of that row is fenced and only one store holds the fence.
 func Fence(r Row) Option { return func(o *writeOptions) { o.fence = &r } }
 
-// Put creates the row if its Revision is 0, and otherwise replaces exactly that revision. It returns the stored row.
-// A write that gets no answer is sent again; if its outcome still cannot be told, the error is [ErrUnknown].
+// Put creates the row if its Revision is 0, and otherwise replaces exactly that revision. It returns the stored row. A write that gets no
+// answer is retried; if its outcome stays unknown, the error is [ErrUnknown].
 func (s *Store) Put(ctx context.Context, r Row, options ...Option) (Row, error) {
 	var o writeOptions
 	for _, option := range options {
@@ -56,11 +56,11 @@ func (s *Store) Put(ctx context.Context, r Row, options ...Option) (Row, error) 
 	return stored, result
 }
 
-// Update reads a row, asks change for its next value and writes that, again and again while other writes come first.
-// An absent row has Revision 0. If change returns nil, Update writes nothing and returns the row as it is.
+// Update reads a row, calls change for its next value and writes that. It retries if another write came first. An absent row has Revision
+// 0. If change returns nil, Update writes nothing and returns the stored row.
 //
-// Updates and [Gate.Finish] of one key take turns within a store, so a freeze by Update is not starved by a busy gate.
-// For the same reason change must not update its own key.
+// Within a store, Update and [Gate.Finish] on one key are serialized, so a busy gate cannot starve a freeze. For the same reason change
+// must not update its own key.
 func (s *Store) Update(ctx context.Context, key string, change func(Row) ([]byte, error), options ...Option) (Row, error) {
 	_, release, err := s.turns.take(ctx, key)
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *Store) check(ctx context.Context, r Row, o writeOptions) error {
 	return s.ready(ctx)
 }
 
-// current returns the stored value of r if that is still at r's revision.
+// current returns the stored value of r, or [ErrLost] if its revision has changed.
 func (s *Store) current(ctx context.Context, r Row) ([]byte, error) {
 	now, err := s.Get(ctx, r.Key)
 	if err != nil && !errors.Is(err, ErrAbsent) {
@@ -150,7 +150,7 @@ func (s *Store) write(ctx context.Context, r Row, o writeOptions) (Row, error) {
 	case err == nil:
 		return Row{Key: r.Key, Value: r.Value, Revision: a.Sequence, seen: &snapshot{m.Subject, a.Sequence, string(r.Value), id}}, nil
 	case lost && silent:
-		// The repeated write may have lost against its own first attempt.
+		// The retry may have conflicted with this write's own first attempt.
 		if now, err := s.Get(ctx, r.Key); err == nil && now.seen.writeID == id {
 			return now, nil
 		}

@@ -1,8 +1,11 @@
-// Package services runs the trusted services of a Cotal space: they decide submissions, record results, arm timers, deliver
-// durable messages and read for agents. Each is a package below this one, and logs in with its own profile. None holds a key.
+// Package services runs the trusted services of a Cotal space: they decide submissions, record results, arm timers, deliver durable
+// messages and read for agents. Each is a package below this one, and logs in with its own profile. None holds a key.
 //
-// Every write is create-only or a compare-and-set, and every message is acknowledged last. So a copy can be killed at any
-// point, and the next one ends in the same state.
+// Every write is create-only or a compare-and-set, and every message is acknowledged last. So a copy can be killed at any point, and the
+// next one ends in the same state.
+//
+// A journaled call passes canonicalizer, which decides it with the help of admission; the endpoint's instance runs it; commit stores the
+// result; and the caller gets that from reads.
 package services
 
 import (
@@ -19,10 +22,10 @@ import (
 	"github.com/cotalctl/cotalctl/broker/services/timers"
 )
 
-// drainWait is how long a copy that stops lets the calls in flight finish.
+// drainWait is how long Stop waits for calls in flight.
 const drainWait = 500 * time.Millisecond
 
-// Service starts one service in the group, and returns once it has proved its durables. ctx bounds only the start.
+// Service starts one service in the group, and returns once it has checked its durables. ctx bounds only the start.
 type Service func(ctx context.Context, g *duty.Group, d *duty.Delivery) error
 
 // All returns the services that every space needs.
@@ -43,13 +46,13 @@ func All() []Service {
 	}
 }
 
-// Copy is the working copy of a space's services.
+// Copy is the active copy of a space's services. Other copies wait as standbys.
 type Copy struct {
 	group    *duty.Group
 	delivery *duty.Delivery
 }
 
-// Start starts services, and returns when they answer. The caller makes sure that no other copy can work.
+// Start starts the services, and returns when they answer. The caller must ensure that no other copy is active.
 func Start(ctx context.Context, env duty.Env, services ...Service) (*Copy, error) {
 	c := &Copy{group: duty.NewGroup(context.WithoutCancel(ctx), &env)}
 	if err := c.start(ctx, services); err != nil {

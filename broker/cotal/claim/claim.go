@@ -1,7 +1,8 @@
-// Package claim makes one process the authority plane of a Cotal space (§13.13) and gives it the two sealed scanners (§13.9).
+// Package claim makes one process the authority plane of a Cotal space (§13.13) and gives it the two sealed scanners (§13.9). Start in
+// take.go.
 //
-// The claim is a row that names the scanners' connections. It has no TTL and no heartbeat: a successor takes it when it was released,
-// or when the evictor proves that both connections are gone. A holder that loses a connection or the row is fenced for good.
+// The claim is a row that names the scanners' connections. It has no TTL and no heartbeat: a successor takes it when it was released, or
+// when the evictor proves that both connections are gone. A holder that loses a connection or the row is fenced permanently.
 package claim
 
 import (
@@ -17,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// Claim is a claim that [Take] has won. It is safe for concurrent use. Call [Claim.Release] also after a fence.
+// Claim is a claim that [Take] has won. It is safe for concurrent use. Call [Claim.Release] even if it was fenced.
 type Claim struct {
 	space           string
 	reader, barrier *nats.Conn
@@ -42,7 +43,7 @@ func (c *Claim) Row() ledger.Row { return c.row.With(c.record) }
 // Done is closed when the claim is fenced or released. The process must then stop authorizing and minting.
 func (c *Claim) Done() <-chan struct{} { return c.alive.Done() }
 
-// Err returns nil while the claim is held, and then an error that wraps [ErrFenced] or [ErrReleased]. It asks no server.
+// Err returns nil while the claim is held, and then an error that wraps [ErrFenced] or [ErrReleased]. It sends no request.
 func (c *Claim) Err() error {
 	for _, s := range c.scanners() {
 		if c.alive.Err() == nil && !s.conn.IsConnected() {
@@ -64,7 +65,7 @@ func (c *Claim) stop(cause error) {
 
 func (c *Claim) scanners() []*scanner { return []*scanner{c.ledger, c.records} }
 
-// Check reads the claim from the leader. Any change of the row fences the holder. A read that fails does not.
+// Check reads the claim from the leader, and fences the holder if the row has changed. A failed read does not fence.
 func (c *Claim) Check(ctx context.Context) error {
 	if err := c.Err(); err != nil {
 		return err
@@ -97,7 +98,7 @@ func (c *Claim) read(ctx context.Context) (row ledger.Row, r rows.Plane, err err
 	return row, r, err
 }
 
-// watch lets an idle plane notice that it was displaced.
+// watch checks the claim periodically, so that an idle plane notices when another has replaced it.
 func (c *Claim) watch(every time.Duration) {
 	tick := time.NewTicker(every)
 	defer tick.Stop()
@@ -110,7 +111,7 @@ func (c *Claim) watch(every time.Duration) {
 		case <-recordsClosed:
 		case <-tick.C:
 		}
-		_ = c.Check(c.alive) // a lost claim shows in Err, and a failed read is repeated
+		_ = c.Check(c.alive) // Err reports a lost claim; the next tick retries a failed read
 	}
 }
 
@@ -130,7 +131,6 @@ func (c *Claim) Release(ctx context.Context) error {
 	return c.releaseErr
 }
 
-// close closes the connections that are open.
 func (c *Claim) close() {
 	for _, nc := range []*nats.Conn{c.ledger.conn, c.records.conn, c.barrier, c.reader} {
 		if nc != nil {

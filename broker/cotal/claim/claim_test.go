@@ -40,7 +40,7 @@ func TestRowNamesOnlyTheScanners(t *testing.T) {
 	}
 }
 
-// race starts a plane on each listed server. All have judged the row before the first one writes it.
+// race starts a plane on each listed server. All of them read the claim before the first one writes it.
 func (r *rig) race(servers ...int) (winner *plane) {
 	var ready, done sync.WaitGroup
 	planes, errs := make([]*plane, len(servers)), make([]error, len(servers))
@@ -127,7 +127,7 @@ func TestDisplacedPlane(t *testing.T) {
 	r := single(t)
 	first, second := r.holder(), r.candidate(0)
 	r.want(r.intend(first, "a"), nil)
-	second.config.Oracle = verdicts{"gone", "gone"} // wrongly
+	second.config.Oracle = verdicts{"gone", "gone"} // an oracle that lies
 	r.want(second.take(), nil)
 	r.want(r.intend(first, "b"), ledger.ErrFenced)
 	first.awaitFence("another plane has taken its claim (generation 2)")

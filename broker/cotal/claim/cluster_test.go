@@ -32,7 +32,7 @@ func cluster(t *testing.T) (*rig, *natstest.Process) {
 	return r, r.space.Fleet.Server(t, "n3")
 }
 
-// wantSilence tries until the buckets have leaders again and the refusal names the silent server. No attempt may win.
+// wantSilence retries until the buckets have leaders again and the refusal names the silent server. No attempt may win the claim.
 func (r *rig) wantSilence() {
 	r.Helper()
 	natstest.Await(r, func() string {
@@ -58,7 +58,7 @@ func TestLongTwoAtOnceThenFrozenHolder(t *testing.T) {
 	thaw := sync.OnceFunc(first.paused.Unlock)
 	defer thaw()
 	r.want(r.candidate(0).take(), claim.ErrHeld)
-	r.successor(0) // after the server's pings
+	r.successor(0) // succeeds once the server's pings have timed out
 	thaw()
 	first.awaitFence()
 }

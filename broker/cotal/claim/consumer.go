@@ -39,13 +39,13 @@ type consumerConfig struct {
 	PauseUntil  *time.Time `json:"pause_until,omitempty"`
 }
 
-// forced returns the configuration of one scan. Its random ID tells it from another scan's consumer of the same name.
+// forced returns the consumer configuration for one scan. A random ID distinguishes it from another scan's consumer of the same name.
 func (s *scanner) forced(pattern string) consumerConfig {
 	return consumerConfig{Name: s.consumer, Filter: s.prefix() + pattern, Deliver: "last_per_subject", Ack: "none", Replay: "instant",
 		Memory: true, Inactive: time.Minute, Metadata: map[string]string{"scan": rand.Text()}}
 }
 
-// answer is what the consumer API says.
+// answer is a response of the consumer API.
 type answer struct {
 	Error     *nats.APIError    `json:"error"`
 	Success   bool              `json:"success"`
@@ -77,7 +77,7 @@ func (s *scanner) ask(ctx context.Context, subject string, body []byte) (a answe
 	return a, nil
 }
 
-// remove succeeds only if the server says that the consumer is deleted or does not exist.
+// remove deletes the consumer. It succeeds only if the server confirms the deletion or reports that there is no such consumer.
 func (s *scanner) remove(ctx context.Context) error {
 	a, err := s.ask(ctx, s.subject("DELETE"), nil)
 	switch {
@@ -97,7 +97,8 @@ func (s *scanner) create(ctx context.Context, config consumerConfig) error {
 	return err
 }
 
-// verify reads the consumer and returns how many rows are pending. It must be as forced, and have delivered only to this scan.
+// verify returns the number of pending rows. It fails if the consumer's configuration has changed, or if it has delivered rows that this
+// scan did not receive.
 func (s *scanner) verify(ctx context.Context, want consumerConfig, received uint64) (pending uint64, err error) {
 	a, err := s.ask(ctx, s.subject("INFO"), nil)
 	maps.DeleteFunc(a.Config.Metadata, func(name, _ string) bool { return strings.HasPrefix(name, "_nats.") })

@@ -53,9 +53,9 @@ type rig struct {
 	space   *spacetest.Space
 	evictor *evictor.Service
 	oracle  claim.Oracle
-	auth    *ledger.Store         // as the plane writes intents
-	admin   *nats.Conn            // may do anything beside the buckets, to cause damage
-	js      nats.JetStreamContext // of admin
+	auth    *ledger.Store         // writes as the plane writes intents
+	admin   *nats.Conn            // has all permissions in the buckets' account, to damage them
+	js      nats.JetStreamContext // uses admin
 }
 
 func single(t *testing.T) *rig {
@@ -84,7 +84,7 @@ func (r *rig) connect(options ...nats.Option) *nats.Conn {
 	return nc
 }
 
-// want checks the kind of an error, and that its text and hint have some words. It returns both.
+// want checks that err wraps kind, and that its text and hint contain the words. It returns text and hint.
 func (r *rig) want(err, kind error, words ...string) (text string) {
 	r.Helper()
 	if !errors.Is(err, kind) {
@@ -159,7 +159,7 @@ func (r *rig) holder() *plane {
 	return p
 }
 
-// successor tries until the servers have noticed that the holder is gone.
+// successor takes the claim, retrying until the servers have noticed that the holder is gone.
 func (r *rig) successor(server int) *plane {
 	r.Helper()
 	p := r.candidate(server)
@@ -182,7 +182,7 @@ func (p *plane) awaitFence(words ...string) string {
 	return p.rig.want(p.Err(), claim.ErrFenced, words...)
 }
 
-// before runs f ahead of the n-th write from now on that contains a text.
+// before runs f just before the n-th next write that contains text.
 func (p *plane) before(n int32, text string, f func()) {
 	var seen atomic.Int32
 	p.sends.Store(new(func(data []byte) {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/ledger"
 )
 
-// The bounds of one pull keep the connection from becoming a slow consumer, which would fence the plane.
+// These limits on one pull keep the connection from becoming a slow consumer, which would fence the plane.
 const (
 	batchRows  = 1024
 	batchBytes = 16 << 20
@@ -26,14 +26,14 @@ type scan struct {
 	*scanner
 	config   consumerConfig
 	rows     map[string]ledger.Row
-	received uint64 // deliveries of the consumer
-	last     uint64 // revision of the newest of them
+	received uint64 // number of deliveries so far
+	last     uint64 // revision of the last delivered row
 }
 
-// enumerate deletes what an earlier scan may have left, reads the rows, and deletes the consumer whatever happened.
+// enumerate deletes any consumer left by an earlier scan, reads the rows through a new one, and always deletes that too.
 func (s *scanner) enumerate(ctx context.Context, pattern string) ([]ledger.Row, error) {
 	run := scan{scanner: s, config: s.forced(pattern), rows: map[string]ledger.Row{}}
-	// Requests that change the consumer are awaited even if the caller leaves. A late one would hit the next scan.
+	// Wait for requests that change the consumer even if ctx ends. A late one would disturb the next scan.
 	steady := context.WithoutCancel(ctx)
 	err := s.remove(steady)
 	if err == nil {
@@ -62,7 +62,7 @@ func (s *scan) drain(ctx context.Context) error {
 		if err != nil || pending == 0 {
 			return err
 		}
-		// In a cluster, the scanner's server hears of a new consumer a moment after it was created.
+		// In a cluster, the scanner's server learns of a new consumer with a short delay.
 		if err := s.pull(ctx); err != nil && !errors.Is(err, nats.ErrNoResponders) {
 			return err
 		}
@@ -99,7 +99,7 @@ func (s *scan) pull(ctx context.Context) error {
 	return nil
 }
 
-// accept counts a delivery. A gap means that a row was lost on the way or went to another reader.
+// accept stores a delivered row. A gap in the sequence means that a row was lost or went to another reader.
 func (s *scan) accept(msg *nats.Msg) error {
 	meta, err := msg.Metadata()
 	key, inBucket := strings.CutPrefix(msg.Subject, s.prefix())
@@ -119,8 +119,8 @@ func (s *scan) accept(msg *nats.Msg) error {
 	return nil
 }
 
-// catchUp asks the leader for the rows behind the last delivery. The consumer may have run on a replica that lags, and its count of
-// pending rows can be zero for a moment while a row is being replaced.
+// catchUp reads the rows after the last delivery from the leader. The consumer may have run on a lagging replica, and its pending count can
+// briefly be zero while a row is being replaced.
 func (s *scan) catchUp(ctx context.Context, pattern string) error {
 	for row, err := range s.store.ListAfter(ctx, pattern, s.last) {
 		if err != nil {

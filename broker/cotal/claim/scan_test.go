@@ -121,7 +121,7 @@ func TestOverwriteIsSeen(t *testing.T) {
 	const n = 1100 // two batches
 	r.fill(authPrefix+"cred.a", n, active)
 	for i, step := range []string{"CONSUMER.INFO", "CONSUMER.MSG.NEXT", "CONSUMER.DELETE"} {
-		p.before(2, step, func() { // one row that was delivered, and one of the last batch
+		p.before(2, step, func() { // rewrite one row that was delivered, and one in the last batch
 			r.put(fmt.Sprintf("cred.a.%05d", i), revoked)
 			r.put(fmt.Sprintf("cred.a.%05d", n-1-i), revoked)
 		})

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	pingEvery   = 10 * time.Second // a scanner leaves a silent server after three of these
+	pingEvery   = 10 * time.Second // a scanner disconnects from a silent server after three intervals
 	longestScan = 2 * time.Minute
 )
 
@@ -54,7 +54,7 @@ func (s *scanner) connect(ctx context.Context, config Config) (err error) {
 	return err
 }
 
-// seal makes the loss of the connection final, and notes the user that it presents.
+// seal is a [nats.Option] that disables reconnects and records the user key of the connection.
 func (s *scanner) seal(o *nats.Options) error {
 	present := o.UserJWT
 	if present == nil {

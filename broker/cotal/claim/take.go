@@ -19,7 +19,7 @@ import (
 // maxAttempts bounds how often Take reads the row again because another plane wrote first.
 const maxAttempts = 4
 
-// Oracle judges the two connections of a held claim. [evictor.Client] is one.
+// Oracle reports whether the two connections of a held claim still exist. [evictor.Client] implements it.
 type Oracle interface {
 	PlaneLiveness(ctx context.Context, ledger, records evictor.Connection) (evictor.Verdict, evictor.Verdict, error)
 }
@@ -28,7 +28,7 @@ type Oracle interface {
 type Config struct {
 	Space  string
 	Oracle Oracle
-	Watch  time.Duration // how often the holder reads its claim unasked; each second if 0
+	Watch  time.Duration // how often the holder checks its claim in the background; 1 s if 0
 
 	// Dial opens a new connection with a credential of the profile, applying the options after its own. The claim owns the
 	// connection. The credentials of auth-scanner and records-scanner must not expire or leave the process. Those of auth-barrier
@@ -55,7 +55,7 @@ func Take(ctx context.Context, config Config) (*Claim, error) {
 	}
 	c.alive, c.end = context.WithCancelCause(context.Background())
 	for _, s := range c.scanners() {
-		s.conn.SetClosedHandler(func(*nats.Conn) { _ = c.Err() }) // Err fences
+		s.conn.SetClosedHandler(func(*nats.Conn) { _ = c.Err() }) // Err fences the claim when a scanner is disconnected
 	}
 	if err := c.Err(); err != nil {
 		return nil, errors.Join(err, c.Release(ctx))
@@ -64,7 +64,7 @@ func Take(ctx context.Context, config Config) (*Claim, error) {
 	return c, nil
 }
 
-// open proves both stores and connects the scanners, which send nothing before the claim is won.
+// open checks both buckets and connects the scanners, which send nothing before the claim is won.
 func (c *Claim) open(ctx context.Context, config Config) (err error) {
 	if c.reader, err = config.Dial(ctx, "auth-reader"); err != nil {
 		return fmt.Errorf("connect as auth-reader: %w", err)
@@ -87,7 +87,7 @@ func (c *Claim) open(ctx context.Context, config Config) (err error) {
 	return nil
 }
 
-// win writes the claim at the revision that was judged vacant.
+// win writes the claim by compare-and-set, once the stored one is absent, released or provably dead.
 func (c *Claim) win(ctx context.Context, oracle Oracle) error {
 	for attempt := 1; ; attempt++ {
 		row, last, err := c.read(ctx)

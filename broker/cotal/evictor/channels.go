@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// LiveChannels is the command that the membership feed asks every few seconds.
+// LiveChannels is the command that the membership feed calls every few seconds.
 const LiveChannels = "live-channels"
 
 const (
@@ -20,11 +20,11 @@ const (
 	channelsSchema = object + `"listeners":{"items":` + listenerSchema + `,"type":"array"},"more":{"type":"boolean"}` +
 		`},"required":["listeners","more"],"type":"object"}`
 
-	maxChannelBytes = 16 << 10 // of one principal: it chooses its subscriptions
+	maxChannelBytes = 16 << 10 // per principal, because a client controls how many subscriptions it has
 )
 
 type channelsQuery struct {
-	After string `json:"after"` // the last principal of the page before
+	After string `json:"after"` // the last principal of the previous page
 }
 
 func (channelsQuery) validate() error { return nil }
@@ -59,7 +59,7 @@ func (c *Client) LiveChannels(ctx context.Context) (map[string][]string, error) 
 	}
 }
 
-// liveChannels tells only the subscriptions to chat: others hold inboxes and the nonces of calls.
+// liveChannels reports only chat subscriptions. Other subjects contain inboxes and call nonces, which must stay private.
 func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome) (any, *ep.Error) {
 	chat := "cotal." + s.config.Space + ".chat.*.*."
 	conns, err := s.config.Evictor.Listeners(ctx, chat)
@@ -81,7 +81,7 @@ func (s *Service) liveChannels(ctx context.Context, q channelsQuery, o *Outcome)
 }
 
 func pageOf(live map[string][]string, room int) channelsPage {
-	const punctuation = 8 // quotes, a comma, and > as JSON writes it
+	const punctuation = 8 // bytes per channel for quotes, a comma and an escaped >
 	page := channelsPage{Listeners: []listener{}}
 	for _, principal := range slices.Sorted(maps.Keys(live)) {
 		if page.More = room <= 0; page.More {

@@ -21,13 +21,13 @@ var ErrUnavailable = errors.New("no evictor answers on the endpoint delivery")
 
 var errForeign = errors.New("the evictor's answer is about another query")
 
-// How long a call takes at most, unless its context ends earlier.
+// Timeouts of the calls. The context can shorten them.
 const (
 	evictBudget    = 2 * time.Minute
 	livenessBudget = 30 * time.Second
 )
 
-// Client asks the evictors of a space. It is safe for concurrent use.
+// Client calls the evictors of a space. It is safe for concurrent use.
 type Client struct {
 	conn   *nats.Conn
 	caller func() (*rail.Caller, error)
@@ -52,7 +52,7 @@ func (c *Client) Evict(ctx context.Context, principal string, only ...string) (i
 	return int(result.Evicted), nil
 }
 
-// PrincipalLiveness says whether Evict would find a connection now. The verdict is Unknown exactly if there is an error.
+// PrincipalLiveness reports whether Evict would find a connection now. The verdict is Unknown if and only if there is an error.
 func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only ...string) (Verdict, error) {
 	query, state := holder{principal, only}, holderState{}
 	if err := c.call(ctx, holderCommand, livenessBudget, query, &state); err != nil {
@@ -67,7 +67,7 @@ func (c *Client) PrincipalLiveness(ctx context.Context, principal string, only .
 	return state.Verdict, nil
 }
 
-// PlaneLiveness judges the two connections of a plane claim, in this order. Both verdicts are Unknown exactly if there is an error.
+// PlaneLiveness returns a verdict for each of the two connections of a plane claim. Both are Unknown if and only if there is an error.
 func (c *Client) PlaneLiveness(ctx context.Context, ledger, records Connection) (Verdict, Verdict, error) {
 	query, state := claim{ledger, records}, claimState{}
 	if err := c.call(ctx, claimCommand, livenessBudget, query, &state); err != nil {
@@ -100,7 +100,7 @@ func (c *Client) call(ctx context.Context, name string, budget time.Duration, ar
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	for c.conn.IsReconnecting() && ctx.Err() == nil { // a barrier outlasts the loss of one server
+	for c.conn.IsReconnecting() && ctx.Err() == nil { // wait, so that an operation survives the loss of one server
 		time.Sleep(20 * time.Millisecond)
 	}
 	command := commands()[name]
@@ -126,7 +126,7 @@ func (c *Client) call(ctx context.Context, name string, budget time.Duration, ar
 	return fmt.Errorf("%s: %w", name, err)
 }
 
-// remoteError is the evictor's text for an error of package evict.
+// remoteError is an error of package evict, as received from the evictor.
 type remoteError struct {
 	text  string
 	cause error

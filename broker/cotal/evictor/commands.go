@@ -10,10 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// handler runs a command, and notes in the outcome what it did.
+// handler runs a command and records what it did in o.
 type handler func(ctx context.Context, args []byte, o *Outcome) (any, *ep.Error)
 
-// withArgs validates the arguments before any effect.
+// withArgs returns a handler that decodes and validates the arguments before it calls run.
 func withArgs[A interface{ validate() error }](run func(context.Context, A, *Outcome) (any, *ep.Error)) handler {
 	return func(ctx context.Context, data []byte, o *Outcome) (any, *ep.Error) {
 		var args A
@@ -57,7 +57,7 @@ func (s *Service) principalLiveness(ctx context.Context, h holder, o *Outcome) (
 func (s *Service) planeLiveness(ctx context.Context, c claim, o *Outcome) (any, *ep.Error) {
 	found, err := s.config.Evictor.Sweep(ctx, func(conn evict.Conn) bool { return c.Ledger.is(conn) || c.Records.is(conn) })
 	for _, claimed := range []Connection{c.Ledger, c.Records} {
-		// A server never reuses a cid, so another user there means that the claim is wrong.
+		// A server never reuses a cid, so a different user on it means that the claim is wrong.
 		if i := slices.IndexFunc(found, claimed.is); i >= 0 && found[i].UserKey != claimed.UserNkey {
 			err = fmt.Errorf("connection %d on server %s is not that of user %s", claimed.CID, found[i].ServerName, claimed.UserNkey)
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Verdict says whether a connection exists. Only Gone authorizes anything.
+// Verdict says whether a connection exists. Callers may act only on Gone.
 type Verdict string
 
 // The verdicts. Gone needs a complete scan.
@@ -54,7 +54,7 @@ const (
 
 const evictCommand, holderCommand, claimCommand = "evict-principal", "principal-liveness", "plane-liveness"
 
-// commands are the declarations, by name. They are not registered: both sides know them.
+// commands returns the declarations by name. They are not in the registry: client and service have them built in.
 var commands = sync.OnceValue(func() map[string]*ep.Command {
 	d := ep.Definition{Endpoint: ep.Delivery, URN: "io.github.cotalctl.evictor"}
 	for name, schemas := range map[string][2]string{evictCommand: {holderSchema, evictedSchema}, holderCommand: {holderSchema, holderStateSchema},
@@ -123,7 +123,7 @@ type claimState struct {
 	scan
 }
 
-// causes carries the errors of package evict across the wire, as kinds of details.
+// causes maps the detail kinds in an error reply to the errors of package evict.
 var causes = map[string]error{
 	"io.github.cotalctl.evict.incomplete": evict.ErrIncomplete,
 	"io.github.cotalctl.evict.topology":   evict.ErrTopology,

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	maxBudget = 10 * time.Minute // of one request
+	maxBudget = 10 * time.Minute // the longest time spent on one request
 	flushWait = 10 * time.Second
 )
 
@@ -26,17 +26,17 @@ type Config struct {
 	Space    string
 	Instance string // Instance and Epoch are those of the credential
 	Epoch    uint64
-	Evictor  *evict.Evictor // for every account of the space that has principals or scanners
+	Evictor  *evict.Evictor // must scan every account of the space that has principals or scanners
 
-	Callers []wire.Principal // who may ask, if the broker lets them; by default local.auth and local.manager
+	Callers []wire.Principal // the allowed callers; local.auth and local.manager by default
 	Observe func(Outcome)    // called once for each message, before its reply, concurrently; must not block
 }
 
-// Outcome is what became of one message.
+// Outcome describes how one request was handled.
 type Outcome struct {
 	Command   string
 	Caller    string // empty if the message was ignored
-	Principal string // that the request is about
+	Principal string // the principal that the request is about
 	Result    string // a Verdict, a code of the error catalog, or "ignored"
 	Evicted   int
 	Err       error
@@ -68,22 +68,22 @@ func Serve(nc *nats.Conn, c Config) (*Service, error) {
 	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) {
 		err = last
 	}
-	if err == nil { // not checked: a credential from before this command lacks it, and serves the others
+	if err == nil { // permissions are not checked here: an older credential lacks this command and still serves the others
 		err = errors.Join(s.listen(LiveChannels, withArgs(s.liveChannels)), nc.FlushTimeout(flushWait))
 	}
 	if err != nil {
-		_ = s.Drain() // err says more
+		_ = s.Drain() // report the subscribe error instead
 		return nil, fmt.Errorf("evictor: subscribe: %w", err)
 	}
 	return s, nil
 }
 
-// Drain takes no more requests and answers those that have arrived. It leaves the connection open.
+// Drain stops taking requests and answers those that have arrived. It leaves the connection open.
 func (s *Service) Drain() error {
 	ctx, cancel := context.WithCancel(context.Background()) // each request has a deadline
 	defer cancel()
 	if !s.conn.IsConnected() {
-		cancel() // no answer would arrive
+		cancel() // replies could not be sent anyway
 	}
 	if s.server.Drain(ctx); !s.conn.IsConnected() {
 		return nats.ErrDisconnected

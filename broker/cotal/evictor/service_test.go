@@ -80,7 +80,7 @@ func absent() Connection {
 	return Connection{must(must(nkeys.CreateServer()).PublicKey()), 7, must(must(nkeys.CreateUser()).PublicKey())}
 }
 
-// want compares printed results by their beginning.
+// want returns a check that its arguments, when printed, start with prefix.
 func (r *rig) want(prefix string) func(...any) {
 	return func(results ...any) {
 		r.t.Helper()
@@ -210,7 +210,7 @@ func TestEnvelope(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s, not executed", tt.new, got.Error, tt.code)
 		}
 	}
-	// These three get no reply, so the next one is that of the valid call.
+	// These three get no reply, so the next reply belongs to the valid call.
 	r.want("ignored")(send(subject, nats.Header{nats.JSStream: {"CHAT"}}))
 	r.want("ignored")(send(subject[:len(subject)-5], nil))
 	r.want("gone")(send(subject, nil, "true", "false", alice, "local.bob"))

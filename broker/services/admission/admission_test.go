@@ -49,7 +49,7 @@ func (w world) states(t *testing.T, id string) (states string) {
 	return states
 }
 
-// govern edits the governance head, and returns what undoes that.
+// govern edits the governance head, and returns a function that restores it.
 func (w world) govern(t *testing.T, change func(*ep.Govern)) (undo func()) {
 	var before []byte
 	cotaltest.Must(w.registration.Edit(t.Context(), ep.GovernKey(endpoint), func(old store.Entry) ([]byte, error) {
@@ -64,7 +64,6 @@ func (w world) govern(t *testing.T, change func(*ep.Govern)) (undo func()) {
 
 func stage(g *ep.Govern) { g.PendingPolicyKey, g.PendingPolicyRevision = g.EnforcedPolicyKey, 1 }
 
-// TestMediator shares one space.
 func TestMediator(t *testing.T) {
 	s := cotaltest.New(t, cotaltest.Options{})
 	j, records := s.Journal(endpoint, ep.Policy{Capacity: 5}), cotaltest.Name.Bucket("records")
@@ -104,14 +103,14 @@ func (w world) testCreateFence(t *testing.T) {
 	refused("other-bytes", admission.Claim{Under: anyPolicy}, ep.Internal)
 	undo()
 	refused("enforced", admission.Claim{Under: anyPolicy}, "")
-	other := admission.New(w.Records.Conn, cotaltest.Name, "com.acme.other", time.Now) // the claim cannot name an endpoint
+	other := admission.New(w.Records.Conn, cotaltest.Name, "com.acme.other", time.Now) // the endpoint comes from the mediator, not from the claim
 	_, err := other.Admit(t.Context(), admission.Claim{Caller: w.alice, Under: anyPolicy}, w.acceptance("other"))
 	if ep.CodeOf(err) != ep.FailedPrecondition {
 		t.Errorf("an endpoint without a policy of its own: got %v", err)
 	}
 }
 
-// testHeads writes the heads that the services read as no plane would.
+// testHeads writes heads directly, including ones that no plane would write.
 func (w world) testHeads(t *testing.T) {
 	ctx, zed, marker := t.Context(), ep.Caller{ID: "local.zed", UID: w.alice.UID}, nats.Header{"KV-Operation": {"DEL"}}
 	minter := w.space.Dial("lifecycle-minter", "authority", map[string]any{"owner": "local", "actor": "zed", "uid": zed.UID})
@@ -161,7 +160,7 @@ func (w world) testJoin(t *testing.T) {
 	}
 }
 
-// testRecheck moves a head after the create fence has read it. The retirement ends before the row exists.
+// testRecheck changes a head after the mediator's first read, as a retirement would that finishes before the row exists.
 func (w world) testRecheck(t *testing.T) {
 	bob := w.space.Submitter("bob")
 	for id, want := range map[string]ep.Code{"retired": ep.Expired, "staged": ep.FailedPrecondition, "promoted": ep.FailedPrecondition} {
@@ -192,7 +191,7 @@ func (w world) writer(name string) admission.Claim {
 	return admission.Claim{Caller: ep.Caller{ID: "local." + name, UID: w.alice.UID}, Under: anyPolicy}
 }
 
-// result is the value of a record, and the states of a writer's rows.
+// result returns the value of a record, followed by the states of the writer's rows.
 func (w world) result(t *testing.T, key string, c admission.Claim) string {
 	got := string(cotaltest.Must(w.own.Get(t.Context(), key))(t).Data)
 	for _, r := range w.Rows(t, "oblig.*.*."+c.Caller.Tokens()+".*") {
@@ -221,7 +220,7 @@ func (w world) testCommit(t *testing.T) {
 }
 
 func (w world) testCommitKilled(t *testing.T) {
-	for n, want := range []string{"", " rejected", "{} terminal", "{} terminal"} { // before the row, its acceptance, the record, its end
+	for n, want := range []string{"", " rejected", "{} terminal", "{} terminal"} { // killed before the row, its acceptance, the record, and the row's end
 		b, c, key := cotaltest.NewBreaker(), w.writer(fmt.Sprint("killed", n)), fmt.Sprintf("cp.com_acme_jobs.killed%d.status", n)
 		ctx, cancel := context.WithCancel(t.Context())
 		dial := func(profile string) *nats.Conn {
@@ -307,7 +306,7 @@ func (w world) testExecutor(t *testing.T) {
 	}
 }
 
-// testSweep also shows that no time frees a provisional row: the sweeper's clock is a year ahead.
+// testSweep also shows that a provisional row never times out: the sweeper's clock is a year ahead.
 func (w world) testSweep(t *testing.T) {
 	ctx, facts := t.Context(), store.Stream(w.Commit, cotaltest.Name.Stream("EPF"))
 	ran := func(d *ep.Decision) ep.Effect {

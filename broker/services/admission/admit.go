@@ -10,24 +10,25 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// proofLife is how long after its recheck an admission may publish.
+// proofLife is how long a [Proof] is valid after its recheck.
 const proofLife = 30 * time.Second
 
-// Claim is what a writer wants admitted. It has a target, or is under the policy, or both.
+// Claim describes the work that a writer wants admitted. Target, Under or both must be set.
 type Claim struct {
 	Caller ep.Caller  // from the subject of the request
 	Target *ep.Target // the lifecycle that the work is bound to
-	// Under is set for work that the policy admits. It gets the enforced policy before anything is written, and may refuse.
+	// Under is set for work that needs the endpoint's policy. It is called with the enforced policy before anything is written, and may
+	// refuse.
 	Under func(policy ep.Policy, revision uint64) error
 }
 
-// Proof says that a row was current after it had been stored. Only the mediator makes one.
+// Proof shows that an obligation's lifecycle and policy were still current after its row was stored. Only the mediator creates proofs.
 type Proof struct {
 	row     Row
 	expires time.Time
 }
 
-// Row is the obligation. The decision takes its SourceSeq and MappingRevision.
+// Row returns the obligation. The decision must copy its SourceSeq and MappingRevision.
 func (p *Proof) Row() Row { return p.row }
 
 // Within returns a context that ends when the proof expires. The admitted write runs under it.
@@ -66,7 +67,7 @@ func (m *Mediator) admit(ctx context.Context, c Claim, id string, want ep.Obliga
 	return &Proof{r, expires}, nil
 }
 
-// pin is the create fence: what it refuses leaves no row behind.
+// pin checks the target and the policy, and records their revisions in r. It runs before the row is created, so a refusal leaves no row.
 func (m *Mediator) pin(ctx context.Context, c Claim, r *Row) error {
 	if c.Target != nil {
 		head, err := m.Current(ctx, *c.Target)
@@ -85,7 +86,7 @@ func (m *Mediator) pin(ctx context.Context, c Claim, r *Row) error {
 	return c.Under(policy, revision)
 }
 
-// join creates the row, or returns the one that is there if it is about the same work.
+// join creates the row, or returns the existing row if it is for the same work.
 func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 	want.State, want.OpID = ep.Provisional, rand.Text()
 	data, err := ep.Marshal(want.Obligation)
@@ -111,7 +112,7 @@ func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 	return r, nil
 }
 
-// recheck reads again what the row has pinned. A drain that the row came too late for has moved one of the two.
+// recheck verifies that the target and the policy are unchanged since pin. A drain that missed the new row has changed one of them.
 func (m *Mediator) recheck(ctx context.Context, c Claim, r Row) error {
 	if c.Target != nil {
 		pinned := *c.Target
@@ -130,8 +131,9 @@ func (m *Mediator) recheck(ctx context.Context, c Claim, r Row) error {
 	return err
 }
 
-// Settle rejects a provisional row, unless its writer has come first. For the class epf it returns the acceptance that has, and
-// leaves the row provisional: the caller advances it once the work is in its pool. So an accepted row implies that.
+// Settle rejects a provisional row, unless its writer has already stored an acceptance. In that case (class epf) it returns the acceptance
+// and leaves the row provisional. The caller advances the row once the work is in its pool, so an accepted row always implies enqueued
+// work.
 func (m *Mediator) Settle(ctx context.Context, r *Row, why *ep.Error) (*ep.Decision, error) {
 	if r.State != ep.Provisional {
 		return nil, nil
@@ -154,7 +156,7 @@ func (m *Mediator) Settle(ctx context.Context, r *Row, why *ep.Error) (*ep.Decis
 	return nil, m.Advance(ctx, r, ep.Rejected)
 }
 
-// bind returns the stored decision if it accepts the row's work, and nil if it is a rejection or about other work.
+// bind returns the stored decision if it accepts the row's work, and nil if it is a rejection or is for other work.
 func (m *Mediator) bind(r Row, e store.Entry) (*ep.Decision, error) {
 	d, err := ep.ParseDecision(m.space, m.endpoint, e.Key, e.Data)
 	switch {
@@ -191,7 +193,7 @@ func (m *Mediator) Acceptance(ctx context.Context, r Row) (*ep.Decision, error) 
 	return d, err
 }
 
-// Follow brings an obligation in line with the decision that stands. proof is nil if another attempt has made the decision.
+// Follow moves an obligation to the state that matches the stored decision. proof is nil if another attempt made the decision.
 func (m *Mediator) Follow(ctx context.Context, d *ep.Decision, proof *Proof) (err error) {
 	if proof != nil && (d.Decision != ep.Accepted || d.Fingerprint != proof.row.Fingerprint) {
 		if err := m.Advance(ctx, &proof.row, ep.Rejected); err != nil {

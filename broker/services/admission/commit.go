@@ -18,11 +18,11 @@ type Intent struct {
 	Value        []byte // JSON
 }
 
-// Apply makes the compare-and-set of an intent, with the writer's own login. [store.Store.Update] is one.
+// Apply writes an intent by compare-and-set, with the writer's own login. [store.Store.Update] has this signature.
 type Apply func(ctx context.Context, key string, value []byte, baseRevision uint64) (uint64, error)
 
-// Commit makes a guarded write: it lands only under an accepted obligation of the class self. If the record has moved, the
-// error is an [ep.Conflict]: read it and decide again. The same intent joins its earlier row.
+// Commit makes a guarded write: it first gets an accepted obligation of the class self, and then applies the intent. If the record has
+// changed, the error is an [ep.Conflict]: read it and decide again. Repeating an intent reuses its obligation.
 func (m *Mediator) Commit(ctx context.Context, c Claim, in Intent, apply Apply) error {
 	canonical, err := ep.Canonical(in.Value)
 	if err == nil {
@@ -53,8 +53,8 @@ func (m *Mediator) Commit(ctx context.Context, c Claim, in Intent, apply Apply) 
 	return err
 }
 
-// Recover ends the commits that a writer's predecessor has left open: an accepted one is finished, a provisional one rejected.
-// The writer calls it before its first [Mediator.Commit].
+// Recover resolves the commits that a writer's predecessor left open: it finishes accepted ones and rejects provisional ones. The writer
+// calls it before its first [Mediator.Commit].
 func (m *Mediator) Recover(ctx context.Context, writer ep.Caller, apply Apply) error {
 	for e, err := range m.records.List(ctx, ep.Join("oblig.*", ep.Token(m.endpoint), writer.Tokens(), "*"), 0) {
 		var r Row
@@ -73,8 +73,8 @@ func (m *Mediator) Recover(ctx context.Context, writer ep.Caller, apply Apply) e
 	return nil
 }
 
-// Finish drives an accepted row of the class self to terminal, and reports whether the record has the row's value. With a nil
-// apply it leaves a commit that has not run as it is.
+// Finish moves an accepted row of the class self to terminal, and reports whether the record has the row's value. If apply is nil, a commit
+// that has not been written yet stays open.
 func (m *Mediator) Finish(ctx context.Context, r *Row, apply Apply) (landed bool, err error) {
 	if _, err := CommitClass(m.endpoint, r.CommitKey); err != nil {
 		return false, damaged(r.Key(), err)
@@ -103,9 +103,9 @@ func (m *Mediator) Finish(ctx context.Context, r *Row, apply Apply) (landed bool
 	}
 }
 
-// resolve returns the value that a row commits, verified.
+// resolve returns the value that a row commits, after checking its digest.
 func (m *Mediator) resolve(ctx context.Context, r Row) ([]byte, error) {
-	value, _ := base64.RawURLEncoding.DecodeString(r.CommitValue.Bytes) // the digest decides
+	value, _ := base64.RawURLEncoding.DecodeString(r.CommitValue.Bytes) // a decoding error fails the digest check
 	if key := r.CommitValue.Key; key != "" {
 		if !strings.HasPrefix(key, "policy."+ep.Token(m.endpoint)+".") {
 			return nil, damaged(r.Key(), "its value refers to a record that can change")
@@ -126,7 +126,8 @@ func digests(value []byte, digest string) bool {
 	return err == nil && ep.Digest(canonical) == digest
 }
 
-// commitClasses are the records that an obligation may commit, with the names of the tokens between endpoint and half.
+// commitClasses lists the kinds of record that an obligation may commit. Each has the names of its key's tokens between the endpoint and
+// the final spec or status.
 var commitClasses = map[string][]string{
 	"svc-status":   {"instance"},
 	"goal-status":  {"cOwner", "cActor", "cUid", "goalId"},
@@ -135,8 +136,8 @@ var commitClasses = map[string][]string{
 	"lease-status": {"pool", "cOwner", "cActor", "cUid", "id"},
 }
 
-// CommitClass returns a key as the parameter commit of the profile drain-applier. It refuses a key of another endpoint, and
-// one of any other kind: no row can make a head or a policy its commit.
+// CommitClass converts a key into the parameter commit of the profile drain-applier. It rejects keys of other endpoints and of other kinds,
+// so that a forged row cannot overwrite a head or a policy.
 func CommitClass(endpoint, key string) (map[string]any, error) {
 	refusal := errors.New("a commit writes the status of a svc, a goal or a cp, or a lease, of its own endpoint")
 	tokens := strings.Split(key, ".")

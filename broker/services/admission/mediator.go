@@ -1,7 +1,7 @@
-// Package admission is the mediator of §13.8. Work that is bound to a lifecycle, or admitted under a policy, first gets an
-// obligation row. A retirement or a new policy finds it by that row, and settles it.
+// Package admission is the mediator of §13.8. Work that is bound to a lifecycle, or admitted under a policy, first gets an obligation row.
+// A retirement or a policy change finds the work by that row, and settles it. Start in admit.go.
 //
-// A refusal is an [*ep.Error]. Any other error says nothing about the work: the call can be made again.
+// A refusal is an [*ep.Error]. After any other error the call can be retried.
 package admission
 
 import (
@@ -20,7 +20,7 @@ import (
 // Profile is the profile of a mediator's connection, in the authority's account. Its parameter is endpoint.
 const Profile = "admission-mediator"
 
-// ErrDamaged marks a row or a fact that no conforming writer has left, or a deletion marker. Asking again does not help.
+// ErrDamaged marks a deletion marker, or a row or fact that a conforming writer cannot have written. Retrying does not help.
 var ErrDamaged = errors.New("damaged")
 
 func damaged(key string, why any) error { return fmt.Errorf("%.400s is %w: %v", key, ErrDamaged, why) }
@@ -31,7 +31,7 @@ type Mediator struct {
 	endpoint       string
 	records, facts store.Store
 	now            func() time.Time
-	busy           atomic.Bool // it has admitted since the last round of the sweep
+	busy           atomic.Bool // set if work was admitted since the last round of the sweep
 }
 
 // New returns the mediator that works on a connection of the [Profile].
@@ -40,7 +40,7 @@ func New(nc *nats.Conn, space ep.Space, endpoint string, now func() time.Time) *
 		records: store.Bucket(nc, space.Bucket("records")), facts: store.Stream(nc, space.Stream("EPF"))}
 }
 
-// get reads a record that is never deleted.
+// get reads a record. Such records are never deleted, so a deletion marker is [ErrDamaged].
 func (m *Mediator) get(ctx context.Context, key string) (store.Entry, error) {
 	e, err := m.records.Get(ctx, key)
 	if errors.Is(err, store.ErrMarker) {
@@ -137,7 +137,8 @@ func (m *Mediator) load(ctx context.Context, key string) (Row, error) {
 	return Parse(m.space, e)
 }
 
-// Advance moves a row to a state, if that follows the one it has. The row that stands is left in r.
+// Advance moves a row to state, if that is a legal next state. It leaves the stored row in r, which another writer may have moved
+// elsewhere.
 func (m *Mediator) Advance(ctx context.Context, r *Row, state string) error {
 	from := ep.Provisional
 	if state == ep.Terminal {

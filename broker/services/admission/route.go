@@ -15,11 +15,11 @@ import (
 // End says whether the route of an acceptance has ended.
 type End int
 
-// The ends.
+// The values of End.
 const (
 	NotEnded End = iota
 	Ended
-	Retired // work in a pool that a retirement has settled; it may still have to be taken out
+	Retired // a retirement has settled the work; its item may still be in the pool
 )
 
 // Completion is the subject of the fact that ends an acceptance.
@@ -34,7 +34,7 @@ func Completion(space ep.Space, endpoint string, d *ep.Decision) string {
 	}
 }
 
-// EndOf reads the completion of an acceptance. That its subject has a message proves nothing: the fact must be this work's.
+// EndOf reads the fact that completes an acceptance. A fact on that subject that does not match the acceptance is [ErrDamaged].
 func EndOf(ctx context.Context, facts store.Store, space ep.Space, endpoint string, d *ep.Decision) (End, error) {
 	e, err := facts.Get(ctx, Completion(space, endpoint, d))
 	if err != nil || e.Seq == 0 {
@@ -72,9 +72,9 @@ func settles(s *ep.Settlement, d *ep.Decision) bool {
 		(s.Disposition == ep.WorkCommitted || s.Disposition == ep.WorkExpired || s.Disposition == ep.WorkRetired && s.Retired != nil)
 }
 
-// SettleItem ends work in a pool that has expired, or whose target the retirement by names. It refuses all other work, and
-// believes only the stored acceptance. The lease is settled first and the fact copied from it, so a commit that came first
-// stands. nc has the profile retirement-executor or commit.
+// SettleItem ends pool work that has expired, or whose target is being retired by the retirement by. It checks this against the stored
+// acceptance, and refuses all other work. It settles the lease first and copies the fact from it, so an earlier commit wins. nc has the
+// profile retirement-executor or commit.
 func SettleItem(ctx context.Context, nc *nats.Conn, w ep.Work, pool string, by *ep.Retirement, now time.Time) error {
 	records, facts := store.Bucket(nc, w.Space.Bucket("records")), store.Stream(nc, w.Space.Stream("EPF"))
 	e, err := facts.Get(ctx, w.Fact("dec"))
@@ -104,7 +104,7 @@ func SettleItem(ctx context.Context, nc *nats.Conn, w ep.Work, pool string, by *
 	return err
 }
 
-// settleLease returns the settlement that stands in the lease.
+// settleLease stores s in the lease unless that is already settled, and returns the stored settlement.
 func settleLease(ctx context.Context, records store.Store, key string, d *ep.Decision, s *ep.Settlement) (*ep.Settlement, error) {
 	var lease ep.Lease
 	_, err := records.Edit(ctx, key, func(old store.Entry) ([]byte, error) {
@@ -127,7 +127,7 @@ func settleLease(ctx context.Context, records store.Store, key string, d *ep.Dec
 	return lease.Settled, err
 }
 
-// PoolDurable is the one consumer of a pool.
+// PoolDurable returns the only consumer of a pool.
 func PoolDurable(nc *nats.Conn, space ep.Space, endpoint, pool string) *store.Durable {
 	token := ep.Token(endpoint)
 	return &store.Durable{Conn: nc, Stream: space.Stream("EPW"), Name: "pool_" + token + "_" + pool, Filter: space.Subject("epw", token, pool, ">")}

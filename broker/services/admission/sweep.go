@@ -12,13 +12,13 @@ import (
 // Bounds of a sweep.
 const (
 	sweepPause   = time.Second // between two rounds
-	rowsPerRound = 1024        // that are listed, and as many that are looked at again
-	rowsIfBusy   = 128         // the same while work is admitted, which a caller waits for
-	maxWaiting   = 16_384      // open rows in memory; beyond that the listing waits
-	longestWait  = 32          // rounds until an open row is looked at again
+	rowsPerRound = 1024        // limit per round for new rows, and again for revisited rows
+	rowsIfBusy   = 128         // the lower limit while work is being admitted, so that callers are not delayed
+	maxWaiting   = 16_384      // limit of open rows in memory; listing pauses beyond it
+	longestWait  = 32          // most rounds between two checks of an open row
 )
 
-// waiting is an open row. Its value is not kept: that of a commit may be large.
+// waiting is an open row that the sweeper will check again. It omits the row's value, which can be large for a commit.
 type waiting struct {
 	key        string
 	revision   uint64
@@ -26,17 +26,17 @@ type waiting struct {
 	due, wait  int    // in rounds
 }
 
-// Sweeper moves the rows of an endpoint on whose work has ended. No safety rests on it: it keeps drains short.
+// Sweeper closes the obligations of an endpoint whose work has ended. It is not needed for safety; it keeps drains short.
 type Sweeper struct {
 	Mediator *Mediator
-	Damaged  func(error) // gets each row that is left out
+	Damaged  func(error) // called for each damaged row, which is skipped
 
 	after uint64 // the last revision that was listed
 	round int
 	open  []waiting
 }
 
-// Run sweeps until ctx ends or the broker fails. Called again, it goes on where it was.
+// Run sweeps until ctx ends or a request fails. A later call continues where it stopped.
 func (s *Sweeper) Run(ctx context.Context) error {
 	for store.Sleep(ctx, sweepPause) == nil {
 		if err := s.Round(ctx); err != nil {
@@ -46,7 +46,7 @@ func (s *Sweeper) Run(ctx context.Context) error {
 	return nil
 }
 
-// Round looks at the rows that are due, and at those that were written since the last round.
+// Round checks the open rows that are due, and the rows written since the last round.
 func (s *Sweeper) Round(ctx context.Context) error {
 	budget := rowsPerRound
 	if s.round++; s.Mediator.busy.Swap(false) {
@@ -84,7 +84,7 @@ func (s *Sweeper) revisit(ctx context.Context, budget int) error {
 }
 
 func (s *Sweeper) look(ctx context.Context, w waiting) error {
-	if w.wait = min(2*w.wait, longestWait); w.completion != "" { // one read for work that goes on
+	if w.wait = min(2*w.wait, longestWait); w.completion != "" { // a single read suffices while the work is unfinished
 		if e, err := s.Mediator.facts.Get(ctx, w.completion); err != nil {
 			return err
 		} else if e.Seq == 0 {
@@ -95,7 +95,7 @@ func (s *Sweeper) look(ctx context.Context, w waiting) error {
 	e, err := s.Mediator.records.Get(ctx, w.key)
 	if e.Seq == 0 {
 		return err
-	} else if e.Seq != w.revision { // it comes with the listing
+	} else if e.Seq != w.revision { // rewritten: the listing will return it
 		return nil
 	}
 	return s.visit(ctx, e, err, w.wait)
@@ -123,8 +123,8 @@ func (s *Sweeper) visit(ctx context.Context, e store.Entry, marker error, wait i
 	return err
 }
 
-// moveOn draws the consequence of facts and records that exist. It decides nothing: a provisional row is its writer's or a
-// drain's. If the row waits for a fact, it returns that subject.
+// moveOn advances a row as far as the stored facts and records imply. It makes no decisions: only its writer or a drain decides a
+// provisional row. If the row waits for a fact, moveOn returns the fact's subject.
 func (m *Mediator) moveOn(ctx context.Context, r *Row) (completion string, err error) {
 	switch {
 	case r.State == ep.Accepted && r.Decision == ep.BySelf:
@@ -135,7 +135,7 @@ func (m *Mediator) moveOn(ctx context.Context, r *Row) (completion string, err e
 		if err != nil {
 			return "", err
 		}
-		if end, err := m.End(ctx, d); err != nil || end != Ended { // a retirement finds the pools that it cleans by its open rows
+		if end, err := m.End(ctx, d); err != nil || end != Ended { // retired work stays open: the retirement finds its pools by the open rows
 			return Completion(m.space, m.endpoint, d), err
 		}
 		return "", m.Advance(ctx, r, ep.Terminal)

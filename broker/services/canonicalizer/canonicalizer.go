@@ -1,5 +1,6 @@
-// Package canonicalizer decides the submissions of every endpoint that has a journal command (§13.4). Each submission ends in
-// one fact: it is accepted, rejected or quarantined. It is acknowledged after all that follows from the fact is stored.
+// Package canonicalizer decides the submissions of every endpoint that has a journal command (§13.4). Each submission ends in one fact:
+// accepted, rejected or quarantined. It is acknowledged only after the fact and all resulting writes are stored. Start at process in
+// canonicalizer.go.
 package canonicalizer
 
 import (
@@ -35,7 +36,7 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 	})
 }
 
-// canonicalizer is that of one endpoint. It has one submission at a time.
+// canonicalizer decides the submissions of one endpoint, one at a time.
 type canonicalizer struct {
 	*duty.Env
 	endpoint     string
@@ -78,8 +79,8 @@ func open(ctx context.Context, g *duty.Group, e *duty.Endpoint) (*canonicalizer,
 	return c, c.submissions.Ensure(ctx)
 }
 
-// run decides one submission after the other. It pulls the next while the answer to the last is on its way, and waits for that
-// answer before it goes on.
+// run decides submissions in order. It pulls the next one while the acknowledgement of the last is in flight, but waits for that
+// acknowledgement before deciding.
 func (c *canonicalizer) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -96,16 +97,16 @@ func (c *canonicalizer) run(ctx context.Context) error {
 	})
 }
 
-// ahead starts a request, and returns what waits for it.
+// ahead starts request in the background, and returns a function that waits for its result.
 func ahead(request func() error) (wait func() error) {
 	wait = sync.OnceValue(request)
-	go func() { _ = wait() }() // whoever waits gets the error
+	go func() { _ = wait() }() // the caller of wait gets the error
 	return wait
 }
 
-// process stores all that follows from a submission, and returns the answer to its delivery.
+// process decides a submission, stores the resulting writes, and returns the acknowledgement to send.
 func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string, error) {
-	ctx, cancel := context.WithCancel(ctx) // ends a read that nobody has waited for
+	ctx, cancel := context.WithCancel(ctx) // cancels the read of the caller if it is never awaited
 	defer cancel()
 	s, fault := newSubmission(m.Msg, c.contract)
 	if s.seq = m.Seq; fault == nil {
@@ -131,14 +132,14 @@ func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string,
 	if !errors.Is(err, admission.ErrDamaged) {
 		return store.Ack, err
 	}
-	// Asking again does not mend it, and the next submission must go on.
+	// Retrying cannot fix damage, and must not block the next submission.
 	if fault = c.refusalFor(err); s.decision != nil {
 		return store.Ack, nil
 	}
 	return store.Term, c.quarantine(ctx, s, fault)
 }
 
-// unchanged fails if the endpoint has a new contract. A refusal is for good, so it must not come from the old one.
+// checkContractCurrent fails if the endpoint has a new contract. A refusal is permanent, so it must not be based on the old contract.
 func (c *canonicalizer) unchanged(ctx context.Context) error {
 	var head ep.Govern
 	if _, err := duty.Read(ctx, c.Registry.Records, ep.GovernKey(c.endpoint), &head); err != nil {
@@ -146,7 +147,7 @@ func (c *canonicalizer) unchanged(ctx context.Context) error {
 	} else if slices.Equal(head.ClusterDigests, c.contract.Digests) {
 		return nil
 	}
-	// The group is about to be replaced.
+	// Wait: the new contract will restart this canonicalizer.
 	return cmp.Or(store.Sleep(ctx, 5*time.Second), fmt.Errorf("%s has a new contract", c.endpoint))
 }
 
@@ -161,13 +162,13 @@ func (c *canonicalizer) quarantine(ctx context.Context, s *submission, why *ep.E
 	return err
 }
 
-// report names damage to the operator.
+// report logs and counts a damaged record.
 func (c *canonicalizer) report(err error) {
 	c.Count("admission", "damaged")
 	c.Log.Error("damaged", "service", service, "endpoint", c.endpoint, "error", err.Error())
 }
 
-// refusalFor returns what a fact says of an error, or nil if the error is no answer.
+// refusalFor converts err into the refusal to store in a fact. It returns nil for an error that should be retried.
 func (c *canonicalizer) refusalFor(err error) *ep.Error {
 	if errors.Is(err, admission.ErrDamaged) {
 		c.report(err)

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// writes are those of one submission, in their order.
+// writes lists, in order, the writes of one submission for each command.
 var writes = map[string]string{
 	"effect":    "dec ack",
 	"action":    "bind dec ack",
@@ -102,7 +102,7 @@ func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decide
 		defer stop()
 		b.FreezeBefore(n)
 	} else {
-		defer func() { go stop() }() // it waits for its dead connections; the test's cleanup waits for it
+		defer func() { go stop() }() // stop waits for the dead connections; the test's cleanup waits for stop
 		b.KillBefore(n)
 	}
 	seq := s.Send(t)
@@ -111,14 +111,14 @@ func (w world) interrupt(t *testing.T, s *submission, n int, freeze bool, decide
 	w.AwaitAnswer(t, seq)
 	if stopSuccessor(); freeze {
 		b.Thaw()
-		poison := w.Submission(w.alice, "effect", "none") // when the thawed copy has answered this, it is through with the other
+		poison := w.Submission(w.alice, "effect", "none") // once the thawed copy has answered this, it has finished the earlier submission
 		poison.Body = []byte{}
 		w.AwaitAnswer(t, poison.Send(t))
 	}
 	return seq
 }
 
-// TestReconciliation shows what a submission that comes again does to the pool.
+// TestReconciliation checks what a redelivered submission does to the pool.
 func TestReconciliation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs a space of its own")
@@ -149,7 +149,7 @@ func TestReconciliation(t *testing.T) {
 	cotaltest.Await(t, "the sweep", func() bool { return w.Rows(t, done.Work().ObligationKey("*"))[0].State == ep.Terminal })
 
 	late := w.Submission(w.alice, "job", "late")
-	b.KillBefore(3) // the enqueue
+	b.KillBefore(3) // write 3 is the enqueue
 	seq := late.Send(t)
 	tripped(t, b)
 	stop()

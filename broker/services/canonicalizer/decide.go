@@ -11,14 +11,14 @@ import (
 )
 
 const (
-	// headroom is what an acceptance leaves of max_payload: for its header, for the numbers that the admission fills in, and for
-	// the envelope of the reply in which its caller reads it.
+	// headroom is the part of max_payload that an acceptance must leave free: for its header, for the numbers that admission fills in, and
+	// for the envelope of the reply that carries it to the caller.
 	headroom = 2 << 10
 
 	defaultWorkExpiryMs = 24 * 60 * 60 * 1000
 )
 
-// decide leaves the decision that stands in s: this attempt's, or an earlier one for the same id.
+// decide sets s.decision to the stored decision: this attempt's, or an earlier one for the same id.
 func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 	r, refusal := s.check()
 	if refusal != nil {
@@ -28,7 +28,7 @@ func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 		return c.publish(ctx, s, s.rejection(refusal, c.Now()))
 	}
 	if s.command.Action || s.command.Pool != "" || s.address.Mode != ep.Untargeted {
-		// An id that is decided must leave no bind and no obligation behind. Other work needs only the create.
+		// Look for an earlier decision first, so that a repeated id creates no bind or obligation. Other commands detect it in publish.
 		if e, err := c.facts.Get(ctx, s.work().Fact("dec")); err != nil {
 			return err
 		} else if e.Seq != 0 {
@@ -49,16 +49,16 @@ func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 	return c.publish(ctx, s, d)
 }
 
-// publish stores a decision unless the id has one.
+// publish stores a decision, or adopts the existing decision for the same id.
 func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decision) error {
-	data, err := ep.Marshal(d) // no digest is taken of a decision, and its arguments are canonical already
+	data, err := ep.Marshal(d) // no canonical form needed: a decision is never digested, and its arguments are already canonical
 	if err != nil {
 		return err
 	}
 	e, err := c.facts.Create(ctx, s.work().Fact("dec"), data)
 	if err != nil {
 		return err
-	} else if !e.Time.IsZero() { // only an entry that was read has a time
+	} else if !e.Time.IsZero() { // only an entry that already existed has a time
 		return c.adopt(s, e)
 	}
 	s.decision, s.fresh = d, true
@@ -66,7 +66,7 @@ func (c *canonicalizer) publish(ctx context.Context, s *submission, d *ep.Decisi
 	return nil
 }
 
-// adopt takes the decision that came first. If it is about other arguments, the caller sees that by its fingerprint.
+// adopt uses the decision that was stored first. If that was for other arguments, the caller can tell by its fingerprint.
 func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
 	d, err := ep.ParseDecision(c.Space, c.endpoint, e.Key, e.Data)
 	if err != nil {
@@ -80,7 +80,7 @@ func (c *canonicalizer) adopt(s *submission, e store.Entry) error {
 	return nil
 }
 
-// accept returns the acceptance of a valid request, with its obligation and its bind stored, or a refusal.
+// accept stores the obligation and the goal bind of a valid request, and returns its acceptance or a refusal.
 func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request) (*ep.Decision, error) {
 	var err error
 	if r.Args != nil {
@@ -115,8 +115,8 @@ func (c *canonicalizer) accept(ctx context.Context, s *submission, r *ep.Request
 	return d, err
 }
 
-// fits is the preflight of an acceptance. That of a short submission is not written twice: the canonical form makes no text
-// more than six times as long (1e20 has 21 digits), and it cannot nest too deep for the encoder.
+// fits reports whether an acceptance fits max_payload. For a short submission it skips the trial encoding: the canonical form is at most
+// six times as long (1e20 has 21 digits), and cannot nest too deeply for the encoder.
 func fits(d *ep.Decision, submitted int, maxPayload int64) bool {
 	if int64(6*submitted+2*headroom) <= min(maxPayload, 64<<10)-headroom {
 		return true
@@ -125,7 +125,7 @@ func fits(d *ep.Decision, submitted int, maxPayload int64) bool {
 	return err == nil && int64(len(data)+headroom) <= maxPayload
 }
 
-// admit obtains the obligation, and fills in what that has pinned.
+// admit gets the obligation, and copies its pinned sequence and revision into d.
 func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision) (err error) {
 	claim := admission.Claim{Caller: d.Caller, Target: d.Target}
 	if d.Pool() != "" {
@@ -144,7 +144,7 @@ func (c *canonicalizer) admit(ctx context.Context, s *submission, d *ep.Decision
 	return nil
 }
 
-// bind gives the goalId to the first submission that names it.
+// bind assigns the goalId to the first submission that uses it.
 func (c *canonicalizer) bind(ctx context.Context, d *ep.Decision) error {
 	want := ep.GoalBind{V: 1, GoalID: d.Request.GoalID, ID: d.ID, Fingerprint: d.Fingerprint}
 	data, err := ep.MarshalCanonical(want)

@@ -44,7 +44,7 @@ func newWorld(t *testing.T, servers int, capacity uint64) world {
 		ep.CommandDefinition{Declaration: declaration{Name: "large", Class: "journal", Ceiling: ep.Size{Bytes: 8 << 20}}},
 		ep.CommandDefinition{Declaration: declaration{Name: "spawn", Action: true, ReadinessDeadlineMs: 30_000}},
 		ep.CommandDefinition{Declaration: declaration{Name: "status"}})
-	granted := j.Definition // alice may also submit what the endpoint does not take
+	granted := j.Definition // alice may also submit commands that the endpoint does not accept
 	granted.Commands = append(slices.Clone(granted.Commands), ep.CommandDefinition{Declaration: declaration{Name: "gone", Class: "journal"}})
 	granted.Commands[3].Class = "journal"
 	return world{j, s, s.Submitter("alice", granted), s.Submitter("bob", j.Definition)}
@@ -70,7 +70,6 @@ func (w world) want(t *testing.T, s *submission, want string) *ep.Decision {
 	return d
 }
 
-// TestDecisions shares one space.
 func TestDecisions(t *testing.T) {
 	w := newWorld(t, 1, 4)
 	stop := w.space.Services(canonicalizer.Start)
@@ -216,12 +215,12 @@ func (w world) testQuarantined(t *testing.T) {
 			t.Errorf("%s: %s", name, diff)
 		}
 	}
-	s := w.Submission(w.alice, "small", "q") // none of them has taken the id
+	s := w.Submission(w.alice, "small", "q") // none of the above has used up the id
 	s.Body = []byte(with(`[["9007199254740993",9007199254740991,0.12345678901234567890,100000000000000000000]]`))
 	w.want(t, s, ep.Accepted)
 }
 
-// testRedirected has the broker store its own answers among the submissions, as any publisher can.
+// testRedirected makes the broker store its own replies among the submissions, as any publisher can.
 func (w world) testRedirected(t *testing.T) {
 	victim := w.Submission(w.bob, "effect", "redirected")
 	for i, subject := range []string{cotaltest.Name.Subject("epj", "com_acme_jobs", "nobody"), victim.Address.Subject()} {
@@ -232,7 +231,7 @@ func (w world) testRedirected(t *testing.T) {
 			t.Errorf("%s: got the caller %v", subject, d.Caller)
 		}
 	}
-	victim.Header = nats.Header{nats.JSStream: {"CHAT_main"}} // as the answer to a direct get has it
+	victim.Header = nats.Header{nats.JSStream: {"CHAT_main"}} // the header of a Direct Get reply
 	if d := w.quarantined(t, victim.Send(t)); d.Error.Code != ep.Unauthenticated || d.Caller != (ep.Caller{}) {
 		t.Errorf("got %v by %v", d.Error, d.Caller)
 	}
@@ -255,7 +254,7 @@ func (w world) testSameID(t *testing.T) {
 		if first.Fingerprint == cotaltest.Must(ep.Fingerprint(s.Address, s.Bytes()))(t) {
 			t.Errorf("%s: the caller cannot see the conflict", command)
 		}
-		w.want(t, w.Submission(w.bob, command, s.ID), ep.Accepted) // ids are each caller's own
+		w.want(t, w.Submission(w.bob, command, s.ID), ep.Accepted) // ids are scoped to the caller
 	}
 	s := w.Submission(w.alice, "effect", "same-rejected")
 	s.From.ID = w.bob.ID
@@ -287,7 +286,7 @@ func (w world) testDamaged(t *testing.T) {
 	w.want(t, w.Submission(w.alice, "on-effect", "unmarked"), ep.Accepted)
 }
 
-// testFullPool starts with one item of four.
+// testFullPool expects the pool to hold one item, with a capacity of four.
 func (w world) testFullPool(t *testing.T) {
 	var last uint64
 	var got []string
@@ -303,7 +302,7 @@ func (w world) testFullPool(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Fatal(diff)
 	}
-	w.want(t, w.Submission(w.alice, "job", "full0"), ep.Accepted) // it has its place
+	w.want(t, w.Submission(w.alice, "job", "full0"), ep.Accepted) // a repeat needs no new place in the pool
 	owner := w.Owner()
 	defer owner.Close()
 	held := cotaltest.Must(owner.Fetch(t.Context(), 1, time.Minute))(t)

@@ -13,17 +13,17 @@ import (
 
 type pool struct {
 	durable *store.Durable
-	// stored has the sequences of the items that this process has enqueued and not yet seen delivered. The consumer counts a
-	// new item a moment after the stream has acknowledged it, and in that moment the last place would be given twice.
+	// stored has the sequences of the items that this process has enqueued and not yet seen delivered. The consumer counts a new item
+	// shortly after the stream acknowledges it; without this list the last free place could be given out twice.
 	stored []uint64
 }
 
-// checkRoom refuses if the pool is full, or if its count cannot be believed.
+// checkRoom refuses if the pool is full, or if its consumer is missing or was edited.
 func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uint64) error {
 	serialized := ahead(func() error { _, err := c.submissions.Info(ctx); return err })
 	p := c.pools[name]
 	info, err := p.durable.Info(ctx)
-	if err := serialized(); err != nil { // with more than one submission out, two could see the same free place
+	if err := serialized(); err != nil { // the durable must allow only one pending submission, or two could take the same free place
 		return err
 	}
 	if errors.Is(err, store.ErrEdited) || store.CodeOf(err) == store.CodeNoConsumer {
@@ -40,7 +40,7 @@ func (c *canonicalizer) checkRoom(ctx context.Context, name string, capacity uin
 	return nil
 }
 
-// enqueue makes sure that accepted work is in its pool or has ended. A fresh acceptance can have neither.
+// enqueue ensures that accepted work is in its pool or has ended. For a fresh acceptance it skips that check and stores the item.
 func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool) error {
 	w := d.Work(c.Space, c.endpoint)
 	item, err := d.Item()
@@ -66,7 +66,8 @@ func (c *canonicalizer) enqueue(ctx context.Context, d *ep.Decision, fresh bool)
 	}
 }
 
-// expire ends work that has never reached its pool, where nobody else would see it. That is rare, and takes the commit's login.
+// expire ends work that expired before it reached its pool, where no worker would ever see it. This is rare, so it opens a commit login
+// only for the occasion.
 func (c *canonicalizer) expire(ctx context.Context, d *ep.Decision) error {
 	nc, err := c.Connect(ctx, duty.Login{Profile: "commit", Account: duty.InAuthority, Params: duty.Params{"endpoint": c.endpoint}})
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// submission is a stored message on its way to a fact.
+// submission is a message of the journal while it is being decided.
 type submission struct {
 	msg         *nats.Msg
 	seq         uint64
@@ -24,15 +24,15 @@ type submission struct {
 	id          string
 	fingerprint string
 
-	caller     ep.Mapping // once readCaller has returned nil
+	caller     ep.Mapping // valid once readCaller has returned nil
 	readCaller func() error
 
-	proof    *admission.Proof // if this attempt has obtained one
-	decision *ep.Decision     // that stands
-	fresh    bool             // this attempt has stored it
+	proof    *admission.Proof // nil unless this attempt was admitted
+	decision *ep.Decision     // the stored decision
+	fresh    bool             // true if this attempt stored the decision
 }
 
-// newSubmission finds the sender. If there is none, it says why the message is quarantined.
+// newSubmission reads the sender from the subject. fault is the reason to quarantine a message without a valid sender.
 func newSubmission(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *ep.Error) {
 	s = &submission{msg: msg}
 	a, err := ep.ParseAddress(msg.Subject)
@@ -40,14 +40,14 @@ func newSubmission(msg *nats.Msg, contract *ep.Contract) (s *submission, fault *
 		return s, ep.Refuse(ep.BadRequest, "%v", ep.ErrNoSender)
 	}
 	if msg.Header.Get(nats.JSStream) != "" || msg.Header.Get(nats.JSSubject) != "" {
-		// The broker has put a stored message here, at the wish of whoever read it. The subject is not its sender's.
+		// A client made the broker send a stored message here as the reply to a read. The subject does not prove who sent it.
 		return s, ep.Refuse(ep.Unauthenticated, "it is the broker's answer to a read, not a submission")
 	}
 	s.address, s.command = a, contract.Commands[a.Command]
 	return s, nil
 }
 
-// parse finds the id and the fingerprint, or says why the message is quarantined.
+// parse sets the id and the fingerprint, or returns the reason to quarantine the message.
 func (s *submission) parse() *ep.Error {
 	if fault := s.measure(); fault != nil {
 		return fault
@@ -66,7 +66,8 @@ func (s *submission) parse() *ep.Error {
 	return nil
 }
 
-// measure refuses what is no I-JSON or beyond the command's ceiling. It quotes nothing: a quarantine fact carries no poison.
+// measure rejects a body that is not I-JSON or exceeds the command's ceiling. The error never quotes the body, because it is stored in the
+// quarantine fact.
 func (s *submission) measure() *ep.Error {
 	data, bounded := s.msg.Data, s.command != nil && s.command.Class == wire.ClassJournal
 	if bounded && len(data) > s.command.Ceiling.Bytes {
@@ -86,10 +87,11 @@ func (s *submission) measure() *ep.Error {
 
 var stringOrNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[0-9][0-9.eE+-]*`)
 
-// rounds reports whether valid JSON has an integer that its canonical form changes. Two such would share a fingerprint.
+// rounds reports whether valid JSON contains an integer that canonicalization would round. Two different integers could then share a
+// fingerprint.
 func rounds(data []byte) bool {
 	const exactDigits = 15
-	for at, digits := 0, 0; digits <= exactDigits; at++ { // most documents end here
+	for at, digits := 0, 0; digits <= exactDigits; at++ { // fast path: most documents have no long run of digits
 		if at == len(data) {
 			return false
 		} else if digits++; data[at] < '0' || data[at] > '9' {
@@ -114,7 +116,7 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 		var head struct {
 			V json.RawMessage `json:"v"`
 		}
-		if _ = ep.Unmarshal(s.msg.Data, &head); string(head.V) != "1" { // parse has read it before
+		if _ = ep.Unmarshal(s.msg.Data, &head); string(head.V) != "1" { // cannot fail: parse has decoded it
 			return nil, ep.Refuse(ep.UnsupportedVersion, "v, want 1")
 		}
 		return nil, ep.Refuse(ep.BadRequest, "a field of the envelope has the wrong type")
@@ -134,7 +136,7 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 		return nil, refusal
 	}
 	if mode := s.address.Mode; mode == ep.Child || mode == ep.Ledger {
-		// Their grant means only "may ask" (§13.2), and no record says who spawned whom or who may escalate.
+		// A grant for these modes only allows asking (§13.2), and no record shows who spawned whom or who may escalate.
 		return nil, ep.Refuse(ep.PermissionDenied, "nothing records the relation that the mode %s needs", mode)
 	}
 	return r, nil
@@ -144,7 +146,7 @@ func (s *submission) work() ep.Work {
 	return ep.Work{Space: s.address.Space, Endpoint: s.address.Endpoint, Caller: s.address.Caller, ID: s.id}
 }
 
-// fact returns what an acceptance and a rejection have in common.
+// fact returns a decision with the fields that acceptances and rejections share.
 func (s *submission) fact(decision string, now time.Time) *ep.Decision {
 	return &ep.Decision{V: 1, ID: s.id, Decision: decision, Fingerprint: s.fingerprint, Caller: s.address.Caller, SourceSeq: s.seq,
 		TS: now.UnixMilli()}

@@ -33,7 +33,7 @@ func (e *endpoint) acceptance(ctx context.Context, caller ep.Caller, id string) 
 	return d, nil
 }
 
-// retiring reports whether the acceptance's target is no longer active. The revision of its mapping fences nothing (§13.4).
+// retiring reports whether the acceptance's target is no longer active. It ignores the mapping's revision (§13.4).
 func (e *endpoint) retiring(ctx context.Context, d *ep.Decision) (bool, error) {
 	if d.Target == nil {
 		return false, nil
@@ -42,7 +42,8 @@ func (e *endpoint) retiring(ctx context.Context, d *ep.Decision) (bool, error) {
 	return err == nil && m.Current(d.Target.Caller().Target()) != nil, err
 }
 
-// leftToRetirement reports whether the request hands in a refusal of work whose target is retiring. The retirement records that.
+// leftToRetirement reports whether the request reports unexecuted work whose target is retiring. The retirement records the end of such
+// work.
 func (e *endpoint) leftToRetirement(ctx context.Context, r *request) (bool, error) {
 	if r.Error == nil || r.Error.Outcome != ep.NotExecuted {
 		return false, nil
@@ -50,9 +51,9 @@ func (e *endpoint) leftToRetirement(ctx context.Context, r *request) (bool, erro
 	return e.retiring(ctx, r.d)
 }
 
-// outcome checks the data or the error that a request hands in. It returns the data in canonical form.
+// outcome validates the data or the error of a request, and returns the data in canonical form.
 func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
-	failure, _ := ep.Marshal(r.Error) // it has just been read from JSON
+	failure, _ := ep.Marshal(r.Error) // cannot fail: it was just decoded from JSON
 	data := r.Data
 	if r.Error != nil && (data != nil || !r.Error.Code.Valid()) {
 		return nil, ep.Refuse(ep.BadRequest, "want data, or an error with a code of the catalog")
@@ -73,8 +74,8 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 	return data, nil
 }
 
-// follow writes what follows from a terminal fact. It runs before every answer that lets the instance acknowledge, so a kill
-// between the fact and these writes is repaired. Each of them must be safe to repeat.
+// follow copies a goal's terminal state into its status record. It runs before every answer that lets the instance acknowledge, so a crash
+// between the fact and this write is repaired. The write must be idempotent.
 func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (ep.Settled, error) {
 	if end.Result == nil {
 		return end, nil
@@ -86,7 +87,7 @@ func (e *endpoint) follow(ctx context.Context, d *ep.Decision, end ep.Settled) (
 	return end, err
 }
 
-// claimName takes a name for an acceptance, or frees one that it has (§13.7 epname).
+// claimName reserves a name for an acceptance, or releases a name that the acceptance has (§13.7 epname).
 func (e *endpoint) claimName(ctx context.Context, r *request) (none ep.Settled, err error) {
 	if !ep.ValidID(r.Name) {
 		return none, ep.Refuse(ep.BadRequest, "want a name of 1 to 64 of A-Z a-z 0-9 _ -")

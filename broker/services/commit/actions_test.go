@@ -50,7 +50,7 @@ func testRefusals(t *testing.T, w *world) {
 	refused(t, second(w.e.Submit(w.ctx, "note", json.RawMessage("1e999"))), ep.BadRequest)
 	refused(t, second(w.e.Submit(w.ctx, "note", strings.Repeat("x", 200<<10))), ep.ResourceExhausted)
 	w.ends(cotaltest.Must(bob.Submit(w.ctx, "note", 1))(t), "succeeded")
-	w.drained() // the rejection too
+	w.drained() // the rejection is acknowledged too
 }
 
 func testOutcomes(t *testing.T, w *world) {
@@ -132,7 +132,7 @@ func testCancel(t *testing.T, w *world) {
 		return result, err
 	}}
 	w.serve(w.creds, all)
-	w.serve(w.instance("second"), all) // a cancel reaches either
+	w.serve(w.instance("second"), all) // a cancel may reach either instance
 	_, bob := w.caller("bob")
 	for _, mode := range []string{ep.Graceful, ep.Terminate, ""} {
 		goal := w.submit("build", 0)

@@ -14,8 +14,9 @@ const (
 	maxChangesWait = 30 * time.Second
 )
 
-// changes tells an endpoint's instances which of their runs should ask again: a cancel or a resume reaches any of them.
-// It holds only hints. An instance that may have missed one is told so.
+// changes lists the goals and checkpoints that have changed recently, for the endpoint's instances to poll. A cancel or resume can arrive
+// at any instance, and this is how the instance with the run learns of it. The entries are only hints; an instance that may have missed one
+// gets Missed.
 type changes struct {
 	life   context.Context
 	mu     sync.Mutex
@@ -24,7 +25,7 @@ type changes struct {
 	wakeup chan struct{}
 }
 
-// newChanges starts its cursors at the clock, so that those of an earlier copy lie outside its own.
+// newChanges starts the cursor at the current time, so that the cursors of an earlier copy are out of range.
 func newChanges(life context.Context, now time.Time) *changes {
 	return &changes{life: life, first: uint64(now.UnixMicro()), wakeup: make(chan struct{})}
 }

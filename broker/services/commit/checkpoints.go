@@ -7,7 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// checkpoint makes a checkpoint, or reads it. Its token follows from the acceptance and the name, so a later run finds it.
+// checkpoint creates a checkpoint, or returns the existing one. Its token is derived from the acceptance and the name, so a later run finds
+// it.
 func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled, err error) {
 	d, holder := r.d, cmp.Or(r.Holder, r.d.Caller)
 	if !isAction(d) {
@@ -16,7 +17,7 @@ func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled,
 		return none, ep.Refuse(ep.BadRequest, "a checkpoint needs a name of 1 to 64 of A-Z a-z 0-9 _ -, a holder, and a deadline within a year")
 	}
 	token := ep.CheckpointToken(d.Fingerprint, d.SourceSeq, r.Name)
-	spec, _ := ep.Marshal(ep.CheckpointSpec{V: 1, Caller: d.Caller, ID: d.ID, GoalID: d.Request.GoalID, Holder: holder}) // valid tokens
+	spec, _ := ep.Marshal(ep.CheckpointSpec{V: 1, Caller: d.Caller, ID: d.ID, GoalID: d.Request.GoalID, Holder: holder}) // cannot fail: all fields are valid tokens
 	stored, err := e.records.Create(ctx, ep.CheckpointKey(e.name, token, "spec"), spec)
 	if err != nil {
 		return none, err
@@ -30,7 +31,8 @@ func (e *endpoint) checkpoint(ctx context.Context, r *request) (none ep.Settled,
 	})
 }
 
-// editCheckpoint changes the status, and copies a settlement to its create-only fact. So the two cannot disagree.
+// editCheckpoint changes a checkpoint's status. If it is then settled, the create-only fact is copied from the status, so the two cannot
+// disagree.
 func (e *endpoint) editCheckpoint(ctx context.Context, token string, change func(*ep.CheckpointStatus) error) (none ep.Settled, err error) {
 	if !ep.ValidID(token) {
 		return none, ep.Refuse(ep.BadRequest, "the checkpoint's token is malformed")
@@ -86,7 +88,7 @@ func (e *endpoint) expire(s *ep.CheckpointStatus) {
 	}
 }
 
-// resume settles a checkpoint for its holder, once. Only the call that has done so can be sent again.
+// resume settles a checkpoint for its holder. Once it is settled, only a repeat of the same call succeeds.
 func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err error) {
 	token, answerID := r.Resume.Token, r.Resume.AnswerID
 	if !ep.ValidID(token) || !ep.ValidID(r.ID) || answerID != "" && !ep.ValidID(answerID) {
@@ -117,7 +119,7 @@ func (e *endpoint) resume(ctx context.Context, r *request) (none ep.Settled, err
 	return answer, nil
 }
 
-// checkHolder refuses all but the checkpoint's holder, and reports whether its goal can go on no more.
+// checkHolder refuses any caller but the checkpoint's holder. over is true if the goal has ended or its target is retiring.
 func (e *endpoint) checkHolder(ctx context.Context, token string, presenter ep.Caller) (over bool, err error) {
 	spec, err := get[ep.CheckpointSpec](ctx, e.records, ep.CheckpointKey(e.name, token, "spec"))
 	if err != nil {

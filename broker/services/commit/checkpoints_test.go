@@ -43,7 +43,7 @@ func (w *world) checkpointFact(token string) (fact ep.CheckpointFact) {
 func testResume(t *testing.T, w *world) {
 	for _, creds := range [][]byte{w.creds, w.instance("second")} {
 		i := w.open(creds, handlers{"build": pause})
-		i.Concurrency = 1 // a goal that waits takes no place
+		i.Concurrency = 1 // a waiting goal does not count against Concurrency
 		w.run(i)
 	}
 	_, bob := w.caller("bob")
@@ -101,7 +101,7 @@ func testCheckpointRestart(t *testing.T, w *world) {
 	w.ends(goal, `succeeded "yes"`)
 }
 
-// A fire counts only if the scheduler has made it from its own sibling, in the instance's epoch.
+// A fire counts only if the broker's scheduler sent it from the matching schedule, in the instance's epoch.
 func testFireOrigin(t *testing.T, w *world) {
 	settle, i := w.settler(w.creds), w.serve(w.creds, handlers{"build": newGate().handle})
 	step := with(w.step(ep.StepCheckpoint, w.submit("build", 1).ID), func(s *ep.Settle) { s.Name, s.ForMs = "a", 1 })

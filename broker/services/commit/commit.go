@@ -1,7 +1,8 @@
-// Package commit serves the command settle: the one path by which an instance's results become facts and records (§13.9).
+// Package commit serves the command settle, the only path by which an instance's results become facts and records (§13.9). Start at the
+// table of steps in commit.go.
 //
-// An instance names an acceptance and says how it has ended. All else in a fact comes from the stored acceptance. The first
-// terminal fact wins, and every later attempt is answered with it.
+// An instance names an acceptance and reports its outcome. Everything else in a fact comes from the stored acceptance. The first terminal
+// fact wins, and is returned to every later attempt.
 package commit
 
 import (
@@ -21,7 +22,7 @@ type service struct {
 	endpoints sync.Map // name → *endpoint
 }
 
-// endpoint commits for one endpoint, with a login that can write nothing of another.
+// endpoint commits for one endpoint. Its login cannot write for any other.
 type endpoint struct {
 	*duty.Env
 	name           string
@@ -30,14 +31,14 @@ type endpoint struct {
 	changes        *changes
 }
 
-// request is a settle by a current instance.
+// request is a call of settle by a current instance.
 type request struct {
 	ep.Settle
 	from ep.Caller    // the instance's lifecycle
-	d    *ep.Decision // the acceptance that it names, for the steps that name one
+	d    *ep.Decision // the acceptance that the request names; nil for steps of noWork
 }
 
-// The acceptances that a step is about.
+// The kinds of acceptance that a step applies to.
 const (
 	noWork = iota
 	effectWork
@@ -127,7 +128,7 @@ func (s *service) run(ctx context.Context, r *request) (none ep.Settled, err err
 	return e.askForReceipt(ctx, r, answer)
 }
 
-// authorize admits only the current incarnation of the instance that the request names.
+// authorize accepts only the current incarnation of the instance that the request names.
 func (s *service) authorize(ctx context.Context, r *request) error {
 	self, err := duty.Current(ctx, s.Registry.Records, r.Endpoint, r.Incarnation)
 	refusal, refused := errors.AsType[*ep.Error](err)
@@ -147,7 +148,7 @@ func (s *service) authorize(ctx context.Context, r *request) error {
 
 var errDamaged = errors.New("it is damaged")
 
-// decode reads a stored fact or record closed. It leaves value as it is if there is none.
+// decode parses a stored fact or record, and rejects unknown fields. For an absent entry it leaves value unchanged.
 func decode(stored store.Entry, value any) error {
 	if stored.Seq == 0 {
 		return nil
@@ -159,7 +160,7 @@ func decode(stored store.Entry, value any) error {
 
 func damaged(key string, why any) error { return fmt.Errorf("%s: %w: %v", key, errDamaged, why) }
 
-// get is nil if the key has no message.
+// get reads and decodes a key. It returns nil if the key has no message.
 func get[T any](ctx context.Context, from store.Store, key string) (value *T, err error) {
 	stored, err := from.Get(ctx, key)
 	if err == nil {
@@ -168,7 +169,7 @@ func get[T any](ctx context.Context, from store.Store, key string) (value *T, er
 	return value, err
 }
 
-// create writes value unless the key has one, and returns the one that stands.
+// create writes value unless the key exists, and returns the stored value.
 func create[T any](ctx context.Context, to store.Store, key string, value T) (*T, error) {
 	data, err := ep.Marshal(value)
 	if err != nil {
@@ -182,7 +183,7 @@ func create[T any](ctx context.Context, to store.Store, key string, value T) (*T
 	return winner, err
 }
 
-// edit lets change alter a record, which is the zero value if there is none, and writes it if it differs then.
+// edit applies change to a record, and writes the record if it has changed. An absent record starts as the zero value.
 func edit[T comparable](ctx context.Context, records store.Store, key string, change func(*T) error) (value *T, err error) {
 	_, err = records.Edit(ctx, key, func(stored store.Entry) ([]byte, error) {
 		value = new(T)

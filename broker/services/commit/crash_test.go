@@ -47,7 +47,7 @@ var scenarios = map[string]func(w *world) (*cotal.Submission, error){
 	},
 }
 
-// atCheckpoint calls an instance when the goal waits, with one id until it has an answer.
+// atCheckpoint waits until the goal is at its checkpoint, and then repeats call with the same id until it gets an answer.
 func atCheckpoint(w *world, call func(*cotal.Submission, string) (string, any)) (*cotal.Submission, error) {
 	goal, err := w.e.Submit(w.ctx, "build", long)
 	if err != nil {
@@ -79,7 +79,7 @@ func steady(value any) any {
 	return value
 }
 
-// trial runs one scenario again and again in a space of its own.
+// trial runs one scenario repeatedly in its own space.
 type trial struct {
 	*world
 	scenario       func(*world) (*cotal.Submission, error)
@@ -105,7 +105,7 @@ func (tr *trial) handlers() handlers {
 	return handlers{"build": count(pause), "coach": count(double), "note": count(double), "job": count(double)}
 }
 
-// play runs the scenario, and calls replace if the breaker trips meanwhile. It reports whether it has.
+// play runs the scenario, and calls replace if the breaker trips meanwhile. It reports whether the breaker tripped.
 func (tr *trial) play(b *cotaltest.Breaker, replace func()) (tripped bool) {
 	ctx := tr.renew()
 	tr.effects.Store(0)
@@ -133,7 +133,7 @@ func (tr *trial) play(b *cotaltest.Breaker, replace func()) (tripped bool) {
 	return tripped
 }
 
-// state lists what the run has stored: once without the volatile fields, and once by its sequences.
+// state returns what the run has stored: the values without volatile fields, and their sequences.
 func (tr *trial) state() (values []string, seqs []uint64) {
 	name := ep.Token(tr.def.Endpoint)
 	for i, from := range []store.Store{tr.facts, tr.records} {
@@ -151,8 +151,8 @@ func (tr *trial) state() (values []string, seqs []uint64) {
 	return values, seqs
 }
 
-// each stops a process before its first write, then before its second, and so on, and compares each end with the first, which
-// is uninterrupted. start starts the process behind the breaker, and returns how to replace it, and how to end both.
+// each runs the scenario uninterrupted, then stops a process before its first write, its second, and so on. Every end state must equal the
+// first. start starts the process behind the breaker, and returns functions to replace it and to stop both processes.
 func (tr *trial) each(freeze bool, start func(*cotaltest.Breaker) (replace, stopOld, stopNew func())) {
 	var want []string
 	for n := 0; ; n++ {
@@ -187,7 +187,7 @@ func breakServices(t *testing.T, servers int, scenario string, freeze bool) {
 	tr.serve(tr.creds, tr.handlers())
 	stop()
 	tr.each(freeze, func(b *cotaltest.Breaker) (replace, stopOld, stopNew func()) {
-		// A takeover ends the frozen copy's subscriptions. Its write on the way is the worst that can be left.
+		// A takeover ends the frozen copy's subscriptions, so at worst one of its writes is still in flight.
 		env, hears := tr.Env(b.Option()), new(nats.Conn)
 		behind := env.Connect
 		env.Connect = func(ctx context.Context, l duty.Login) (_ *nats.Conn, err error) {
@@ -214,7 +214,7 @@ func breakInstance(t *testing.T, servers int, scenario string, freeze bool) {
 		next := old
 		return func() {
 				if freeze {
-					time.Sleep(2200 * time.Millisecond) // its last pulls run out
+					time.Sleep(2200 * time.Millisecond) // wait for its pending pulls to expire
 				} else {
 					old.conn.Close()
 				}

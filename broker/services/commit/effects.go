@@ -32,7 +32,7 @@ func (e *endpoint) ended(ctx context.Context, d *ep.Decision) (end ep.Settled, e
 	return e.accept(ctx, d, end)
 }
 
-// accept compares a terminal fact with its acceptance: a message on the subject alone proves nothing (§13.9).
+// accept verifies that a terminal fact matches its acceptance (§13.9), and then calls follow.
 func (e *endpoint) accept(ctx context.Context, d *ep.Decision, end ep.Settled) (ep.Settled, error) {
 	if r := end.Result; r != nil && (r.V != 1 || r.Fingerprint != d.Fingerprint || !r.State.Terminal()) {
 		return ep.Settled{}, damaged("the result of goal "+d.Request.GoalID, "it does not match its acceptance")
@@ -44,7 +44,7 @@ func (e *endpoint) accept(ctx context.Context, d *ep.Decision, end ep.Settled) (
 	return e.follow(ctx, d, end)
 }
 
-// conclude ends a goal, unless it has ended.
+// conclude stores the result of a goal, unless it already has one.
 func (e *endpoint) conclude(ctx context.Context, d *ep.Decision, state ep.State, data []byte, failure *ep.Error) (ep.Settled, error) {
 	result := ep.Result{V: 1, GoalID: d.Request.GoalID, Fingerprint: d.Fingerprint, State: state, Data: data, Error: failure, TS: e.now()}
 	if data != nil {
@@ -66,7 +66,7 @@ func (e *endpoint) concludeEffect(ctx context.Context, d *ep.Decision) (ep.Settl
 	return e.accept(ctx, d, ep.Settled{Effect: winner})
 }
 
-// claim moves the acceptance's [ep.Claim] for a run. The run may go on only if the answer's claim names it.
+// claim takes, renews or releases the acceptance's [ep.Claim] for a run. The run may continue only if the returned claim names it.
 func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	if !ep.ValidID(r.Run) {
 		return answer, ep.Refuse(ep.BadRequest, "want a run of 1 to 64 of A-Z a-z 0-9 _ -")
@@ -79,7 +79,7 @@ func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, er
 		return e.conclude(ctx, r.d, ep.GoalUncertain, nil, ep.Errorf(ep.DeadlineExceeded, ep.Unknown, "no success within %d ms", bound))
 	}
 	c, err := edit(ctx, e.records, e.claimKey(r.d), func(c *ep.Claim) error { advance(c, r, e.now()); return nil })
-	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a kill came between the outcome and the fact
+	if err == nil && c.Ended != (ep.ReceiptOutcome{}) { // a crash came between noting the outcome and storing the fact
 		return e.concludeEffect(ctx, r.d)
 	} else if err == nil && (c.Cancel == ep.Terminate || c.Cancel != "" && c.Run == "") {
 		return e.concludeCancelled(ctx, r.d, c)
@@ -88,7 +88,7 @@ func (e *endpoint) claim(ctx context.Context, r *request) (answer ep.Settled, er
 }
 
 func advance(c *ep.Claim, r *request, now int64) {
-	// An instance that asks for its own claim under a new run has been restarted.
+	// An instance that asks for its own claim with a new run has restarted, so the claim is free.
 	if free := c.Until <= now || c.Instance == r.Instance; r.Step == ep.StepClaim && c.Run != r.Run && free {
 		if c.Run = ""; c.Cancel == "" { // no run starts after a cancel
 			*c = ep.Claim{V: 1, Instance: r.Instance, Run: r.Run, Attempt: c.Attempt + 1, Launched: c.Launched, Ended: c.Ended}
@@ -113,7 +113,7 @@ func (e *endpoint) concludeCancelled(ctx context.Context, d *ep.Decision, c *ep.
 	return e.conclude(ctx, d, ep.GoalCancelled, nil, ep.Errorf(ep.Cancelled, outcome, "the caller has cancelled the goal"))
 }
 
-// finish writes the terminal fact that an instance hands in.
+// finish stores the terminal fact for the outcome that an instance reports.
 func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	d := r.d
 	if answer.Retiring, err = e.leftToRetirement(ctx, r); err != nil || answer.Retiring {
@@ -135,7 +135,7 @@ func (e *endpoint) finish(ctx context.Context, r *request) (answer ep.Settled, e
 	return e.conclude(ctx, d, r.State, data, r.Error)
 }
 
-// cancel notes the cancel in the claim, where the run finds it on whichever instance it is. A goal that no run has ends here.
+// cancel records the cancel in the claim, where the run will see it on any instance. A goal without a run ends at once.
 func (e *endpoint) cancel(ctx context.Context, r *request) (answer ep.Settled, err error) {
 	mode := cmp.Or(r.Cancel.Mode, ep.Graceful)
 	if mode != ep.Graceful && mode != ep.Terminate || !ep.ValidID(r.ID) {
@@ -164,7 +164,7 @@ func (e *endpoint) cancel(ctx context.Context, r *request) (answer ep.Settled, e
 	return answer, err
 }
 
-// goal finds the acceptance of a caller's goal. The goals of others are not found.
+// goal returns the acceptance of one of the caller's own goals.
 func (e *endpoint) goal(ctx context.Context, caller ep.Caller, goalID string) (*ep.Decision, error) {
 	w := ep.Work{Space: e.Space, Endpoint: e.name, Caller: caller, ID: goalID}
 	if !w.Valid() {

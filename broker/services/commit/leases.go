@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// editLease changes the lease of an item, and copies a settlement to its fact. A retirement settles on the same record, and a
-// settled lease never changes (§13.9). An item past its workExpiry is settled here, whatever was asked.
+// editLease changes the lease of an item, and copies a settlement to its fact. A retirement settles on the same record, and a settled lease
+// never changes (§13.9). An item past its workExpiry is settled as expired, and change is not called.
 func (e *endpoint) editLease(ctx context.Context, d *ep.Decision, change func(l *ep.Lease, now int64) error) (ep.Settled, error) {
 	key := e.work(d).LeaseKey(d.Pool())
 	l, err := edit(ctx, e.records, key, func(l *ep.Lease) error {
@@ -40,7 +40,7 @@ func settlement(d *ep.Decision, disposition string, now int64) *ep.Settlement {
 	return &ep.Settlement{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, Disposition: disposition, TS: now}
 }
 
-// workerEpoch reads the epoch of the request's worker: 0 if its lifecycle is not the current one.
+// workerEpoch returns the epoch of the request's worker, or 0 if its lifecycle is not current.
 func (e *endpoint) workerEpoch(ctx context.Context, r *request) (uint64, error) {
 	worker := r.Lease.Worker
 	if !worker.Valid() || r.Lease.Attempt == 0 || r.Lease.Attempt > ep.MaxInteger {
@@ -57,7 +57,7 @@ func leaseDeadline(r *request, now int64) int64 {
 	return min(now+int64(min(r.ForMs, ep.MaxLeaseMs)), r.d.WorkExpiry)
 }
 
-// lease gives an item to the first worker of an attempt. The owner learns from the answer whose it is.
+// lease assigns an item to the first worker that asks for a given attempt. The answer tells the pool's owner which worker has it.
 func (e *endpoint) lease(ctx context.Context, r *request) (ep.Settled, error) {
 	asked := r.Lease
 	epoch, err := e.workerEpoch(ctx, r)
@@ -71,7 +71,7 @@ func (e *endpoint) lease(ctx context.Context, r *request) (ep.Settled, error) {
 		return ep.Settled{}, err
 	}
 	answer, err := e.editLease(ctx, r.d, func(l *ep.Lease, now int64) error {
-		// An owner that starts has all items delivered again. That takes from a worker only what the owner's own predecessor had.
+		// A restarted owner gets all items redelivered. It may take over a running lease only if its own predecessor had it.
 		free := now >= l.LeaseDeadline || l.Worker == r.from && asked.Worker == r.from
 		if free && !retiring && asked.Attempt > l.Attempt {
 			*l = ep.Lease{V: 1, SourceSeq: r.d.SourceSeq, Attempt: asked.Attempt, Worker: asked.Worker, WorkerEpoch: epoch,
@@ -83,7 +83,7 @@ func (e *endpoint) lease(ctx context.Context, r *request) (ep.Settled, error) {
 	return answer, err
 }
 
-// editHeld is editLease for the worker that has the lease now.
+// editHeld is editLease, but refuses unless the request's worker has the current lease.
 func (e *endpoint) editHeld(ctx context.Context, r *request, change func(l *ep.Lease, now int64)) (ep.Settled, error) {
 	epoch, err := e.workerEpoch(ctx, r)
 	if err != nil {
@@ -105,7 +105,7 @@ func (e *endpoint) editHeld(ctx context.Context, r *request, change func(l *ep.L
 	})
 }
 
-// renew moves the deadline of a lease. For no time at all, it gives the item up.
+// renew moves the deadline of a lease. A duration of 0 releases the item.
 func (e *endpoint) renew(ctx context.Context, r *request) (ep.Settled, error) {
 	retiring, err := e.retiring(ctx, r.d)
 	if err != nil {

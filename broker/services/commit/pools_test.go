@@ -24,7 +24,7 @@ func testCommit(t *testing.T, w *world) {
 	equal(t, ep.LeaseTuple{Pool: "jobs", Caller: w.alice.Self(), ID: job.ID, Attempt: 1, FencingToken: 1}, l.LeaseTuple)
 	equal(t, job.Decision.Fingerprint, l.Item.Fingerprint)
 
-	first.stop() // another instance takes the commit, and its start takes nothing from the worker
+	first.stop() // another instance receives the commit; its start does not end the worker's lease
 	w.serve(w.instance("second"), nil)
 	var none ep.Leased
 	cotaltest.OK(t, w.e.Call(w.ctx, ep.LeaseWork, ep.LeaseArgs{Pool: "jobs", WaitMs: 100}, &none))
@@ -52,7 +52,7 @@ func testExpiredLease(t *testing.T, w *world) {
 	job := w.submit("job", 3)
 	old := cotaltest.Must(w.e.Lease(w.ctx, "jobs", 50*time.Millisecond))(t)
 	time.Sleep(time.Until(old.Deadline))
-	refused(t, old.Commit(w.ctx, 1, nil), ep.Expired) // even before another worker has it
+	refused(t, old.Commit(w.ctx, 1, nil), ep.Expired) // even before another worker has leased the item
 	refused(t, old.Renew(w.ctx), ep.Expired)
 	next := cotaltest.Must(w.e.Lease(w.ctx, "jobs", time.Minute))(t)
 	if next.Attempt <= old.Attempt || next.FencingToken != 2 {
@@ -85,7 +85,7 @@ func testWorkExpiry(t *testing.T, w *world) {
 	w.serve(w.creds, handlers{"job": g.handle})
 	w.ends(job, "expired")
 	equal(t, 0, len(g.started))
-	job = w.submit("job", 4) // it is dead at its expiry, leased or not
+	job = w.submit("job", 4) // the item ends at its expiry, leased or not
 	equal(t, ep.Expired, ep.CodeOf(job.Result(w.ctx, nil)))
 	w.drained()
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// noteOutcome keeps how an effect has ended, for its caller and its receipt, because its fact is closed and says only that it ran (§13.9).
-// The first outcome stays.
+// noteOutcome stores the outcome of an effect in its claim, for the caller and the receipt. The effect's fact only says that it ran
+// (§13.9). The first outcome wins.
 func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
 	outcome := ep.ReceiptOutcome{OK: true}
 	if r.Error != nil {
@@ -24,7 +24,7 @@ func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
 	return err
 }
 
-// owed derives the receipt of work that has ended. It is nil if the work gets none, or has one.
+// missingReceipt builds the unsigned receipt for finished work. It returns nil if the work needs no receipt or already has one.
 func (e *endpoint) owed(ctx context.Context, d *ep.Decision, end ep.Settled) (*ep.Receipt, error) {
 	if !end.Done() || !d.Receipted(e.contract) {
 		return nil, nil
@@ -36,14 +36,14 @@ func (e *endpoint) owed(ctx context.Context, d *ep.Decision, end ep.Settled) (*e
 		if end.Claim, err = get[ep.Claim](ctx, e.records, e.claimKey(d)); err != nil {
 			return nil, err
 		} else if end.Claim == nil || end.Claim.Ended == (ep.ReceiptOutcome{}) {
-			return nil, nil // no outcome was noted, so there is none to attest
+			return nil, nil // without a recorded outcome there is nothing to attest
 		}
 	}
 	return new(d.Receipt(e.Space, e.name, end)), nil
 }
 
-// askForReceipt adds the receipt that is still owed to an answer. The instance signs it before it acknowledges the work, so after
-// a crash the next delivery asks again.
+// askForReceipt adds a missing receipt to the answer. The instance signs it before it acknowledges the work, so after a crash the
+// redelivery asks again.
 func (e *endpoint) askForReceipt(ctx context.Context, r *request, answer ep.Settled) (_ ep.Settled, err error) {
 	if r.d == nil {
 		return answer, nil
@@ -56,7 +56,7 @@ func (e *endpoint) askForReceipt(ctx context.Context, r *request, answer ep.Sett
 
 func (r *request) emitter() ep.Emitter { return ep.Emitter{ID: r.from.ID, Incarnation: r.Incarnation} }
 
-// storeReceipt takes nothing from the instance but its signature: the receipt must be the one that the stored facts give.
+// storeReceipt stores a receipt that the instance has signed. Its content must equal the receipt derived from the stored facts.
 func (e *endpoint) storeReceipt(ctx context.Context, r *request) (none ep.Settled, err error) {
 	end, err := e.terminal(ctx, r.d)
 	if err != nil {

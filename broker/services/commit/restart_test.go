@@ -23,7 +23,7 @@ func skipShort(t *testing.T) {
 	}
 }
 
-// A restarted instance gets what its predecessor held, and takes nothing from a live one.
+// A restarted instance gets its predecessor's work back, and takes none from a live instance.
 func testOwnWork(t *testing.T, w *world) {
 	live, dying, next := newGate(), newGate(), newGate()
 	other := w.open(w.instance("second"), handlers{"build": live.handle, "job": live.handle})
@@ -32,7 +32,7 @@ func testOwnWork(t *testing.T, w *world) {
 	work := []*cotal.Submission{w.submit("build", 1), w.submit("job", 1)}
 	receive(w, live.started)
 	receive(w, live.started)
-	time.Sleep(2200 * time.Millisecond) // its last pulls run out
+	time.Sleep(2200 * time.Millisecond) // wait for its pending pulls to expire
 
 	first := w.serve(w.creds, handlers{"build": dying.handle, "job": dying.handle})
 	own := []*cotal.Submission{w.submit("build", 2), w.submit("job", 2)}
@@ -74,7 +74,7 @@ func testOnce(t *testing.T, w *world) {
 	w.ends(w.submit("build", 2), "succeeded 1")
 }
 
-// The timer of the old epoch fires in vain. The successor arms its own, for the same deadline.
+// The timer of the old epoch has no effect. The successor arms its own, for the same deadline.
 func testTakeover(t *testing.T, w *world) {
 	old := w.serve(w.creds, handlers{"build": pause})
 	goal, resumed := w.submit("build", 4000), w.submit("build", long)
@@ -89,7 +89,7 @@ func testTakeover(t *testing.T, w *world) {
 	w.ends(resumed, `succeeded "yes"`)
 }
 
-// A reader catches up on what it has missed, and learns which of it a superseded instance has said.
+// A reader catches up on missed events, and can tell which of them came from a superseded instance.
 func testStoredEvents(t *testing.T, w *world) {
 	bob := w.Agent(w.name("bob"), map[string]any{"reads": "mediated", "capabilities": []any{cotaltest.Grant(w.def)}, "readers": []any{
 		map[string]any{"events": map[string]any{"endpoint": w.def.Endpoint, "gid": "g", "n": "0", "topic": ep.Token(w.def.Endpoint) + ".built"}}}})
@@ -98,7 +98,7 @@ func testStoredEvents(t *testing.T, w *world) {
 	next := w.serve(w.TakeoverInstance(w.def.Endpoint, "first"), nil)
 	cotaltest.OK(t, next.Emit(w.ctx, "built", 2))
 	var got []string
-	for range 2 { // each loop takes one, and the second goes on after it
+	for range 2 { // each loop reads one event; the second continues after the first
 		for event, err := range bob.StoredEvents(w.ctx) {
 			cotaltest.OK(t, err)
 			got = append(got, fmt.Sprint(string(event.Data), " ", event.Stale))
@@ -110,7 +110,7 @@ func testStoredEvents(t *testing.T, w *world) {
 
 func testRetiredTarget(t *testing.T, w *world) {
 	w = newWorld(t, w.Space, func(d *ep.Definition) {
-		d.Commands[3].Modes, d.Commands[4].Modes = []ep.Mode{ep.Any}, []ep.Mode{ep.Any} // note and job
+		d.Commands[3].Modes, d.Commands[4].Modes = []ep.Mode{ep.Any}, []ep.Mode{ep.Any} // the commands note and job
 	})
 	g := newGate()
 	w.serve(w.creds, handlers{"coach": g.handle, "note": g.handle})
@@ -127,7 +127,7 @@ func testRetiredTarget(t *testing.T, w *world) {
 			t.Errorf("the cause is %v", cause)
 		}
 	}
-	refused(t, l.Commit(w.ctx, 1, nil), ep.Expired) // the settled lease dominates
+	refused(t, l.Commit(w.ctx, 1, nil), ep.Expired) // the lease is already settled
 	for _, s := range work {
 		equal(t, ep.GoalCancelled, cotaltest.Must(s.Wait(w.ctx))(t).State)
 	}
@@ -155,7 +155,7 @@ func TestServicesAway(t *testing.T) {
 	cotaltest.Await(t, "the handlers", func() bool { return returned.Load() == 3 })
 	equal(t, 3, w.pending()())
 
-	// A submission that is stored and not decided has an unknown outcome, and the same one joins it later.
+	// A stored but undecided submission has an unknown outcome; submitting it again later joins it.
 	brief, cancel := context.WithTimeout(w.ctx, 300*time.Millisecond)
 	defer cancel()
 	_, err := w.e.Submit(brief, "note", 2, cotal.ID("late"))

@@ -16,7 +16,7 @@ func TestSettle(t *testing.T) {
 	shared(t, map[string]func(*testing.T, *world){"foreign": testForeign, "fires": testFires, "damage": testDamage})
 }
 
-// settler returns settle as a program in another language would call it.
+// settler returns a function that calls settle directly, as a program in another language would.
 func (w *world) settler(file []byte) func(any) (ep.Settled, error) {
 	u := cotaltest.Must(creds.Parse(file))(w.t).Users[0]
 	nc := cotaltest.Must(nats.Connect(w.URL, nats.UserJWTAndSeed(u.JWT, u.Seed), nats.CustomInboxPrefix(u.Inbox())))(w.t)
@@ -34,7 +34,7 @@ func (w *world) settler(file []byte) func(any) (ep.Settled, error) {
 	}
 }
 
-// step is one by the first instance, about one of alice's submissions.
+// step returns a settle request from the first instance about one of alice's submissions.
 func (w *world) step(name, id string) ep.Settle {
 	return ep.Settle{Step: name, Endpoint: w.def.Endpoint, Incarnation: w.open(w.creds, nil).Self, Caller: w.alice.Self(), ID: id}
 }
@@ -87,16 +87,16 @@ func testFires(t *testing.T, w *world) {
 		return settle(with(step, func(s *ep.Settle) { s.Step, s.Timer = name, timer }))
 	}
 	state := func(timer ep.Timer) string { return cotaltest.Must(take(ep.StepFire, timer))(t).Checkpoint.State }
-	equal(t, ep.CheckpointWaiting, state(first)) // early
+	equal(t, ep.CheckpointWaiting, state(first)) // fired too early
 	due := ep.Timer{ID: first.ID, Generation: 2, Deadline: 1}
 	refused(t, second(take(ep.StepExtend, ep.Timer{ID: first.ID, Generation: 3, Deadline: 1})), ep.Conflict)
 	cotaltest.Must(take(ep.StepExtend, due))(t)
-	equal(t, ep.CheckpointWaiting, state(ep.Timer{ID: first.ID, Generation: 1, Deadline: 1})) // stale
+	equal(t, ep.CheckpointWaiting, state(ep.Timer{ID: first.ID, Generation: 1, Deadline: 1})) // fired for another generation
 	equal(t, ep.CheckpointExpired, state(due))
 	refused(t, second(take(ep.StepExtend, ep.Timer{ID: first.ID, Generation: 3, Deadline: first.Deadline})), ep.Expired)
 }
 
-// What stands on a terminal subject counts only if it matches its acceptance, for the service and for the caller.
+// Both the service and the caller must reject a terminal fact that does not match its acceptance.
 func testDamage(t *testing.T, w *world) {
 	settle := w.settler(w.creds)
 	facts, records := w.stores()

@@ -98,8 +98,8 @@ func testHold(t *testing.T, s *cotaltest.Space) {
 		goal := g.submit("build", 2)
 		token := cotaltest.Must(goal.Waiting(g.ctx))(t)
 		equal(t, token, receive(g.world, tokens))
-		refused(t, goal.Resume(g.ctx, token, ep.Allow), ep.PermissionDenied) // the caller does not hold it
-		if c[0] == ep.Allow {                                                // a hold outlasts the instance
+		refused(t, goal.Resume(g.ctx, token, ep.Allow), ep.PermissionDenied) // the caller is not the checkpoint's holder
+		if c[0] == ep.Allow {                                                // a hold survives a restart of the instance
 			first.stop()
 			g.serve(g.creds, effects.all())
 		}

@@ -19,7 +19,7 @@ func TestHandlesInTheClient(t *testing.T) {
 		"revocation": testRevokedHandle, "an accepted goal goes on unless it is reauthorized": testReauthorization})
 }
 
-// issuer has a key of that agent's for the world's commands.
+// issuer returns an issuer with a key of owner, valid for the world's commands.
 func (w *world) issuer(owner *cotal.Conn, more ...any) cotal.Issuer {
 	for _, name := range []string{"ping", "build", "note"} {
 		more = append(more, map[string]any{"name": name})
@@ -28,7 +28,7 @@ func (w *world) issuer(owner *cotal.Conn, more ...any) cotal.Issuer {
 	return cotal.Issuer{Space: string(s.Space), KeyID: s.KeyID, Key: s.Key}
 }
 
-// terms are those of a live handle.
+// terms returns the terms of a live handle.
 func (w *world) terms(holder *cotal.Conn, commands ...string) cotal.Terms {
 	grant := wire.HandleGrant{Endpoint: w.def.Endpoint}
 	for _, name := range commands {
@@ -117,7 +117,7 @@ func testHandleTargets(t *testing.T, s *cotaltest.Space) {
 	}
 }
 
-// redeem makes the world's calls those of a redeemed handle.
+// redeem redeems a chain, and makes the world call with the resulting credential.
 func (w *world) redeem(holder *cotal.Conn, chain ep.Chain) *cotal.Redeemed {
 	w.t.Helper()
 	r := cotaltest.Must(holder.Redeem(w.ctx, chain, 0))(w.t)
@@ -176,7 +176,7 @@ func testReauthorization(t *testing.T, s *cotaltest.Space) {
 		tokens := []string{cotaltest.Must(plain.Waiting(w.ctx))(t), cotaltest.Must(held.Waiting(w.ctx))(t)}
 		w.RevokeSigner(issuer.KeyID)
 		want := "failed permission-denied"
-		if !reauthorize { // not even a new run asks again
+		if !reauthorize { // even a new run does not check the handle again
 			first.stop()
 			w.serve(w.creds, careless)
 			want = "succeeded 1"

@@ -131,7 +131,7 @@ func testForgedReceipts(t *testing.T, s *cotaltest.Space) {
 	}
 	effects.gives(t, "a receipt as authority", w.try("ping", cotal.WithHandle(ep.Chain{genuine.Signed})), "contract-invalid not-executed")
 
-	// A writer of facts stores the genuine receipt of another request.
+	// Forge the fact by storing the valid receipt of another request.
 	i.stop()
 	later := w.submit("build", 2, cotal.WithReceipt())
 	facts, _ := w.stores()
@@ -169,7 +169,7 @@ func testReceiptHandIn(t *testing.T, s *cotaltest.Space) {
 		return second(settle(ep.Settle{Step: ep.StepReceipt, Data: cotaltest.Must(signer.Sign(r))(t)}))
 	}
 	users := cotaltest.Must(creds.Parse(w.creds))(t).Users
-	refused(t, handIn(users[0], func(*ep.Receipt) {}), ep.PermissionDenied) // the agent's key is no anchor
+	refused(t, handIn(users[0], func(*ep.Receipt) {}), ep.PermissionDenied) // the agent's key is not an anchor
 	for _, change := range []func(*ep.Receipt){
 		func(r *ep.Receipt) { r.Outcome = ep.ReceiptOutcome{OK: true} },
 		func(r *ep.Receipt) { r.ArgsDigest = ep.Digest([]byte("3")) },
@@ -178,7 +178,7 @@ func testReceiptHandIn(t *testing.T, s *cotaltest.Space) {
 		refused(t, handIn(users[1], change), ep.PermissionDenied)
 	}
 	cotaltest.OK(t, handIn(users[1], func(*ep.Receipt) {}))
-	cotaltest.OK(t, handIn(users[1], func(r *ep.Receipt) { r.TS++ })) // the first one stays
+	cotaltest.OK(t, handIn(users[1], func(r *ep.Receipt) { r.TS++ })) // the first receipt is kept
 	got := cotaltest.Must(goal.Receipt(w.ctx))(t)
 	equal(t, derived.TS, got.TS)
 	equal(t, ep.ReceiptOutcome{Code: ep.NotFound}, got.Outcome)
@@ -200,8 +200,8 @@ func testOldReceipts(t *testing.T, s *cotaltest.Space) {
 	cotaltest.Must(later.Receipt(signed))(t)
 }
 
-// After a handler has returned, the instance hands in the result and the receipt, and acknowledges. The commit service writes
-// a record, the terminal fact and the receipt. Each is killed between these.
+// After a handler returns, the instance sends the result and the receipt, and acknowledges. The commit service writes a record, the
+// terminal fact and the receipt. The test kills each process between these steps.
 func TestReceiptsSurviveKills(t *testing.T) {
 	notShort(t)
 	t.Parallel()

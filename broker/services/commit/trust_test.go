@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// The tests of what is signed: handles, traits, guards, payments and receipts.
+// These tests cover the signed artifacts: handles, traits, guards, payments and receipts.
 
 // inOneSpace runs tests in one space. Each makes its own world.
 func inOneSpace(t *testing.T, tests map[string]func(*testing.T, *cotaltest.Space)) {
@@ -68,7 +68,7 @@ func (c *counter) all() handlers {
 	return handlers{"build": c.handle, "coach": c.handle, "note": c.handle, "job": c.handle, "ping": c.handle}
 }
 
-// gives compares the code and the outcome of an error, or "ok", and the effects since the last comparison.
+// gives checks the code and outcome of err, or "ok", and the number of effects since the last check.
 func (c *counter) gives(t *testing.T, what string, err error, want string) {
 	t.Helper()
 	got := verdictOf(err)
@@ -100,7 +100,7 @@ func (w *world) try(command string, opts ...cotal.CallOption) error {
 	return s.Result(w.ctx, nil)
 }
 
-// acceptPaid takes "paid:<payment>", in any case of letters.
+// acceptPaid accepts proofs of the form "paid:<payment>", ignoring case.
 func acceptPaid(_ context.Context, _ *cotal.Request, proof string) (string, error) {
 	if payment, ok := strings.CutPrefix(strings.ToLower(proof), "paid:"); ok {
 		return payment, nil

@@ -47,7 +47,7 @@ func testAttachmentsAreVerified(t *testing.T, s *cotaltest.Space) {
 	byStranger, definitions := genuine, ep.Artifacts{}
 	byStranger.Seal = stranger.Seal()
 	selfDefined := cotaltest.Must(stranger.Attach(definitions, w.def.Endpoint, w.e.Contract, time.Now()))(t)
-	for digest, data := range definitions { // the schemas are there already
+	for digest, data := range definitions { // the schemas are already stored
 		_, _ = store.Stream(w.Dial("contract-publisher", "authority", nil), cotaltest.Name.Stream("EPC")).Update(w.ctx, cotaltest.Name.Artifact(digest), data, 0)
 	}
 	records := store.Bucket(w.Dial("registration", "authority", map[string]any{"endpoint": w.def.Endpoint, "instance": id}), cotaltest.Name.Bucket("records"))
@@ -110,7 +110,7 @@ func testNoStrip(t *testing.T, s *cotaltest.Space) {
 
 	w.def = next(priced("build"))
 	cotaltest.Must(w.Revise(w.def, "first", "ping"))(t)
-	w.sell(w.instance("first"), new(counter).all()) // the revision holds without being named again
+	w.sell(w.instance("first"), new(counter).all()) // the revised traits stay in force without Revise
 	cotaltest.OK(t, w.try("ping"))
 	var head ep.Govern
 	w.record(ep.GovernKey(w.def.Endpoint), &head)

@@ -24,12 +24,12 @@ import (
 
 // These tests drive package cotal against the real services, so they show both sides of settle.
 
-// patience is less than ack_wait and than a claim: a test fails if work waits for either.
+// patience is shorter than ack_wait and than a claim, so a test fails if work has to wait for either.
 const patience = 40 * time.Second
 
 var worlds atomic.Int32
 
-// world is an endpoint of its own in a space, with one instance's file and a caller.
+// world is one endpoint in a space, with an instance's credential file and a caller.
 type world struct {
 	*cotaltest.Space
 	t     *testing.T
@@ -63,7 +63,7 @@ func newWorld(t *testing.T, s *cotaltest.Space, changes ...func(*ep.Definition))
 	return w
 }
 
-// renew starts the test's patience anew, so that a slow setup does not use it up.
+// renew restarts the test's timeout, so that a slow setup does not use it up.
 func (w *world) renew() context.Context {
 	ctx, cancel := context.WithTimeout(w.t.Context(), patience)
 	w.t.Cleanup(cancel)
@@ -87,7 +87,7 @@ func (w *world) caller(name string, commands ...string) (*cotal.Conn, *cotal.End
 
 type handlers = map[string]cotal.Handler
 
-// instance is a service that runs.
+// instance is a running service.
 type instance struct {
 	*cotal.Service
 	conn  *cotal.Conn
@@ -95,7 +95,7 @@ type instance struct {
 	ended chan error
 }
 
-// open reads the registration, and does not run yet.
+// open creates a service from its registration, without running it.
 func (w *world) open(creds []byte, all handlers, opts ...cotal.Option) *instance {
 	w.t.Helper()
 	i := &instance{conn: w.Connect(creds, opts...), ended: make(chan error, 1)}
@@ -131,7 +131,7 @@ func (w *world) submit(command string, args any, opts ...cotal.CallOption) *cota
 	return cotaltest.Must(w.e.Submit(w.ctx, command, args, opts...))(w.t)
 }
 
-// ends waits for the end of the work, and compares its state and its data or code.
+// ends waits for the work to end, and checks its state and its data or error code.
 func (w *world) ends(s *cotal.Submission, want string) {
 	w.t.Helper()
 	end := cotaltest.Must(s.Wait(w.ctx))(w.t)
@@ -155,7 +155,7 @@ func (w *world) stores() (facts, records store.Store) {
 	return store.Stream(nc, cotaltest.Name.Stream("EPF")), store.Bucket(nc, cotaltest.Name.Bucket("records"))
 }
 
-// pending returns a count of what the endpoint's decisions and its pool still hold.
+// pending returns a function that counts the endpoint's unacknowledged decisions and pool items.
 func (w *world) pending() func() int {
 	nc := w.Dial("endpoint-serve", "authority", map[string]any{"endpoint": w.def.Endpoint, "instance": strings.Repeat("a", 26), "epoch": "1",
 		"commands": []any{map[string]any{"name": "note", "class": "journal"}}, "pools": []any{"jobs"}})
@@ -192,7 +192,7 @@ func equal[T any](t *testing.T, want, got T) {
 	}
 }
 
-// refused checks an error's code, and that it proves that nothing has run.
+// refused checks that err has the code, and says that nothing was executed.
 func refused(t *testing.T, err error, code ep.Code) *cotal.Error {
 	t.Helper()
 	failure, ok := errors.AsType[*cotal.Error](err)
@@ -214,7 +214,7 @@ func double(_ context.Context, r *cotal.Request) (any, error) {
 	return 2 * n, err
 }
 
-// gate is a handler that says when it has started, and runs until it is opened or interrupted.
+// gate is a handler that signals its start, and blocks until it is opened or interrupted.
 type gate struct {
 	started chan *cotal.Request
 	open    chan struct{}
@@ -236,7 +236,7 @@ func (g *gate) handle(ctx context.Context, r *cotal.Request) (any, error) {
 	}
 }
 
-// quick are the cases that also run with -short.
+// quick lists the cases that also run with -short.
 var quick = []string{"ids", "outcomes", "commit"}
 
 // shared runs cases in one space, each with an endpoint of its own.
@@ -251,7 +251,7 @@ func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.Services()
 	var all sync.WaitGroup
-	for name, test := range tests { // they mostly wait, so they do not queue for -parallel
+	for name, test := range tests { // the cases mostly wait, so they run outside the -parallel limit
 		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, newWorld(t, s)) }) })
 	}
 	all.Wait()

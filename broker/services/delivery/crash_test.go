@@ -23,7 +23,7 @@ func TestFrozen(t *testing.T)            { testBroken(t, 1, true, 8) }
 func TestLongFrozen(t *testing.T)        { testBroken(t, 1, true, 1) }
 func TestLongFrozenOnThree(t *testing.T) { testBroken(t, 3, true, 1) }
 
-// testBroken stops the service before every write of a story, or every few, and has a successor finish it.
+// testBroken stops the service before every step-th write of a scenario, and lets a successor finish it.
 func testBroken(t *testing.T, servers int, freeze bool, step int) {
 	if testing.Short() {
 		t.Skip("it starts the service twice for each write")
@@ -48,7 +48,7 @@ func testBroken(t *testing.T, servers int, freeze bool, step int) {
 	}
 }
 
-// run is the story on one channel.
+// run is one run of the scenario, on its own channel.
 type run struct {
 	*world
 	breaker *cotaltest.Breaker
@@ -82,7 +82,7 @@ func (r *run) story(n int, bob, carol member) (state []string) {
 	if r.next == nil || r.freeze {
 		defer first.Stop()
 	} else {
-		go first.Stop() // it waits in vain for its connections
+		go first.Stop() // Stop waits for the dead connections
 	}
 	r.send("team.live", "end", "bob", "carol")
 	rows := cotaltest.Must(duty.Members(r.authority, cotaltest.Name).Rows(t.Context()))(t)
@@ -102,7 +102,7 @@ func (r *run) story(n int, bob, carol member) (state []string) {
 	return state
 }
 
-// succeed starts the successor when the breaker trips. After told, the breaker does not trip any more.
+// succeed starts the successor when the breaker trips. Calling told disarms the breaker.
 func (r *run) succeed() (told func()) {
 	over := make(chan struct{})
 	var watching sync.WaitGroup
@@ -123,7 +123,7 @@ func (r *run) succeed() (told func()) {
 	return func() { r.breaker.Disarm(); close(over); watching.Wait() }
 }
 
-// ask repeats a call until a copy answers. A frozen one is not evicted here, so it goes on taking calls.
+// ask repeats a call until a copy answers. A frozen copy is not evicted here, so it still receives calls.
 func (r *run) ask(m member, command string) {
 	wait := 250 * time.Millisecond
 	cotaltest.Await(r.t, "an answer to "+command, func() bool {

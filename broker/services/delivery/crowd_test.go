@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// TestCrowd has 1,000 members, of which it writes only the rows.
+// TestCrowd fans out to 1,000 members, which exist only as rows.
 func TestCrowd(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it makes 5,000 copies")
@@ -38,7 +38,7 @@ func TestCrowd(t *testing.T) {
 	}
 	w.settle()
 	t.Logf("%d copies in %v", members*messages, time.Since(began))
-	// The next sequence of DLV says how many copies it has.
+	// The next sequence of DLV shows how many copies were stored.
 	if seq := cotaltest.Must(store.Stream(w.space, "DLV_main").Append(t.Context(), "cotal.main.dlv.a.b.c", nil, nil))(t); seq != members*messages+1 {
 		t.Errorf("got %d copies, want %d", seq-1, members*messages)
 	}

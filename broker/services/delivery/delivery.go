@@ -1,5 +1,5 @@
-// Package delivery keeps the durable backstop of channels (§7, §8). It records who is a member, copies each message of CHAT into
-// INBOX for its members and mentions, and hands each copy on to DLV once it has authorized it again.
+// Package delivery provides the durable backstop of channels (§7, §8). members.go records memberships. fanout.go copies each message of
+// CHAT into INBOX for the channel's members and for mentioned agents. reader.go authorizes each copy again and forwards it to DLV.
 package delivery
 
 import (
@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	fanOutBatch = 32 // messages: with 1,000 members their copies are stored well within ack_wait
+	fanOutBatch = 32 // messages per batch; small enough to store the copies for 1,000 members within ack_wait
 	upkeepTime  = 10 * time.Second
 )
 
@@ -28,13 +28,13 @@ type service struct {
 	acls     *store.Cache[*ep.ACL]
 	mappings *store.Cache[*ep.Mapping]
 
-	// A join or a leave holds this for reading, and the fan-out for writing while it chooses recipients. So no message is
-	// routed between the capture of a cursor and its write.
+	// routing is read-locked by a join or a leave, and write-locked while the fan-out chooses recipients. So no message is routed between
+	// reading a cursor and storing it.
 	routing sync.RWMutex
 	routed  uint64 // the last sequence of CHAT whose recipients may have been chosen
 }
 
-// Start proves the durables fanout and reader, and adds the commands join, leave and list.
+// Start checks the durables fanout and reader, and adds the commands join, leave and list.
 func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	authority, err := g.Dial(ctx, "delivery", duty.InAuthority, nil)
 	if err != nil {
@@ -63,7 +63,7 @@ func Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	return nil
 }
 
-// parse gives nil for a row that was never written, and a row that allows nothing for one that is deleted or damaged.
+// parse returns nil for a row that was never written. For a deleted or damaged row it returns the zero value, which allows nothing.
 func parse[T any](e store.Entry) *T {
 	row := new(T)
 	if e.Seq == 0 {
@@ -74,7 +74,7 @@ func parse[T any](e store.Entry) *T {
 	return row
 }
 
-// refresh makes [service.mayRead] as fresh as a read from the leader.
+// refresh updates the caches behind [service.mayRead] from the leader.
 func (s *service) refresh(ctx context.Context) error {
 	return errors.Join(s.acls.Refresh(ctx), s.mappings.Refresh(ctx))
 }
@@ -98,7 +98,7 @@ func (s *service) upkeep(ctx context.Context) error {
 	return nil
 }
 
-// renewLease shows agents that the backstop is ready. The row gates nothing, and ends by its age.
+// renewLease writes the row that shows agents that the backstop is ready. The row is only informational, and expires by itself.
 func (s *service) renewLease(ctx context.Context) error {
 	type lease struct {
 		ep.Incarnation
@@ -109,9 +109,9 @@ func (s *service) renewLease(ctx context.Context) error {
 	if err != nil && !errors.Is(err, store.ErrMarker) {
 		return err
 	} else if ep.Unmarshal(old.Data, &other) == nil && other.Instance == s.Self.UID && other.Epoch > s.Epoch {
-		return nil // a successor's
+		return nil // a successor has written the row
 	}
-	data, _ := ep.Marshal(lease{ep.Incarnation{Instance: s.Self.UID, Epoch: s.Epoch}, s.Now().UnixMilli()}) // a text and numbers
+	data, _ := ep.Marshal(lease{ep.Incarnation{Instance: s.Self.UID, Epoch: s.Epoch}, s.Now().UnixMilli()}) // cannot fail: a string and numbers
 	if _, err := leases.Update(ctx, "lease", data, old.Seq); !errors.Is(err, store.ErrLost) {
 		return err
 	}

@@ -24,7 +24,7 @@ import (
 
 var ok = cotaltest.OK
 
-// world has a sender, the live channel team.live, and the service's own connections for looking on.
+// world has a sender, the live channel team.live, and the service's own logins for inspecting the stores.
 type world struct {
 	*cotaltest.Space
 	t                *testing.T
@@ -40,7 +40,7 @@ func newWorld(t *testing.T, servers int) *world {
 	return w
 }
 
-// member is an agent that is present, and whose durables are read as they are: nothing drops a duplicate.
+// member is a present agent. Its durables are read raw, so duplicates show.
 type member struct {
 	cotaltest.Caller
 	queue *backlog.Queue
@@ -74,7 +74,7 @@ func (w *world) settle() {
 	}
 }
 
-// copies takes a member's copies up to the one with the text "end".
+// copies reads a member's copies up to the one with the text "end".
 func (w *world) copies(m member) (texts []string) {
 	w.t.Helper()
 	for {
@@ -111,7 +111,7 @@ func TestDelivery(t *testing.T) {
 	}
 	stop := w.Services(delivery.Start)
 
-	// A cursor is neither behind the fan-out nor ahead of the channel, and a second join keeps the first one's.
+	// A join's cursor is clamped between the fan-out and the end of the channel, and a second join keeps the first cursor.
 	w.send("team.a", "before")
 	w.settle()
 	first := join(bob, "team.a", 0)
@@ -129,7 +129,7 @@ func TestDelivery(t *testing.T) {
 	want(bob, "member", "mention")
 	want(outsider)
 
-	// The reader trusts no entry of INBOX: not the fan-out's from before a change of the ACL either.
+	// The reader authorizes every entry of INBOX again, including those that the fan-out wrote before the ACL changed.
 	stop()
 	acls, inbox := store.Bucket(w.Dial("provisioner", "authority", nil), "cotal_acl_main"), store.Stream(w.space, "INBOX_main")
 	entry := func(m member, channel, seq, mention, text string) {
@@ -148,12 +148,12 @@ func TestDelivery(t *testing.T) {
 	want(outsider)
 	want(carol)
 
-	// The service has read bob's row by now, and must not go by that.
+	// The service has cached bob's ACL row by now, and must notice the change.
 	cotaltest.Must(acls.Append(ctx, bob.Self.Dash(), []byte(`{"allowSubscribe":["team.end"]}`), nil))(t)
 	w.send("team.a", "dropped since")
 	want(bob)
 
-	// A name that two peers have reaches neither.
+	// A mention of a name that two peers share reaches neither.
 	twin := fmt.Appendf(nil, `{"card":{"id":%q,"name":"Carol","kind":"agent","protocolVersion":"0.4"},"status":"idle","lifecycleUid":%q,"ts":1}`,
 		"u_"+strings.Repeat("a", 26)+".twin", strings.Repeat("a", 26))
 	w.send("team.live", "unique", "carol")
@@ -167,7 +167,7 @@ func TestDelivery(t *testing.T) {
 		t.Errorf("the lease that an agent sees: %q", lease.Data)
 	}
 
-	if !testing.Short() { // it waits for the upkeep
+	if !testing.Short() { // slow: waits for the periodic sweep
 		rows := duty.Members(w.authority, cotaltest.Name)
 		cotaltest.Must(acls.Append(ctx, bob.Self.Dash(), nil, nats.Header{"KV-Operation": {"DEL"}}))(t)
 		cotaltest.Await(t, "only the row of the ended lifecycle to go", func() bool {

@@ -17,12 +17,12 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// post is a message of CHAT that may be surfaced.
+// post is a valid message of CHAT.
 type post struct {
 	ep.Stored
 	channel  string
-	live     bool     // the class of its channel
-	mentions []string // that get a copy
+	live     bool     // true if its channel has the class live
+	mentions []string // the mentioned names, which get a copy
 }
 
 // fanOut stores the copies of a batch, and then acknowledges it. Each recipient gets its copies in order.
@@ -56,7 +56,7 @@ func (s *service) fanOut(ctx context.Context, batch []*store.Delivery) error {
 	})
 }
 
-// posts leaves out the permanent anomalies of §4.
+// posts parses a batch, and skips the messages that §4 calls permanent anomalies.
 func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*post, err error) {
 	classes := map[string]wire.DeliveryClass{}
 	for _, m := range batch {
@@ -80,7 +80,7 @@ func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*
 	return posts, nil
 }
 
-// route chooses the recipients of each post: its channel's members, or on a live channel those whom it mentions.
+// route chooses the recipients of each post: the channel's members, or on a live channel the mentioned agents.
 func (s *service) route(ctx context.Context, posts []*post, last uint64) (map[ep.Caller][]*post, error) {
 	members, err := s.pass(ctx, last)
 	if err = errors.Join(err, s.refresh(ctx)); err != nil {
@@ -121,7 +121,7 @@ func (p *post) recipients(members map[string]duty.Member, names map[string]ep.Ca
 	return all
 }
 
-// pass returns the members for the messages up to a sequence. Whoever joins later begins after it.
+// membersUpTo marks the messages up to last as routed, and returns the current members. A later join starts after last.
 func (s *service) pass(ctx context.Context, last uint64) (map[string]duty.Member, error) {
 	s.routing.Lock()
 	defer s.routing.Unlock()
@@ -129,8 +129,8 @@ func (s *service) pass(ctx context.Context, last uint64) (map[string]duty.Member
 	return s.members.Rows(ctx)
 }
 
-// names resolves the names in presence. One that several peers have resolves to the zero value (§4). A peer that has said
-// goodbye still has its name, unless a live one has it too.
+// names maps the names in presence to their lifecycles. An ambiguous name maps to the zero value (§4). An offline peer keeps its name
+// unless a live peer has the same one.
 func (s *service) names(ctx context.Context) (map[string]ep.Caller, error) {
 	peers, err := s.roster.Rows(ctx)
 	if err != nil {
@@ -145,13 +145,14 @@ func (s *service) names(ctx context.Context) (map[string]ep.Caller, error) {
 		if _, taken := names[name]; taken {
 			who = ep.Caller{}
 		}
-		names[name] = who // presence is only a claim: mayRead compares the lifecycle with the mapping
+		names[name] = who // unverified; mayRead checks the lifecycle against the mapping
 	}
 	maps.Copy(offline, live)
 	return offline, nil
 }
 
-// put stores a copy. Its message id keeps a second attempt from being stored; the id of the message itself is its sender's choice.
+// put stores a copy. Its Nats-Msg-Id deduplicates retries. That id is built from the stream sequence, because the sender controls the
+// message's own id.
 func (s *service) put(ctx context.Context, stream, kind string, who ep.Caller, m ep.Stored, mention bool) error {
 	seq := strconv.FormatUint(m.Seq, 10)
 	header := nats.Header{nats.MsgIdHdr: {seq + "." + who.Dash()}, ep.CopySubject: {m.Subject}, ep.CopySeq: {seq}}
@@ -160,7 +161,7 @@ func (s *service) put(ctx context.Context, stream, kind string, who ep.Caller, m
 	}
 	to, subject := store.Stream(s.conn, s.Space.Stream(stream)), s.Space.Subject(kind, who.Tokens())
 	_, err := to.Append(ctx, subject, m.Data, header)
-	if errors.Is(err, nats.ErrMaxPayload) { // the member reads it from the channel's history
+	if errors.Is(err, nats.ErrMaxPayload) { // store an empty copy; the member reads the body from the channel's history
 		_, err = to.Append(ctx, subject, nil, header)
 	}
 	return err

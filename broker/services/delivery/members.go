@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// maxMemberships bounds the row of a lifecycle. Those that were left make room, oldest first.
+// maxMemberships limits the row of a lifecycle. At the limit, the oldest ended membership is dropped.
 const maxMemberships = 256
 
 // change is a join or a leave.
@@ -25,7 +25,7 @@ type change struct {
 	frontier uint64
 }
 
-// command runs apply on the caller's row. apply returns the answer, and whether it has changed the row.
+// command returns a handler that runs apply on the caller's row. apply returns the answer, and whether it has changed the row.
 func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)) rail.Handler {
 	return func(ctx context.Context, r *rail.Request) (answer any, err error) {
 		var c change
@@ -48,7 +48,7 @@ func (s *service) command(apply func(*ep.Memberships, change) (any, bool, error)
 				answer, changed, err = apply(&row, c)
 			}
 			if err == nil && changed {
-				data, _ := ep.Marshal(row) // checked names, and numbers
+				data, _ := ep.Marshal(row) // cannot fail: validated names and numbers
 				_, err = s.members.Store.Update(ctx, key, data, revision)
 			}
 			if !errors.Is(err, store.ErrLost) {
@@ -73,7 +73,8 @@ func indexOpen(row *ep.Memberships, channel string) int {
 	return slices.IndexFunc(row.Memberships, func(m ep.Membership) bool { return m.Channel == channel && m.LeaveCursor == nil })
 }
 
-// join begins at the caller's cursor, unless the fan-out has passed that: the caller reads the rest from the channel's history.
+// join starts a membership at the caller's cursor. If the fan-out is already past the cursor, it starts there, and the caller reads the gap
+// from the channel's history.
 func (s *service) join(row *ep.Memberships, c change) (any, bool, error) {
 	if !c.acl.MayRead(c.Channel) {
 		return nil, false, ep.Refuse(ep.PermissionDenied, "%s is outside the caller's read ACL", c.Channel)
@@ -95,7 +96,7 @@ func (s *service) join(row *ep.Memberships, c change) (any, bool, error) {
 	return m, true, nil
 }
 
-// leave needs no grant: a caller may leave what it may no longer read.
+// leave ends a membership. It does not check the ACL: a caller may leave a channel that it can no longer read.
 func (s *service) leave(row *ep.Memberships, c change) (any, bool, error) {
 	i := indexOpen(row, c.Channel)
 	if i >= 0 {
@@ -112,7 +113,7 @@ func (s *service) list(ctx context.Context, r *rail.Request) (any, error) {
 	return row.Open(), duty.Refusal(err)
 }
 
-// sweep deletes the rows of lifecycles whose ACL row is deleted. No lifecycle comes back (§13.1).
+// sweep deletes the memberships of lifecycles whose ACL row was deleted. A retired lifecycle never returns (§13.1).
 func (s *service) sweep(ctx context.Context) error {
 	members, err := s.members.Rows(ctx)
 	if err = errors.Join(err, s.acls.Refresh(ctx)); err != nil {

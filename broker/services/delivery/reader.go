@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// handOff is the trusted reader (§8). It acknowledges an entry of INBOX when the member's own durable has the copy.
+// handOff is the trusted reader (§8). It acknowledges an entry of INBOX once the copy is stored in DLV.
 func (s *service) handOff(ctx context.Context, batch []*store.Delivery) error {
 	members, err := s.members.Rows(ctx)
 	if err = errors.Join(err, s.refresh(ctx)); err != nil {

@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// maxHeld is how many items of other targets the cleaner steps over. It is half of a pool's max_ack_pending, so the owner
-	// can go on meanwhile.
+	// maxHeld limits how many items of other targets the cleaner pulls and holds. It is half of a pool's max_ack_pending, so that the owner
+	// can keep working.
 	maxHeld = 512
-	// A pull comes back empty while the consumer lags behind its stream, and for good if the owner holds all that it may.
+	// A pull returns nothing while the consumer lags behind its stream, and always if the owner has reached max_ack_pending.
 	maxEmpty, pullWait = 8, 250 * time.Millisecond
-	// giveBackWait bounds the return of those items after a failure.
+	// giveBackWait is the timeout for returning the held items after ctx has ended.
 	giveBackWait = 2 * time.Second
 )
 
-// cleanPools ends the target's work in pools, takes it out of them, and revokes the logins that did so. The pools are those of
-// the rows and no others.
+// cleanPools settles the target's pool work, removes the items from the pools, and then revokes the logins that it used. It touches only
+// the pools that the rows name.
 func (o *operation) cleanPools(ctx context.Context, rows []admission.Row) error {
 	var used []*nats.Conn
 	err := o.eachEndpoint(ctx, rows, func(m *mediator, rows []admission.Row) error {
@@ -61,14 +61,15 @@ func (o *operation) cleanPools(ctx context.Context, rows []admission.Row) error 
 	return errors.Join(err, o.Revoke(ctx, used))
 }
 
-// cleanup is the cleaning of one endpoint's pools.
+// cleanup has the logins for cleaning one endpoint's pools.
 type cleanup struct {
 	*operation
 	mediator          *mediator
 	executor, cleaner *nats.Conn
 }
 
-// clean settles by the rows and not by deliveries, so it waits for no owner and no other work.
+// clean settles and removes the items of one pool. It finds them by their rows, not by deliveries, so it never waits for the owner or for
+// other work.
 func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admission.Row) error {
 	var mu sync.Mutex
 	var stored []uint64
@@ -86,14 +87,14 @@ func (c cleanup) clean(ctx context.Context, endpoint, pool string, rows []admiss
 	}
 	slices.Sort(stored)
 	err = takeOut(ctx, admission.PoolDurable(c.cleaner, c.Space, endpoint, pool), stored)
-	if store.CodeOf(err) == store.CodeNoConsumer { // the pool has been given up, and its items have ended
+	if store.CodeOf(err) == store.CodeNoConsumer { // the pool's consumer was deleted; the items are settled, which is enough
 		return nil
 	}
 	return err
 }
 
-// end has the executor settle a row's item and the cleaner read the terminal fact. It returns the item's sequence, or 0 if it
-// is not in the pool.
+// end settles a row's item as the executor, and verifies the terminal fact as the cleaner. It returns the item's sequence, or 0 if it is
+// not in the pool.
 func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
 	d, err := c.mediator.Acceptance(ctx, r)
 	if err != nil {
@@ -111,9 +112,9 @@ func (c cleanup) end(ctx context.Context, r admission.Row) (uint64, error) {
 	return item.Seq, err
 }
 
-// takeOut acknowledges the ended items with these sequences, in rising order. The broker takes an acknowledgement only for what
-// it has delivered to somebody, so the rest is pulled, and other items that come with it are held and then given back.
-// What lies behind more than maxHeld others stays: it has ended, and the owner drops it when it gets there.
+// takeOut acknowledges the settled items with the given ascending sequences. The server accepts an acknowledgement only for a delivered
+// item, so takeOut pulls the undelivered ones. It holds other items that arrive with them, and returns those at the end. An item behind
+// more than maxHeld others stays in the pool; the owner drops it later.
 func takeOut(ctx context.Context, pool *store.Durable, ended []uint64) (err error) {
 	var held []string
 	var pulled uint64 // on a cluster the consumer's info can lag behind its deliveries
@@ -133,7 +134,7 @@ func takeOut(ctx context.Context, pool *store.Durable, ended []uint64) (err erro
 		if ended = ended[delivered:]; err != nil || len(ended) == 0 || len(held) >= maxHeld || empty == maxEmpty {
 			return err
 		}
-		batch, err := pool.Fetch(ctx, min(len(ended), maxHeld-len(held)), pullWait) // so few cannot reach past the last
+		batch, err := pool.Fetch(ctx, min(len(ended), maxHeld-len(held)), pullWait) // a batch this small cannot go past the last settled item
 		for _, m := range batch {
 			if _, ours := slices.BinarySearch(ended, m.Seq); !ours {
 				held = append(held, m.Reply)
@@ -154,7 +155,7 @@ func giveBack(ctx context.Context, nc *nats.Conn, held []string) error {
 		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), giveBackWait)
 		defer cancel()
 	}
-	for _, ackSubject := range held { // one after the other keeps their order
+	for _, ackSubject := range held { // sequentially, to keep their order
 		if err := store.Reply(ctx, nc, ackSubject, store.Nak); err != nil {
 			return err
 		}

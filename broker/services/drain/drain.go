@@ -1,5 +1,5 @@
-// Package drain settles obligations for the authority plane: all that are bound to a lifecycle that retires (§13.1), and those
-// that an endpoint's old policy has admitted (§13.6).
+// Package drain settles obligations for the authority plane: those bound to a retiring lifecycle (§13.1), and those admitted under an
+// endpoint's old policy (§13.6). Start in drain.go.
 //
 // It keeps no state. Every write is create-only or a compare-and-set, and each attempt finds its work in the obligation rows.
 package drain
@@ -22,10 +22,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// parallel bounds the rows that are settled at one time, and so the logins that are open.
+// parallel limits how many rows are settled at once, and so how many logins are open.
 const parallel = 16
 
-// The principals of an operation are local.<one of these>_<hash of its id>.
+// The roles of a drain. Each connects as the principal local.<role>_<hash of the operation's id>.
 const (
 	applier    = "epapl"
 	reconciler = "eprec"
@@ -34,14 +34,14 @@ const (
 	executor   = "epexe"
 )
 
-// Drainer has what the plane lends to a drain. Its functions must be safe for concurrent use.
+// Drainer runs drains with functions that the plane provides. They must be safe for concurrent use.
 type Drainer struct {
 	Space ep.Space
 	// Dial connects with a new credential of a profile, in the account of the records. It must apply the options.
 	Dial func(ctx context.Context, profile string, params map[string]any, options ...nats.Option) (*nats.Conn, error)
 	// Scan is the sealed scanner of the records: it returns all rows that match, or an error.
 	Scan func(ctx context.Context, pattern string) ([]ledger.Row, error)
-	// Revoke returns when every server refuses the credentials of these connections, which Dial has made and which are closed.
+	// Revoke revokes the credentials of closed connections from Dial, and returns when every server refuses them.
 	Revoke func(ctx context.Context, conns []*nats.Conn) error
 	// Evict returns when no server has a connection of the principal.
 	Evict func(ctx context.Context, principal string) error
@@ -53,8 +53,8 @@ type operation struct {
 	*Drainer
 	id      string
 	pattern string
-	retires *ep.Retirement // nil for a policy
-	why     *ep.Error      // what a rejected caller reads
+	retires *ep.Retirement // nil when draining for a policy change
+	why     *ep.Error      // the error that rejected callers get
 }
 
 // Retire returns when all work that is bound to a lifecycle has ended, and no principal of the operation can write any more.
@@ -64,7 +64,7 @@ func (d *Drainer) Retire(ctx context.Context, opID, uid string) error {
 	return forPlane(o.retire(ctx))
 }
 
-// forPlane gives damage the error that the plane knows it by.
+// forPlane wraps [admission.ErrDamaged] in [ledger.ErrCorrupt], which the plane recognizes.
 func forPlane(err error) error {
 	if errors.Is(err, admission.ErrDamaged) {
 		return fmt.Errorf("%w: %w", ledger.ErrCorrupt, err)
@@ -77,7 +77,7 @@ func (o *operation) retire(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// Whom to evict follows from the rows, not from what this attempt did: an earlier one may still be connected.
+	// Derive the principals to evict from the rows, not from this attempt's logins: an earlier attempt may still be connected.
 	var repairs, cleaners []string
 	for _, r := range rows {
 		switch {
@@ -93,7 +93,7 @@ func (o *operation) retire(ctx context.Context) error {
 	if err := o.evict(ctx, repairs); err != nil {
 		return err
 	}
-	rows = slices.DeleteFunc(rows, func(r admission.Row) bool { return !r.Open() }) // what is left is work in pools
+	rows = slices.DeleteFunc(rows, func(r admission.Row) bool { return !r.Open() }) // only pool work is still open
 	if err := o.cleanPools(ctx, rows); err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (o *operation) retire(ctx context.Context) error {
 	return o.eachRow(ctx, rows, func(ctx context.Context, m *mediator, r admission.Row) error { return m.Advance(ctx, &r, ep.Terminal) })
 }
 
-// Policy returns when no admission under an endpoint's policy is under way. The new policy must be staged. Accepted work goes on.
+// Policy returns when no admission under the endpoint's old policy is in progress. The new policy must be staged. Accepted work continues.
 func (d *Drainer) Policy(ctx context.Context, endpoint string) error {
 	o := &operation{d, "policy " + endpoint, "oblig.*." + ep.Token(endpoint) + ".>", nil,
 		ep.Refuse(ep.FailedPrecondition, "the policy of %s has changed; submit again with a new id", endpoint)}
@@ -111,7 +111,7 @@ func (d *Drainer) Policy(ctx context.Context, endpoint string) error {
 	return forPlane(err)
 }
 
-// quiesce settles and enumerates in turn, and returns the first enumeration that has nothing to settle.
+// quiesce scans and settles repeatedly until a scan finds nothing to settle, and returns the rows of that scan.
 func (o *operation) quiesce(ctx context.Context) ([]admission.Row, error) {
 	for pause := time.Duration(0); ; pause = 50 * time.Millisecond {
 		stored, err := o.Scan(ctx, o.pattern)
@@ -145,13 +145,13 @@ func (o *operation) unsettled(r admission.Row) bool {
 	return r.State == ep.Provisional || r.Decision == ep.BySelf || o.retires != nil && r.Pool() == ""
 }
 
-// mediator is an endpoint's, with the login that can see whether an item is in its pool.
+// mediator is an endpoint's mediator, plus a connection that can look into the endpoint's pools.
 type mediator struct {
 	*admission.Mediator
-	probe *nats.Conn // of the profile canonicalizer, and only read with; nil if no row has a pool
+	probe *nats.Conn // profile canonicalizer, used only for reads; nil if no row has a pool
 }
 
-// eachEndpoint hands the rows of one endpoint after the other to do.
+// eachEndpoint groups the rows by endpoint, and calls do for each group in turn.
 func (o *operation) eachEndpoint(ctx context.Context, rows []admission.Row, do func(*mediator, []admission.Row) error) error {
 	byEndpoint := map[string][]admission.Row{}
 	for _, r := range rows {
@@ -186,7 +186,7 @@ func (o *operation) eachRow(ctx context.Context, rows []admission.Row, do func(c
 	})
 }
 
-// together calls do for several at a time, and for no more after a failure.
+// together calls do for the items concurrently, and starts no further call after an error.
 func together[T any](ctx context.Context, all []T, do func(context.Context, T) error) error {
 	g, failed := errgroup.WithContext(ctx)
 	g.SetLimit(parallel)
@@ -201,12 +201,12 @@ func together[T any](ctx context.Context, all []T, do func(context.Context, T) e
 	return g.Wait()
 }
 
-// actor is that of the operation's principal in a role.
+// actor returns the actor name under which the operation connects in a role.
 func (o *operation) actor(role string) string {
 	return role + "_" + strings.TrimPrefix(ep.Digest([]byte(o.id)), "sha256:")[:32]
 }
 
-// dial makes a connection that never comes back, so that one eviction ends it for good.
+// dial opens a connection that does not reconnect, so that one eviction ends it.
 func (o *operation) dial(ctx context.Context, profile, role string, params map[string]any) (*nats.Conn, error) {
 	if role != "" {
 		params["actor"] = o.actor(role)

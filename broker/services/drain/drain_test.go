@@ -39,7 +39,7 @@ func newWorld(t *testing.T, servers int) world {
 	return world{j, s, s.Submitter("alice", j.Definition)}
 }
 
-// attempt is a drainer on real logins that notes what it asks of the plane. The tests in plane_test.go have the plane itself.
+// attempt is a drainer with real logins and a fake plane that records its calls. plane_test.go uses the real plane.
 type attempt struct {
 	*drain.Drainer
 	mu     sync.Mutex
@@ -87,7 +87,7 @@ func (w world) attempt(t *testing.T, more ...nats.Option) *attempt {
 	return a
 }
 
-// stages are how far a writer has come with each piece of work of [world.leave].
+// stages lists the points at which [world.leave] can stop a writer.
 var stages = []string{"provisional", "decided", "decided-job", "effect", "action", "job", "leased-job", "committed-job", "ran",
 	"self-provisional", "self-accepted", "self-superseded"}
 
@@ -102,7 +102,7 @@ func put(t *testing.T, in store.Store, key string, value any) {
 
 func commitKey(w ep.Work) string { return "cp.com_acme_jobs." + w.ID + ".status" }
 
-// leave stores what a writer leaves that has stopped at a stage. The target need not be a lifecycle of the plane.
+// leave stores the rows and facts of a writer that stopped at stage. The target need not be a lifecycle of the plane.
 func (w world) leave(t *testing.T, target ep.Caller, stage string) {
 	work, own := w.work(target, stage), store.Bucket(w.Commit, cotaltest.Name.Bucket("records"))
 	row := ep.Obligation{State: ep.Accepted, OpID: "x", MappingRevision: 1}
@@ -133,7 +133,7 @@ func (w world) leave(t *testing.T, target ep.Caller, stage string) {
 	}
 	lease := ep.Lease{V: 1, SourceSeq: 1, Attempt: 1, FencingToken: 1}
 	switch stage {
-	case "committed-job": // the owner has died before the fact
+	case "committed-job": // the owner died before storing the fact
 		lease.Settled = &ep.Settlement{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: 1, Disposition: ep.WorkCommitted}
 		fallthrough
 	case "leased-job":
@@ -152,7 +152,7 @@ func (w world) target(t *testing.T, name string, stages ...string) ep.Caller {
 	return target
 }
 
-// ends says in words how each stage's work stands.
+// ends describes the current state of each stage's work.
 func (w world) ends(t *testing.T, target ep.Caller, stages ...string) map[string]string {
 	all := map[string]string{}
 	for _, stage := range stages {
@@ -192,7 +192,7 @@ var retired = map[string]string{
 	"self-superseded":  `terminal "other"`,
 }
 
-// awaitEnds waits, because an acknowledged item leaves its stream a moment later.
+// awaitEnds polls ends, because an acknowledged item leaves its stream with a delay.
 func (w world) awaitEnds(t *testing.T, target ep.Caller, want map[string]string) {
 	t.Helper()
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
@@ -204,7 +204,6 @@ func (w world) awaitEnds(t *testing.T, target ep.Caller, want map[string]string)
 	}
 }
 
-// TestDrain shares one space.
 func TestDrain(t *testing.T) {
 	w := newWorld(t, 1)
 	t.Run("order", w.testOrder)
@@ -222,7 +221,7 @@ func (w world) testOrder(t *testing.T) {
 	ok(t, a.Retire(t.Context(), "op1", target.UID))
 	w.awaitEnds(t, target, retired)
 	var got []string
-	for events := a.events; len(events) > 0; { // events of one kind in a row come in any order
+	for events := a.events; len(events) > 0; { // consecutive events of one kind may come in any order
 		n := 1
 		for n < len(events) && events[n][:4] == events[0][:4] {
 			n++
@@ -239,7 +238,7 @@ func (w world) testOrder(t *testing.T) {
 	if by := `{"cancelledBy":{"opId":"op1","target":"` + target.UID + `"}}`; string(result.Data) != by || result.OutcomeDigest != ep.Digest([]byte(by)) {
 		t.Errorf("got the result %s with the digest %s", result.Data, result.OutcomeDigest)
 	}
-	again := w.attempt(t) // as after a crash: it cannot know that the first attempt's principals are gone
+	again := w.attempt(t) // as after a crash: it must evict the first attempt's principals again
 	ok(t, again.Retire(t.Context(), "op1", target.UID))
 	if slices.Sort(again.events); fmt.Sprint(again.events) != "[evict epapl evict epcan evict epcln evict epexe evict eprec scan]" {
 		t.Errorf("a second attempt: got %v", again.events)
@@ -254,7 +253,7 @@ func (w world) testNoObligations(t *testing.T) {
 	}
 }
 
-// testFenceFails: the drain does not report success, so no frontier is recorded, while one of its principals may live.
+// The drain must fail while one of its principals may still be connected, so that no frontier is recorded.
 func (w world) testFenceFails(t *testing.T) {
 	target, silent := w.target(t, "fence", "effect", "job"), errors.New("a server is silent")
 	for _, step := range []string{"epcan", "revoke", "epcln", "epexe", "nothing"} {
@@ -271,7 +270,7 @@ func (w world) testFenceFails(t *testing.T) {
 	w.awaitEnds(t, target, map[string]string{"job": retired["job"]})
 }
 
-// testSharedPool has items of others before and behind the target's, and an owner that holds one of each.
+// testSharedPool puts other targets' items before and after the target's. The owner holds one item of each kind.
 func (w world) testSharedPool(t *testing.T) {
 	ctx, owner := t.Context(), w.Owner()
 	defer owner.Close()
@@ -325,7 +324,7 @@ func (w world) testDamage(t *testing.T) {
 	}
 }
 
-// testFarBehind: the drain ends although the cleaner cannot reach the target's item, and the owner gets all that was before it.
+// The drain must finish although the cleaner cannot reach the target's item, and the owner must get all earlier items.
 func (w world) testFarBehind(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it fills a pool")
@@ -333,7 +332,7 @@ func (w world) testFarBehind(t *testing.T) {
 	for i := range 600 {
 		cotaltest.Must(w.Items.Create(t.Context(), w.work(ep.Caller{UID: "other"}, fmt.Sprint(i)).Item("main"), nil))(t)
 	}
-	var own []string // many of its own, so that the cleaner pulls many at a time
+	var own []string // many items of the target, so that the cleaner pulls large batches
 	for i := range 40 {
 		own = append(own, fmt.Sprint(i, "-job"))
 	}

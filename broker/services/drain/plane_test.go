@@ -38,7 +38,7 @@ func TestLongRetirementUnderLoad(t *testing.T) {
 
 var targeted = []string{"on-job", "on-effect", "on-job", "on-action"}
 
-// retireUnderLoad retires a target with so many open obligations, while more work for it and for another is submitted.
+// retireUnderLoad retires a target with the given number of open obligations, while more work is submitted for it and for another target.
 func retireUnderLoad(t *testing.T, servers, open int) {
 	w, ctx := newWorld(t, servers), t.Context()
 	w.space.Services(canonicalizer.Start)
@@ -128,7 +128,6 @@ func (w world) checkSuccessor(t *testing.T, old ep.Caller) {
 	}
 }
 
-// TestWithThePlane shares one space.
 func TestWithThePlane(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for six rounds of eviction")
@@ -138,7 +137,7 @@ func TestWithThePlane(t *testing.T) {
 	t.Run("new policy", w.testNewPolicy)
 }
 
-// testFence has a damaged row stop a retirement, and then connects as an earlier attempt's principals would be.
+// testFence stalls a retirement with a damaged row, and then connects as the principals of an earlier attempt.
 func (w world) testFence(t *testing.T) {
 	ctx, bob := t.Context(), w.space.Submitter("bob")
 	for _, stage := range []string{"provisional", "effect", "job"} {
@@ -165,7 +164,7 @@ func (w world) testFence(t *testing.T) {
 		defer nc.Close()
 	}
 	revoked := w.revocations(t)
-	cotaltest.Must(w.Records.Append(ctx, key, sound.Data, nil))(t) // the target is revoked and evicted, and that has freed nothing
+	cotaltest.Must(w.Records.Append(ctx, key, sound.Data, nil))(t) // the target is revoked and evicted, but its alias is not free yet
 	ok(t, w.space.Retire("bob"))
 	w.awaitEnds(t, bob.Caller, map[string]string{"provisional": retired["provisional"], "effect": retired["effect"], "job": retired["job"]})
 	for _, nc := range stale {

@@ -9,10 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// settle takes one row as far as the drain needs it. The next enumeration shows whether that has worked.
+// settle advances one row as far as the drain requires. The next scan verifies the result.
 func (o *operation) settle(ctx context.Context, m *mediator, r admission.Row) error {
 	d, err := m.Settle(ctx, &r, o.why)
-	if err == nil && d != nil { // its writer has come first, and may have died since
+	if err == nil && d != nil { // the writer accepted it first, and may have crashed before enqueueing it
 		if err = o.reconcile(ctx, m, r.Work, d); err == nil {
 			err = m.Advance(ctx, &r, ep.Accepted)
 		}
@@ -27,7 +27,7 @@ func (o *operation) settle(ctx context.Context, m *mediator, r admission.Row) er
 	return o.cancel(ctx, m, r)
 }
 
-// apply writes a commit with a login that can write that key alone.
+// apply returns an [admission.Apply] that writes with a login restricted to the one key.
 func (o *operation) apply(endpoint string) admission.Apply {
 	return func(ctx context.Context, key string, value []byte, base uint64) (uint64, error) {
 		class, err := admission.CommitClass(endpoint, key)
@@ -43,7 +43,7 @@ func (o *operation) apply(endpoint string) admission.Apply {
 	}
 }
 
-// create stores a message with a login that can publish on that subject alone. If another came first, that stands.
+// create stores a message with a login restricted to the one subject. If the subject already has a message, it does nothing.
 func (o *operation) create(ctx context.Context, profile, role string, params map[string]any, stream, subject string, data []byte) error {
 	nc, err := o.dial(ctx, profile, role, params)
 	if err != nil {
@@ -56,12 +56,12 @@ func (o *operation) create(ctx context.Context, profile, role string, params map
 	return err
 }
 
-// callerParams names a caller as the repair profiles do, with one more field.
+// callerParams returns a caller as parameters of the repair profiles, plus one more parameter.
 func callerParams(c ep.Caller, name, value string) map[string]any {
 	return map[string]any{"cOwner": c.Principal().Owner, "cActor": c.Principal().Actor, "cUid": c.UID, name: value}
 }
 
-// reconcile puts accepted work into its pool if it is neither there, nor ended, nor expired.
+// reconcile enqueues accepted work that is missing from its pool, unless the work has ended or expired.
 func (o *operation) reconcile(ctx context.Context, m *mediator, w ep.Work, d *ep.Decision) error {
 	for d.Pool() != "" && o.Now().UnixMilli() < d.WorkExpiry {
 		item, err := admission.MissingItem(ctx, m.probe, w, d)
@@ -79,7 +79,7 @@ func (o *operation) reconcile(ctx context.Context, m *mediator, w ep.Work, d *ep
 
 // cancel ends accepted work on the route effects, unless it has ended.
 func (o *operation) cancel(ctx context.Context, m *mediator, r admission.Row) error {
-	d, err := m.Acceptance(ctx, r) // it proves that the work's target is the row's
+	d, err := m.Acceptance(ctx, r) // also verifies that the work has the row's target
 	if err != nil {
 		return err
 	}

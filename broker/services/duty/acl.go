@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// ACL reads the ACL row of a lifecycle from the leader. It is nil if the lifecycle has none, or has lost it.
+// ACL reads the ACL row of a lifecycle from the leader. It returns nil if the row is absent or deleted.
 func ACL(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
 	row := new(ep.ACL)
 	if revision, err := Read(ctx, acls, who.Dash(), row); errors.Is(err, store.ErrMarker) {
@@ -19,8 +19,8 @@ func ACL(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) 
 	return row, nil
 }
 
-// Authorize returns the ACL row of a caller whose lifecycle is the current one. An alias that the plane has never known has
-// no mapping: its row alone decides.
+// Authorize returns the ACL row of a caller, and refuses if its lifecycle is not current. For an alias that the plane has never activated,
+// the ACL row alone decides.
 func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Caller) (*ep.ACL, error) {
 	current := make(chan error, 1)
 	go func() {
@@ -39,7 +39,7 @@ func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Calle
 	return row, err
 }
 
-// Refusal is the answer to a call that is safe to repeat: an error of a store becomes unavailable.
+// Refusal converts a store error into the code unavailable, and passes refusals through. Use it only for calls that are safe to repeat.
 func Refusal(err error) error {
 	if _, refused := errors.AsType[*ep.Error](err); err == nil || refused {
 		return err

@@ -15,16 +15,16 @@ const maxCalls, maxCallsOfOne = 16_384, 128
 
 // Delivery is the endpoint that the services serve to agents. Each service adds its commands while it starts.
 type Delivery struct {
-	Conn     *nats.Conn // of the profile delivery, in the space's account
+	Conn     *nats.Conn // profile delivery, in the space's account
 	handlers map[string]rail.Handler
 	server   *rail.Server
 
-	// Serving ends when the copy begins to stop. A call that only waits answers then, so that its caller turns to the next copy.
+	// Serving ends when the copy begins to stop. Calls that are only waiting then return, so that their callers move to the next copy.
 	Serving context.Context
 	stop    context.CancelFunc
 }
 
-// OpenDelivery logs in for the group. It hears no call before [Delivery.Listen].
+// OpenDelivery logs in for the group. It receives no calls before [Delivery.Listen].
 func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 	nc, err := g.Dial(ctx, "delivery", InSpace, nil)
 	d := &Delivery{Conn: nc, handlers: map[string]rail.Handler{}, server: &rail.Server{Conn: nc, Space: g.Space, Endpoint: ep.Delivery,

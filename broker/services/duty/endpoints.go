@@ -15,8 +15,8 @@ import (
 // pollInterval is how often the registry is asked for new registrations. No profile may watch the records.
 const pollInterval = 200 * time.Millisecond
 
-// With [Env.Registered], so many polls follow each change. Then the registry is asked only after quietInterval, for what the plane
-// has resumed by itself.
+// If [Env.Registered] is set, each notification is followed by eagerPolls polls. After those, the registry is polled only every
+// quietInterval, to catch registrations that the plane resumed by itself.
 const eagerPolls, quietInterval = 5, 5 * time.Second
 
 // StartFunc starts the work for one endpoint in a group of its own.
@@ -30,8 +30,8 @@ type endpoints struct {
 	running map[string]*endpointGroup
 
 	registered <-chan struct{}
-	ended      chan struct{} // a group has ended
-	eager      int           // polls that are left
+	ended      chan struct{} // signals that a group has ended
+	eager      int           // remaining fast polls
 }
 
 type endpointGroup struct {
@@ -68,7 +68,7 @@ func (g *Group) EachEndpoint(ctx context.Context, service string, start StartFun
 	return err
 }
 
-// pause waits until the registry is to be asked again.
+// pause waits until the next poll of the registry is due.
 func (all *endpoints) pause() error {
 	g := all.parent
 	if all.eager = max(all.eager-1, 0); g.Registered == nil || all.eager > 0 {
@@ -85,7 +85,7 @@ func (all *endpoints) pause() error {
 	return g.ctx.Err()
 }
 
-// update starts what is new, changed or has failed. One endpoint's failure does not hold up the others.
+// update starts or restarts the endpoints that are new, changed or failed. One endpoint's failure does not stop the others.
 func (all *endpoints) update(ctx context.Context) (failures error) {
 	var names []string
 	for name, group := range all.running {

@@ -1,5 +1,5 @@
-// Package duty is what the trusted services of a space have in common: their logins, their goroutines, the commands of the
-// endpoint delivery, and the registry of endpoints.
+// Package duty is what the trusted services of a space share: logins and goroutines (env.go), the server of the endpoint delivery
+// (delivery.go), and the registry of endpoints (registry.go).
 package duty
 
 import (
@@ -32,11 +32,11 @@ type Login struct {
 	Params           Params
 }
 
-// Connect opens a connection that reconnects by itself. It adds the parameters that say whose it is, where the profile has
-// them: owner, actor, uid and credential. For delivery, supervisor and read-mediator it also adds instance and epoch.
+// Connect opens a connection that reconnects by itself. It adds the identity parameters that the profile has: owner, actor, uid and
+// credential. For delivery, supervisor and read-mediator it also adds instance and epoch.
 type Connect func(ctx context.Context, l Login) (*nats.Conn, error)
 
-// Env is the surroundings of the services in one working copy.
+// Env has the dependencies of the services in one working copy.
 type Env struct {
 	Space    ep.Space
 	Self     ep.Caller // the lifecycle of the services; its UID is also the instance id of delivery and manager
@@ -46,15 +46,15 @@ type Env struct {
 	Plane    Plane
 	Log      *slog.Logger
 	Now      func() time.Time
-	Count    func(service, result string) // counts a piece of work; no client chooses either word
+	Count    func(service, result string) // counts one piece of work; neither label may come from a client
 	Registry *Registry
 
-	// Registered returns a channel that is closed after the next registration. Only a plane in the same process can tell.
-	// If it is nil, the registry is polled.
+	// Registered returns a channel that is closed after the next registration. It is set only if the plane runs in the same process. If it
+	// is nil, the registry is polled.
 	Registered func() <-chan struct{}
 }
 
-// Group is work that ends together: the services of a copy, or those of one endpoint.
+// Group is a set of goroutines and connections that end together: the services of a copy, or those of one endpoint.
 type Group struct {
 	*Env
 	ctx     context.Context
@@ -78,7 +78,7 @@ func (g *Group) Stop() {
 	g.running.Wait()
 }
 
-// Fail ends the group for a reason.
+// Fail ends the group with err as its cause.
 func (g *Group) Fail(err error) { g.cancel(err) }
 
 // Dial opens a connection that lasts as long as the group. If the broker closes it for good, the group fails.
@@ -99,7 +99,7 @@ func (g *Group) Dial(ctx context.Context, profile, account string, params Params
 	return nc, nil
 }
 
-// Go runs a loop until the group ends. A loop that fails is logged and run again, later each time, up to 5 s.
+// Go runs loop until the group ends. If loop fails, Go logs the error and restarts it, with a backoff of up to 5 s.
 func (g *Group) Go(service string, loop func(ctx context.Context) error) {
 	const firstPause, lastPause = 100 * time.Millisecond, 5 * time.Second
 	g.running.Go(func() {

@@ -17,8 +17,8 @@ func Current(ctx context.Context, records store.Store, endpoint string, self ep.
 	return ep.Caller{ID: spec.Principal, UID: m.UID}, err
 }
 
-// Ingress makes or proves a durable of requests from instances, and applies each in stream order until the group ends.
-// A request that apply refuses with an [*ep.Error] is terminated, and the next one goes on. After any other error it comes again.
+// Ingress creates or checks a durable of requests from instances, and calls apply for each request in stream order until the group ends. If
+// apply returns an [*ep.Error], the request is terminated. After any other error it is redelivered.
 func (g *Group) Ingress(ctx context.Context, service string, d *store.Durable, apply func(context.Context, *store.Delivery) error) error {
 	if err := d.Ensure(ctx); err != nil {
 		return err
@@ -29,7 +29,7 @@ func (g *Group) Ingress(ctx context.Context, service string, d *store.Durable, a
 			if refusal, ok := errors.AsType[*ep.Error](err); ok {
 				answer, result = store.Term, string(refusal.Code)
 				g.Log.Info("refused", "service", service, "subject", ep.Cut(m.Subject, 400), "error", refusal.Error())
-			} else if err != nil { // such as a damaged record, which must not hold up the others
+			} else if err != nil { // for example a damaged record, which must not block the other requests
 				failures = err
 				continue
 			}

@@ -17,7 +17,7 @@ type Peer struct {
 	Entry store.Entry
 }
 
-// Roster follows the presence bucket.
+// Roster returns a mirror of the presence bucket.
 func Roster(nc *nats.Conn, space ep.Space) *store.Mirror[Peer] {
 	return &store.Mirror[Peer]{Store: store.Bucket(nc, space.Bucket("presence")),
 		Parse: func(e store.Entry) (Peer, bool) { p, ok := backlog.ParsePresence(e.Key, e.Data); return Peer{p, e}, ok },
@@ -31,7 +31,7 @@ type Member struct {
 	Revision uint64
 }
 
-// Members follows the members bucket. A damaged row is no membership.
+// Members returns a mirror of the members bucket. It ignores damaged rows.
 func Members(nc *nats.Conn, space ep.Space) *store.Mirror[Member] {
 	return &store.Mirror[Member]{Store: store.Bucket(nc, space.Bucket("members")), Parse: func(e store.Entry) (m Member, ok bool) {
 		m.Caller, ok = ep.ParseDash(e.Key)

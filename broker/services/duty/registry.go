@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Registry reads registrations and mappings from the leader, each time afresh. Only contracts are kept, by their digests.
+// Registry reads registrations and mappings from the leader on every call. It caches only contracts, by their digests.
 type Registry struct {
 	Records   store.Store // as mapping-reader
 	space     ep.Space
@@ -102,7 +102,7 @@ type Endpoint struct {
 	Contract *ep.Contract
 }
 
-// Lookup reads an endpoint. One that no registration has finished for is [ep.NotFound].
+// Lookup reads an endpoint. The error is [ep.NotFound] until its first registration has finished.
 func (r *Registry) Lookup(ctx context.Context, name string) (*Endpoint, error) {
 	if !wire.ValidEndpoint(name) {
 		return nil, ep.Refuse(ep.BadRequest, "%.80q is no endpoint", name)
@@ -126,7 +126,7 @@ func (r *Registry) Contract(ctx context.Context, endpoint string, digests []stri
 	c, err := ep.Resolve(digests, func(digest string) ([]byte, error) {
 		document, err := r.Artifact(ctx, digest)
 		if err == nil && document == nil {
-			err = errors.New("artifact " + digest + " is missing") // perhaps only on a follower
+			err = errors.New("artifact " + digest + " is missing") // perhaps only on the follower that answered
 		}
 		return document, err
 	})

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Trust is for one verification against the space's anchors.
+// Trust returns a verifier that reads the space's anchors. Use it for one verification.
 func (r *Registry) Trust(ctx context.Context, now time.Time) *ep.Trust {
 	return &ep.Trust{Space: r.space, Now: now, Read: func(key string) ([]byte, error) {
 		e, err := r.Records.Get(ctx, key)

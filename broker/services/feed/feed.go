@@ -1,5 +1,5 @@
-// Package feed writes the membership feed (§8): which channels each agent hears live, and of which it is a durable member.
-// It is for display. Nothing decides by it.
+// Package feed writes the membership feed (§8): the channels that each agent subscribes to live, and those of which it is a durable member.
+// The feed is only for display; no authorization depends on it.
 package feed
 
 import (
@@ -22,7 +22,7 @@ import (
 
 const (
 	interval  = 5 * time.Second
-	fullEvery = 12 // rounds. The profile cannot read the feed, so it rewrites it: that also replaces junk
+	fullEvery = 12 // rounds between full rewrites; the profile cannot read the feed, so this is how junk gets replaced
 )
 
 // Row is the value of a principal's key.
@@ -38,7 +38,7 @@ type feed struct {
 	members *store.Mirror[duty.Member]
 	evictor *evictor.Client
 	written map[string]*Row // nil for a key that is deleted
-	blind   bool            // that no evictor answers has been logged
+	blind   bool            // the evictor failed in the last round, and the warning was logged
 }
 
 // Start begins to write the feed.
@@ -65,7 +65,7 @@ func Start(ctx context.Context, g *duty.Group, _ *duty.Delivery) error {
 	return nil
 }
 
-// observe returns the rows as they should be.
+// observe builds the current rows from live subscriptions and durable memberships.
 func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 	live, err := f.evictor.LiveChannels(ctx)
 	if err != nil && !f.blind && ctx.Err() == nil {
@@ -92,7 +92,7 @@ func (f *feed) observe(ctx context.Context) (map[string]*Row, error) {
 	return rows, err
 }
 
-// write stores the rows that have changed, or all, and deletes the others.
+// write stores the changed rows, or all rows if full is set, and deletes rows that no longer apply.
 func (f *feed) write(ctx context.Context, full bool) error {
 	rows, err := f.observe(ctx)
 	if full && err == nil {
@@ -121,14 +121,14 @@ func (f *feed) put(ctx context.Context, id string, row *Row) error {
 		_, err := f.rows.Append(ctx, id, nil, nats.Header{"KV-Operation": {"DEL"}})
 		return err
 	}
-	data, _ := ep.Marshal(row) // checked names, and a number
+	data, _ := ep.Marshal(row) // cannot fail: validated names and a number
 	if _, err := f.rows.Append(ctx, id, data, nil); !errors.Is(err, nats.ErrMaxPayload) {
 		return err
 	}
 	return nil
 }
 
-// findStale notes the keys that an earlier copy has written, as rows that differ from every true one.
+// findStale adds the keys left by an earlier copy to f.written, so that write replaces or deletes them.
 func (f *feed) findStale(ctx context.Context) error {
 	var info nats.StreamInfo
 	request := &nats.Msg{Subject: "$JS.API.STREAM.INFO." + f.rows.Name, Data: []byte(`{"subjects_filter":">"}`)}

@@ -1,5 +1,5 @@
-// Package lease says which copy of a space's services is to work. It is no fence: a copy that takes the row from one that did not
-// release it must have the plane take the services' lifecycle over before it works. See ADR 69.
+// Package lease elects the copy of a space's services that works. The lease does not fence: a copy that takes an unreleased lease must have
+// the plane take over the services' lifecycle before it starts working. See ADR 69.
 package lease
 
 import (
@@ -22,27 +22,26 @@ const (
 	pollInterval  = 100 * time.Millisecond
 )
 
-// ErrLost means that another copy has, or may have had, the row.
+// ErrLost means that another copy has the lease, or may have had it meanwhile.
 var ErrLost = errors.New("the lease is lost")
 
-// row is the stored value.
 type row struct {
 	Holder   string         `json:"holder"`
-	Released ep.Incarnation `json:"released,omitzero"` // of which the holder has closed every connection
+	Released ep.Incarnation `json:"released,omitzero"` // set once the holder has closed all connections of this incarnation
 }
 
 // Lease is one copy's view of the row. It is not safe for concurrent use. Its methods take a connection of the profile supervisor.
 type Lease struct {
 	Space  ep.Space
-	Holder string        // no two copies that run at one time have the same
-	Renew  time.Duration // between two renewals; a second if 0
+	Holder string        // must be unique among running copies
+	Renew  time.Duration // the renewal interval; 1 s if 0
 
-	revision uint64 // of this copy's last write
+	revision uint64 // the revision of this copy's last write
 }
 
 func (l *Lease) bucket(nc *nats.Conn) store.Store { return store.Bucket(nc, l.Space.Bucket("manager")) }
 
-// read gives no holder for a value that no copy has written, such as an acknowledgement that somebody has redirected there.
+// read returns the stored row. A value that no copy can have written, such as a redirected acknowledgement, counts as having no holder.
 func (l *Lease) read(ctx context.Context, nc *nats.Conn) (r row, revision uint64, err error) {
 	e, err := l.bucket(nc).Get(ctx, key)
 	if errors.Is(err, store.ErrMarker) || err == nil && ep.UnmarshalClosed(e.Data, &r) != nil {
@@ -63,8 +62,8 @@ func (l *Lease) write(ctx context.Context, nc *nats.Conn, released ep.Incarnatio
 	return err
 }
 
-// Take waits until the row has lapsed, is released or is this copy's, and takes it. It returns the incarnation that was released,
-// if one was. waiting hears of each holder that it waits for.
+// Take waits until the lease has expired, is released or already belongs to this copy, and takes it. It returns the released incarnation,
+// if any. It calls waiting for each holder that it waits for.
 func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder string)) (released ep.Incarnation, err error) {
 	for last := ""; ; {
 		r, revision, err := l.read(ctx, nc)
@@ -85,7 +84,7 @@ func (l *Lease) Take(ctx context.Context, nc *nats.Conn, waiting func(holder str
 	}
 }
 
-// Confirm renews the row, if nobody else can have had it since this copy's last write.
+// Confirm renews the lease, and fails with [ErrLost] if another copy can have had it since this copy's last write.
 func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 	err := l.write(ctx, nc, ep.Incarnation{}, l.revision)
 	if errors.Is(err, store.ErrLost) {
@@ -94,8 +93,8 @@ func (l *Lease) Confirm(ctx context.Context, nc *nats.Conn) error {
 	return err
 }
 
-// Keep renews the row until ctx ends or another copy has it. A row that has only lapsed, as during an election, is written
-// again: whoever has had it meanwhile ends this copy's epoch before working.
+// Keep renews the lease until ctx ends or another copy has it. A lease that has merely expired, as during a leader election, is taken
+// again. That is safe because any copy that had it meanwhile ends this copy's epoch before working.
 func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	for {
 		if err := store.Sleep(ctx, cmp.Or(l.Renew, renewInterval)); err != nil {
@@ -106,8 +105,8 @@ func (l *Lease) Keep(ctx context.Context, nc *nats.Conn) error {
 	}
 }
 
-// Release lets the next copy go on in an incarnation without a takeover. All other connections of this copy must be closed, and
-// it must never work in that incarnation again, also if Release fails.
+// Release lets the next copy continue in an incarnation without a takeover. All other connections of this copy must be closed, and it must
+// never work in that incarnation again, even if Release fails.
 func (l *Lease) Release(ctx context.Context, nc *nats.Conn, of ep.Incarnation) error {
 	return l.set(ctx, nc, of)
 }
@@ -121,7 +120,8 @@ func (l *Lease) set(ctx context.Context, nc *nats.Conn, released ep.Incarnation)
 		if err != nil {
 			return err
 		}
-		// The first write of a release may have landed, and a successor may have worked since.
+		// A release must not overwrite a row that is not this copy's: its first attempt may have succeeded, and a successor may have worked
+		// since.
 		if mine := r.Holder == l.Holder; !mine && (r.Holder != "" || released != ep.Incarnation{}) {
 			return ErrLost
 		}

@@ -13,13 +13,13 @@ import (
 
 const (
 	maxScreen   = 64 << 10
-	maxAttached = 16 // to one process, with the grants that are not opened yet
+	maxAttached = 16 // sessions per process, counting grants that are not opened yet
 )
 
-// clearScreen makes a terminal forget what came before.
+// clearScreen is the ANSI sequence that clears a terminal. Output before it need not be replayed.
 var clearScreen = []byte("\x1b[2J")
 
-// screen is the input and the output of one process.
+// screen connects the input and output of one process to its attached sessions.
 type screen struct {
 	input  chan []byte
 	seats  chan struct{}
@@ -36,7 +36,7 @@ func newScreen() *screen {
 		viewers: map[*session.Session]bool{}}
 }
 
-// Write never waits for a viewer.
+// Write records output and sends it to the viewers. It never blocks on a viewer.
 func (s *screen) Write(output []byte) (int, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -51,7 +51,7 @@ func (s *screen) Write(output []byte) (int, error) {
 
 func tail(output []byte) []byte { return output[max(0, len(output)-maxScreen):] }
 
-// show replays the screen, and adds a viewer of what follows it.
+// show replays the recent output to a viewer, and subscribes it to further output.
 func (s *screen) show(viewer *session.Session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -66,13 +66,13 @@ func (s *screen) hide(viewer *session.Session) {
 	delete(s.viewers, viewer)
 }
 
-// feed writes the input in a goroutine of its own, because a process may never read it.
+// feed forwards input to the process in a separate goroutine, because the process may never read it.
 func (s *screen) feed(p Process) {
 	go func() {
 		for {
 			select {
 			case data := <-s.input:
-				_, _ = p.Write(data) // it has closed its input, or has ended
+				_, _ = p.Write(data) // fails only if the process has closed its input or exited
 			case <-p.Done():
 				return
 			}
@@ -123,12 +123,12 @@ func (m *manager) attach(ctx context.Context, u *unit, r *rail.Request) (any, er
 		if err != nil && ctx.Err() == nil {
 			m.Log.Warn("session failed", "service", service, "principal", u.ID, "caller", r.Address.Caller.ID, "error", err)
 		}
-		return nil // a grant has one use
+		return nil // never retry: a grant can be used only once
 	})
 	return grant, nil
 }
 
-// serve joins a session to the process until either ends. The process has pipes, so a resize changes nothing.
+// serve connects a session to the process until either ends. Resize frames are ignored, because the process has pipes, not a terminal.
 func (s *screen) serve(life context.Context, viewer *session.Session) error {
 	defer s.hide(viewer)
 	ctx, cancel := context.WithCancel(life)

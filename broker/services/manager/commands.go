@@ -18,7 +18,7 @@ import (
 
 const (
 	maxCallsOfOne = 32
-	answerMargin  = 500 * time.Millisecond // before the caller's deadline, at which spawn stops waiting
+	answerMargin  = 500 * time.Millisecond // spawn stops waiting this long before the caller's deadline
 )
 
 func (m *manager) server(nc *nats.Conn) *rail.Server {
@@ -51,7 +51,6 @@ func (m *manager) describe(context.Context, *rail.Request) (any, error) {
 		Public: true, Commands: c.Names()}, nil
 }
 
-// all returns the units, sorted by principal.
 func (m *manager) all(ctx context.Context) ([]*unit, error) {
 	select {
 	case <-m.loaded:
@@ -108,7 +107,7 @@ func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
 	return m.awaitReady(ctx, u, before)
 }
 
-// admit makes a new agent, or wakes a stopped one. It returns the epoch that was last used.
+// admit creates a new agent, or wakes a stopped one. It returns the last epoch in which the agent ran.
 func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit, uint64, error) {
 	m.spawning.Lock()
 	defer m.spawning.Unlock()
@@ -119,7 +118,7 @@ func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit
 	if others := slices.DeleteFunc(units, func(u *unit) bool { return u.Program != p.Name || u.ID == principal }); len(others) >= p.Max {
 		return nil, 0, ep.Refuse(ep.ResourceExhausted, "%s has %d agents, which is its max: despawn one", p.Name, len(others))
 	}
-	first, err := m.Own.Spawn(m.work.Context(), principal, p.Name) // an agent that is made gets its unit, also if the caller has left
+	first, err := m.Own.Spawn(m.work.Context(), principal, p.Name) // not the call's context: a spawned agent needs its unit even if the caller has gone
 	if err != nil {
 		return nil, 0, err
 	}
@@ -136,7 +135,8 @@ func (m *manager) admit(ctx context.Context, principal string, p Program) (*unit
 	return u, status.Epoch, err
 }
 
-// awaitReady waits for presence or exit. A new agent that exits first is retired, and an older one is stopped again.
+// awaitReady waits until the agent is present or has exited. If it exits first, a new agent is retired and an existing one is stopped
+// again.
 func (m *manager) awaitReady(ctx context.Context, u *unit, before uint64) (any, error) {
 	deadline, _ := ctx.Deadline()
 	limit := time.Now().Add(min(readiness, time.Until(deadline)-answerMargin))
@@ -171,7 +171,8 @@ func (m *manager) abandon(ctx context.Context, u *unit, retire bool) error {
 	return ep.Errorf(ep.FailedPrecondition, ep.Executed, "%s has ended before it was ready: %s", u.Program, *how)
 }
 
-// onAgent finds the current target among the spawned agents. The broker has checked the mode and its owner.
+// onAgent returns a handler that looks up the call's target among the spawned agents. The broker has already checked the mode and the
+// owner.
 func (m *manager) onAgent(handle func(context.Context, *unit, *rail.Request) (any, error)) rail.Handler {
 	return func(ctx context.Context, r *rail.Request) (any, error) {
 		target := r.TargetOf(r.Address)
@@ -192,7 +193,7 @@ func (m *manager) onAgent(handle func(context.Context, *unit, *rail.Request) (an
 	}
 }
 
-// stopAgent ends the process, and keeps the lifecycle for a later spawn. An agent that stops itself hears the answer first.
+// stopAgent ends the process, and keeps the lifecycle for a later spawn. An agent that stops itself gets time to receive the answer.
 func (m *manager) stopAgent(ctx context.Context, u *unit, r *rail.Request) (any, error) {
 	itself := r != nil && r.Address.Caller == u.Caller
 	if itself {

@@ -10,10 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// A pool wakes nobody, so it is asked: first after firstPoll, then later each time, up to lastPoll (§13.6).
+// A pool sends no notifications, so it is polled, with a backoff from firstPoll to lastPoll (§13.6).
 const firstPoll, lastPoll = 50 * time.Millisecond, time.Second
 
-// keepInstance runs the program of an instance. While none has that name it waits for "endpoint add".
+// keepInstance runs the program of an instance. If no such instance is registered, it waits for "endpoint add".
 func (m *manager) keepInstance(ctx context.Context, p Program) error {
 	if err := m.reconcile(ctx, p); err != nil {
 		return err
@@ -53,7 +53,7 @@ func (m *manager) holderOf(ctx context.Context, p Program, id string) (Holder, e
 	return Holder{ep.Caller{ID: spec.Principal, UID: head.UID}, p.Name, p.Endpoint, id}, err
 }
 
-// reconcile finishes the retirements of escalated instances, which may have lost their names by now.
+// reconcile finishes retiring escalated instances. It finds them by their status records, because their names may already be unregistered.
 func (m *manager) reconcile(ctx context.Context, p Program) error {
 	for e, err := range m.records.List(ctx, ep.ServiceKey(p.Endpoint, "*", "status"), 0) {
 		var status ep.ServiceStatus
@@ -73,7 +73,7 @@ func (m *manager) reconcile(ctx context.Context, p Program) error {
 	return nil
 }
 
-// activator watches the pools of a virtual endpoint. Its logins can do nothing else.
+// activator watches the pools of a virtual endpoint, with logins that can only read their consumers' state.
 type activator struct{ pools []*store.Durable }
 
 func (m *manager) openActivator(ctx context.Context, endpoint string) (*activator, error) {
@@ -94,7 +94,7 @@ func (m *manager) openActivator(ctx context.Context, endpoint string) (*activato
 	return a, nil
 }
 
-// waiting reports whether a pool holds work, claimed or not. A consumer that is unreadable or edited is no empty pool.
+// waiting reports whether any pool has work, claimed or not. An unreadable or edited consumer is an error, not an empty pool.
 func (a *activator) waiting(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, readWait)
 	defer cancel()

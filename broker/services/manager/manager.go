@@ -1,8 +1,8 @@
-// Package manager serves the endpoint manager (§13.6, Appendix B). It keeps listed programs running as agents and as instances
-// of endpoints, starts virtual endpoints when work waits, and attaches callers to agents.
+// Package manager serves the endpoint manager (§13.6, Appendix B). It keeps listed programs running as agents and as instances of
+// endpoints, starts virtual endpoints when work waits, and attaches callers to agents. unit.go has the loop for one program.
 //
-// It keeps nothing of its own: who exists is the plane's state, and what has happened to a process is its svc status. So a
-// successor goes on from any point. It starts no process itself and holds no key: see [Config].
+// It has no storage of its own: the plane knows the principals, and each svc status records what happened to a process. So a successor can
+// continue from any point. It starts no process itself and holds no key: see [Config].
 package manager
 
 import (
@@ -26,40 +26,41 @@ const service = "manager"
 // Program is an entry of the manager's list. Callers choose among these by name, and never give a command line.
 type Program struct {
 	Name string
-	Max  int // agents at one time, stopped ones included
+	Max  int // limit of agents, including stopped ones
 
-	// Of an instance:
+	// For a program that serves an endpoint:
 	Endpoint, Instance string        // the instance's name
-	Idle               time.Duration // after which a virtual endpoint is passivated
+	Idle               time.Duration // idle time after which a virtual endpoint's process is stopped
 }
 
 // Holder is the lifecycle that a program runs as.
 type Holder struct {
 	ep.Caller
 	Program            string
-	Endpoint, Instance string // if it serves one: the instance's id
+	Endpoint, Instance string // set if it serves an endpoint; Instance is the id
 }
 
-// Plane is what only the manager asks of the authority plane, beside [duty.Plane]. A refusal is an [*ep.Error].
+// Plane has the calls to the authority plane that the manager needs in addition to [duty.Plane]. A refusal is an [*ep.Error].
 type Plane interface {
-	// Agents returns the lifecycles that Spawn has made, the last of each alias, retired or not.
+	// Agents returns the latest lifecycle of each alias that Spawn has activated, including retired ones.
 	Agents(ctx context.Context) ([]Holder, error)
-	// Spawn activates a principal with a program's grants. If it runs that program already it gets no file, and else it is refused.
+	// Spawn activates a principal with a program's grants. If the principal already runs that program, the result has no credential file.
+	// If it exists otherwise, Spawn refuses.
 	Spawn(ctx context.Context, principal, program string) (duty.Issued, error)
 	// Offer signs the grant of a session with the manager.
 	Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error)
 	session.Authority
 }
 
-// Process is a program that runs.
+// Process is a running program.
 type Process interface {
 	io.Writer              // its input; a write fails once it has ended
 	Done() <-chan struct{} // closed when it has ended and all its output is written
-	Err() error            // after Done: nil for the exit code 0. The text holds no secret
+	Err() error            // valid after Done; nil for exit code 0. The text must contain no secret
 	Stop(grace time.Duration)
 }
 
-// Config is what the manager needs beside its logins.
+// Config has the manager's programs and dependencies.
 type Config struct {
 	Programs []Program
 	Own      Plane
@@ -70,19 +71,19 @@ type Config struct {
 type manager struct {
 	Config
 	*duty.Env
-	work              *duty.Group // the units; it ends before the connections that they write with
+	work              *duty.Group // runs the units; it ends before their connections are closed
 	records, presence store.Store
 	sessions          sync.RWMutex // see [session.Side]
 
 	loaded   chan struct{} // closed when the predecessor's agents are known
-	spawning sync.Mutex    // makes the limit of a program exact
+	spawning sync.Mutex    // serializes spawns, so that Program.Max is never exceeded
 
 	mu    sync.Mutex
 	units map[string]*unit      // by principal
 	notes map[string]*noteTaker // by endpoint
 }
 
-// Start is the manager as one of the services.
+// Start starts the manager. It is a services.Service.
 func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 	calls, err := g.Dial(ctx, "supervisor", duty.InSpace, nil)
 	if err != nil {
@@ -99,7 +100,7 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 	}
 	g.Go(service, func(context.Context) error {
 		<-m.work.Context().Done()
-		g.Fail(context.Cause(m.work.Context())) // unless g has ended first
+		g.Fail(context.Cause(m.work.Context())) // no effect if g has ended first
 		m.stop(server)
 		return nil
 	})
@@ -112,7 +113,7 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 	return m.listen(server)
 }
 
-// openRecords logs in as the writer of svc records. The connection outlives the group: a copy that stops notes that first.
+// openRecords logs in as the writer of svc records. The connection outlives the group, because a stopping manager still writes each status.
 func (m *manager) openRecords(ctx context.Context) error {
 	nc, err := m.Connect(ctx, duty.Login{Profile: "record-writer", Account: duty.InAuthority, Params: duty.Params{"kind": "svc"}})
 	if err != nil {
@@ -136,7 +137,7 @@ func (m *manager) stop(server *rail.Server) {
 	defer cancel()
 	server.Drain(ctx)
 	m.work.Stop()
-	m.sessions.Lock() // waits until each has told its other side
+	m.sessions.Lock() // waits until every session has notified its peer
 	defer m.sessions.Unlock()
 	if len(m.Programs) > 0 {
 		m.records.Conn.Close()
@@ -162,7 +163,7 @@ func (m *manager) agentPrograms() []string {
 	return names
 }
 
-// adoptAgents goes on with the agents that earlier copies have spawned.
+// adoptAgents resumes the agents that earlier copies spawned.
 func (m *manager) adoptAgents(ctx context.Context) (err error) {
 	var agents []Holder
 	if len(m.agentPrograms()) > 0 {
@@ -179,7 +180,7 @@ func (m *manager) adoptAgents(ctx context.Context) (err error) {
 	return nil
 }
 
-// adopt returns the unit of an agent, and starts it if there is none. first may be empty.
+// adopt returns the unit of an agent, and starts it if there is none. first is its credential file, and may be empty.
 func (m *manager) adopt(h Holder, p Program, first duty.Issued) *unit {
 	u, fresh := m.enter(h, p)
 	if fresh {
@@ -189,7 +190,8 @@ func (m *manager) adopt(h Holder, p Program, first duty.Issued) *unit {
 	return u
 }
 
-// enter returns the unit of a lifecycle. One of an earlier lifecycle of that name ends by itself.
+// enter returns the unit of a lifecycle, and creates it if necessary. The unit of an earlier lifecycle of the same principal ends by
+// itself.
 func (m *manager) enter(h Holder, p Program) (u *unit, fresh bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -15,15 +15,15 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// The thresholds of an agent, and of a policy that names none (§13.6).
+// The restart limits for agents, and for policies that set none (§13.6).
 const defaultMaxRestarts, defaultWindowMs = 3, 60_000
 
-// key is that of the holder's status. An agent has one below the manager's name, without a spec (ADR 78).
+// key returns the key of the holder's status record. An agent's record is below the endpoint manager, and has no spec (ADR 78).
 func (h Holder) key() string {
 	return ep.ServiceKey(cmp.Or(h.Endpoint, ep.Manager), cmp.Or(h.Instance, h.UID), "status")
 }
 
-// running reports whether the status says that a process has its epoch.
+// running reports whether the status says that a process is running in its epoch.
 func running(s ep.ServiceStatus) bool { return s.State == ep.Starting || s.State == ep.Ready }
 
 func parseStatus(e store.Entry) (s ep.ServiceStatus, err error) {
@@ -53,7 +53,7 @@ func (m *manager) status(ctx context.Context, h Holder) (ep.ServiceStatus, uint6
 	return s, e.Seq, err
 }
 
-// edit changes a status if change reports true, and returns the one that stands.
+// edit applies change to a status, writes it if change returns true, and returns the stored status.
 func (m *manager) edit(ctx context.Context, h Holder, change func(*ep.ServiceStatus) bool) (ep.ServiceStatus, error) {
 	e, err := m.records.Edit(ctx, h.key(), func(old store.Entry) ([]byte, error) {
 		s, err := parseStatus(old)
@@ -68,7 +68,7 @@ func (m *manager) edit(ctx context.Context, h Holder, change func(*ep.ServiceSta
 	return parseStatus(e)
 }
 
-// move sets the state, if the status has that epoch and a process.
+// move sets the state, provided that the status is at that epoch and running.
 func (m *manager) move(ctx context.Context, h Holder, epoch uint64, state string) error {
 	_, err := m.edit(ctx, h, func(s *ep.ServiceStatus) bool {
 		may := s.Epoch == epoch && running(*s) && s.State != state
@@ -78,7 +78,7 @@ func (m *manager) move(ctx context.Context, h Holder, epoch uint64, state string
 	return err
 }
 
-// withRestart returns the status after the process of an epoch has died, or nil if that is noted already.
+// withRestart returns the status after the process of an epoch has died, or nil if that death is already recorded.
 func withRestart(s ep.ServiceStatus, epoch uint64, now time.Time, p ep.Policy) (*ep.ServiceStatus, error) {
 	at := now.UnixMilli()
 	if n := len(s.Restarts); n > 0 && at < s.Restarts[n-1].At {
@@ -94,14 +94,14 @@ func withRestart(s ep.ServiceStatus, epoch uint64, now time.Time, p ep.Policy) (
 	return &s, nil
 }
 
-// noteTaker makes the guarded writes of one endpoint, one at a time.
+// lockedMediator serializes the guarded writes of one endpoint.
 type noteTaker struct {
 	sync.Mutex
 	*admission.Mediator
-	settled bool // no earlier write has been left open
+	settled bool // true if no earlier write is left open
 }
 
-// mediate runs use once the writes that were left open, by this copy or an earlier one, are finished or rejected.
+// mediate calls use with the endpoint's mediator. It first finishes or rejects the writes that this copy or an earlier one left open.
 func (m *manager) mediate(ctx context.Context, h Holder, use func(*admission.Mediator) error) error {
 	endpoint := cmp.Or(h.Endpoint, ep.Manager)
 	m.mu.Lock()
@@ -127,7 +127,7 @@ func (m *manager) mediate(ctx context.Context, h Holder, use func(*admission.Med
 	return err
 }
 
-// policy returns the zero value, and revision 0, for an agent and for an endpoint that has none.
+// policy returns the enforced policy and its revision. Both are zero for an agent, and for an endpoint without a policy.
 func (m *manager) policy(ctx context.Context, med *admission.Mediator, h Holder) (ep.Policy, uint64, error) {
 	var head ep.Govern
 	if h.Endpoint == "" {
@@ -171,13 +171,13 @@ func (m *manager) noteRestart(ctx context.Context, med *admission.Mediator, h Ho
 	return err
 }
 
-// retireEscalated follows an escalation. Until the mark is written, it is done again.
+// retireEscalated retires an escalated lifecycle, and then sets RetiredAt. It is retried until that is stored.
 func (m *manager) retireEscalated(ctx context.Context, h Holder, s ep.ServiceStatus) error {
 	if s.RetiredAt != 0 {
 		return nil
 	}
 	m.Log.Error("escalated", "service", service, "program", h.Program, "principal", h.ID, "restarts", len(s.Restarts))
-	if err := m.Plane.Retire(ctx, h.Caller); err != nil && ep.CodeOf(err) != ep.Expired { // its name has a successor
+	if err := m.Plane.Retire(ctx, h.Caller); err != nil && ep.CodeOf(err) != ep.Expired { // Expired: the alias already has a new lifecycle
 		return err
 	}
 	_, err := m.edit(ctx, h, func(s *ep.ServiceStatus) bool {

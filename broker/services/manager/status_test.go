@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// history has a restart of the epochs 1, 2, … at each of those seconds.
+// history returns a status with restarts of the epochs 1, 2, … at the given seconds.
 func history(state string, epoch uint64, seconds ...int64) *ep.ServiceStatus {
 	s := &ep.ServiceStatus{Epoch: epoch, State: state}
 	for i, at := range seconds {

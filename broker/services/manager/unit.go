@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// recheck is how often a unit looks for what others have done to its lifecycle.
+// recheck is how often a unit checks for outside changes to its lifecycle.
 const recheck = 2 * time.Second
 
 // unit keeps one lifecycle's program running, one process at a time.
@@ -20,16 +20,16 @@ type unit struct {
 	Holder
 	m       *manager
 	program Program
-	poked   chan struct{} // a command has changed its status or its lifecycle
-	gone    chan struct{} // closed when the lifecycle has ended, and its process
+	poked   chan struct{} // signals that a command has changed the status or the lifecycle
+	gone    chan struct{} // closed when both the lifecycle and its process have ended
 
-	retiring atomic.Int32              // calls that are retiring it
-	screen   atomic.Pointer[screen]    // of the process that runs, or nil
-	exit     atomic.Pointer[string]    // how the last process has ended
-	spared   atomic.Pointer[time.Time] // until when an agent that has stopped itself may hear the answer
-	next     duty.Issued               // the file for the next process
+	retiring atomic.Int32              // number of retire calls in progress
+	screen   atomic.Pointer[screen]    // nil while no process runs
+	exit     atomic.Pointer[string]    // how the last process ended
+	spared   atomic.Pointer[time.Time] // an agent that stopped itself is not signalled before this time
+	next     duty.Issued               // the credential file for the next process
 	issued   time.Time
-	died     uint64 // the epoch of a process that has ended unasked
+	died     uint64 // the epoch of the last process that exited unexpectedly
 }
 
 func (u *unit) poke() {
@@ -45,7 +45,7 @@ func (u *unit) run(ctx context.Context) error {
 		var err error
 		if done, err = u.step(ctx); err != nil && ep.CodeOf(err) != ep.Conflict {
 			return fmt.Errorf("program %s as %s: %w", u.Program, u.ID, err)
-		} else if err != nil { // another write came first, or an operation of the plane is under way
+		} else if err != nil { // another write came first, or the plane is running an operation on this lifecycle
 			u.pause(ctx, lastPoll/4)
 		}
 	}
@@ -58,7 +58,7 @@ func (u *unit) run(ctx context.Context) error {
 	return nil
 }
 
-// retire waits for a takeover that is under way, and lets the unit begin no other.
+// retire retires the lifecycle. It waits for a takeover in progress, and keeps the unit from starting another.
 func (u *unit) retire(ctx context.Context) error {
 	u.retiring.Add(1)
 	defer u.poke()
@@ -70,11 +70,11 @@ func (u *unit) retire(ctx context.Context) error {
 	}
 }
 
-// observed is what the stores say of a unit.
+// observed is a unit's stored status, with the state of its lifecycle.
 type observed struct {
 	ep.ServiceStatus
 	current bool   // the lifecycle is active
-	epoch   uint64 // of the lifecycle
+	epoch   uint64 // the lifecycle's epoch
 }
 
 func (u *unit) observe(ctx context.Context) (o observed, err error) {
@@ -86,7 +86,7 @@ func (u *unit) observe(ctx context.Context) (o observed, err error) {
 	return o, err
 }
 
-// step goes from what the stores say to the end of the next process. It runs while there is none.
+// step reads the stored state, starts the next process if one is wanted, and returns when that has ended.
 func (u *unit) step(ctx context.Context) (done bool, err error) {
 	o, policy, err := u.account(ctx)
 	switch {
@@ -101,7 +101,7 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 		u.pause(ctx, lastPoll)
 		return false, nil
 	}
-	if err := u.prepare(ctx, o); err != nil { // at once, also if no process is wanted: the last one's file must end
+	if err := u.prepare(ctx, o); err != nil { // even if no process is wanted, to revoke the last process's credential
 		return false, err
 	}
 	var work *activator
@@ -114,14 +114,14 @@ func (u *unit) step(ctx context.Context) (done bool, err error) {
 	if wanted, err := u.awaitDemand(ctx, work); !wanted {
 		return false, err
 	}
-	if err := u.prepare(ctx, o); err != nil || u.retiring.Load() > 0 { // the retirement has waited for that takeover
+	if err := u.prepare(ctx, o); err != nil || u.retiring.Load() > 0 { // a retirement may have waited for that takeover
 		return false, err
 	}
 	return false, u.launch(ctx, work)
 }
 
-// prepare gets the credential file for the next process, in an epoch that no process has run in. It never uses epoch 1 of an
-// instance, because "endpoint add" has given that file to the operator.
+// prepare gets the credential file for the next process, in an epoch that no process has run in. It never uses epoch 1 of an instance,
+// because "endpoint add" gave that file to the operator.
 func (u *unit) prepare(ctx context.Context, o observed) (err error) {
 	if len(u.next.Creds) == 0 || u.next.Epoch <= o.Epoch || u.next.Epoch < o.epoch || time.Since(u.issued) > time.Minute {
 		u.issued = time.Now()
@@ -130,14 +130,14 @@ func (u *unit) prepare(ctx context.Context, o observed) (err error) {
 	return err
 }
 
-// account notes a restart that is due. A status that says "running" is that of a process that has died, perhaps with an
-// earlier manager. If the epoch has moved without a note, the operator has ended the process, and that is not counted.
+// recordDeath counts a restart if the last process died. No process runs at this point, so a status of "running" means that it died,
+// perhaps under an earlier manager. If the epoch has advanced since, the operator ended the process, which does not count.
 func (u *unit) account(ctx context.Context) (o observed, policy ep.Policy, err error) {
 	err = u.m.mediate(ctx, u.Holder, func(med *admission.Mediator) (err error) {
 		if o, err = u.observe(ctx); err != nil || !o.current || o.State == ep.Escalated {
 			return err
 		}
-		byHand := u.Endpoint != "" && o.Epoch == 1 // no manager runs the file of endpoint add
+		byHand := u.Endpoint != "" && o.Epoch == 1 // epoch 1 is the file from endpoint add, which the manager never runs
 		if !byHand && o.Epoch == o.epoch && (running(o.ServiceStatus) || u.died == o.Epoch) {
 			if err := u.m.noteRestart(ctx, med, u.Holder, o.Epoch); err != nil {
 				return err
@@ -151,10 +151,11 @@ func (u *unit) account(ctx context.Context) (o observed, policy ep.Policy, err e
 	return o, policy, err
 }
 
-// stopped reports whether a caller, or the agent's own exit, wants no process. An instance says "stopped" at every exit.
+// stopped reports whether an agent was stopped by a caller or by its own clean exit. It is false for instances, which report "stopped" at
+// every exit.
 func (u *unit) stopped(s ep.ServiceStatus) bool { return u.Endpoint == "" && s.State == ep.Stopped }
 
-// awaitDemand reports true when a process is wanted, and false if the lifecycle has moved first.
+// awaitDemand returns true when a process is wanted, or false if the lifecycle or its epoch changes first.
 func (u *unit) awaitDemand(ctx context.Context, work *activator) (bool, error) {
 	o, err := u.observe(ctx)
 	for wait := firstPoll; err == nil && o.current && o.epoch == u.next.Epoch; o, err = u.observe(ctx) {
@@ -179,7 +180,7 @@ func (u *unit) pause(ctx context.Context, wait time.Duration) {
 	}
 }
 
-// launch says in the status that the epoch is used, and only then starts a process with it.
+// launch records in the status that the epoch is used, and only then starts a process in it.
 func (u *unit) launch(ctx context.Context, work *activator) (err error) {
 	file, epoch := u.next.Creds, u.next.Epoch
 	w := &watch{unit: u, epoch: epoch, work: work, busy: time.Now()}

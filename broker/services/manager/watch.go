@@ -11,20 +11,20 @@ import (
 )
 
 const (
-	readiness = 30 * time.Second // of an agent: presence or exit (§13.6)
-	grace     = 10 * time.Second // from the request to end to the kill
-	leaveWait = time.Second      // the same when the manager stops, whose successor waits
-	renewal   = time.Minute      // before its file expires, a process is restarted
+	readiness = 30 * time.Second // how long an agent has to become present or exit (§13.6)
+	grace     = 10 * time.Second // between asking a process to stop and killing it
+	leaveWait = time.Second      // the shorter grace when the manager itself stops, because its successor is waiting
+	renewal   = time.Minute      // a process is restarted this long before its credential expires
 	readWait  = 5 * time.Second
 )
 
-// watch is a unit while it has a process.
+// watch supervises one process of a unit.
 type watch struct {
 	*unit
 	epoch    uint64
 	work     *activator // nil unless the endpoint is virtual
-	busy     time.Time  // when there last was work
-	presence uint64     // the sequence of the agent's entry before the start
+	busy     time.Time  // when work was last seen
+	presence uint64     // the sequence of the agent's presence entry before the start
 	ready    bool
 	logged   string
 }
@@ -76,12 +76,12 @@ func (w *watch) stop(ctx context.Context, p Process) {
 	w.m.Log.Info("stopped", "service", service, "program", w.Program, "principal", w.ID, "epoch", w.epoch)
 }
 
-// ended takes an exit that nobody has asked for. An agent that exits with the code 0 has finished its work.
+// ended handles an exit that the manager did not request. An agent that exits with code 0 has finished its work, and is not restarted.
 func (w *watch) ended(ctx context.Context, cause error) error {
 	if cause == nil && w.Endpoint == "" {
 		w.exit.Store(new("exit code 0"))
 		for ctx.Err() == nil && w.loud(ctx, w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)) != nil {
-			w.pause(ctx, recheck) // the next step would take it for a death
+			w.pause(ctx, recheck) // retry: without this status the next step would count a death
 		}
 		return nil
 	} else if cause == nil {
@@ -93,16 +93,16 @@ func (w *watch) ended(ctx context.Context, cause error) error {
 	return nil
 }
 
-// leave ends the process of a manager that stops. The status tells the successor that this was no death.
+// leave ends the process because the manager is stopping. It sets the status first, so that the successor does not count a death.
 func (w *watch) leave(ctx context.Context, p Process) error {
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveWait)
 	defer cancel()
-	_ = w.m.move(last, w.Holder, w.epoch, ep.Restarting) // else it counts as one restart
+	_ = w.m.move(last, w.Holder, w.epoch, ep.Restarting) // if this fails, the successor counts one restart
 	p.Stop(leaveWait)
 	return ctx.Err()
 }
 
-// reason is what the sessions of a process that has ended are told.
+// reason returns the end reason for the sessions of a process that has ended.
 func (w *watch) reason(ctx context.Context) string {
 	bounded, cancel := context.WithTimeout(ctx, readWait)
 	defer cancel()
@@ -114,7 +114,7 @@ func (w *watch) reason(ctx context.Context) string {
 	return wire.EndProcessExit
 }
 
-// wanted reports whether the process should go on. What cannot be read ends none.
+// wanted reports whether the process should keep running. A failed read never stops it.
 func (w *watch) wanted(life context.Context) bool {
 	ctx, cancel := context.WithTimeout(life, readWait)
 	defer cancel()
@@ -139,7 +139,7 @@ func (w *watch) wanted(life context.Context) bool {
 	return true
 }
 
-// loud counts every failure, and logs it unless it is the last one again.
+// report counts a failure, logs it unless it repeats the previous one, and returns it.
 func (w *watch) loud(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		w.logged = ""
@@ -150,7 +150,8 @@ func (w *watch) loud(ctx context.Context, err error) error {
 	return err
 }
 
-// passivate writes the status first, so that a successor takes the exit for no death.
+// passivate reports whether the process has been idle long enough to stop. It sets the status first, so that a successor does not count the
+// exit as a death.
 func (w *watch) passivate(ctx context.Context) (bool, error) {
 	if waiting, err := w.work.waiting(ctx); waiting || err != nil {
 		w.busy = time.Now()
@@ -172,7 +173,7 @@ func (w *watch) noteReady(ctx context.Context) error {
 	return err
 }
 
-// readPresence reads the entry of an agent. Any agent can damage it, which only leaves a spawn uncertain.
+// readPresence reads an agent's presence entry. Any agent can damage the entry; the only effect is that a spawn reports "uncertain".
 func (u *unit) readPresence(ctx context.Context) (seq uint64, present bool, err error) {
 	if u.Endpoint != "" {
 		return 0, false, nil

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// endpointKinds are the kinds of records whose second token is an endpoint and that its instances may read. The kinds that
-// decide (oblig, govern, policy, uid, frontier, lifecycle) are in no list of this file.
+// endpointKinds are the kinds of record whose second token is an endpoint, and that its instances may read. The kinds that carry authority
+// (oblig, govern, policy, uid, frontier, lifecycle) are deliberately in no list of this file.
 var endpointKinds = []string{"svc", "contracts", "goal", "goalidx", "goaleff", "epname", "epmig", "cp", "lease", "run", "answer",
 	"notice", "migration"}
 
@@ -22,7 +22,7 @@ func coveredBy(name string, patterns ...string) bool {
 }
 
 func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
-	// Anchors are public keys, and whoever verifies a handle needs its status.
+	// Anchors are public keys, and any verifier of a handle needs its status.
 	if coveredBy(c.Name, "signer.>", "handle.*.*.status", "goal.*."+c.who.Tokens()+".>", "goaleff.*."+c.who.Tokens()+".>") ||
 		coveredBy(c.Name, subtrees(c.acl)...) {
 		return true, nil
@@ -49,7 +49,7 @@ func (s *service) mayReadRecord(ctx context.Context, c *call) (bool, error) {
 	return false, nil
 }
 
-// subtrees are the records that the ACL row names. Provisioning has confined them to the readable kinds.
+// subtrees returns the record patterns that the ACL row grants. Provisioning has already limited them to the readable kinds.
 func subtrees(acl *ep.ACL) (patterns []string) {
 	for _, granted := range acl.Capabilities {
 		patterns = append(patterns, granted.Reads...)
@@ -77,7 +77,7 @@ func (s *service) mayReadFact(ctx context.Context, c *call) (bool, error) {
 	return false, nil
 }
 
-// ownsCheckpoint reports whether the checkpoint is that of one of the caller's goals.
+// ownsCheckpoint reports whether who is the checkpoint's holder, or the caller of its goal.
 func (s *service) ownsCheckpoint(ctx context.Context, who ep.Caller, endpoint, token string) (bool, error) {
 	if strings.ContainsAny(endpoint+token, "*>") {
 		return false, nil
@@ -90,7 +90,8 @@ func (s *service) ownsCheckpoint(ctx context.Context, who ep.Caller, endpoint, t
 	return err == nil && (spec.Caller == who || spec.Holder == who), err
 }
 
-// grants gives a caller its own ACL row, and an instance what a named caller may ask of it. That name is owner.actor.uid.
+// grants returns the caller's own ACL row. If an instance names another lifecycle, as owner.actor.uid, it returns the commands that this
+// lifecycle may call on the instance's endpoints.
 func (s *service) grants(ctx context.Context, c *call) error {
 	if c.Name == "" {
 		return c.page.addValue(c.who.Dash(), 1, c.acl)
@@ -124,12 +125,12 @@ func (s *service) grants(ctx context.Context, c *call) error {
 	return c.page.addValue(other.Dash(), 1, granted)
 }
 
-// instances finds the registrations of a principal. It only remembers where to look: each is read afresh.
+// instances finds the registrations of a principal. It caches only their keys, and reads each record again on every call.
 type instances struct {
 	records store.Store
 	mu      sync.Mutex
 	seen    uint64
-	keys    map[string][]string // of svc records, by principal
+	keys    map[string][]string // keys of svc records, by principal
 }
 
 // served returns the endpoints that the caller is an instance of.

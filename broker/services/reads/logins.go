@@ -15,15 +15,15 @@ import (
 
 const (
 	maxLogins = 4096
-	idleTime  = 30 * time.Second // below ack_wait, so that what a login holds is given back before it is delivered twice
+	idleTime  = 30 * time.Second // less than ack_wait, so that an idle login returns its messages before they are redelivered
 	loginWait = 15 * time.Second
 )
 
-// accountOf says where the durables of a read stand.
+// accountOf maps each kind of read to the account of its durables.
 var accountOf = map[string]string{ep.OfDirect: duty.InSpace, ep.OfTasks: duty.InSpace, ep.OfEvents: duty.InSpace,
 	ep.OfDecisions: duty.InAuthority, ep.OfResults: duty.InAuthority, ep.OfRecord: duty.InAuthority}
 
-// logins are connections of the profile read-mediator, each for one caller: a credential names every durable that it may bind.
+// logins is a pool of read-mediator connections, one per caller, because a credential must name every durable that it may bind.
 type logins struct {
 	group *duty.Group
 	limit int
@@ -33,21 +33,21 @@ type logins struct {
 
 type loginKey struct {
 	who          ep.Caller
-	account, acl string // a row that is provisioned anew needs another credential
+	account, acl string // acl is the digest of the ACL row: a changed row needs a new credential
 }
 
 type login struct {
-	ready   chan struct{} // closed when the next four are set
+	ready   chan struct{} // closed when err, conn, history and queues are set
 	err     error
 	conn    *nats.Conn
 	history *backlog.History
 	queues  map[string]*backlog.Queue
 
-	calls int // that use it now
+	calls int // number of calls using the login
 	used  time.Time
 }
 
-// with runs use with the caller's login, which it opens if there is none.
+// with calls use with the caller's login, and opens the login if necessary.
 func (all *logins) with(ctx context.Context, c *call, account string, use func(*login) error) error {
 	acl, err := ep.Marshal(c.acl)
 	if err != nil {
@@ -78,7 +78,7 @@ func (all *logins) with(ctx context.Context, c *call, account string, use func(*
 	return use(l)
 }
 
-// enter counts a call. At the limit, the login that has been idle longest makes room.
+// enter returns the login for key and counts one more call on it. At the limit it closes the login that has been idle longest.
 func (all *logins) enter(key loginKey) (l *login, fresh bool, err error) {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -117,7 +117,7 @@ func (all *logins) remove(key loginKey) {
 	delete(all.open, key)
 }
 
-// closeIdle runs until the group ends, and then closes all.
+// closeIdle closes idle logins until ctx ends, and then closes the rest.
 func (all *logins) closeIdle(ctx context.Context) error {
 	for store.Sleep(ctx, idleTime/6) == nil {
 		all.mu.Lock()
@@ -138,7 +138,7 @@ func (all *logins) closeIdle(ctx context.Context) error {
 	return nil
 }
 
-// connect is not bound to the call: others may wait for the same login.
+// connect opens the login. It does not use the call's context, because other calls may be waiting for the same login.
 func (l *login) connect(g *duty.Group, key loginKey, acl *ep.ACL) (err error) {
 	ctx, cancel := context.WithTimeout(g.Context(), loginWait)
 	defer cancel()

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// history reads a channel. The read ACL bounds that, not the membership (§7).
+// history reads a channel's messages. It checks the read ACL; membership is not required (§7).
 func (s *service) history(ctx context.Context, c *call) error {
 	if err := ep.CheckChannel(c.Name); err != nil {
 		return err
@@ -27,7 +27,7 @@ func (s *service) history(ctx context.Context, c *call) error {
 	})
 }
 
-// pending reads what waits in the caller's durables. What the page cannot hold stays first in line.
+// pending reads the messages waiting in the caller's durables. Those that do not fit the page are put back, and come first next time.
 func (s *service) pending(ctx context.Context, c *call) error {
 	if backlog.NewQueue(nil, s.Space, c.who, c.acl, c.Of) == nil {
 		return ep.Refuse(ep.PermissionDenied, "%s has no durable for %s", c.who.ID, c.Of)
@@ -40,13 +40,13 @@ func (s *service) pending(ctx context.Context, c *call) error {
 		}
 		for ; err == nil && len(items) > 0; items = items[1:] {
 			if origin, _ := wire.ParseSubject(items[0].Subject); origin.Kind == wire.KindChat && !c.acl.MayRead(origin.Channel) {
-				dropped.Term = append(dropped.Term, items[0].Receipt) // the channel has left the ACL since the copy was made (§7)
+				dropped.Term = append(dropped.Term, items[0].Receipt) // the channel was removed from the ACL after the copy was made (§7)
 			} else if !c.page.add(items[0]) || c.page.cut {
 				break
 			}
 		}
 		if queue.PutBack(items); len(dropped.Term) > 0 {
-			_, _ = queue.Read(ctx, dropped, c.until) // if it fails, they come again and are dropped again
+			_, _ = queue.Read(ctx, dropped, c.until) // if this fails, they are redelivered and dropped again
 		}
 		return err
 	})

@@ -16,7 +16,7 @@ import (
 // namePattern is a key, or a subject below its prefix, with or without wildcards.
 var namePattern = regexp.MustCompile(`^(([\w=-]+|\*)\.)+([\w=-]+|\*|>)$`)
 
-// source is a store that no profile may watch, so that whoever waits must ask again.
+// source is a store that no profile may watch, so waiting reads must poll it.
 type source struct {
 	store.Store
 	prefix string
@@ -26,7 +26,7 @@ type source struct {
 	asked time.Time
 }
 
-// named reads one fact or record as it stands, or a page of those that match a pattern.
+// named reads one fact or record by name, or a page of those that match a pattern.
 func (s *service) named(ctx context.Context, c *call, from *source, may func(context.Context, *call) (bool, error)) error {
 	const maxName = 1024
 	if len(c.Name) > maxName || !namePattern.MatchString(c.Name) {
@@ -46,8 +46,8 @@ func denied(c *call) error {
 	return ep.Refuse(ep.PermissionDenied, "%s may not read %s %.200s", c.who.ID, c.Of, c.Name)
 }
 
-// await reads until there is an item or the wait is over. The longer it has waited, the less often it asks; and after a while
-// only if the store has changed, which all that wait find out together.
+// await polls until there is an item or the call's wait is over. The interval grows with the time waited. At longer intervals it reads only
+// if the store's last sequence has changed; all waiting calls share that check.
 func (from *source) await(ctx context.Context, c *call) error {
 	const first, last, shared = 2 * time.Millisecond, time.Second, 50 * time.Millisecond
 	var seen uint64
@@ -70,7 +70,7 @@ func (from *source) await(ctx context.Context, c *call) error {
 	}
 }
 
-// lastSeq is the store's last sequence plus one, as it was at most age ago. It is 0 if that is unknown.
+// lastSeq returns the store's last sequence plus one, cached for up to age. It returns 0 if the sequence is unknown.
 func (from *source) lastSeq(ctx context.Context, age time.Duration) uint64 {
 	from.mu.Lock()
 	defer from.mu.Unlock()
@@ -98,7 +98,7 @@ func (from *source) read(ctx context.Context, c *call) error {
 	return err
 }
 
-// list fills the page with the entries that match a pattern and are good. It looks at a bounded number of others.
+// list fills the page with the entries that match pattern and pass good. After maxSkipped other entries it ends the page early.
 func list(ctx context.Context, c *call, from store.Store, pattern string, good func(store.Entry) bool) error {
 	const maxSkipped = 256
 	after, skipped := c.After, 0
@@ -119,7 +119,7 @@ func list(ctx context.Context, c *call, from store.Store, pattern string, good f
 	return nil
 }
 
-// artifact needs no grant: contracts are public, and their reader verifies them (§13.9).
+// artifact reads a contract artifact. It needs no grant: contracts are public, and the reader verifies them (§13.9).
 func (s *service) artifact(ctx context.Context, c *call) error {
 	data, err := s.Registry.Artifact(ctx, c.Name)
 	if data == nil {

@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	envelopeBytes = 512 // of a reply, without its items
-	itemBytes     = 96  // of an item, without its subject, receipt and data
+	envelopeBytes = 512 // allowance for a reply without its items
+	itemBytes     = 96  // allowance for an item without its subject, receipt and data
 )
 
-// pager fills a page up to its count of items and to what the broker takes in one message.
+// pager fills a page up to the query's item limit and the broker's max_payload.
 type pager struct {
 	ep.Page
 	limit, room, offset int
-	cut                 bool // the only item goes on in the next part
+	cut                 bool // the page's only item is incomplete, and continues in the next part
 }
 
 func newPager(q ep.Query, maxPayload int) pager {
@@ -28,7 +28,7 @@ func newPager(q ep.Query, maxPayload int) pager {
 
 func (p *pager) full() bool { return len(p.Items) >= p.limit || p.room <= 0 }
 
-// add reports whether the page has taken the item. A first item that is too large is taken in part, and fills the page.
+// add appends an item, and reports whether it fitted. If the first item is too large, a part of it fills the page.
 func (p *pager) add(item ep.Stored) bool {
 	if p.full() {
 		return false
@@ -57,7 +57,7 @@ func (p *pager) add(item ep.Stored) bool {
 	return true
 }
 
-// addAll adds items in the order of their sequences, and says where the next page begins if one is left out.
+// addAll adds items, which must be in sequence order. If one does not fit, it sets Next to where the following page begins.
 func (p *pager) addAll(items []ep.Stored) {
 	for i, item := range items {
 		if !p.add(item) {
@@ -67,7 +67,7 @@ func (p *pager) addAll(items []ep.Stored) {
 	}
 }
 
-// addValue adds an item that the service has made.
+// addValue encodes value as JSON and adds it as an item.
 func (p *pager) addValue(subject string, seq uint64, value any) error {
 	data, err := ep.Marshal(value)
 	if err == nil {
@@ -76,7 +76,7 @@ func (p *pager) addValue(subject string, seq uint64, value any) error {
 	return err
 }
 
-// isJSON reports whether data can stand in a reply as it is, whatever library reads that.
+// isJSON reports whether data is valid JSON that is shallow enough for any client library, and so can be embedded in a reply.
 func isJSON(data []byte) bool {
 	const maxDepth = 100
 	if bytes.Count(data, []byte("["))+bytes.Count(data, []byte("{")) <= maxDepth {

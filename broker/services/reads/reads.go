@@ -1,5 +1,5 @@
-// Package reads serves the command read (§13.9 Mediated reads): it reads for callers that hold no JetStream right, compares
-// each call with the ACL row of the caller's lifecycle, and answers on the caller's own reply rail.
+// Package reads serves the command read (§13.9 Mediated reads). It reads for callers that have no JetStream permissions, checks each call
+// against the ACL row of the caller's lifecycle, and answers on the caller's own reply rail. Start at fill in reads.go.
 package reads
 
 import (
@@ -16,13 +16,13 @@ import (
 
 const (
 	maxWait    = time.Minute
-	answerTime = 250 * time.Millisecond // that a wait leaves of the call's deadline
+	answerTime = 250 * time.Millisecond // a wait ends this long before the call's deadline
 )
 
 type service struct {
 	*duty.Group
 	endpoint       *duty.Delivery
-	mediator       *nats.Conn // in the space's account, for what is the same for every caller
+	mediator       *nats.Conn // in the space's account, for data that all callers may read
 	acls           store.Store
 	facts, records *source
 	roster         *store.Mirror[duty.Peer]
@@ -55,7 +55,7 @@ func start(ctx context.Context, g *duty.Group, d *duty.Delivery, loginLimit int)
 	if err != nil {
 		return err
 	}
-	// The writer of facts reads those of every endpoint: no grant can confine a read from the leader.
+	// Facts are read as the profile commit. It can read those of every endpoint, because permissions cannot narrow a read from the leader.
 	commit, err := g.Dial(ctx, "commit", duty.InAuthority, own)
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func (s *service) read(ctx context.Context, r *rail.Request) (any, error) {
 	return c.page.Page, duty.Refusal(err)
 }
 
-// confirm authorizes a call again that has waited for its items: the lifecycle may have ended meanwhile.
+// confirm authorizes a call again if it has waited for its items: the lifecycle may have ended meanwhile.
 func (s *service) confirm(ctx context.Context, c *call, items int) (err error) {
 	if items == 0 || time.Since(c.began) < answerTime {
 		return nil

@@ -61,7 +61,7 @@ func newWorld(t *testing.T, topology string) *world {
 	return w
 }
 
-// put stores a record, or a fact whose name begins with its endpoint, as its writer.
+// put stores a record, or a fact whose name begins with its endpoint, using the login that normally writes it.
 func (w *world) put(t *testing.T, name, data string) {
 	t.Helper()
 	tokens, profile := strings.Split(w.expand.Replace(name), "."), "commit"
@@ -216,7 +216,7 @@ func testReply(t *testing.T, w *world) {
 	}
 	ok(t, bob.Conn.PublishRequest(a.Subject(), elsewhere, body))
 	first := <-heard
-	ok(t, bob.Ask(t.Context(), ep.ReadCommand, ep.Query{Of: ep.OfGrants}, nil)) // its answer follows any other
+	ok(t, bob.Ask(t.Context(), ep.ReadCommand, ep.Query{Of: ep.OfGrants}, nil)) // this answer arrives after any earlier one
 	if _, own := a.Responder(first.Subject); !own || len(heard) > 0 {
 		t.Errorf("got an answer on %s, and %d more", first.Subject, len(heard))
 	}
@@ -232,7 +232,7 @@ func testRow(t *testing.T, w *world) {
 	if got, _ := w.read(t, "bob", ep.Query{Of: "roster"}); got != "permission-denied" {
 		t.Errorf("without a row: got %q", got)
 	}
-	// A lifecycle that has a row, and is not the current one of its alias.
+	// A lifecycle that has an ACL row but is no longer current.
 	stale := ep.Caller{ID: bob.ID, UID: strings.Repeat("a", 26)}
 	cotaltest.Must(acls.Append(t.Context(), stale.Dash(), []byte(`{}`), nil))(t)
 	if err := w.Caller(stale).Ask(t.Context(), ep.ReadCommand, ep.Query{Of: "roster"}, nil); ep.CodeOf(err) != ep.Expired {

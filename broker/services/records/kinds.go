@@ -4,7 +4,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// decode reads the requested status and the stored one, both closed.
+// decode parses the requested status and the stored one, and rejects unknown fields.
 func decode[T any](r request, stored []byte) (asked, old T, err error) {
 	if err := ep.UnmarshalClosed(r.data, &asked); err != nil {
 		return asked, old, ep.Refuse(ep.BadRequest, "the status is unreadable: %v", err)
@@ -19,7 +19,8 @@ func decode[T any](r request, stored []byte) (asked, old T, err error) {
 
 func ownService(r request) bool { return len(r.qualifiers) == 1 && r.qualifiers[0] == r.by.Instance }
 
-// nextService takes three fields from the instance. The others are the manager's, and stay as they are (§13.6).
+// nextService copies epoch, state and observed revision from the instance's request. The other fields belong to the manager, and are kept
+// (§13.6).
 func nextService(r request, stored []byte) (any, error) {
 	asked, status, err := decode[ep.ServiceStatus](r, stored)
 	switch {
@@ -43,7 +44,7 @@ func validGoal(r request) bool {
 	return len(q) == 4 && ep.Work{Caller: ep.Caller{ID: ep.Join(q[:2]...), UID: q[2]}, ID: q[3]}.Valid()
 }
 
-// nextGoal takes no terminal state: the commit service writes that one, from the result.
+// nextGoal accepts only non-terminal states. The commit service writes the terminal state, from the result.
 func nextGoal(r request, stored []byte) (any, error) {
 	asked, old, err := decode[ep.GoalStatus](r, stored)
 	waits := asked.State == ep.GoalWaiting
@@ -63,7 +64,7 @@ func nextGoal(r request, stored []byte) (any, error) {
 
 func validCheckpoint(r request) bool { return len(r.qualifiers) == 1 && ep.ValidID(r.qualifiers[0]) }
 
-// nextCheckpoint only extends. The commit service makes and settles a checkpoint.
+// nextCheckpoint only extends a checkpoint's deadline. The commit service creates and settles checkpoints.
 func nextCheckpoint(r request, stored []byte) (any, error) {
 	asked, status, err := decode[ep.CheckpointStatus](r, stored)
 	switch {

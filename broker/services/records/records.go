@@ -1,7 +1,7 @@
-// Package records holds the record writers (§13.9), which store the status that an instance asks for on its epr subjects.
+// Package records runs the record writers (§13.9), which store the status that an instance publishes on its epr subjects.
 //
-// Key and epoch come from the subject. A record keeps the stream sequence of the request that caused it, so a request that
-// comes again, or a writer that was frozen, puts no old status back.
+// Key and epoch come from the subject. A record keeps the stream sequence of the request that wrote it, so neither a redelivered request
+// nor a stalled writer can restore an old status.
 package records
 
 import (
@@ -16,7 +16,7 @@ import (
 // request is an instance's request for the status of a record of its endpoint.
 type request struct {
 	by         ep.Incarnation
-	qualifiers []string // of the key, between the endpoint and "status"
+	qualifiers []string // the key's tokens between the endpoint and "status"
 	data       []byte
 	seq        uint64
 	now        time.Time

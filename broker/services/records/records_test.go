@@ -16,7 +16,7 @@ import (
 
 const name, token = "com.acme.build", "com_acme_build"
 
-// space has one instance at epoch 1. Its writers report what they have made of each request.
+// space has one instance at epoch 1. Its writers report the result of each request.
 type space struct {
 	*cotaltest.Space
 	t        *testing.T
@@ -43,7 +43,7 @@ func (s *space) startWriters() {
 	s.ServicesIn(env, records.Start)
 }
 
-// asker returns how an incarnation asks for a record.
+// asker returns a function that publishes a status request in the given epoch.
 func (s *space) asker(epoch uint64) func(key, body string) uint64 {
 	requests := store.Stream(s.DialInstance("space", name, ep.Incarnation{Instance: s.instance, Epoch: epoch}), cotaltest.Name.Stream("EPR"))
 	return func(key, body string) uint64 {
@@ -74,8 +74,8 @@ func TestWriters(t *testing.T) {
 		what         string
 		epoch        int
 		key          string
-		before, body string // the record stays as it is if before is ""
-		result, want string // it is unchanged if want is ""
+		before, body string // before is stored first, unless it is ""
+		result, want string // an empty want means that the record is unchanged
 		do           func()
 	}{
 		{"junk", 1, svc, "", "{", "bad-request", "", nil},
@@ -168,7 +168,7 @@ func TestRunRegistersFirst(t *testing.T) {
 	}
 }
 
-// A watcher that has fallen behind gets both halves as they stand, and never a status that is ahead of its spec.
+// A watcher that has fallen behind gets the current spec and status, and never a status that is newer than its spec.
 func TestWatchRecord(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts a space")

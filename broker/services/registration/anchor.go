@@ -26,7 +26,7 @@ func (r *Registrar) storeAnchor(ctx context.Context, anchor map[string]any) erro
 	return err
 }
 
-// closeAnchors ends the windows of an instance's keys, before a barrier revokes them. What they have signed stays valid.
+// closeAnchors ends the validity of an instance's signing keys before a barrier revokes its credentials. Existing signatures stay valid.
 func (r *Registrar) closeAnchors(ctx context.Context, i cotal.Instance) error {
 	status, err := r.Plane.ShowInstance(ctx, i)
 	if err != nil {
@@ -46,7 +46,7 @@ func (r *Registrar) closeAnchors(ctx context.Context, i cotal.Instance) error {
 		}
 		from, _ := anchor["validFrom"].(float64)
 		anchor["validTo"] = max(now, from+1)
-		// A key that is revoked, or whose owner is retired, signs nothing anyway.
+		// Ignore a key that is revoked or whose owner is retired: it cannot sign anyway.
 		if err := unless(cotal.PermissionDenied, unless(cotal.Expired, r.storeAnchor(ctx, anchor))); err != nil {
 			return err
 		}

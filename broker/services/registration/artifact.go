@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// followerWait is the pause before an artifact is read again. Such a read may reach a server that does not have it yet.
+// followerWait is the pause before retrying the read of an artifact. A direct read may reach a follower that does not have it yet.
 const followerWait = 20 * time.Millisecond
 
 func (r *Registrar) publish(ctx context.Context, artifacts ep.Artifacts) error {
@@ -33,7 +33,7 @@ func (r *Registrar) publish(ctx context.Context, artifacts ep.Artifacts) error {
 	return nil
 }
 
-// verify refuses an artifact whose subject holds other bytes: nobody could resolve the contract.
+// verify fails if other bytes are already stored under the artifact's digest, because clients could then not resolve the contract.
 func (r *Registrar) verify(ctx context.Context, digest string, want []byte) error {
 	stored, err := r.fetch(ctx)(digest)
 	if err == nil && !bytes.Equal(stored, want) {
@@ -43,7 +43,7 @@ func (r *Registrar) verify(ctx context.Context, digest string, want []byte) erro
 	return err
 }
 
-// fetch reads artifacts that are known to be stored.
+// fetch returns a reader for artifacts that are known to be stored. It retries while one is missing.
 func (r *Registrar) fetch(ctx context.Context) ep.Fetch {
 	const attempts = 250
 	return func(digest string) ([]byte, error) {

@@ -26,10 +26,10 @@ func checkPolicy(p ep.Policy, c *ep.Contract) error {
 	return nil
 }
 
-// maxPolicyNumber is ten years in milliseconds, which keeps every sum of times from an overflow.
+// maxPolicyNumber is ten years in milliseconds, which keeps sums of times from overflowing.
 const maxPolicyNumber uint64 = 10 * 365 * 24 * 3600 * 1000
 
-// checkCompatible admits only additions to a cluster, unless it has a new URN (§13.7).
+// checkCompatible allows only additions to a cluster, unless the cluster has a new URN (§13.7).
 func (r *Registrar) checkCompatible(ctx context.Context, p *proposal) error {
 	old, err := r.Contract(ctx, p.head.ClusterDigests)
 	if err != nil {
@@ -42,7 +42,7 @@ func (r *Registrar) checkCompatible(ctx context.Context, p *proposal) error {
 	return nil
 }
 
-// Compatible returns the first change that is no addition, within the clusters that keep their URNs.
+// Compatible returns an error for the first change that is not an addition. It compares only the clusters that keep their URNs.
 func Compatible(old, next *ep.Contract) error {
 	for _, was := range old.Clusters {
 		i := slices.IndexFunc(next.Clusters, func(c *ep.Cluster) bool { return c.URN == was.URN })
@@ -89,10 +89,10 @@ func compatibleSchema(old, next *ep.Schema, at string) error {
 	return additive(was, now, at)
 }
 
-// annotations are the keywords that no validation depends on.
+// annotations are the JSON Schema keywords that do not affect validation.
 var annotations = []string{"title", "description", "examples", "$comment", "deprecated"}
 
-// additive admits other annotations, new definitions, and new properties with a default, at any depth of properties and items.
+// additive allows changed annotations, new definitions, and new properties with a default, at any depth of properties and items.
 func additive(old, next any, at string) error {
 	was, wasObject := old.(map[string]any)
 	now, isObject := next.(map[string]any)

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// contractOf builds the members of a definition that follow its endpoint.
+// contractOf builds a contract from the JSON members of a definition, without the member endpoint.
 func contractOf(t *testing.T, members string) *ep.Contract {
 	t.Helper()
 	var def ep.Definition

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Domain is the first two labels of a name. Its owner is that of the governance head with the domain's own name.
+// Domain returns the first two labels of an endpoint's name. The governance head stored under that name records the domain's owner.
 func Domain(endpoint string) string {
 	labels := strings.SplitN(endpoint, ".", 3)
 	return strings.Join(labels[:min(2, len(labels))], ".")
@@ -18,7 +18,7 @@ func Domain(endpoint string) string {
 // Reserved reports whether only the services may serve an endpoint (§13.2).
 func Reserved(endpoint string) bool { return !strings.Contains(endpoint, ".") }
 
-// principalOf is who an instance connects as.
+// principalOf returns the principal that an instance connects as.
 func principalOf(endpoint, owner, instance string) wire.Principal {
 	if Reserved(endpoint) {
 		return Services
@@ -26,7 +26,7 @@ func principalOf(endpoint, owner, instance string) wire.Principal {
 	return wire.Principal{Owner: owner, Actor: instance}
 }
 
-// claimDomain gives a free domain to the owner, and returns the revision that the claim has.
+// claimDomain assigns an unowned domain to owner, and returns the revision of the domain's governance head.
 func (r *Registrar) claimDomain(ctx context.Context, domain, owner string) (uint64, error) {
 	err := r.editHead(ctx, domain, func(head *ep.Govern) error {
 		if head.Owner != "" && head.Owner != owner {

@@ -14,7 +14,7 @@ import (
 func ServeParams(endpoint string, c *ep.Contract, who wire.Principal, self ep.Incarnation) cotal.Params {
 	commands, pools, timers := []any{}, []any{}, false
 	for _, name := range c.Names() {
-		if command := c.Commands[name]; command.Cluster != "" { // the profile adds the reserved ones
+		if command := c.Commands[name]; command.Cluster != "" { // skip the reserved commands, which the profile adds
 			commands = append(commands, cotal.Params{"name": name, "class": command.Class, "action": command.Action})
 			timers = timers || command.Action
 		}
@@ -32,12 +32,12 @@ func ServeParams(endpoint string, c *ep.Contract, who wire.Principal, self ep.In
 type Call struct {
 	Endpoint string   `json:"endpoint"`
 	Commands []string `json:"commands,omitempty"` // all if there are none; cancel and resume come with an action
-	Instance string   `json:"instance,omitempty"` // whose own rail it may also use
-	Any      bool     `json:"any,omitempty"`      // also the mode any, which is for operators (§13.2)
+	Instance string   `json:"instance,omitempty"` // an instance that the agent may also address directly
+	Any      bool     `json:"any,omitempty"`      // also grant the mode any, which is meant for operators (§13.2)
 }
 
-// Capability is the record for the parameter capabilities of the profile agent. call.Instance must be an id.
-// It needs no reads: a capability lets its holder read the endpoint's svc records, and everybody may read their own goals.
+// Capability returns an entry for the parameter capabilities of the profile agent. call.Instance must be an id. The entry lists no reads: a
+// capability already allows reading the endpoint's svc records, and every agent may read its own goals.
 func Capability(c *ep.Contract, call Call) (cotal.Params, error) {
 	names, err := call.names(c)
 	if err != nil {
@@ -74,10 +74,10 @@ func (call Call) names(c *ep.Contract) ([]string, error) {
 		}
 	}
 	slices.Sort(names)
-	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == ep.Describe }), nil // every agent has it
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == ep.Describe }), nil // every agent may call describe
 }
 
-// grant is nil if the command has no mode that the call confers.
+// grant returns the capability's entry for one command, or nil if the call allows none of the command's modes.
 func (call Call) grant(c *ep.Command) cotal.Params {
 	var targets []any
 	for _, mode := range c.Modes {

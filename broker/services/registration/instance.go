@@ -18,7 +18,7 @@ import (
 // States of a lifecycle and of a gate.
 const active, open, retired = "active", "open", "retired"
 
-// Select returns the names of the instances that are meant, sorted: the one with that name or id, or all if instance is "".
+// Select returns the name of the instance with the given name or id. If instance is "", it returns the names of all instances, sorted.
 func Select(head ep.Govern, endpoint, instance string) ([]string, error) {
 	if len(head.ClusterDigests) == 0 {
 		return nil, refuse(ep.NotFound, "cotalctl endpoint show lists them", "%s is not registered", endpoint)
@@ -32,7 +32,7 @@ func Select(head ep.Govern, endpoint, instance string) ([]string, error) {
 	return []string{name}, nil
 }
 
-// share takes a share of an endpoint's domain, at a time when the endpoint has no unfinished registration.
+// share locks an endpoint's domain in shared mode and returns its head. It first finishes any pending registration of the endpoint.
 func (r *Registrar) share(ctx context.Context, endpoint string) (head ep.Govern, unlock func(), err error) {
 	for {
 		if unlock, err = r.lock(ctx, endpoint, shared); err != nil {
@@ -50,8 +50,8 @@ func (r *Registrar) share(ctx context.Context, endpoint string) (head ep.Govern,
 	}
 }
 
-// Takeover brings a lifecycle and the instances that it serves to one epoch: at least that one, and the highest that one of them
-// has or is about to have. Their barriers run side by side. It returns the epoch.
+// Takeover advances a lifecycle and the instances that it serves to a common epoch, and returns it. That epoch is atLeast, or the highest
+// that any of them has reached. Their takeovers run concurrently.
 func (r *Registrar) Takeover(ctx context.Context, h wire.Holder, instances []cotal.Instance, atLeast uint64) (uint64, error) {
 	barriers := []barrier{{id: h.LifecycleUID, read: func() (uint64, cotal.GateStatus, error) {
 		status, err := r.Plane.Show(ctx, h.Principal)
@@ -83,7 +83,7 @@ func (r *Registrar) Takeover(ctx context.Context, h wire.Holder, instances []cot
 	}
 }
 
-// byOperator is who the plane says has asked for a takeover or a retirement.
+// byOperator is the requester that the plane records for takeovers and retirements.
 const byOperator = "operator"
 
 // barrier is the takeover of a lifecycle or of an instance.
@@ -105,8 +105,8 @@ func (r *Registrar) barrierOf(ctx context.Context, i cotal.Instance) barrier {
 	}}
 }
 
-// lagging raises the target to the highest epoch, and returns the barriers to run next, by the ids of their operations. An id is
-// made of the state that the operation leaves, so that asking twice is one operation.
+// lagging raises target to the highest current epoch, and returns the barriers that must run next, by operation id. An id is derived from
+// the gate's generation, so a repeated request continues the same operation.
 func lagging(barriers []barrier, target *uint64) (map[string]barrier, error) {
 	epochs, gates, behind := make([]uint64, len(barriers)), make([]cotal.GateStatus, len(barriers)), map[string]barrier{}
 	for n, b := range barriers {
@@ -156,7 +156,8 @@ func (r *Registrar) Remove(ctx context.Context, endpoint, instance string) ([]st
 	return names, group.Wait()
 }
 
-// remove drops the name last, so that whoever finds it finishes the removal.
+// remove retires one instance. It deletes the name from the head last, so that a later call still finds an interrupted removal and finishes
+// it.
 func (r *Registrar) remove(ctx context.Context, head ep.Govern, name string) error {
 	i := cotal.Instance{Endpoint: head.Endpoint, ID: head.Instances[name]}
 	who := principalOf(i.Endpoint, head.Owner, i.ID)
@@ -172,7 +173,7 @@ func (r *Registrar) remove(ctx context.Context, head ep.Govern, name string) err
 		return err
 	}
 	params := cotal.Params{"endpoint": i.Endpoint, "instance": i.ID, "epoch": "1", "timers": true,
-		"commands": []any{cotal.Params{"name": "any", "class": wire.ClassEphemeral}}} // whichever contract made the durable of its timers
+		"commands": []any{cotal.Params{"name": "any", "class": wire.ClassEphemeral}}} // placeholder: the timers' durable has the same name under any contract
 	if err := r.OfInstance.Remove(ctx, params); err != nil {
 		return err
 	}
@@ -203,7 +204,7 @@ func retirement(id string, gate cotal.GateStatus) cotal.Op {
 	return cotal.Op{ID: fmt.Sprintf("retire-%s-%d", id, gate.Generation), By: byOperator}
 }
 
-// markRemoved tells readers of the registry not to expect the instance, once its gate is retired.
+// markRemoved sets Removed in the instance's spec once its gate is retired, so that readers of the registry stop expecting it.
 func (r *Registrar) markRemoved(ctx context.Context, i cotal.Instance) error {
 	if status, err := r.Plane.ShowInstance(ctx, i); err != nil || status.Gate.State != retired {
 		return err

@@ -13,19 +13,19 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// parallel bounds the barriers that run at one time. Each waits for seconds.
+// parallel limits concurrent barriers. Each takes seconds, mostly waiting.
 const parallel = 32
 
-// intent is the slot of a governance head: all that a registration needs to finish.
+// intent is the content of a governance head's slot: everything needed to finish a registration.
 type intent struct {
 	Op            string            `json:"opId"`
 	Spec          ep.ServiceSpec    `json:"spec"` // without its name and principal
 	Policy        *ep.Policy        `json:"policy,omitzero"`
 	NameAuthority uint64            `json:"nameAuthorityRevision"`
-	Instances     map[string]string `json:"instances"` // whose gates it holds: their ids by name
-	Name          string            `json:"name"`      // of the instance that was asked for
+	Instances     map[string]string `json:"instances"` // the instances being registered: ids by name
+	Name          string            `json:"name"`      // Name and ID are those of the requested instance
 	ID            string            `json:"instanceId"`
-	Grants        cotal.Params      `json:"grants,omitzero"` // of its agent, if that is new
+	Grants        cotal.Params      `json:"grants,omitzero"` // the grants of the instance's agent, if that is new
 }
 
 func (in intent) principal(id string) wire.Principal {
@@ -46,7 +46,7 @@ func errSlotLost(endpoint string) error {
 	return refuse(ep.Conflict, "run it again", "another registration has changed %s", ep.GovernKey(endpoint))
 }
 
-// attempt is one run through an intent. Each step finds what an earlier attempt has done.
+// attempt is one run through an intent. Each step skips the work that an earlier attempt has done.
 type attempt struct {
 	*Registrar
 	intent
@@ -107,7 +107,7 @@ func (a attempt) freeze(ctx context.Context, op cotal.Op, i cotal.Instance) erro
 	return unless(cotal.AlreadyExists, a.Plane.BeginRegistration(ctx, op, i, a.principal(i.ID)))
 }
 
-// unless drops the error that says that a step has been done.
+// unless returns nil if err has the code done, and otherwise err.
 func unless(done cotal.Code, err error) error {
 	if err != nil && cotal.CodeOf(err) == done {
 		return nil
@@ -116,7 +116,7 @@ func unless(done cotal.Code, err error) error {
 }
 
 func policyRecord(endpoint string, policy ep.Policy) (key string, value []byte) {
-	value, _ = ep.MarshalCanonical(policy) // numbers, and a mode that has been checked
+	value, _ = ep.MarshalCanonical(policy) // cannot fail: numbers and a validated mode
 	return ep.PolicyKey(endpoint, value), value
 }
 
@@ -147,7 +147,7 @@ func (a attempt) stagePolicy(ctx context.Context) error {
 	return a.Drain(ctx, a.Spec.Endpoint)
 }
 
-// writeSpec writes once for each registration, also if nothing differs: the gate must reopen at a new revision.
+// writeSpec writes the instance's spec once per registration, even if it is unchanged: the gate must reopen at a new revision.
 func (a attempt) writeSpec(ctx context.Context, op cotal.Op, i cotal.Instance) error {
 	status, err := a.Plane.ShowInstance(ctx, i)
 	if err != nil || status.Gate.OpID != op.ID {

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// FirstInstance is the name of an instance that is given none.
+	// FirstInstance is the default name of an instance.
 	FirstInstance = "main"
 
 	defaultCapacity = 1024
@@ -25,14 +25,14 @@ const (
 
 // Request asks for one instance of an endpoint.
 type Request struct {
-	ep.Definition        // without commands: as it is registered
+	ep.Definition        // if it has no commands, the registered contract is kept
 	Instance      string // its name or its id
-	Owner         string // "" is the domain's owner, and NewOwner if the domain is free
+	Owner         string // defaults to the domain's owner, or to NewOwner if the domain has none
 	NewOwner      string
-	// Grants returns the grants of the instance's agent. kept are those that it has, or nil if it is new. An error refuses the request.
-	// It is also asked for the other instances that a changed contract affects. It is not called for the services.
+	// Grants returns the grants of the instance's agent. kept are its current grants, or nil if it is new. An error rejects the request.
+	// Grants is also called, with named false, for the other instances that a changed contract affects. It is not called for the services.
 	Grants func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error)
-	ID     string // of an instance of the services: the UID of their lifecycle
+	ID     string // set only for an instance of the services: the UID of their lifecycle
 
 	Revise []string // the commands whose governed traits may be stripped or changed
 }
@@ -52,8 +52,8 @@ type proposal struct {
 	artifacts ep.Artifacts
 }
 
-// Register makes the registry say what is asked for. If it says so already, nothing is written. A changed contract registers
-// all instances of the endpoint again, which ends their credentials.
+// Register updates the registry to match the request, and writes nothing if it already does. A changed contract registers all instances of
+// the endpoint again, which revokes their credentials.
 func (r *Registrar) Register(ctx context.Context, req Request) (Result, error) {
 	if Reserved(req.Endpoint) && req.ID == "" {
 		return Result{}, refuse(ep.PermissionDenied, "use a name below a domain of yours, such as com.acme.dice",
@@ -146,7 +146,8 @@ func (r *Registrar) keepContract(ctx context.Context, p *proposal) (err error) {
 
 func newID() string { return strings.ToLower(rand.Text()) }
 
-// chooseInstances finds those whose spec is not the proposed one. A new policy needs one frozen gate at least.
+// chooseInstances selects the instances whose stored spec differs from the proposed one. For a new policy it selects at least one, because
+// a policy change needs a frozen gate.
 func (r *Registrar) chooseInstances(ctx context.Context, p *proposal) error {
 	p.Op, p.Instances = newID(), map[string]string{}
 	if p.Name, p.ID = lookup(p.head, cmp.Or(p.request.Instance, FirstInstance)); p.ID == "" {
@@ -174,7 +175,7 @@ func (r *Registrar) chooseInstances(ctx context.Context, p *proposal) error {
 	return nil
 }
 
-// lookup returns the name and the id of an instance that is given by either. The id is "" if there is none.
+// lookup finds an instance by name or id, and returns both. The id is "" if there is no such instance.
 func lookup(head ep.Govern, instance string) (name, id string) {
 	for name, id := range head.Instances {
 		if name == instance || id == instance {
@@ -184,9 +185,9 @@ func lookup(head ep.Govern, instance string) (name, id string) {
 	return instance, ""
 }
 
-// check refuses all that can be foreseen: once it has the slot, a registration only goes forward.
+// check makes every check that is possible in advance, because a registration cannot be rolled back once it has the slot.
 func (r *Registrar) check(ctx context.Context, p *proposal) error {
-	if Reserved(p.Spec.Endpoint) { // the services have profiles of their own, and their contracts come with the program
+	if Reserved(p.Spec.Endpoint) { // the services have their own profiles, and built-in contracts
 		return nil
 	}
 	who := p.principal(p.ID)

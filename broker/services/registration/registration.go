@@ -1,8 +1,8 @@
-// Package registration registers the instances of endpoints (§13.7). It runs in the process of the authority plane, because a
-// registration holds the gates of its instances.
+// Package registration registers the instances of endpoints (§13.7). It runs in the process of the authority plane, because a registration
+// freezes the gates of its instances. register.go plans a registration, and intent.go carries it out.
 //
-// The first write of a registration puts all that it intends into the slot of the endpoint's governance head, and the last one
-// clears the slot. So [Registrar.Resume] finishes it from any point. See ADR 68.
+// A registration first stores its whole intent in the slot of the endpoint's governance head, and last clears the slot. So
+// [Registrar.Resume] can finish it from any point. See ADR 68.
 package registration
 
 import (
@@ -29,7 +29,7 @@ import (
 // Services is the principal of the trusted services. It serves the endpoints whose names have one label.
 var Services = wire.Principal{Owner: wire.OpenOwner, Actor: "manager"}
 
-// Durables creates and removes the durables of a holder of the profile endpoint-serve. Each method can be repeated.
+// Durables creates and removes the durables of a holder of the profile endpoint-serve. All methods must be idempotent.
 type Durables interface {
 	Check(params cotal.Params) error
 	Provision(ctx context.Context, params cotal.Params) error
@@ -46,17 +46,17 @@ type Registrar struct {
 	// Connect opens a connection with a new credential of a profile, in the profile's own account.
 	Connect func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error)
 
-	OfEndpoint, OfInstance Durables // those that an instance needs, and those that are its alone
-	// Drain returns when no obligation of the endpoint is unresolved (§13.8). A new policy is staged meanwhile.
+	OfEndpoint, OfInstance Durables // all durables that an instance needs, and the subset that belongs to it alone
+	// Drain returns when no obligation of the endpoint is unresolved (§13.8). It is called while a new policy is staged.
 	Drain func(ctx context.Context, endpoint string) error
-	// TraitKey returns a key of the space's trait authority: always the same one for a generation.
+	// TraitKey returns a key of the space's trait authority. The same generation must always give the same key.
 	TraitKey func(generation int) (nkeys.KeyPair, error)
 
 	domains sync.Map // domain → *semaphore.Weighted
-	resumed uint64   // the revision up to which no head had a slot
+	resumed uint64   // Resume has finished all slots up to this revision
 }
 
-// Refusal is an answer that asking again does not change.
+// Refusal is a permanent error: retrying does not change it.
 type Refusal struct {
 	Code          ep.Code
 	Message, Hint string
@@ -68,7 +68,7 @@ func refuse(code ep.Code, hint, format string, args ...any) error {
 	return &Refusal{code, fmt.Sprintf(format, args...), hint}
 }
 
-// A registration has its domain to itself. Takeovers and removals share it.
+// Weights of a domain's lock: exclusive for a registration, shared for takeovers and removals.
 const alone, shared = 1 << 20, 1
 
 func (r *Registrar) lock(ctx context.Context, endpoint string, weight int64) (unlock func(), err error) {
@@ -86,7 +86,7 @@ func (r *Registrar) Head(ctx context.Context, endpoint string) (head ep.Govern, 
 	return head, err
 }
 
-// Heads returns all governance heads, sorted by name. That of a domain has no contract.
+// Heads returns all governance heads, sorted by name. The head of a domain has no contract.
 func (r *Registrar) Heads(ctx context.Context) ([]ep.Govern, error) {
 	heads, _, err := r.headsAfter(ctx, 0)
 	return heads, err
@@ -130,7 +130,7 @@ func (r *Registrar) finishPending(ctx context.Context, endpoint string) error {
 	return err
 }
 
-// settledHead reads a head, after it has finished the registration in its slot. The caller has the domain alone.
+// settledHead finishes any registration in a head's slot, and then returns the head. The caller must hold the domain's exclusive lock.
 func (r *Registrar) settledHead(ctx context.Context, endpoint string) (ep.Govern, error) {
 	head, err := r.Head(ctx, endpoint)
 	if err != nil || head.Slot == nil {
@@ -146,10 +146,10 @@ func (r *Registrar) settledHead(ctx context.Context, endpoint string) (ep.Govern
 	return r.Head(ctx, endpoint)
 }
 
-// noInstance stands in a credential that writes no instance's record.
+// noInstance is the placeholder id for a credential that writes no instance's record.
 const noInstance = "00000000000000000000000000"
 
-// write runs with the one credential that may write the records of an endpoint and of that instance.
+// write calls do with a connection that may write only the records of the endpoint and of that instance.
 func (r *Registrar) write(ctx context.Context, endpoint, instance string, do func(records store.Store) error) error {
 	nc, err := r.Connect(ctx, "registration", cotal.Params{"endpoint": endpoint, "instance": instance})
 	if err != nil {
@@ -159,7 +159,7 @@ func (r *Registrar) write(ctx context.Context, endpoint, instance string, do fun
 	return do(store.Bucket(nc, r.Space.Bucket("records")))
 }
 
-// editHead writes what change makes of a head, if that differs.
+// editHead applies change to a governance head, and writes the head if it has changed.
 func (r *Registrar) editHead(ctx context.Context, endpoint string, change func(*ep.Govern) error) error {
 	return r.write(ctx, endpoint, noInstance, func(records store.Store) error {
 		_, err := records.Edit(ctx, ep.GovernKey(endpoint), func(old store.Entry) ([]byte, error) {

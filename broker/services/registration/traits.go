@@ -19,19 +19,20 @@ const (
 	maxGenerations = 256
 )
 
-// traitAuthority returns the first of the plane's keys that the operator has neither revoked nor closed, and makes it an anchor.
+// traitAuthority returns the first trait key that the operator has neither revoked nor let expire. It registers the key as an anchor if
+// necessary.
 func (r *Registrar) traitAuthority(ctx context.Context) (ep.Signer, error) {
 	for generation := range maxGenerations {
 		key, err := r.TraitKey(generation)
 		if err != nil {
 			return ep.Signer{}, err
 		}
-		id, _ := key.PublicKey() // it has a seed
+		id, _ := key.PublicKey() // cannot fail: the key has a seed
 		signer, now := ep.Signer{Space: r.Space, KeyID: id, Key: key}, r.Now()
 		switch a, err := r.Registry.Trust(ctx, now).Anchor(id); {
 		case err != nil:
 			return signer, err
-		case a == nil: // its terms are constant, so that adding it can be repeated and can race
+		case a == nil: // the anchor's fields are constant, so repeated or concurrent adds are harmless
 			from := time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)
 			return signer, r.storeAnchor(ctx, map[string]any{"keyId": id, "publicKey": id, "owner": traitOwner, "roles": []string{wire.RoleTraits},
 				"scope": map[string][]string{wire.RoleTraits: {">"}}, "validFrom": from.UnixMilli(), "validTo": from.Add(traitKeyLife).UnixMilli()})
@@ -42,7 +43,7 @@ func (r *Registrar) traitAuthority(ctx context.Context) (ep.Signer, error) {
 	return ep.Signer{}, refuse(ep.ResourceExhausted, "", "the keys of the trait authority are all revoked")
 }
 
-// attach signs the governed traits of the contract. If they are the registered ones they keep their time, so no spec changes.
+// attach signs the governed traits of the contract. Unchanged traits keep their signing time, so that no spec changes.
 func (r *Registrar) attach(ctx context.Context, p *proposal) error {
 	if err := checkTraits(p.head.Traits, p.contract, p.request.Revise); err != nil {
 		return err
@@ -73,7 +74,7 @@ func (r *Registrar) attached(ctx context.Context, head ep.Govern) (_ []json.RawM
 		_, err = duty.Read(ctx, r.Registry.Records, ep.ServiceKey(head.Endpoint, ids[0], "spec"), &spec)
 	}
 	if len(spec.Attachments) > 0 {
-		_ = ep.Unmarshal(spec.Attachments[0], &first) // a damaged one differs from those that are signed now
+		_ = ep.Unmarshal(spec.Attachments[0], &first) // a damaged attachment is simply signed again
 	}
 	return spec.Attachments, time.UnixMilli(first.TS), err
 }
@@ -87,7 +88,7 @@ func checkTraits(inForce map[string]ep.Governance, c *ep.Contract, revise []stri
 	}
 	for _, name := range c.Names() {
 		if old := inForce[name]; !c.Commands[name].Governance().Keeps(old) && !slices.Contains(revise, name) {
-			was, _ := ep.Marshal(old) // a name and a bool
+			was, _ := ep.Marshal(old) // cannot fail: a name and a bool
 			return refuse(ep.PermissionDenied, "keep that, or revise it with --revise-traits "+name,
 				"%s is governed by %s, and this contract strips or changes that", name, was)
 		}
@@ -95,8 +96,8 @@ func checkTraits(inForce map[string]ep.Governance, c *ep.Contract, revise []stri
 	return nil
 }
 
-// bindTraits records the governed traits of a contract. A command that it lacks keeps its entries, so that removing and adding it
-// again strips nothing.
+// bindTraits records the governed traits of a contract in the head. Entries of removed commands are kept, so that removing a command and
+// adding it again cannot strip its traits.
 func bindTraits(head *ep.Govern, c *ep.Contract) {
 	bindings, traits := map[string][]string{}, map[string]ep.Governance{}
 	maps.Copy(bindings, head.Bindings)

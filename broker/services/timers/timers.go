@@ -1,6 +1,7 @@
-// Package timers is the timer writer (§13.12). It turns an instance's schedule request into the broker's schedule.
+// Package timers is the timer writer (§13.12). It turns an instance's schedule request into a JetStream message schedule.
 //
-// It arms only the deadline that the checkpoint's record has now. The target of the fire follows from the request's subject.
+// It arms only the deadline that the checkpoint's record currently has. The subject on which the timer fires is derived from the request's
+// subject.
 package timers
 
 import (
@@ -43,9 +44,9 @@ func (w *writer) arm(ctx context.Context, m *store.Delivery) error {
 		return err
 	}
 	stem := strings.TrimSuffix(m.Subject, "schedule")
-	body, _ := ep.Marshal(timer) // a token and two numbers
+	body, _ := ep.Marshal(timer) // cannot fail: a token and two numbers
 	for {
-		// The schedule is read before the record: if a later generation is armed in between, the write below loses.
+		// Read the schedule before the record: if a later generation is armed in between, the compare-and-set below fails.
 		armed, err := w.schedules.Get(ctx, stem+"armed")
 		if err != nil {
 			return err
@@ -75,7 +76,7 @@ func (w *writer) parse(m *store.Delivery) (o ep.Origin, timer ep.Timer, err erro
 	return o, timer, nil
 }
 
-// check refuses a superseded instance, and any timer but the one that the checkpoint waits for.
+// check refuses a superseded instance, and any timer other than the checkpoint's current one.
 func (w *writer) check(ctx context.Context, o ep.Origin, timer ep.Timer) error {
 	if _, err := duty.Current(ctx, w.records, o.Endpoint, o.Incarnation); err != nil {
 		return err

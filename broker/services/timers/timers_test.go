@@ -38,7 +38,7 @@ func TestWriter(t *testing.T) {
 	}
 	for _, c := range []struct {
 		what   string
-		record *ep.CheckpointStatus // as before if nil
+		record *ep.CheckpointStatus // nil keeps the previous record
 		epoch  uint64
 		body   any
 		header nats.Header

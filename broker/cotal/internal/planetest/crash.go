@@ -12,13 +12,13 @@ import (
 // Scenario is an operation that is to be interrupted. It must write the same rows each time: use [Rig.Now] and fixed ids.
 type Scenario struct {
 	Setup func(testing.TB, *Process) // on an empty space; may be nil
-	Do    func(*Process) error       // with the context Process.Ctx
-	// Recover runs on the next plane, after Resume. If it is nil, Do is asked again.
+	Do    func(*Process) error       // must use Process.Ctx
+	// Recover runs on the next plane, after Resume. If it is nil, Do runs again.
 	Recover func(*Process) error
 	Check   func(testing.TB, *Process) // after the recovery; may be nil
 
 	Durable bool // after the first write, Resume alone must reach the end state
-	Varies  bool // the end state depends on where it was killed, so only Check judges it
+	Varies  bool // the end state depends on the kill point, so only Check verifies it
 }
 
 // Crashes kills a plane before each write of a scenario and after the last, and compares the recovered state with the
@@ -65,7 +65,8 @@ func (r *Rig) Uninterrupted(t testing.TB, s Scenario) (writes []string, end Stat
 	return writes, end
 }
 
-// Crash is one case: each plane in turn is killed after that many writes. It returns how many the last recovery made.
+// Crash runs one case: it kills a plane after kills[0] writes, its successor after kills[1], and so on. It returns the number of writes of
+// the final recovery.
 func (r *Rig) Crash(t *testing.T, s Scenario, want State, kills ...int) int {
 	t.Helper()
 	var count atomic.Int64
@@ -90,7 +91,7 @@ func (r *Rig) Crash(t *testing.T, s Scenario, want State, kills ...int) int {
 	return int(count.Load())
 }
 
-// Resume is what happens after a restart.
+// Resume recovers the scenario on a restarted plane.
 func (s Scenario) Resume(p *Process) error {
 	if err := p.Resume(p.Ctx); err != nil {
 		return err

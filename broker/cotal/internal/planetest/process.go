@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Process stands for the process of a plane: all its sockets can be cut at once, and its writes are seen on the wire.
+// Process simulates a plane's process: a test can cut all its sockets at once, and observe its writes on the wire.
 type Process struct {
 	*cotal.Plane
 	Config cotal.Config
@@ -34,8 +34,8 @@ type Process struct {
 	random *rand.ChaCha8
 }
 
-// Start takes the claim and opens a plane, without resuming anything. A predecessor must have been killed. Every process
-// draws the same sequence of UIDs, and its clock may be a year away from the broker's unless edit says otherwise.
+// Start takes the claim and opens a plane, without resuming anything. Any predecessor must have been killed. Every process generates the
+// same sequence of UIDs. Unless edit changes it, the allowed clock skew is a year.
 func (r *Rig) Start(t testing.TB, edit ...func(*cotal.Config)) *Process {
 	t.Helper()
 	return Must(r.TryStart(t, edit...))(t)
@@ -71,7 +71,7 @@ func (r *Rig) TryStart(t testing.TB, edit ...func(*cotal.Config)) (_ *Process, e
 	return p, err
 }
 
-// take waits until the server has noticed the end of a predecessor.
+// take takes the claim, retrying until the server has noticed that the predecessor is gone.
 func (r *Rig) take(t testing.TB, oracle claim.Oracle, tap nats.Option) (c *claim.Claim, err error) {
 	dial := func(_ context.Context, profile string, options ...nats.Option) (*nats.Conn, error) {
 		return r.Dial(r.Home("auth"), profile, nil, append(options, tap, nats.NoReconnect())...)

@@ -113,7 +113,7 @@ func NewFleet(t testing.TB, patience time.Duration) *Rig {
 	for _, server := range r.Fleet.All() {
 		r.URL = server.URL()
 		r.serverIDs = append(r.serverIDs, r.standing("space", "probe", nil).ConnectedServerId())
-		r.standing("authority", "mapping-reader", nil) // makes the server load that account too
+		r.standing("authority", "mapping-reader", nil) // makes the server load the account authority too
 	}
 	r.setUp()
 	return r
@@ -162,11 +162,11 @@ func (r *Rig) Home(resource string) string {
 	return r.Topology.Account(resource, r.Contract.Resources[resource].Home)
 }
 
-// Admin may do anything in the account of a resource. It prepares tests and looks at their results.
+// Admin returns a client with all permissions in the account of a resource, for setting up tests and inspecting results.
 func (r *Rig) Admin(resource string) nats.JetStreamContext { return r.admins[r.Home(resource)] }
 
-// Now is the planes' clock. It stands still, so that two runs write the same rows.
+// Now is the planes' clock. It only moves with [Rig.Advance], so that two runs write the same rows.
 func (r *Rig) Now() time.Time { return r.began.Add(time.Duration(r.shift.Load())) }
 
-// Advance moves that clock.
+// Advance moves the planes' clock forward.
 func (r *Rig) Advance(d time.Duration) { r.shift.Add(int64(d)) }

@@ -25,11 +25,11 @@ func used(name string) bool {
 	return slices.ContainsFunc(slices.Concat(buckets, streams), func(r string) bool { return strings.HasSuffix(name, r+"_"+Space) })
 }
 
-// State is all that planes have changed, but for the claim: rows by key, and the entries "TTL <key>", "durable <name>"
-// and "revoked <user key>".
+// State is everything that planes have written, except the claim: rows by key, and the entries "TTL <key>", "durable <name>" and "revoked
+// <user key>".
 type State map[string]string
 
-// State reads it from the broker.
+// State reads the current [State] from the broker.
 func (r *Rig) State(t testing.TB) State {
 	t.Helper()
 	s := State{}
@@ -57,7 +57,7 @@ func (r *Rig) State(t testing.TB) State {
 	return s
 }
 
-// Put writes a row of a bucket behind the plane's back. The values DEL and PURGE write deletion markers.
+// Put writes a row directly, bypassing the plane. The values DEL and PURGE write deletion markers.
 func (r *Rig) Put(t testing.TB, resource, key, value string) {
 	t.Helper()
 	m := &nats.Msg{Subject: "$KV." + bucket(resource) + "." + key, Data: []byte(value)}
@@ -98,7 +98,7 @@ func Row[T any](s State, key string) (v T) {
 	return v
 }
 
-// Check fails the test unless the rules hold that must hold between any two writes.
+// Check fails the test if the state breaks an invariant that must hold between any two writes.
 func (s State) Check(t testing.TB) {
 	t.Helper()
 	for key := range s {

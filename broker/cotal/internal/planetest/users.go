@@ -21,7 +21,7 @@ import (
 
 func (r *Rig) sign(label, account, profile string, params cotal.Params, now time.Time) (*mint.Credential, error) {
 	seed, p := mint.FixtureSeed(label), *r.Contract.Profiles[profile]
-	if p.Trust == contract.TrustSealed { // login takes the expiry out again
+	if p.Trust == contract.TrustSealed { // login removes the expiry again
 		p.Trust, p.Lifetime = contract.TrustSinglePurpose, r.Contract.Profiles["auth"].Lifetime
 	}
 	in := compile.Input{Values: cotal.Params{compile.SpaceParam: Space}, UserKey: UserKey(label)}
@@ -58,7 +58,7 @@ func (r *Rig) Sign(t testing.TB, label, profile string, params cotal.Params) *mi
 }
 
 func optionsOf(c *mint.Credential) []nats.Option {
-	text, _ := c.Creds() // it has its seed
+	text, _ := c.Creds() // cannot fail: c has a seed
 	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_" + c.PublicKey), nats.NoReconnect(),
 		nats.Timeout(time.Minute), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})}
 }
@@ -75,7 +75,7 @@ func (r *Rig) Connect(c *mint.Credential) (*nats.Conn, error) {
 	return nc, err
 }
 
-// login reuses a credential for half a minute.
+// login returns the connect options for a profile. It caches credentials for 30 seconds.
 func (r *Rig) login(account, profile string, params cotal.Params) ([]nats.Option, error) {
 	label := fmt.Sprint(account, profile, params, time.Now().Unix()/30)
 	if c, ok := r.minted.Load(label); ok {

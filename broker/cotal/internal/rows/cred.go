@@ -24,13 +24,13 @@ type Cred struct {
 	Static   Static   `json:"static,omitzero"` // set for a user JWT; ID is then the user's public key
 }
 
-// Static is what it takes to revoke a user JWT in its account.
+// Static holds the data needed to revoke a user JWT in its account.
 type Static struct {
 	Account  string `json:"account"`
 	IssuedAt int64  `json:"iat"`
 }
 
-// Family is the family that the credential belongs to.
+// Family returns the family of the credential's lifecycle or instance.
 func (c Cred) Family() Family {
 	if c.Endpoint != "" {
 		return OfInstance(c.Endpoint, c.UID)

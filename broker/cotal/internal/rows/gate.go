@@ -10,7 +10,7 @@ import (
 type Op struct {
 	ID        string `json:"opId"`
 	Kind      string `json:"kind"`
-	Successor string `json:"successor,omitempty"` // allowed by the text; the plane neither writes it nor acts on it
+	Successor string `json:"successor,omitempty"` // allowed by the specification; the plane neither writes nor reads it
 }
 
 func (o Op) wellFormed() bool {

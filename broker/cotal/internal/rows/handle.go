@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// Signer is signer.<keyId>.spec, a trust anchor.
+// Signer is the row signer.<keyId>.spec, a trust anchor.
 type Signer struct {
 	KeyID     string          `json:"keyId"`
 	PublicKey string          `json:"publicKey"`
@@ -32,7 +32,7 @@ func (s Signer) Anchor() (*wire.Anchor, error) {
 // Replaces reports whether s is the same anchor as old, with the same or an earlier end.
 func (s Signer) Replaces(old Signer) bool { return s.follows(old) == nil }
 
-// follows lets a rotation shorten the window.
+// follows allows one change: an earlier ValidTo, for a key rotation.
 func (s Signer) follows(old Signer) error {
 	old.ValidTo = min(old.ValidTo, s.ValidTo)
 	if sameJSON(old.Scope, s.Scope) {
@@ -52,7 +52,7 @@ func (h Handle) valid(key string) error {
 	return at(key, "handle."+parsed.Issuer+"."+parsed.ID+".spec")
 }
 
-// Status is the status half of a signer or a handle.
+// Status is the .status row of a signer or a handle.
 type Status struct {
 	State string `json:"state"`
 }

@@ -40,7 +40,7 @@ func ValidID(s string) bool {
 
 const lower = "abcdefghijklmnopqrstuvwxyz0123456789"
 
-// ValidPrincipal reports whether s is <owner>.<actor>. The owner's grammar keeps out endpoint names such as com.acme.
+// ValidPrincipal reports whether s is <owner>.<actor>. The rules for owners exclude endpoint names such as com.acme.
 func ValidPrincipal(s string) bool {
 	p, err := wire.ParsePrincipal(s)
 	return err == nil && wire.ValidOpenOwner(p.Owner)

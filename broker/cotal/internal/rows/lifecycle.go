@@ -10,7 +10,7 @@ import (
 type Reservation struct {
 	Owner    string `json:"owner"`
 	Actor    string `json:"actor"`
-	MintedBy string `json:"mintedBy"` // <who asked>/<opId>
+	MintedBy string `json:"mintedBy"` // <requester>/<opId>
 }
 
 func (r Reservation) valid(key string) error {

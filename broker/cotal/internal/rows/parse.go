@@ -14,7 +14,7 @@ import (
 // Value is the value of a row of some family.
 type Value interface{ valid(key string) error }
 
-// Parse reads a stored row by its closed schema and checks it against its key. Its error wraps [ledger.ErrCorrupt].
+// Parse decodes a stored row, rejects unknown and missing fields, and checks the row against its key. Its error wraps [ledger.ErrCorrupt].
 func Parse[T Value](r ledger.Row) (T, error) {
 	v, err := parse[T](r.Key, r.Value)
 	if err != nil {
@@ -31,7 +31,7 @@ func parse[T Value](key string, data []byte) (v T, err error) {
 	if err != nil {
 		return v, err
 	}
-	// A round trip also finds what DisallowUnknownFields lets through: missing fields, nulls and names in another case.
+	// A round trip also catches what DisallowUnknownFields accepts: missing fields, nulls and names in another case.
 	if !bytes.Equal(data, again) && !sameJSON(data, again) {
 		return v, errors.New("it has an unknown field or lacks a required one")
 	}
@@ -43,7 +43,7 @@ func sameJSON(a, b []byte) bool {
 	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }
 
-// check refuses a write that breaks the schema. A type adds rules with the methods born (a create) and follows (a change).
+// check rejects a write that breaks the schema. A type can add rules with the methods born, for a create, and follows, for an update.
 func check[T Value](key string, old, next []byte) error {
 	v, err := parse[T](key, next)
 	if err != nil {

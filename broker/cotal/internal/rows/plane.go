@@ -2,7 +2,7 @@ package rows
 
 import "github.com/nats-io/nkeys"
 
-// Plane is the claim row (SPEC 13.13). It leaves out the barrier's connection, which cannot scan.
+// Plane is the claim row (SPEC 13.13). It names only the scanners' connections; the one that writes cannot scan.
 type Plane struct {
 	V          int        `json:"v"`
 	Generation uint64     `json:"generation"`
@@ -22,7 +22,7 @@ type Connection struct {
 
 func (c Connection) complete() bool { return c.ServerID != "" && c.CID != 0 && c.UserNkey != "" }
 
-// Provable reports whether the evictor can be asked about the connection.
+// Provable reports whether the connection is identified well enough for the evictor to look it up.
 func (c Connection) Provable() bool {
 	return c.CID != 0 && nkeys.IsValidPublicServerKey(c.ServerID) && nkeys.IsValidPublicUserKey(c.UserNkey)
 }

@@ -10,7 +10,7 @@ type Session struct {
 	Epoch         uint64 `json:"epoch"` // of the serving instance
 	Holder        string `json:"holderPrincipal"`
 	UID           string `json:"lifecycleUid"`
-	Target        string `json:"targetPrincipal,omitempty"` // of an interactive session
+	Target        string `json:"targetPrincipal,omitempty"` // set for an interactive session
 	TargetUID     string `json:"targetLifecycleUid,omitempty"`
 	CallerCred    string `json:"callerCredentialId"`
 	ServeCred     string `json:"serveCredentialId"`

@@ -1,5 +1,5 @@
-// Package rows describes what the authority plane stores: the key, the closed schema and the allowed moves of each family.
-// All times are Unix seconds unless a field says otherwise.
+// Package rows defines what the authority plane stores: the key, the schema and the allowed state changes of each kind of row. table.go
+// lists them all. Times are Unix seconds unless a field says otherwise.
 package rows
 
 import "github.com/cotalctl/cotalctl/broker/ledger"

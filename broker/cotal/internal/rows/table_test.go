@@ -18,8 +18,8 @@ import (
 
 const uid = pt.SomeID
 
-// writer returns a function that says whether a store admits next after old, which is "" for a create.
-// The write is never sent, so a refusal is the table's.
+// writer returns a function that reports whether the table allows next after old; old is "" for a create. The write is never sent to the
+// server.
 func writer(t *testing.T) func(key, old, next string) bool {
 	t.Parallel()
 	r, admitted := pt.New(t, "single"), errors.New("admitted")
@@ -109,7 +109,7 @@ const (
 		`","callerCredentialId":"c","serveCredentialId":"d","callerRevoked":false,"serveRevoked":false,"state":"issuing","exp":5}`
 )
 
-// Each write is admitted, and is refused after any one of the edits, which are pairs of old and new text.
+// Each write must be allowed as it is, and refused after any one of its edits, which are pairs of old and new text.
 var writes = []struct {
 	key, old, next string
 	edits          []string

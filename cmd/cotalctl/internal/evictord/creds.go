@@ -27,8 +27,8 @@ const (
 
 type credential struct {
 	profile string
-	file    string // empty if this process minted it
-	path    string // of that file
+	file    string // for messages; empty if this process minted the credential
+	path    string // the file's path as given
 	text    []byte
 	claims  *jwt.UserClaims
 }
@@ -58,7 +58,7 @@ func (c credential) expires() time.Time { return time.Unix(c.claims.Expires, 0).
 
 func (c credential) account() string { return cmp.Or(c.claims.IssuerAccount, c.claims.Issuer) }
 
-// used reports whether this share of the lifetime has passed.
+// used reports whether the given fraction of the credential's lifetime has passed.
 func (c credential) used(share float64) bool {
 	return c.claims.Expires != 0 && float64(time.Now().Unix()-c.claims.IssuedAt) >= share*float64(c.claims.Expires-c.claims.IssuedAt)
 }
@@ -86,7 +86,7 @@ func (c credential) hint() string {
 	return "cotalctl rotate system writes a current creds/" + c.profile + ".creds into the space directory; give it a Cotal space as --space"
 }
 
-// mayRequest finds a missing grant at the start. The server would only leave the request unanswered.
+// mayRequest fails if the credential may not publish on one of the subjects. At run time a missing grant would only show as a timeout.
 func (c credential) mayRequest(subjects ...string) error {
 	may, _ := subject.Read(subject.Texts{Allow: c.claims.Pub.Allow, Deny: c.claims.Pub.Deny}, subject.Texts{})
 	for _, s := range subjects {
@@ -97,7 +97,7 @@ func (c credential) mayRequest(subjects ...string) error {
 	return nil
 }
 
-// identity reads space, instance and epoch from the grant for replies.
+// identity extracts space, instance and epoch from the credential's publish grant for replies.
 func (c credential) identity() (evictor.Config, error) {
 	for _, grant := range c.claims.Pub.Allow {
 		t := strings.Split(grant, ".")
@@ -111,7 +111,7 @@ func (c credential) identity() (evictor.Config, error) {
 	return evictor.Config{}, c.fail("not an unscoped credential of the profile %s", serveProfile)
 }
 
-// credentials are the three that the process holds, and what follows from them.
+// credentials are the process's three credentials, with the identity and the accounts derived from them.
 type credentials struct {
 	serve, observer, kicker credential
 	identity                evictor.Config
@@ -120,7 +120,7 @@ type credentials struct {
 
 func (c credentials) all() []credential { return []credential{c.serve, c.observer, c.kicker} }
 
-// load reads the files. It keeps a credential that it minted until half its lifetime is over, or its connection is lost.
+// load reads the credential files. It reuses a credential that it minted until half its lifetime has passed or a connection is lost.
 func (p *Process) load() (c credentials, err error) {
 	switch current := p.current.Load(); {
 	case p.config.Creds != "":

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// FilesOnly reports whether the process needs no directory.
+// FilesOnly reports whether all three credential files are named, so that no space directory is needed.
 func (c Config) FilesOnly() bool { return c.Creds != "" && c.Observer != "" && c.Kicker != "" }
 
 // HasCreds reports whether a space directory has the system credentials of an evictor.
@@ -49,7 +49,7 @@ func (c *Config) fromDirectory() error {
 		a, err := dir.Account(c.Space, id)
 		if err != nil {
 			return err
-		} else if !a.Claims.HasExternalAuthorization() { // a callout's account holds only logins in flight
+		} else if !a.Claims.HasExternalAuthorization() { // skip the callout's account, which only has logins in flight
 			c.Accounts = append(c.Accounts, a.Public)
 		}
 	}

@@ -46,7 +46,7 @@ func newMetrics(p *Process) metrics {
 	return m
 }
 
-// Metrics are those of this evictor.
+// Metrics returns the evictor's metrics.
 func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
@@ -74,13 +74,13 @@ func (p *Process) observe(o evictor.Outcome) {
 	if o.Err != nil {
 		level, attrs = slog.LevelWarn, append(attrs, "error", o.Err)
 	}
-	if o.Command == evictor.LiveChannels { // asked every few seconds, by a caller that logs a failure itself
+	if o.Command == evictor.LiveChannels { // called every few seconds, by a caller that logs failures itself
 		level = slog.LevelDebug
 	}
 	p.config.Log.Log(context.Background(), level, o.Command, attrs...)
 }
 
-// repeatAfter is how long an equal warning is left out.
+// repeatAfter is how long a repeated warning is suppressed.
 const repeatAfter = 10 * time.Minute
 
 type warnings struct {
@@ -88,7 +88,7 @@ type warnings struct {
 	logged map[string]time.Time
 }
 
-// warn logs a condition that is found again at every attempt.
+// warn logs a warning, unless the same one was logged within repeatAfter.
 func (p *Process) warn(message string, attrs ...any) {
 	w := &p.warnings
 	w.Lock()

@@ -9,7 +9,7 @@ import (
 
 // Pool lets the evictors of a process share their two connections in the system account. It is safe for concurrent use.
 type Pool struct {
-	Log *slog.Logger // of those connections
+	Log *slog.Logger // for the shared connections
 
 	mu    sync.Mutex
 	conns map[string]*pooled // by servers and credential
@@ -20,7 +20,7 @@ type pooled struct {
 	users int
 }
 
-// get dials if no open connection has that key. The last release closes the connection.
+// get returns the open connection for key, or dials one. The last release closes it.
 func (p *Pool) get(key string, dial func() (*nats.Conn, error)) (_ *nats.Conn, release func(), err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

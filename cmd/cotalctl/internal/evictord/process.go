@@ -1,4 +1,5 @@
-// Package evictord is the process of "cotalctl plane evictor": its credentials and their renewal, its log, metrics and probes.
+// Package evictord is the process of "cotalctl plane evictor": its credentials and their renewal, its log, metrics and probes. Start in
+// process.go.
 package evictord
 
 import (
@@ -24,19 +25,19 @@ import (
 // watchInterval is how often the credentials are read again.
 const watchInterval = 2 * time.Second
 
-// Config describes the process. The directory supplies what is left out; it is not read if all three files are named.
+// Config describes the process. Unset fields come from the space directory, which is not read if all three files are named.
 type Config struct {
 	Dir, Space              string
 	Creds, Observer, Kicker string   // .creds files
-	Accounts                []string // to scan, beside that of Creds and those of the directory
+	Accounts                []string // accounts to scan, in addition to that of Creds and those in the directory
 
 	Callers     []wire.Principal
-	AuthTimeout time.Duration // of the servers; 0 is their default
-	Timeout     time.Duration // for a server's answer
+	AuthTimeout time.Duration // the servers' auth timeout; 0 means their default
+	Timeout     time.Duration // how long to wait for a server's answer
 	Options     []nats.Option
 	Log         *slog.Logger
 	LogDropped  func() float64   // optional: the number of lost log lines
-	Reload      <-chan os.Signal // optional: reads the credentials at once
+	Reload      <-chan os.Signal // optional: a signal reloads the credentials at once
 
 	// Pool is set if the process has an evictor for each of many spaces. Run then does not wait for its first server.
 	Pool *Pool
@@ -45,10 +46,10 @@ type Config struct {
 // Process serves evictions for one space.
 type Process struct {
 	config          Config
-	instance        string // of the credentials that it mints
-	ledgerUnchecked bool   // the accounts do not come from a directory
+	instance        string // the instance id in the credentials that it mints
+	ledgerUnchecked bool   // true if the accounts do not come from a directory, so findLedger must check them
 	current         atomic.Pointer[session]
-	draining        sync.WaitGroup // of replaced sessions
+	draining        sync.WaitGroup // waits for replaced sessions to close
 	metrics         metrics
 	warnings        warnings
 }
@@ -69,7 +70,7 @@ func New(c Config) (*Process, error) {
 	return p, nil
 }
 
-// Run serves until ctx ends, and drains. It waits without end for a server that is away. The attributes go into the log line "ready".
+// Run serves until ctx ends, and then drains. It waits indefinitely for an unreachable server. attrs are added to the log line "ready".
 func (p *Process) Run(ctx context.Context, servers string, attrs ...any) error {
 	s, err := p.await(ctx, servers)
 	if err != nil {
@@ -138,7 +139,7 @@ func (p *Process) watch(ctx context.Context, servers string) error {
 		case <-tick:
 		case <-p.config.Reload:
 		}
-		if i := slices.IndexFunc(s.conns[1:], (*nats.Conn).IsClosed); i >= 0 { // one of the pool tells no session
+		if i := slices.IndexFunc(s.conns[1:], (*nats.Conn).IsClosed); i >= 0 { // pooled connections do not report to s.closed
 			return errors.Join(nats.ErrConnectionClosed, s.conns[1+i].LastError())
 		} else if s.connected() && !slices.ContainsFunc(s.all(), credential.stale) {
 			continue
@@ -149,7 +150,7 @@ func (p *Process) watch(ctx context.Context, servers string) error {
 	}
 }
 
-// renew moves to changed credentials. The old session serves until the new one does.
+// renew switches to changed credentials. The old session keeps serving until the new one is up.
 func (p *Process) renew(ctx context.Context, servers string) error {
 	creds, err := p.load()
 	same := func(a, b credential) bool { return bytes.Equal(a.text, b.text) }

@@ -27,9 +27,9 @@ const (
 type session struct {
 	credentials
 	conns   []*nats.Conn // in the order of credentials.all
-	closers []func()     // of conns
+	closers []func()     // one for each of conns
 	service *evictor.Service
-	closed  chan error // a server has closed a connection for good
+	closed  chan error // receives an error when a server closes a connection permanently
 }
 
 func (p *Process) open(ctx context.Context, servers string, creds credentials) (*session, error) {
@@ -79,7 +79,7 @@ func (p *Process) connect(ctx context.Context, servers string, c credential, clo
 	return nc, nc.Close, err
 }
 
-// wait outlasts the auth timeout, whose default is a second longer on a server with TLS.
+// wait returns a time longer than the servers' auth timeout. The default timeout is a second longer with TLS.
 func (p *Process) wait(nc *nats.Conn) time.Duration {
 	if p.config.AuthTimeout > 0 {
 		return p.config.AuthTimeout + time.Second
@@ -90,8 +90,8 @@ func (p *Process) wait(nc *nats.Conn) time.Duration {
 	return evict.DefaultWait
 }
 
-// findLedger requires that one of the accounts holds the ledger. The plane's scanners connect there, and a scan that left this
-// account out would call a running plane gone.
+// findLedger checks that one of the scanned accounts contains the ledger. The plane's scanners connect there, so a scan without that
+// account would report a running plane as gone.
 func (p *Process) findLedger(ctx context.Context, nc *nats.Conn, c credentials) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(p.config.Timeout, evict.DefaultTimeout))
 	defer cancel()
@@ -138,7 +138,7 @@ func (p *Process) options(c credential, closed chan<- error) []nats.Option {
 	return append([]nats.Option{
 		nats.UserCredentialBytes(c.text), connect.AllowedInbox, nats.Name("cotalctl evictor"), nats.PingInterval(pingInterval),
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(retryWait), nats.NoCallbacksAfterClientClose(),
-		nats.SyncQueueLen(1024),   // one answer of each server; the default allocates 512 KiB for every request
+		nats.SyncQueueLen(1024),   // enough for one answer from each server; the default allocates 512 KiB per request
 		nats.ReconnectBufSize(-1), // a buffered verdict would arrive out of date
 		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { log.Warn("disconnected", "error", err) }),
 		nats.ReconnectHandler(func(nc *nats.Conn) { log.Info("reconnected", "url", connect.Redacted(nc.ConnectedUrl())) }),
@@ -153,7 +153,7 @@ func (s *session) connected() bool {
 	return !slices.ContainsFunc(s.conns, func(nc *nats.Conn) bool { return !nc.IsConnected() })
 }
 
-// close answers the requests that have arrived. A caller whose reply is lost asks again.
+// close answers the requests that have arrived, and closes the connections. A caller whose reply is lost retries.
 func (s *session) close() {
 	if s.service != nil {
 		_ = s.service.Drain()

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// recordInterval is how often the records of the spaces are looked at.
+// recordInterval is how often a space's record is polled.
 const recordInterval = 200 * time.Millisecond
 
 // record is a space's record as it was last read.
@@ -22,7 +22,7 @@ type record struct {
 	file os.FileInfo
 }
 
-// update reads the record if its file has changed. After an error the record is as it was.
+// update reads the record again if its file has changed. On an error it keeps the old record.
 func (r *record) update(dir *trust.Dir, name string) error {
 	file, err := os.Stat(filepath.Join(dir.Path(), "spaces", name, "space.yaml"))
 	if err != nil || r.file != nil && os.SameFile(file, r.file) && file.ModTime().Equal(r.file.ModTime()) && file.Size() == r.file.Size() {
@@ -35,15 +35,15 @@ func (r *record) update(dir *trust.Dir, name string) error {
 	return err
 }
 
-// Watch follows the mark Away of one space.
+// Watch pauses a process while its space is marked Away, as during a move or a restore.
 type Watch struct {
-	Dir, Space string // "" is the only space
+	Dir, Space string // an empty Space means the directory's only space
 	Log        *slog.Logger
-	Linger     func(ctx context.Context, space string) // optional: waits for those who must stop first
-	Away       func() error                            // optional: hears that the wait for the space begins
+	Linger     func(ctx context.Context, space string) // optional: waits for the processes that must stop first
+	Away       func() error                            // optional: called when the wait for the space begins
 }
 
-// WhileHere runs serve while the space is not away. The mark ends the context of serve, which runs again when the mark is gone.
+// WhileHere runs serve while the space is not away. Setting the mark cancels serve's context, and clearing it runs serve again.
 func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error) error {
 	dir, found, err := space.OpenRecorded(w.Dir, w.Space)
 	if err != nil {
@@ -90,6 +90,6 @@ func (w Watch) WhileHere(ctx context.Context, serve func(context.Context) error)
 		} else if err != nil && !errors.Is(err, context.Canceled) {
 			w.Log.Warn("not released cleanly", "space", w.Space, "error", err)
 		}
-		_ = r.update(dir, w.Space) // after an error the next round reads it
+		_ = r.update(dir, w.Space) // on an error, the next round reads it again
 	}
 }

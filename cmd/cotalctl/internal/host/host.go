@@ -30,11 +30,11 @@ import (
 
 const (
 	lockName              = "plane.lock"
-	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // between two starts of a space
-	scanInterval          = 500 * time.Millisecond                   // between two looks at the records of all spaces
+	firstPause, lastPause = 250 * time.Millisecond, 10 * time.Second // backoff between restarts of a space
+	scanInterval          = 500 * time.Millisecond                   // how often the records of all spaces are polled
 	recheck               = 10 * time.Second                         // see [plane.Config]
-	renewInterval         = 2 * time.Second                          // of a lease
-	turnTime              = 15 * time.Second                         // after which a space that starts no longer holds up the next
+	renewInterval         = 2 * time.Second                          // how often the services renew their lease
+	turnTime              = 15 * time.Second                         // how long a starting space may delay the start of the next
 )
 
 // Host serves every space of a directory that has a plane.
@@ -42,11 +42,11 @@ type Host struct {
 	parts Parts
 	log   *slog.Logger
 	dir   *trust.Dir
-	turns chan struct{} // one for each space that starts: logins that wait for a processor time out
+	turns chan struct{} // limits concurrent starts, because logins time out when the CPU is overloaded
 	ready atomic.Bool
 
 	mu      sync.Mutex
-	waiting bool // for another process
+	waiting bool // true while another process has the lock
 	spaces  map[string]*entry
 }
 
@@ -54,16 +54,16 @@ type Host struct {
 type entry struct {
 	record
 	stop  context.CancelFunc // set while a goroutine serves the space, or tries to
-	tried bool               // the first start has ended, well or not
-	// Under Host.mu, like the two above:
+	tried bool               // the first start has succeeded or failed
+	// These fields, like stop and tried, are guarded by Host.mu.
 	running  *Space
 	reason   string // why it does not run
 	hint     string
 	failures int
 }
 
-// New returns a host for the directory that the parts name. Without servers it uses the broker that runs on that directory.
-// [plane.SpaceName] in the servers stands for each space.
+// New returns a host for the directory that p names. If p names no servers, it uses the broker that runs on that directory.
+// [plane.SpaceName] in the server URLs is replaced by each space's name.
 func New(p Parts) (*Host, error) {
 	dir, err := trust.Open(p.Plane.Space.Dir)
 	if errors.Is(err, trust.ErrNotMade) {
@@ -76,8 +76,8 @@ func New(p Parts) (*Host, error) {
 	return &Host{parts: p, log: p.Plane.Log, dir: dir, turns: make(chan struct{}, 2*runtime.GOMAXPROCS(0)), spaces: map[string]*entry{}}, err
 }
 
-// Run waits until no other process serves the directory, and then serves until ctx ends. It calls ready with the URL of the
-// exchange once it has tried each space. No space can make it fail.
+// Run waits until no other process serves the directory, and then serves until ctx ends. It calls ready with the URL of the exchange once
+// it has tried each space. A failing space does not make Run fail.
 func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 	lock := flock.New(filepath.Join(h.dir.Path(), lockName), flock.SetPermissions(0o600))
 	defer lock.Close()
@@ -107,7 +107,8 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 	return context.Cause(life)
 }
 
-// awaitLock keeps two processes from dividing the spaces between two listeners. It is no fence: each space has its claim.
+// awaitLock takes the directory's lock, so that two processes do not split the spaces between two listeners. Safety does not depend on it:
+// each space has its own claim.
 func (h *Host) awaitLock(ctx context.Context, lock *flock.Flock) error {
 	if ok, err := lock.TryLock(); ok || err != nil {
 		return err
@@ -125,12 +126,12 @@ func (h *Host) setWaiting(waiting bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.waiting = waiting
-	h.ready.Store(waiting) // so that a rollout goes on
+	h.ready.Store(waiting) // a waiting process reports ready, so that a rolling update can proceed
 }
 
-// scan starts and stops spaces as their records say. It reports whether every space that is to run has been tried.
+// scan starts and stops spaces according to their records. It reports whether every space that should run has been tried.
 func (h *Host) scan(ctx context.Context, serving *sync.WaitGroup) (tried bool) {
-	folders, _ := os.ReadDir(filepath.Join(h.dir.Path(), "spaces")) // the known spaces are looked at in any case
+	folders, _ := os.ReadDir(filepath.Join(h.dir.Path(), "spaces")) // on an error, the known spaces are still checked
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, folder := range folders {
@@ -160,7 +161,7 @@ func (h *Host) scan(ctx context.Context, serving *sync.WaitGroup) (tried bool) {
 	return tried
 }
 
-// explain says why a space is not to run.
+// explain records why a space is not served.
 func (h *Host) explain(name string, e *entry, unread error) {
 	level, reason, hint := slog.LevelInfo, "it has no plane", "if it is a Cotal space: cotalctl plane enable "+name
 	if unread != nil {
@@ -171,7 +172,7 @@ func (h *Host) explain(name string, e *entry, unread error) {
 	h.note(level, name, e, reason, hint)
 }
 
-// note logs a reason once.
+// note stores the reason why a space is not served, and logs it if it has changed.
 func (h *Host) note(level slog.Level, name string, e *entry, reason, hint string) {
 	if e.reason != reason {
 		h.log.Log(context.Background(), level, "not serving", "space", name, "reason", reason, "hint", hint)
@@ -179,7 +180,7 @@ func (h *Host) note(level slog.Level, name string, e *entry, reason, hint string
 	e.reason, e.hint = reason, hint
 }
 
-// keep serves a space until ctx ends, and starts it again whenever it fails.
+// keep serves a space until ctx ends, and restarts it whenever it fails.
 func (h *Host) keep(ctx context.Context, name string, e *entry) {
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
 		var since time.Time
@@ -216,7 +217,7 @@ func (h *Host) ended(name string, e *entry, err error) {
 	h.note(slog.LevelError, name, e, err.Error(), hint)
 }
 
-// serve waits for a turn to start, and then is [Parts.Serve].
+// serve waits for a free start slot, and then calls [Parts.Serve].
 func (h *Host) serve(ctx context.Context, name string, ready func(*Space)) error {
 	select {
 	case h.turns <- struct{}{}:

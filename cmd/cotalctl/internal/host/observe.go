@@ -69,12 +69,12 @@ func (h *Host) Endpoints() http.Handler {
 	mux.Handle("/", service.Probes(service.WithRuntime(registry), func() bool { return true }, h.ready.Load))
 	mux.HandleFunc("GET /statusz", func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(h.Status()) // fails only if the client has left
+		_ = json.NewEncoder(w).Encode(h.Status()) // fails only if the client has disconnected
 	})
 	return mux
 }
 
-// collector gives the metrics of all parts the label space, whose values are the folders of the directory.
+// collector exports the metrics of each running space with the label space.
 type collector struct{ *Host }
 
 // Describe describes nothing, because spaces come and go.

@@ -18,24 +18,24 @@ import (
 )
 
 const (
-	readyWait = time.Minute // for each part
+	readyWait = time.Minute // how long each part may take to start
 	readyPoll = 10 * time.Millisecond
 )
 
 // Parts describes evictor, plane and services of a space.
 type Parts struct {
-	Plane    plane.Config // its request names the space, and its log is that of all three
+	Plane    plane.Config // also names the space, and has the logger for all three parts
 	Services []services.Service
 	Holder   string // the name of the services in their lease
 
-	AuthTimeout time.Duration // of the servers; 0 is their default
+	AuthTimeout time.Duration // the servers' auth timeout; 0 means their default
 
 	pool   *evictord.Pool
-	renew  time.Duration // of the lease
-	paused func()        // hears that the start waits, and needs no processor
+	renew  time.Duration // how often the lease is renewed
+	paused func()        // called when the start only waits and needs no CPU
 }
 
-// Space is the running parts of a space.
+// Space has the running evictor, plane and services of one space.
 type Space struct {
 	Plane *plane.Server
 
@@ -72,7 +72,7 @@ func (p Parts) Serve(ctx context.Context, ready func(*Space)) (err error) {
 	return err
 }
 
-// run runs a part until its turn to stop has come, and returns when it is ready.
+// run starts a part in the background, registers its stop function, and returns when the part is ready.
 func (s *Space) run(part func(context.Context) error, ready func() bool) error {
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan struct{})

@@ -24,7 +24,7 @@ type Act struct {
 	Actor        string `json:"actor"`
 	LifecycleUID string `json:"lifecycleUid,omitempty"`
 	CredentialID string `json:"credentialId"`
-	Endpoint     string `json:"endpoint,omitempty"` // as a key has it; with InstanceID in place of LifecycleUID
+	Endpoint     string `json:"endpoint,omitempty"` // encoded as in a key; if set, InstanceID replaces LifecycleUID
 	InstanceID   string `json:"instanceId,omitempty"`
 }
 
@@ -41,7 +41,7 @@ func recode(from, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-// claims returns those of a bearer, without its times, if the logins file admits them as they are.
+// claims builds the claims of a bearer, except its times. It fails unless the logins file would admit them with all their parameters.
 func (s *Server) claims(profile string, act Act, params map[string]any) (claims map[string]any, err error) {
 	filled := map[string]any{}
 	for _, rule := range loginRules() {
@@ -72,7 +72,7 @@ func (s *Server) claims(profile string, act Act, params map[string]any) (claims 
 	return claims, nil
 }
 
-// bearer signs a bearer. Call it only after the ledger has released the credential that act names.
+// bearer signs a bearer. Call it only after the ledger has recorded the credential that act names.
 func (s *Server) bearer(profile string, act Act, params map[string]any, expires time.Time) (api.Bearer, error) {
 	claims, err := s.claims(profile, act, params)
 	if err != nil {
@@ -88,8 +88,8 @@ func (s *Server) bearer(profile string, act Act, params map[string]any, expires 
 		CredentialID: act.CredentialID, Sentinel: s.sentinel}, err
 }
 
-// claimant returns the row that the caller has proved to hold, by the seed of a file or by a bearer of one of the profiles.
-// Whether it is in force is for the ledger to say.
+// claimant returns the credential that the caller has proved to hold, by a signature with the seed of its file or by a bearer of one of the
+// profiles. It does not check the ledger.
 func (s *Server) claimant(ctx context.Context, profiles ...string) (act Act, err error) {
 	c := callOf(ctx)
 	if c.proof != "" {
@@ -110,7 +110,7 @@ func (s *Server) claimant(ctx context.Context, profiles ...string) (act Act, err
 	return act, nil
 }
 
-// presenter authenticates the agent who calls, by a row that is still in force.
+// presenter authenticates the calling agent, and checks in the ledger that its credential is still valid.
 func (s *Server) presenter(ctx context.Context) (Act, error) {
 	act, err := s.claimant(ctx, agentProfile)
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// metrics have no label whose value a client chooses.
+// metrics has no label whose value a client can choose.
 type metrics struct {
 	calls    *prometheus.CounterVec
 	duration *prometheus.HistogramVec
@@ -38,23 +38,23 @@ func newMetrics(registry prometheus.Registerer) metrics {
 	}
 }
 
-// call is one request, in the context of its handler.
+// call describes one request. Handlers get it from their context.
 type call struct {
 	route string
-	token string // that a holder presented
-	proof string // or its proof, with the body that this signs
+	token string // the holder's bearer token or secret
+	proof string // alternatively, the holder's signature over body
 	body  []byte
-	attrs []any // for its line in the log
+	attrs []any // attributes for the call's log line
 }
 
 type callKey struct{}
 
 func callOf(ctx context.Context) *call { return ctx.Value(callKey{}).(*call) }
 
-// note adds to the call's line in the log.
+// note adds attributes to the call's log line.
 func note(ctx context.Context, attrs ...any) { callOf(ctx).attrs = append(callOf(ctx).attrs, attrs...) }
 
-// answer runs a call, logs it and counts it. The call goes on if its client leaves.
+// answer runs a call, logs it and counts it. The call continues even if the client disconnects.
 func (s *Server) answer(c *call, handle func(context.Context) error) (failure *api.Error) {
 	if !s.calls.TryRLock() {
 		return &api.Error{Code: api.Unavailable, Message: "the plane is stopping"}
@@ -97,18 +97,18 @@ func (s *Server) noteRegistration() {
 
 func (s *Server) asHolder(r *http.Request, handle func(context.Context) error) *api.Error {
 	failure := s.answer(callFrom(r), handle)
-	if failure != nil && failure.Status() >= http.StatusInternalServerError { // its text may name servers and files
+	if failure != nil && failure.Status() >= http.StatusInternalServerError { // hide the text, which may name servers and files
 		return &api.Error{Code: failure.Code, Message: "the plane cannot finish this now", Hint: "try again; the plane's log has the cause"}
 	}
 	return failure
 }
 
-// failureOf gives an error its code and hint.
+// failureOf converts an error into an API error with a code and a hint.
 func failureOf(err error) *api.Error {
 	if failure, ok := errors.AsType[*api.Error](err); ok {
 		return failure
 	}
-	if refusal, ok := errors.AsType[*identity.Refusal](err); ok { // its detail is for the log
+	if refusal, ok := errors.AsType[*identity.Refusal](err); ok { // its details go only to the log
 		code := map[string]string{identity.Expired: api.Expired, identity.KeysUnavailable: api.Unavailable}[refusal.Reason]
 		return &api.Error{Code: cmp.Or(code, api.Unauthenticated), Message: "the token is refused: " + refusal.Reason,
 			Hint: "get a new one; the plane's log has the details"}
@@ -132,7 +132,7 @@ func failureOf(err error) *api.Error {
 	return failure
 }
 
-// badRequest keeps the hint of the compiler or the minter.
+// badRequest converts an error of the compiler or the minter into a bad request, and keeps its hint.
 func badRequest(err error) error {
 	hint := ""
 	var problems contract.Problems

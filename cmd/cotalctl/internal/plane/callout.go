@@ -31,7 +31,7 @@ func (s *Server) startCallout(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.onClose(func() { _ = s.callout.Drain() }) // only frees the verifier: Run has drained
+	s.onClose(func() { _ = s.callout.Drain() }) // only frees the verifier: Run has already drained
 	s.sentinel, s.metrics = string(sentinel), newMetrics(s.callout.Metrics())
 	at := s.config.Space
 	s.work.Go(func() {
@@ -57,7 +57,7 @@ type readerFile struct {
 	account string // the id of the account's JWT when text was signed
 }
 
-// current renews the credential halfway through its life, and when its account has changed, as by a new signing key.
+// current returns the credential. It renews it after half its lifetime, and when its account has changed, for example by a new signing key.
 func (r *readerFile) current() ([]byte, error) {
 	s := r.server
 	account, err := s.space.Dir.Account(s.space.Name, trust.AccountID(s.space.Topology.Accounts, s.rules.Reader.Account))
@@ -76,7 +76,7 @@ func (r *readerFile) current() ([]byte, error) {
 	}
 	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
 	err = fs.ErrNotExist
-	for tries := 0; tries < 3 && errors.Is(err, fs.ErrNotExist); tries++ { // whoever locks the directory removes temporary files
+	for tries := 0; tries < 3 && errors.Is(err, fs.ErrNotExist); tries++ { // retry: a process that locks the directory removes temporary files
 		err = trust.ReplaceFile(s.path(keys.ReaderFile), r.text)
 	}
 	if err != nil {

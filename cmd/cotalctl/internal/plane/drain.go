@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// newDrainer lends the plane's keys, scanner and evictor to the drains. It needs the claim.
+// newDrainer returns a drainer that uses the plane's keys, scanner and evictor. Call it after the claim is taken.
 func (s *Server) newDrainer(oracle *evictor.Client) *drain.Drainer {
 	return &drain.Drainer{Space: ep.Space(s.space.Name), Scan: s.claim.ScanRecords, Revoke: s.revokeLogins, Now: s.config.Env.Now,
 		Dial: func(ctx context.Context, profile string, params map[string]any, options ...nats.Option) (*nats.Conn, error) {
@@ -34,7 +34,7 @@ func (s *Server) newDrainer(oracle *evictor.Client) *drain.Drainer {
 func (s *Server) revokeLogins(ctx context.Context, conns []*nats.Conn) error {
 	var keys []cotal.UserKey
 	for _, nc := range conns {
-		token, err := nc.Opts.UserJWT() // signed anew for the same key, so its times cover the one that was used
+		token, err := nc.Opts.UserJWT() // newly signed for the same key, so its times cover the JWT that was used
 		if err != nil {
 			return err
 		}

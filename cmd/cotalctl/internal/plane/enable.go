@@ -40,7 +40,7 @@ func CanEnable(r *space.Resident) error {
 		fmt.Sprintf("cotalctl plane serve --space %s --dir %s prints the command that replaces it", r.Name, show.Path(r.Dir.Path())))
 }
 
-// Enable opts a space in, for good. The next start of its plane provisions what is missing of the callout.
+// Enable permanently marks a space as having a plane. The plane's next start provisions any missing part of the callout.
 func Enable(ctx context.Context, r *space.Resident) error {
 	return r.Edit(ctx, func(info *trust.SpaceInfo) error {
 		info.Plane = true

@@ -39,7 +39,7 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	return nil
 }
 
-// ownerToken takes a token as it is, and any other word as the name of an agent that is its own owner.
+// ownerToken returns an owner token unchanged. Any other name is taken as an agent that is its own owner, and gives that agent's token.
 func ownerToken(name string) string {
 	if name == "" || wire.ValidOpenOwner(name) {
 		return name
@@ -70,7 +70,8 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 	return out, err
 }
 
-// instanceGrants are those of an instance's agent: what was asked for, and the call of each guard. It reads only through the mediator.
+// instanceGrants returns the grants of an instance's agent: the requested ones, plus a capability to call each guard. The agent always gets
+// mediated reads.
 func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wire.Principal, c *ep.Contract, kept cotal.Params,
 	named bool) (cotal.Params, error) {
 	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"

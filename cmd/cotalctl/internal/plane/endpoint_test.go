@@ -158,13 +158,13 @@ func TestInstanceLife(t *testing.T) {
 	}
 }
 
-// TestStaleRegistrationLoses holds the write that takes the slot, until another registration has taken it.
+// TestStaleRegistrationLoses delays the write that takes the slot until another registration has taken it.
 func TestStaleRegistrationLoses(t *testing.T) {
 	slow(t)
 	s, b := newSite(t, 1), NewBreaker()
 	s.RestartPlane(b.Option())
 	Must(s.add("com.acme.first", roll, api.Registration{}))(t)
-	b.KillBefore(0) // only to count anew
+	b.KillBefore(0) // resets the count of writes
 	Must(s.add("com.acme.first", roll, api.Registration{Instance: "two"}))(t)
 	b.FreezeBefore(1 + slices.IndexFunc(b.Writes(), func(subject string) bool { return strings.HasSuffix(subject, "govern.com_acme_first") }))
 	answer := make(chan error, 1)
@@ -180,7 +180,7 @@ func TestStaleRegistrationLoses(t *testing.T) {
 	expect(t, "the answer and the head's revision", []any{code, revision}, []any{api.Conflict, won})
 }
 
-// state is all that a registration leaves, without what is drawn at random.
+// state returns everything that a registration has stored, without the random values.
 func (s site) state(endpoint string) string {
 	head, _ := s.head(endpoint)
 	policy := Must(s.records.Get(s.t.Context(), head.EnforcedPolicyKey))(s.t)
@@ -196,7 +196,7 @@ func (s site) state(endpoint string) string {
 	return text
 }
 
-// killRegistration kills the plane before the writes that choose selects, of a first registration or of a change of policy.
+// killRegistration kills the plane before each write that choose selects, during a first registration or a policy change.
 func killRegistration(t *testing.T, servers int, change bool, choose func(writes []string) []int) {
 	s, members := newSite(t, servers), job+`,"policy":{"mode":"on-demand","capacity":7}`
 	run := func(n int) (endpoint string, b *Breaker) {
@@ -219,7 +219,7 @@ func killRegistration(t *testing.T, servers int, change bool, choose func(writes
 		if head.PendingPolicyKey != "" {
 			pending++
 		}
-		if s.RestartPlane(); head.Slot != nil { // nobody has to ask again
+		if s.RestartPlane(); head.Slot != nil { // the plane resumes the registration by itself
 			Await(t, "the next plane to finish", func() bool { head, _ := s.head(endpoint); return head.Slot == nil })
 			expect(t, fmt.Sprint("resumed before write ", n), s.state(endpoint), want)
 		}

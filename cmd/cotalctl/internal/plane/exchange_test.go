@@ -53,7 +53,7 @@ func TestExchange(t *testing.T) {
 	r.badBearers(bearer)
 }
 
-// sameGrants verifies a bearer by discovery, and compares what it gives with the principal's credential file.
+// sameGrants verifies a bearer through OIDC discovery, and compares its permissions with those of the principal's credential file.
 func (r *rig) sameGrants(out api.Outcome, bearer api.Bearer) {
 	t := r.t
 	verifier := must(identity.NewVerifier([]identity.Issuer{{Name: issuerName, Kind: identity.OIDC, URL: r.URL(), Audience: "cotal-main"}},
@@ -68,7 +68,7 @@ func (r *rig) sameGrants(out api.Outcome, bearer api.Bearer) {
 	}
 }
 
-// badBearers have the plane's own signature.
+// badBearers tries invalid bearers that have the plane's own signature.
 func (r *rig) badBearers(good api.Bearer) {
 	t, hour := r.t, time.Now().Add(time.Hour)
 	present := func(b api.Bearer) (Act, error) {

@@ -13,7 +13,7 @@ import (
 
 var placeholder = regexp.MustCompile(`\{[^}]*\}`)
 
-// storeFloors tells the services, which have no copy of the contract, what they must find.
+// storeFloors returns the stream configurations that the contract declares. The services need them, and have no copy of the contract.
 func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err error) {
 	c := s.space.Contract
 	scope, err := compile.NewScope(c, s.space.Topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.space.Name}})
@@ -21,7 +21,7 @@ func (s *Server) storeFloors(context.Context, api.Done) (floors api.Floors, err 
 		return floors, err
 	}
 	for _, r := range contract.Sorted(c.Resources) {
-		if r.ID == "auth" { // no service reads it, and the plane proves it
+		if r.ID == "auth" { // no service reads it, and the plane checks it itself
 			continue
 		}
 		declared, err := shape.StreamConfig(scope, r, 1)

@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Files in the plane's folder, beside those of callout provision.
+// Files in the plane's folder, in addition to those that callout provision writes.
 const (
 	loginsName   = "logins.yaml"
 	keySetName   = "jwks.json"
@@ -62,7 +62,7 @@ func (s *Server) prepareFolder(ctx context.Context) (err error) {
 	return nil
 }
 
-// inTurn lets one plane of a process at a time edit the directory. Waiting here has no timeout, unlike waiting for the directory.
+// inTurn serializes edits of the directory among the planes of one process. Unlike the directory's lock, this wait has no timeout.
 func (s *Server) inTurn(ctx context.Context, edit func(context.Context) error) error {
 	if shared := s.config.Shared; shared != nil {
 		select {
@@ -104,8 +104,8 @@ func (s *Server) provisionCallout(ctx context.Context) error {
 	return target.InTurn(rollout.Apply, rollout.Conclude)
 }
 
-// extendCallout provisions the callout of a space that was only enabled. It also lets a callout from before the services place
-// logins in the account of the authority.
+// extendCallout provisions the callout if it is unfinished or lacks a signer for an account. That is the case after "plane enable", and for
+// an older callout that cannot yet admit the services to the account authority.
 func (s *Server) extendCallout(ctx context.Context) error {
 	record, err := s.space.Dir.Callout(s.space.Name)
 	if err != nil || !record.Unfinished && !slices.ContainsFunc(s.rules.Accounts(), func(name string) bool { return record.Signers[name] == "" }) {
@@ -114,16 +114,16 @@ func (s *Server) extendCallout(ctx context.Context) error {
 	return s.inTurn(ctx, s.provisionCallout)
 }
 
-// provisionCommand writes the callout's files again.
+// provisionCommand returns the command that rewrites the callout's files, for use in hints.
 func (s *Server) provisionCommand() string {
 	return fmt.Sprintf("cotalctl callout provision %s --out %s --dir %s",
 		show.Path(s.path(loginsName)), show.Path(s.path("")), show.Path(s.space.Dir.Path()))
 }
 
-// readCalloutFiles refuses a damaged sentinel, which the exchange would hand to every holder.
+// readCalloutFiles reads the callout's keys and sentinel. It validates the sentinel, because the exchange hands it to every holder.
 func (s *Server) readCalloutFiles() (*keys.Keys, []byte, error) {
 	secrets, err := keys.Read(s.path(keys.KeysFile))
-	if err != nil { // its own hint is for callout serve
+	if err != nil { // replace the hint, which is meant for callout serve
 		return nil, nil, exit.Failed(errors.New(err.Error()), "restore it, or remove it and run "+s.provisionCommand()+" --rotate")
 	}
 	sentinel, err := source.ReadFile(s.path(keys.SentinelFile))

@@ -20,7 +20,7 @@ func (s *Server) grantable(ctx context.Context, chain api.Chain) (wire.Registry,
 	}
 	leaf, err := wire.ParseHandle(chain.Links[len(chain.Links)-1])
 	if err != nil {
-		return all, nil // the redemption says what is wrong
+		return all, nil // Redeem reports the malformed handle
 	}
 	seen := map[string]bool{}
 	for _, g := range leaf.Grants {

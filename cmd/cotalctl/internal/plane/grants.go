@@ -12,10 +12,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// Keys of the stored grants of a lifecycle that no parameter can have.
+// Extra keys in the stored grants of a lifecycle. No parameter can have such a name.
 const (
 	viewsKey    = "cotalctl.views"
-	endpointKey = "cotalctl.endpoint" // that it is an instance of
+	endpointKey = "cotalctl.endpoint" // the endpoint that the lifecycle is an instance of
 	programKey  = "cotalctl.program"
 )
 
@@ -48,9 +48,9 @@ func withoutViews(stored cotal.Params) cotal.Params {
 	return params
 }
 
-// fingerprint is equal for equal grants.
+// fingerprint returns a string that is equal for equal grants.
 func fingerprint(stored cotal.Params) string {
-	text, _ := json.Marshal(stored) // they were decoded from JSON
+	text, _ := json.Marshal(stored) // cannot fail: the grants were decoded from JSON
 	return string(text)
 }
 
@@ -65,7 +65,7 @@ func checkViews(in api.Activation) error {
 	return nil
 }
 
-// loginParams are the parameters that a bearer carries: with their defaults, and without those that no permission depends on.
+// loginParams returns the parameters that a bearer carries. It fills in defaults, and drops the parameters that affect no permission.
 func (s *Server) loginParams(g api.Grants) cotal.Params {
 	params := cotal.Params{}
 	for _, p := range s.space.Contract.Profiles[agentProfile].Params {
@@ -82,7 +82,7 @@ func (s *Server) loginParams(g api.Grants) cotal.Params {
 	return params
 }
 
-// provisioner keeps the views from the compiler.
+// provisioner removes the extra keys from stored grants before the compiler sees them.
 type provisioner struct{ holders provision.Holders }
 
 func (p provisioner) Check(params cotal.Params) error { return p.holders.Check(withoutViews(params)) }

@@ -26,7 +26,7 @@ func (s *Server) revokeSigner(ctx context.Context, in api.SignerName) (api.Done,
 	return api.Done{}, s.plane.RevokeSigner(ctx, in.KeyID)
 }
 
-// issuerCheck decides whether the caller may act for a key, and says who the caller is.
+// issuerCheck checks that the caller may act for a key, and returns the caller's name.
 type issuerCheck func(ctx context.Context, keyID string) (by string, err error)
 
 func anyKey(context.Context, string) (string, error) { return byOperator, nil }
@@ -56,7 +56,7 @@ func (s *Server) registerHandle(may issuerCheck) func(context.Context, api.Chain
 	}
 }
 
-// revokeHandle derives the operation's id, so that asking again continues it.
+// revokeHandle returns the handler that revokes a handle. The operation's id is deterministic, so a repeated request continues it.
 func (s *Server) revokeHandle(may issuerCheck) func(context.Context, api.HandleName) (api.Done, error) {
 	return func(ctx context.Context, in api.HandleName) (done api.Done, err error) {
 		by, err := may(ctx, in.KeyID)
@@ -105,7 +105,7 @@ func artifacts(chain api.Chain) (all [][]byte) {
 	return all
 }
 
-// actOf is the claim that names a row.
+// actOf returns the act claim for a credential.
 func actOf(c cotal.Credential) Act {
 	owner, actor, _ := strings.Cut(c.Principal, ".")
 	if c.Endpoint == "" {
@@ -114,7 +114,7 @@ func actOf(c cotal.Credential) Act {
 	return Act{Owner: owner, Actor: actor, CredentialID: c.ID, Endpoint: strings.ReplaceAll(c.Endpoint, ".", "_"), InstanceID: c.LifecycleUID}
 }
 
-// credential is the row that the claim names.
+// credential is the inverse of actOf.
 func (a Act) credential() cotal.Credential {
 	return cotal.Credential{ID: a.CredentialID, Principal: a.holder().Dot(), LifecycleUID: cmp.Or(a.LifecycleUID, a.InstanceID),
 		Endpoint: strings.ReplaceAll(a.Endpoint, "_", ".")}

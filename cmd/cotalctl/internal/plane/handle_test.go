@@ -22,7 +22,7 @@ import (
 
 const stopLocal = `{"name":"stop","targetOwner":"local"}`
 
-// issuer adds the signer acme, and returns what signs the given members as an artifact.
+// issuer adds the signer acme, and returns a function that signs an artifact with the given JSON members.
 func (r *rig) issuer() func(format string, args ...any) json.RawMessage {
 	t, now := r.t, time.Now().Add(-time.Minute)
 	key, from, to := must(nkeys.CreateUser())(t), now.UnixMilli(), now.Add(23*time.Hour).UnixMilli()
@@ -99,7 +99,7 @@ func (r *rig) instance() (string, creds.User) {
 	return i.ID, must(creds.Parse(must(c.Creds())(t)))(t).Users[0]
 }
 
-// misdirected signs another request than the one that is sent.
+// misdirected signs a different request from the one that it sends.
 type misdirected struct {
 	exchange.Prover
 	route, body string

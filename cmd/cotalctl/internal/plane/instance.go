@@ -28,7 +28,7 @@ func (s *Server) selectInstances(ctx context.Context, in api.InstanceName) (head
 	return head, names, err
 }
 
-// findInstance returns the lifecycle of the one instance that is meant.
+// findInstance returns the lifecycle of the named instance, or of the endpoint's only instance.
 func (s *Server) findInstance(ctx context.Context, in api.InstanceName) (h wire.Holder, status cotal.Status, err error) {
 	head, names, err := s.selectInstances(ctx, in)
 	switch {
@@ -44,7 +44,7 @@ func (s *Server) findInstance(ctx context.Context, in api.InstanceName) (h wire.
 	return s.find(ctx, api.Operation{Who: api.Who{Name: head.Owner + "." + head.Instances[names[0]]}})
 }
 
-// instancesOf returns the instances whose epoch is that of a lifecycle.
+// instancesOf returns the instances that a lifecycle serves. They share its epoch.
 func (s *Server) instancesOf(ctx context.Context, h wire.Holder, status cotal.Status) (instances []cotal.Instance, err error) {
 	if endpoint, ok := status.Grants[endpointKey].(string); ok {
 		return []cotal.Instance{{Endpoint: endpoint, ID: h.Actor}}, nil
@@ -62,7 +62,7 @@ func (s *Server) instancesOf(ctx context.Context, h wire.Holder, status cotal.St
 	return instances, nil
 }
 
-// servicesEndpoints are those that the services serve.
+// servicesEndpoints returns the definitions of the endpoints that the services serve.
 func servicesEndpoints() []ep.Definition {
 	return []ep.Definition{ep.DeliveryDefinition(), ep.ManagerDefinition()}
 }
@@ -75,7 +75,8 @@ func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation)
 	return s.takeover(ctx, api.Operation{Who: api.Who{Name: h.Dot()}, UID: h.LifecycleUID, Epoch: in.Epoch, Creds: in.Creds, TTL: in.TTL})
 }
 
-// takeoverWith takes a lifecycle over together with its instances. If an earlier takeover has not moved them all, it finishes that.
+// takeoverWith takes over a lifecycle together with its instances. If an earlier takeover advanced only some of them, it finishes that one
+// instead.
 func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status,
 	instances []cotal.Instance) (none api.Outcome, err error) {
 	if in.ID != "" {
@@ -107,7 +108,7 @@ func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Hold
 	return s.issue(ctx, in, h, epoch, epoch > lowest || unfinished)
 }
 
-// removeInstances removes what a lifecycle serves. That retires the principal of a third party's instance too.
+// removeInstances removes the instances that a lifecycle serves. Except for the services, this also retires the lifecycle.
 func (s *Server) removeInstances(ctx context.Context, h wire.Holder, status cotal.Status) error {
 	instances, err := s.instancesOf(ctx, h, status)
 	var removals errgroup.Group
@@ -122,7 +123,7 @@ func (s *Server) removeInstances(ctx context.Context, h wire.Holder, status cota
 	return cmp.Or(err, removals.Wait())
 }
 
-// issueInstance is [Server.issue] after it has finished a takeover that moved only the instance or only its principal.
+// issueInstance calls [Server.issue], but first finishes any takeover that advanced only the instance or only its principal.
 func (s *Server) issueInstance(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status, changed bool) (api.Outcome, error) {
 	instances, err := s.instancesOf(ctx, h, status)
 	if err == nil && len(instances) > 0 {
@@ -148,7 +149,7 @@ func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, 
 	if err != nil {
 		return nil, err
 	}
-	who, _ := wire.ParsePrincipal(gate.Principal) // the ledger has checked it
+	who, _ := wire.ParsePrincipal(gate.Principal) // validated by the ledger
 	params := registration.ServeParams(i.Endpoint, c, who, ep.Incarnation{Instance: i.ID, Epoch: epoch})
 	for accounts := []string{""}; len(accounts) > 0; accounts = accounts[1:] {
 		minted, err := s.space.Mint(ctx, space.Duty{Profile: serveProfile, Account: accounts[0], Values: params, TTL: ttl, KeyParam: "credential"})
@@ -156,7 +157,7 @@ func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, 
 			return nil, err
 		}
 		row, err := s.plane.MintInstance(ctx, i, epoch, gate.Gate.Generation, minted.JWT)
-		if err == nil && users == nil { // the user that replies
+		if err == nil && users == nil { // only the first user replies to calls, so only its key becomes an anchor
 			err = s.registrar.AddAnchor(ctx, row)
 		}
 		if err != nil {

@@ -36,7 +36,7 @@ type exchangeKeys struct {
 	Secrets []byte `json:"secrets"` // an HMAC key
 }
 
-// loadKeys draws the keys if the file does not exist.
+// loadKeys reads the keys, and generates the file if it does not exist.
 func loadKeys(path string) (k exchangeKeys, err error) {
 	text, err := source.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -77,7 +77,7 @@ func (k exchangeKeys) sign(claims []byte) (string, error) {
 	return signed.CompactSerialize()
 }
 
-// traitKey signs the definitions and attachments of governed traits. No agent's secret begins with this text.
+// traitKey derives the key that signs governed traits. Its HMAC input cannot collide with that of an agent's secret.
 func (k exchangeKeys) traitKey(generation int) (nkeys.KeyPair, error) {
 	mac := hmac.New(sha256.New, k.Secrets)
 	fmt.Fprintf(mac, "trait authority %d", generation)
@@ -91,12 +91,14 @@ type incarnation struct {
 	epoch uint64
 }
 
-// secret is what a managed agent presents at the exchange. It names its incarnation, so nothing has to be stored.
+// secret returns the secret that a managed agent presents at the exchange. It contains its incarnation and an HMAC, so the plane stores
+// nothing.
 func (k exchangeKeys) secret(i incarnation) string {
 	return k.seal(fmt.Sprintf("%s%s:%s:%s:%d:", api.SecretPrefix, i.Owner, i.Actor, i.uid, i.epoch))
 }
 
-// servicesSecret names no epoch, because every copy of the services must outlive the takeovers of the others.
+// servicesSecret returns the secret of the services. It contains no epoch, because a standby copy must still be able to log in after a
+// takeover.
 func (k exchangeKeys) servicesSecret(uid string) string {
 	return k.seal(api.ServicesSecretPrefix + uid + ":")
 }
@@ -107,7 +109,7 @@ func (k exchangeKeys) seal(text string) string {
 	return fmt.Sprintf("%s%x", text, mac.Sum(nil))
 }
 
-// sealed reports whether these keys made a secret of either kind.
+// sealed reports whether these keys made the secret, for an agent or for the services.
 func (k exchangeKeys) sealed(secret string) bool {
 	return hmac.Equal([]byte(secret), []byte(k.seal(secret[:strings.LastIndexByte(secret, ':')+1])))
 }
@@ -123,7 +125,7 @@ func (k exchangeKeys) open(secret string) (incarnation, bool) {
 	return i, hmac.Equal([]byte(secret), []byte(k.secret(i)))
 }
 
-// digest is 26 characters that fit an owner token and an operation id.
+// digest hashes parts to 26 characters that are valid in an owner token and in an operation id.
 func digest(parts ...string) string {
 	hash := sha256.New()
 	for _, part := range parts {

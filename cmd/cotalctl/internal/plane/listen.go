@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// Web is where holders reach the plane.
+// Web configures the HTTP listener on which holders reach the plane.
 type Web struct {
 	Address   string // HOST:PORT
-	URL       string // as holders know it; "" is made from the address
+	URL       string // the URL that holders use; derived from Address if empty
 	Cert, Key string // PEM files; without them only a loopback address is accepted
 }
 
@@ -42,7 +42,6 @@ func (w Web) Check() error {
 	return nil
 }
 
-// listen opens the port.
 func (w Web) listen(log *slog.Logger) (listener net.Listener, url string, err error) {
 	cert := &certificate{files: w, failed: func(err error) { log.Error("the old certificate stays in use", "error", err) }}
 	if w.Cert != "" {

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// parallelRevocations share the evictor's wait.
+// parallelRevocations limits concurrent revocations. Running them together overlaps the evictor's waits.
 const parallelRevocations = 32
 
 func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.RevokedLogins, error) {
@@ -36,7 +36,7 @@ func (s *Server) revokeLogin(ctx context.Context, in api.LoginRevocation) (api.R
 	return out, s.revokeCredentials(ctx, creds, out.Rows)
 }
 
-// revokePrincipal revokes all credentials of a lifecycle, and looks again for those that were issued meanwhile.
+// revokePrincipal revokes all credentials of a lifecycle, and repeats until no new one has been issued meanwhile.
 func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.RevokedLogins) error {
 	h, first, err := s.find(ctx, api.Operation{Who: api.Who{Name: name}})
 	if err == nil {
@@ -58,7 +58,7 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 			}
 			status.Credentials = append(status.Credentials, instance.Credentials...)
 		}
-		// A revoked row counts too: its eviction may not have finished.
+		// Include rows that are already revoked: their eviction may not have finished.
 		rest := slices.DeleteFunc(status.Credentials, func(c cotal.Credential) bool { _, done := out.Rows[credentialKey(c)]; return done })
 		if len(rest) == 0 {
 			break
@@ -68,7 +68,8 @@ func (s *Server) revokePrincipal(ctx context.Context, name string, out *api.Revo
 	return err
 }
 
-// ensureRoot records the root of an incarnation that has not logged in yet. Only its revoked row refuses a later exchange.
+// ensureRoot records the root of an incarnation that has not logged in yet, so that it can be revoked. Only a revoked row blocks a later
+// exchange.
 func (s *Server) ensureRoot(ctx context.Context, h wire.Holder, status cotal.Status) error {
 	if status.State != active || status.Root != "" || pending(status) != "" {
 		return nil

@@ -14,7 +14,7 @@ const (
 	issuerName   = "plane"
 )
 
-// views are the profiles that a person can be granted beside agent (§10).
+// views are the profiles that a person can be granted in addition to agent (§10).
 var views = []string{"observer", "admin", "purger", "channel-writer"}
 
 const loginsHead = `# Written by cotalctl plane serve at each start. Edits are lost.
@@ -27,7 +27,7 @@ connection: {connId: "{connect.user}"}
 rules:
 `
 
-// The rows that must hold at a login.
+// The ledger rows that a login requires, as entries of "must".
 const (
 	credentialRow = `  - resource: auth
     key: "cred.{act.lifecycleUid}.{act.credentialId}"
@@ -54,7 +54,7 @@ type loginRule struct {
 	id, profile, when string
 	texts, lists      []string // parameters that the claim "params" fills; lists may have wildcards
 	must              string
-	account           string // of a duty of the services
+	account           string // set only for the services
 }
 
 func loginRules() []loginRule {
@@ -78,7 +78,7 @@ func ServiceProfiles() []string {
 		"mapping-reader", "membership-rw", "read-mediator", "record-writer", "supervisor", "timer-writer"}
 }
 
-// dutyProfiles are those of them that the contract has.
+// dutyProfiles returns the [ServiceProfiles] that the contract defines.
 func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
 	for _, name := range ServiceProfiles() {
 		if c.Profiles[name] != nil {
@@ -91,7 +91,7 @@ func dutyProfiles(c *contract.Contract) (profiles []*contract.Profile) {
 // dutyName is the claim "profile" of a service's bearer.
 func dutyName(profile, account string) string { return profile + "-in-" + account }
 
-// dutyRules admit the services in each account in which a profile has rows, while their incarnation is the current one.
+// dutyRules returns the rules that admit the services' current incarnation, for each profile and each account in which it has rows.
 func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 	for _, p := range dutyProfiles(c) {
 		rule := loginRule{profile: p.Name, when: ", act.owner: local, act.actor: manager", must: credentialRow + headRow}
@@ -115,7 +115,7 @@ func dutyRules(c *contract.Contract, t *contract.Topology) (rules []loginRule) {
 
 func audience(space string) string { return "cotal-" + space }
 
-// loginsFile is the logins file that admits the plane's bearers and nothing else.
+// loginsFile returns a logins file that admits only the plane's bearers.
 func loginsFile(c *contract.Contract, t *contract.Topology, space, url string) []byte {
 	text := fmt.Appendf(nil, loginsHead, c.Name, space, url, audience(space))
 	for _, r := range append(loginRules(), dutyRules(c, t)...) {

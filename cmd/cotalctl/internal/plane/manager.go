@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// managerAnchor is that of the key with which the plane signs for the manager, which holds none. Its terms never change,
-// so adding it again writes nothing. The window is 2020 to 2200.
+// managerAnchor is the trust anchor of the key with which the plane signs for the manager. Its fields are constant, so adding it again
+// writes nothing. It is valid from 2020 to 2200.
 const managerAnchor = `{"keyId":%q,"publicKey":%[1]q,"owner":"ai.cotal","roles":["sessions"],"scope":{"sessions":["manager"]},
 	"validFrom":1577836800000,"validTo":7258118400000}`
 
@@ -30,7 +30,7 @@ func (s *Server) serveManager(mux *api.Mux, admit func(context.Context) error) {
 	api.AttachEnd.Handle(mux, behind(admit, s.attachEnd))
 }
 
-// spawnAgent never hands out a principal that the operator has activated, or that runs another program.
+// spawnAgent activates an agent for a program. It refuses a principal that the operator has activated, or that runs another program.
 func (s *Server) spawnAgent(ctx context.Context, in api.Spawning) (none api.Outcome, err error) {
 	who, err := wire.ParsePrincipal(in.Name)
 	if err != nil || in.Program == "" {
@@ -60,7 +60,7 @@ func (s *Server) offerAttach(ctx context.Context, in api.Attachment) (none sessi
 		return none, err
 	}
 	mac := hmac.New(sha256.New, s.keys.Secrets)
-	mac.Write([]byte("sessions of the manager")) // no secret has this text
+	mac.Write([]byte("sessions of the manager")) // cannot collide with the HMAC input of a secret
 	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, mac.Sum(nil))
 	if err != nil {
 		return none, err
@@ -82,7 +82,7 @@ func (s *Server) acceptAttach(ctx context.Context, in api.ManagerSession) (api.B
 }
 
 func (s *Server) closeAttach(ctx context.Context, in api.ManagerSession) (api.Done, error) {
-	if _, err := s.attachEnd(ctx, in); err != nil { // it is a party
+	if _, err := s.attachEnd(ctx, in); err != nil { // checks that the caller is a party to the session
 		return api.Done{}, err
 	}
 	return s.closeSession(ctx, api.SessionCall{ID: in.ID})

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// parseName leaves the owner empty if only an actor is named.
+// parseName parses ACTOR or OWNER.ACTOR. For a bare actor without a subject, the owner stays empty.
 func (s *Server) parseName(w api.Who) (wire.Principal, error) {
 	owner, actor, full := strings.Cut(w.Name, ".")
 	switch {
@@ -26,7 +26,7 @@ func (s *Server) parseName(w api.Who) (wire.Principal, error) {
 	return wire.Principal{Owner: ownerOf(s.config.People.URL, w.Subject), Actor: w.Name}, nil
 }
 
-// candidates are the aliases that fit a partial name. Retired ones count only if there is no other.
+// candidates returns the aliases that match a partial name. It includes retired ones only if there is no other match.
 func (s *Server) candidates(ctx context.Context, like wire.Principal) (living []wire.Principal, err error) {
 	all, err := s.plane.Aliases(ctx, like)
 	if err != nil || len(all) < 2 {
@@ -49,7 +49,7 @@ func unknownName(name string) error {
 	return api.Errorf(api.NotFound, "cotalctl principal show lists them", "there is no principal %s", name)
 }
 
-// find returns the one lifecycle that an operation is about.
+// find resolves the name in an operation to exactly one lifecycle.
 func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, status cotal.Status, err error) {
 	like, err := s.parseName(o.Who)
 	if err != nil {
@@ -71,7 +71,7 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 	return wire.Holder{Principal: found[0], LifecycleUID: status.LifecycleUID}, status, err
 }
 
-// alias is whom an activation is for. A bare name is its own owner, and never stands for another owner's actor.
+// alias returns the principal to activate for a name. A bare name is its own owner, and never refers to another owner's actor.
 func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who, err := s.parseName(w)
 	if who == self {
@@ -119,7 +119,7 @@ func describe(status cotal.Status) api.Principal {
 	return p
 }
 
-// pending is the kind of the operation that is unfinished, or "".
+// pending returns the kind of the lifecycle's unfinished operation, or "".
 func pending(status cotal.Status) string {
 	if status.State == retired || status.Gate.State == "open" {
 		return ""

@@ -32,7 +32,7 @@ func (s *Server) openSpace(context.Context) (err error) {
 	return checkContract(s.space)
 }
 
-// dial connects for a duty. Nothing is buffered while the server is away: a write must not arrive after its caller has given up.
+// dial connects with one of the plane's profiles. It disables the reconnect buffer: a write must not arrive after its caller has given up.
 func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*nats.Conn, error) {
 	log := s.log.With("connection", d.Profile)
 	return s.space.Dial(ctx, d, append([]nats.Option{nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval), s.config.Pings,

@@ -20,10 +20,11 @@ const (
 	activation, takeover, retirement = "activation", "takeover", "retirement"
 )
 
-// byOperator is who asks over the socket. It has no dot, so it is no principal.
+// byOperator is the requester recorded for calls over the socket. It has no dot, so it cannot be a principal.
 const byOperator = "operator"
 
-// operationOn derives an operation's id from the state that it leaves, so that asking twice is one operation.
+// operationOn returns the Op for an operation on a lifecycle. The id is derived from the current state, so a repeated request continues the
+// same operation.
 func operationOn(status cotal.Status, kind string, more ...string) cotal.Op {
 	if pending(status) == kind {
 		return cotal.Op{ID: status.Gate.OpID, By: byOperator}
@@ -107,11 +108,11 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 	if err := s.removeInstances(ctx, h, status); err != nil {
 		return none, err
 	}
-	status.Gate = cotal.GateStatus{} // a manager's retirement is not the operator's to continue; the plane then names it
+	status.Gate = cotal.GateStatus{} // do not continue a manager's retirement; Retire then reports it as a conflict
 	if err := s.plane.Retire(ctx, operationOn(status, retirement), h); err != nil && !errors.Is(err, cotal.ErrRetired) {
 		return none, err
 	}
-	status.State, status.Gate.State, status.Credentials = retired, retired, nil // a read could show a successor by now
+	status.State, status.Gate.State, status.Credentials = retired, retired, nil // do not read it again: the alias may already have a successor
 	return api.Outcome{Principal: describe(status), Changed: changed}, nil
 }
 
@@ -121,7 +122,7 @@ func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty
 	return space.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
 }
 
-// rehearse refuses an operation before it begins if what it is to issue cannot be made.
+// rehearse signs a throwaway credential, so that an operation fails before its first write if its result could not be issued.
 func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Principal, grants cotal.Params) error {
 	act := Act{Owner: who.Owner, Actor: who.Actor, LifecycleUID: newID(), CredentialID: newID()}
 	if _, err := s.space.Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
@@ -134,7 +135,7 @@ func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Princi
 	return err
 }
 
-// issue confirms that an incarnation is in force, and makes the credential and the secret that were asked for.
+// issue checks that an incarnation is still current, and creates the requested credential file and secret.
 func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epoch uint64, changed bool) (none api.Outcome, err error) {
 	status, err := s.plane.Show(ctx, h.Principal)
 	if err != nil {
@@ -176,7 +177,7 @@ func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epo
 	return out, err
 }
 
-// credsFile also says where the broker and the plane are, so that its holder needs nothing else.
+// credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its holder needs nothing else.
 func (s *Server) credsFile(users []*space.Minted) (string, error) {
 	file := creds.File{Server: withoutLogins(s.config.Space.Server), Plane: s.url}
 	for _, user := range users {

@@ -23,7 +23,7 @@ const (
 	railQueue     = 1024
 )
 
-// railRequest is the body that §13.9 gives this one rail in place of the envelope of §13.3.
+// railRequest is the body of a retirement request. §13.9 uses it on this rail instead of the envelope of §13.3.
 type railRequest struct {
 	ID   string `json:"id"`
 	Op   string `json:"op"`
@@ -72,7 +72,8 @@ func (s *Server) serveRail(ctx context.Context) error {
 
 func (s *Server) rail() string { return "cotal." + s.space.Name + ".ep.one.auth." }
 
-// answerRail takes target, caller and the subject of the reply from the request's subject, which the broker enforces.
+// answerRail handles one retirement request. It takes target, caller and reply subject from the request's subject, which the broker has
+// authorized.
 func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error {
 	tail, onRail := strings.CutPrefix(msg.Subject, s.rail()+retireCommand+".handle.")
 	t := strings.Split(tail, ".")
@@ -105,7 +106,8 @@ func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error
 	return nc.Publish(fmt.Sprintf("cotal.%s.ep.reply.auth.%s.1.%s", s.space.Name, instance, strings.Join(t[3:], ".")), body)
 }
 
-// retireFor authorizes every request anew, by the caller's own serve registration. Knowing an operation's id grants nothing.
+// retireFor retires target, after checking that the caller serves the instance that it names. It checks every request: knowing an
+// operation's id grants nothing.
 func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holder, r railRequest) error {
 	serving, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: r.Args.Endpoint, ID: r.Args.Instance})
 	switch {
@@ -119,10 +121,10 @@ func (s *Server) retireFor(ctx context.Context, caller string, target wire.Holde
 		return api.Errorf(api.BadRequest, "", "opId is missing")
 	}
 	if status, err := s.plane.Show(ctx, target.Principal); err == nil && status.Grants[endpointKey] != nil {
-		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // with its instance
+		_, err := s.retire(ctx, api.Operation{Who: api.Who{Name: target.Dot()}, UID: target.LifecycleUID}) // also removes its instance
 		return err
 	}
-	// The digest keeps a manager from occupying an id that the operator's next operation would derive.
+	// Hash the id, so that a manager cannot occupy the id of the operator's next operation.
 	err = s.plane.Retire(ctx, cotal.Op{ID: digest(retireCommand, caller, r.Args.OpID), By: caller}, target)
 	if errors.Is(err, cotal.ErrRetired) {
 		return nil

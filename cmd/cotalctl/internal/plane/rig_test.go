@@ -76,7 +76,7 @@ func newRig(t *testing.T, topology string) *rig {
 	evictor := must(evictord.New(evictord.Config{Dir: req.Dir, AuthTimeout: time.Millisecond, Timeout: time.Minute,
 		Log: slog.New(slog.DiscardHandler)}))(t)
 	var running sync.WaitGroup
-	running.Go(func() { _ = evictor.Run(t.Context(), req.Server) }) // a failure shows in what needs it
+	running.Go(func() { _ = evictor.Run(t.Context(), req.Server) }) // the tests that need the evictor fail if it does
 	t.Cleanup(running.Wait)
 	await(t, "the evictor", evictor.Ready)
 	r.start(Config{Env: env, Space: req, Web: Web{Address: "127.0.0.1:0"}, People: new(r.sso.Issuer("sso")), Log: slog.Default()})
@@ -123,7 +123,7 @@ func withCreds(out api.Outcome) []nats.Option {
 	return []nats.Option{nats.UserCredentialBytes([]byte(out.Creds)), nats.CustomInboxPrefix(out.Inbox)}
 }
 
-// admitted tries again, because on a busy machine the server's auth timeout can end a valid login.
+// admitted connects with retries, because on a busy machine the server's auth timeout can end a valid login.
 func (r *rig) admitted(options []nats.Option) (nc *nats.Conn) {
 	r.t.Helper()
 	await(r.t, "a login", func() bool { nc, _ = r.connect(options...); return nc != nil })
@@ -137,7 +137,7 @@ func (r *rig) denied(options []nats.Option) {
 	}
 }
 
-// code takes the results of a call.
+// code returns the error code from the results of a call.
 func code[T any](_ T, err error) string {
 	if err == nil {
 		return "ok"

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 )
 
-// routes is the table of all that the plane serves over HTTP.
+// routes registers all HTTP routes of the plane.
 func (s *Server) routes() {
 	s.operator, s.holders = &api.Mux{Around: s.asOperator}, &api.Mux{Around: s.asHolder}
 
@@ -53,6 +53,6 @@ func (s *Server) routes() {
 func document(value any) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(value) // fails only if the client has left
+		_ = json.NewEncoder(w).Encode(value) // fails only if the client has disconnected
 	}
 }

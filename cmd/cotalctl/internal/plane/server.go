@@ -1,5 +1,6 @@
-// Package plane is the process of Cotal's authority plane. It holds the claim and the keys of a space, and puts broker/cotal behind
-// three doors: the operator's socket, the holders' exchange, and the rail ep.one.auth. It also runs one auth callout. See ADR 65.
+// Package plane is the process of Cotal's authority plane. It holds the claim and the keys of a space, and serves broker/cotal on the
+// operator's socket, the holders' exchange, and the rail ep.one.auth. It also runs one auth callout. server.go has the startup, and
+// routes.go maps each route to its handler. See ADR 65.
 package plane
 
 import (
@@ -37,21 +38,21 @@ const (
 
 // Config describes a plane.
 type Config struct {
-	Env      *space.Env    // the end of its context interrupts Start
+	Env      *space.Env    // cancelling its context interrupts Start
 	Space    space.Request // names the servers
 	Web      Web
-	Shared   *Shared          // if set, holders come through it and not through a port of the plane
+	Shared   *Shared          // if set, the plane uses this listener instead of opening Web
 	People   *identity.Issuer // nil admits only managed agents
-	Lifetime time.Duration    // of a bearer; 15 minutes if 0
+	Lifetime time.Duration    // the lifetime of a bearer; 15 minutes if 0
 	Log      *slog.Logger
 	Buffer   *service.LogBuffer // the one that Log writes to, if any
 
 	// For a process with many planes:
-	Pings   nats.Option   // follows the ping interval of a connection that reconnects
-	Recheck time.Duration // between two looks at the claim, and at the ledger's shape while nobody logs in; 0 is 1 s and 2 s
+	Pings   nats.Option   // overrides the ping interval of reconnecting connections
+	Recheck time.Duration // how often to check the claim (default 1 s) and, while idle, the ledger's bucket (default 2 s)
 
-	Commands  wire.Registry // that handles may grant
-	MaxSturdy time.Duration // of a sturdy handle; 30 days if 0
+	Commands  wire.Registry // the commands that handles may grant
+	MaxSturdy time.Duration // the longest validity of a sturdy handle; 30 days if 0
 }
 
 // Server is a running plane.
@@ -80,7 +81,7 @@ type Server struct {
 	socket, port      net.Listener
 	webs              map[net.Listener]*http.Server
 
-	life    context.Context // ends with Close, or with the failure that is its cause
+	life    context.Context // ends on Close or on a fatal error, which is then its cause
 	end     context.CancelCauseFunc
 	work    sync.WaitGroup
 	calls   sync.RWMutex // read-locked by each call
@@ -120,17 +121,17 @@ func Start(c Config) (*Server, error) {
 // URL is where holders reach the plane.
 func (s *Server) URL() string { return s.url }
 
-// Address is the one that the plane's own exchange listens on, with the port that was chosen for 0.
+// Address returns the address that the plane's exchange listens on, with the actual port if 0 was configured.
 func (s *Server) Address() string {
 	host, _, _ := net.SplitHostPort(s.config.Web.Address)
 	_, port, _ := net.SplitHostPort(s.port.Addr().String())
 	return net.JoinHostPort(host, port)
 }
 
-// Endpoints serves /metrics, /healthz and /readyz. The callout ends with the plane, so its readiness is that of both.
+// Endpoints serves /metrics, /healthz and /readyz. They are the callout's, which starts and stops with the plane.
 func (s *Server) Endpoints() http.Handler { return s.callout.Endpoints() }
 
-// Metrics are those of the plane and its callout.
+// Metrics returns the metrics of the plane and its callout.
 func (s *Server) Metrics() prometheus.Collector { return s.callout.Metrics() }
 
 // Wait returns nil when ctx ends, or the reason why the plane cannot go on. Call Close in both cases.
@@ -151,13 +152,13 @@ func (s *Server) Close() error {
 		defer s.socket.Close()
 	}
 	for listener, web := range s.webs {
-		if listener != s.socket || !s.away() { // a move takes the end of the socket to mean that the claim is released
+		if listener != s.socket || !s.away() { // keep the socket open: a move takes its closing as proof that the claim is released
 			_ = web.Shutdown(patience)
 		}
 		defer web.Close()
 	}
-	context.AfterFunc(patience, func() { s.end(nil) }) // what is left then is cancelled, and the next plane resumes it
-	s.calls.Lock()                                     // for good: later calls hear that the plane is stopping
+	context.AfterFunc(patience, func() { s.end(nil) }) // cancel the remaining work; the next plane resumes it
+	s.calls.Lock()                                     // never unlocked: later calls get "the plane is stopping"
 	s.end(nil)
 	s.work.Wait()
 	for _, closer := range slices.Backward(s.closers) {
@@ -167,7 +168,7 @@ func (s *Server) Close() error {
 }
 
 func (s *Server) away() bool {
-	info, _ := s.space.Dir.Space(s.space.Name) // a record that cannot be read has no mark
+	info, _ := s.space.Dir.Space(s.space.Name) // an unreadable record counts as not away
 	return info.Away != ""
 }
 
@@ -196,7 +197,7 @@ func serveHTTP(listener net.Listener, handler http.Handler, log *slog.Logger, fa
 	return web
 }
 
-// sweep runs a job now and then at intervals, until the plane ends. It logs when the job's result changes.
+// sweep runs job at once and then periodically, until the plane ends. It logs when the job's result changes.
 func (s *Server) sweep(name string, job func(context.Context) error) {
 	s.work.Go(func() {
 		failing, logged := s.metrics.failing.WithLabelValues(name), ""

@@ -18,10 +18,10 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// dutyLifetime is that of a service's bearer. The ledger's row lasts an hour longer, so that few logins have to write it.
+// dutyLifetime is the lifetime of a service's bearer. The ledger's row lasts an hour longer, so that few logins have to renew it.
 const dutyLifetime, dutyRowLifetime = 24 * time.Hour, 25 * time.Hour
 
-// servicesState is what the plane remembers of the services' lifecycle.
+// servicesState caches the services' registration and root credential.
 type servicesState struct {
 	mu         sync.Mutex
 	registered string // the lifecycle whose endpoints this plane has registered
@@ -33,7 +33,7 @@ func servicesHolder(uid string) wire.Holder {
 	return wire.Holder{Principal: registration.Services, LifecycleUID: uid}
 }
 
-// serveServices serves the routes of the services behind a check of the caller.
+// serveServices registers the routes of the services. admit authenticates each caller.
 func (s *Server) serveServices(mux *api.Mux, admit func(context.Context) error) {
 	api.JoinServices.Handle(mux, behind(admit, s.joinServices))
 	api.TakeoverServices.Handle(mux, behind(admit, s.takeoverServices))
@@ -58,7 +58,7 @@ func (s *Server) servicesSecret(ctx context.Context, _ api.Done) (string, error)
 	return s.keys.servicesSecret(joined.Instance), err
 }
 
-// hasServicesSecret admits the secret of the services' current lifecycle.
+// hasServicesSecret checks that the caller presented the secret of the services' current lifecycle.
 func (s *Server) hasServicesSecret(ctx context.Context) error {
 	token := callOf(ctx).token
 	uid, _, _ := strings.Cut(strings.TrimPrefix(token, api.ServicesSecretPrefix), ":")
@@ -96,7 +96,8 @@ func (s *Server) joinServices(ctx context.Context, _ api.Done) (out api.Services
 	return out, nil
 }
 
-// registerServices registers their endpoints once for each run of the plane, which may have a newer contract for them.
+// registerServices registers the services' endpoints. It does so once per run of the plane, because a new version may have a newer contract
+// for them.
 func (s *Server) registerServices(ctx context.Context, status cotal.Status) error {
 	if s.services.registered == status.LifecycleUID {
 		return nil
@@ -110,7 +111,7 @@ func (s *Server) registerServices(ctx context.Context, status cotal.Status) erro
 	h := servicesHolder(status.LifecycleUID)
 	instances, err := s.instancesOf(ctx, h, status)
 	if err == nil && pending(status) == "" {
-		_, err = s.registrar.Takeover(ctx, h, instances, status.Epoch) // a new instance begins at epoch 1
+		_, err = s.registrar.Takeover(ctx, h, instances, status.Epoch) // a new instance starts at epoch 1 and must catch up
 	}
 	if err == nil {
 		s.services.registered = status.LifecycleUID
@@ -126,7 +127,7 @@ func (s *Server) takeoverServices(ctx context.Context, seen ep.Incarnation) (don
 	return done, err
 }
 
-// servicesRoot returns the row that the logins of an incarnation rest on, if that is in force.
+// servicesRoot returns the root credential behind the services' logins. It fails unless by is the current incarnation.
 func (s *Server) servicesRoot(ctx context.Context, by ep.Incarnation) (root cotal.Credential, err error) {
 	now, kept := s.config.Env.Now(), &s.services
 	kept.mu.Lock()
@@ -171,7 +172,7 @@ func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none ap
 	return s.bearer(dutyName(profile.Name, account), actOf(root), params, s.config.Env.Now().Add(dutyLifetime))
 }
 
-// manage runs a call of the manager as the operator's own, if the copy that asks is the current one.
+// manage runs a takeover or retirement for the manager with the operator's authority, if the calling copy is the current one.
 func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcome, err error) {
 	note(ctx, "by", registration.Services.Dot(), "do", ep.Cut(in.Do, 16))
 	if _, err := s.servicesRoot(ctx, in.By); err != nil {

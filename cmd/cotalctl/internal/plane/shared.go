@@ -20,24 +20,24 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 )
 
-// SpaceName stands for the name of each space in the URL of a [Shared] exchange.
+// SpaceName is the placeholder for a space's name in the URL of a [Shared] exchange.
 const SpaceName = "{space}"
 
-// spacePath is the path of a space's exchange. Every plane answers below it, so a space keeps it when it moves.
+// spacePath returns the path of a space's exchange. Every plane also answers below it, so the path stays valid when a space moves.
 func spacePath(name string) string { return "/spaces/" + name }
 
-// Shared is one listener for the holders of many planes. It only chooses the plane, which then judges the request with its own keys.
+// Shared is one listener for the holders of many planes. It only routes requests; each plane authenticates them with its own keys.
 type Shared struct {
 	url     string
 	web     *http.Server
 	editing chan struct{} // held by the plane that edits the directory at its start
 
 	mu     sync.RWMutex
-	planes map[string]*Server // that answer now
-	bare   string             // the space that had the URL before it was shared, and keeps it
+	planes map[string]*Server // the running planes, by space
+	bare   string             // the space that used this URL before it was shared, and keeps it without a path
 }
 
-// Share opens the port. failed hears why it no longer answers.
+// Share opens the port. It calls failed if the listener stops serving.
 func Share(w Web, log *slog.Logger, failed func(error)) (*Shared, error) {
 	listener, url, err := w.listen(log)
 	if err != nil {
@@ -60,7 +60,7 @@ func (e *Shared) urlOf(s *Server) string {
 	if strings.Contains(e.url, SpaceName) {
 		return strings.ReplaceAll(e.url, SpaceName, name)
 	}
-	before, _ := os.ReadFile(s.path(loginsName)) // a space without one has had no URL
+	before, _ := os.ReadFile(s.path(loginsName)) // a space without a logins file had no URL
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.bare == "" && bytes.Contains(before, fmt.Appendf(nil, "oidc: %q", e.url)) {
@@ -83,7 +83,8 @@ func (e *Shared) add(s *Server) (remove func()) {
 	}
 }
 
-// ServeHTTP answers "unavailable" if it finds no plane: the right one may be about to start, and a refusal would end its holders.
+// ServeHTTP routes a request to its plane. If there is none it answers "unavailable", not a refusal: the plane may be about to start, and
+// holders give up when refused.
 func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s := e.choose(r); s != nil {
 		s.serveHolder(w, r)
@@ -93,10 +94,11 @@ func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		Hint: "try again, or name the space: " + spacePath("NAME") + " follows host and port in the plane's URL"}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(failure.Status())
-	_ = json.NewEncoder(w).Encode(failure) // fails only if the client has left
+	_ = json.NewEncoder(w).Encode(failure) // fails only if the client has disconnected
 }
 
-// choose goes by the path, else by the host, else by what the holder presents: files and secrets from before name no space.
+// choose selects the plane by path, then by host, then by the caller's token or proof. The last is for older files and secrets, whose URLs
+// name no space.
 func (e *Shared) choose(r *http.Request) *Server {
 	e.mu.RLock()
 	if rest, ok := strings.CutPrefix(r.URL.Path, spacePath("")); ok {
@@ -145,7 +147,7 @@ func (s *Server) knows(c *call) bool {
 	return refusal == nil || string(refusal.Code) == api.Expired
 }
 
-// audienceOf reads a bearer without verifying it.
+// audienceOf returns the audience of a bearer without verifying it.
 func audienceOf(token string) string {
 	_, rest, _ := strings.Cut(token, ".")
 	payload, _, _ := strings.Cut(rest, ".")
@@ -156,20 +158,20 @@ func audienceOf(token string) string {
 	return claims.Aud
 }
 
-// callFrom reads what a holder presents. The request keeps its body.
+// callFrom extracts a holder's token or proof from a request. The body remains readable.
 func callFrom(r *http.Request) *call {
 	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
 	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
 		c.token = token
 	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
 		c.proof = token
-		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a part fails the signature
+		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a truncated body fails the signature check
 		r.Body = io.NopCloser(bytes.NewReader(c.body))
 	}
 	return c
 }
 
-// serveHolder takes a request with or without the path of the space.
+// serveHolder serves a holder's request, with or without the space's path prefix.
 func (s *Server) serveHolder(w http.ResponseWriter, r *http.Request) {
 	if prefix := spacePath(s.space.Name); strings.HasPrefix(r.URL.Path, prefix+"/") {
 		http.StripPrefix(prefix, s.holders).ServeHTTP(w, r)

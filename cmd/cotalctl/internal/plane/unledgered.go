@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire"
 )
 
-// warnUnledgered names the credentials and scoped keys that are left from before the space had a plane.
+// warnUnledgered logs the credentials and scoped keys that remain from before the space had a plane.
 func (s *Server) warnUnledgered(info trust.SpaceInfo) {
 	issued, err := s.space.Unledgered()
 	if err != nil {
@@ -26,7 +26,8 @@ func (s *Server) warnUnledgered(info trust.SpaceInfo) {
 	}
 }
 
-// checkNoEarlierCredential refuses a name that somebody could go on using after its takeover or retirement.
+// checkNoEarlierCredential refuses a principal that has a credential from before the plane. No takeover or retirement would revoke that
+// credential.
 func (s *Server) checkNoEarlierCredential(who wire.Principal) error {
 	issued, err := s.space.Unledgered()
 	for _, i := range issued {

@@ -19,8 +19,8 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// The test binary is also every program of the tests. The first variable names the role, the second a file that gets a line
-// for each start.
+// The test binary also acts as the programs that the tests start. The first variable names its role, the second a file that gets a line for
+// each start.
 const roleVariable, startsVariable = "TEST_ROLE", "TEST_STARTS"
 
 const floodBytes = 8 << 20
@@ -59,7 +59,7 @@ func check[T any](v T, err error) T {
 	return v
 }
 
-// playAgent obeys the lines of its input.
+// playAgent executes the commands on its input.
 func playAgent(c *cotal.Conn) {
 	fmt.Print("forgotten\x1b[2Jhello\n")
 	check(0, c.SetStatus(context.Background(), cotal.Idle, ""))

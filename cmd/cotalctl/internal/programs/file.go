@@ -1,4 +1,5 @@
-// Package programs is the manager's side of the machine: it reads the programs file, starts processes, and asks the plane.
+// Package programs provides the manager's dependencies: it reads the programs file (file.go), starts processes (process.go), and calls the
+// plane (plane.go).
 package programs
 
 import (
@@ -28,10 +29,10 @@ const (
 const (
 	runServe = "serve" // by "cotalctl serve"
 	runLines = "lines" // by "cotalctl serve --lines"
-	runSelf  = "self"  // it reads the credential file, as an agent's program does
+	runSelf  = "self"  // directly: the program reads the credential file itself, like an agent
 )
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9_]{1,64}$`).MatchString // it is the default actor
+var validName = regexp.MustCompile(`^[A-Za-z0-9_]{1,64}$`).MatchString // a program's name is also its default actor
 
 // Program is an entry of the file.
 type Program struct {
@@ -45,7 +46,7 @@ type Program struct {
 	Calls  []api.Call
 }
 
-// Load reads a programs file, and reports all that is wrong in it. Paths in it start at its directory.
+// Load reads a programs file, and reports all its errors. Relative paths in the file start at its directory.
 func Load(ctx context.Context, path string) ([]Program, error) {
 	text, err := (&source.Files{Context: ctx}).Read(path, source.MaxBytes)
 	if err != nil {
@@ -82,7 +83,7 @@ func readProgram(f source.Field, dir string) Program {
 		m = f.Value.Map("command", "env", "endpoint", "instance", "run", "idle")
 		p.readInstance(m)
 	default:
-		f.Value.Map("command", "env", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // names a misspelt key
+		f.Value.Map("command", "env", "agent", "calls", "max", "endpoint", "instance", "run", "idle") // reports a misspelt key
 		f.Key.Fail("the program is neither an agent nor an instance", "", "one of the keys agent and endpoint", "an agent without grants has agent: {}")
 		return p
 	}

@@ -35,7 +35,7 @@ func at(state string, epoch uint64) func(ep.ServiceStatus) bool {
 
 func marked(s ep.ServiceStatus) bool { return s.RetiredAt != 0 }
 
-// failingRetirement fails as a plane that is down, once.
+// failingRetirement fails the first retirement, like a plane that is down.
 type failingRetirement struct {
 	duty.Plane
 	calls *atomic.Int32
@@ -136,10 +136,11 @@ func (r *rig) limitDeliveries(endpoint, pool string) {
 	cotaltest.OK(r.t, store.Request(r.t.Context(), d.Conn, edit, nil))
 }
 
-// writesToEscalation are those of a program that exits at once, twice: a start and the four of a note each time, and the mark.
+// writesToEscalation counts the writes for a program that exits at once, twice: each time one for the start and four for the restart note,
+// and finally RetiredAt.
 const writesToEscalation = 11
 
-// TestKilledWhileNoting kills before the obligation, before the commit that it allows, and before the mark.
+// TestKilledWhileNoting kills the manager before the obligation, before its commit, and before RetiredAt.
 func TestKilledWhileNoting(t *testing.T) { killBefore(t, 1, 2, 4, writesToEscalation) }
 
 func TestLongKilledBeforeEachWrite(t *testing.T) {
@@ -148,7 +149,8 @@ func TestLongKilledBeforeEachWrite(t *testing.T) {
 	}
 }
 
-// killBefore gives each write an endpoint and a manager of its own. One beyond the last is not killed, and counts the writes.
+// killBefore kills a manager before each of the writes, each time on a new endpoint. A number past the last write kills nothing, and checks
+// the count.
 func killBefore(t *testing.T, servers int, writes ...int) {
 	long(t)
 	r := newRig(t, servers)
@@ -178,7 +180,7 @@ func killBefore(t *testing.T, servers int, writes ...int) {
 	}
 }
 
-// checkObligations wants one finished obligation for each note, which pins the policy, and none that is open.
+// checkObligations requires one finished obligation that pins the policy for each restart, and no open one.
 func (r *rig) checkObligations(t *testing.T, endpoint string) {
 	finished := 0
 	for e, err := range r.records.List(t.Context(), "oblig.*."+ep.Token(endpoint)+".>", 0) {

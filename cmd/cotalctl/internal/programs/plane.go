@@ -24,7 +24,7 @@ type host struct {
 	dial     func(exchange.Bearer) (*nats.Conn, error)
 }
 
-// Manager returns the service that runs those programs.
+// Manager returns the manager service for the listed programs.
 func Manager(list []Program) services.Service {
 	return func(ctx context.Context, g *duty.Group, d *duty.Delivery) error {
 		plane, ok := g.Plane.(api.Manager)
@@ -42,7 +42,7 @@ func Manager(list []Program) services.Service {
 	}
 }
 
-// program takes the name of a listed one.
+// program returns the program with that name, which must be listed.
 func (h host) program(name string) Program {
 	return h.programs[slices.IndexFunc(h.programs, func(p Program) bool { return p.Name == name })]
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// CredsVariable names the credential file in a program's environment.
+// CredsVariable is the environment variable that has the path of a program's credential file.
 const CredsVariable = "COTAL_CREDS"
 
-// lastWords is how much of its output is searched for the last line of a process that has failed.
+// lastWords is how many bytes of output are kept to find the last line of a failed process.
 const lastWords = 4 << 10
 
-// process is a program that runs, in a process group of its own.
+// process is a running program, in its own process group.
 type process struct {
 	io.Writer
 	cmd  *exec.Cmd
@@ -48,7 +48,7 @@ func (p Program) launch(file []byte, output io.Writer) (manager.Process, error) 
 	}
 	started := make(chan error)
 	go func(err error) {
-		runtime.LockOSThread() // on Linux the child dies with the thread that has started it
+		runtime.LockOSThread() // on Linux the child is killed when the thread that started it exits
 		defer runtime.UnlockOSThread()
 		defer close(child.done)
 		defer os.RemoveAll(dir)
@@ -76,7 +76,7 @@ func (p Program) command(creds string, output io.Writer) (*exec.Cmd, error) {
 		args = slices.Concat([]string{self, "serve", "--creds", creds, fmt.Sprint("--lines=", p.Run == runLines), "--"}, args)
 	}
 	cmd := exec.Command(args[0], args[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.Dir, output, output, time.Second // for a child of its own that keeps the pipe
+	cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.WaitDelay = p.Dir, output, output, time.Second // WaitDelay covers a grandchild that keeps the pipe open
 	cmd.Env = slices.Concat(cmd.Environ(), p.Env, []string{CredsVariable + "=" + creds})
 	bind(cmd)
 	return cmd, nil
@@ -84,7 +84,7 @@ func (p Program) command(creds string, output io.Writer) (*exec.Cmd, error) {
 
 func (p *process) wait(screen *recorder) {
 	err := p.cmd.Wait()
-	_ = program.Kill(p.cmd) // what it has left behind
+	_ = program.Kill(p.cmd) // kill any children that it left running
 	if state := p.cmd.ProcessState; state == nil || !state.Success() {
 		p.err = fmt.Errorf("%w%s", err, screen.lastLine())
 	}
@@ -94,9 +94,9 @@ func (p *process) Done() <-chan struct{} { return p.done }
 
 func (p *process) Err() error { return p.err }
 
-// Stop asks the process to end, kills it after the grace, and returns when it has ended.
+// Stop sends SIGTERM, kills the process after grace, and returns when it has ended.
 func (p *process) Stop(grace time.Duration) {
-	if p.cmd.Process.Signal(syscall.SIGTERM) != nil { // Windows has no such request
+	if p.cmd.Process.Signal(syscall.SIGTERM) != nil { // Windows has no SIGTERM
 		grace = 0
 	}
 	select {
@@ -107,7 +107,7 @@ func (p *process) Stop(grace time.Duration) {
 	}
 }
 
-// recorder keeps the end of an output.
+// recorder forwards output and keeps its last bytes.
 type recorder struct {
 	to   io.Writer
 	last []byte
@@ -121,7 +121,8 @@ func (r *recorder) Write(output []byte) (int, error) {
 	return r.to.Write(output)
 }
 
-// lastLine is "" for a line that has lost its start, in which no secret could be recognized.
+// lastLine returns the last line of output, redacted, as a suffix for an error. It returns "" if the line is truncated, because a partial
+// secret could not be redacted.
 func (r *recorder) lastLine() string {
 	text := strings.TrimSpace(string(r.last))
 	start := strings.LastIndexByte(text, '\n') + 1

@@ -4,5 +4,5 @@ package programs
 
 import "os/exec"
 
-// bind cannot tie the process to the manager here. The successor's takeover ends its credential.
+// bind cannot make the process die with the manager on this platform. The successor's takeover revokes its credential.
 func bind(*exec.Cmd) {}

@@ -7,5 +7,5 @@ import (
 	"syscall"
 )
 
-// bind cannot tie the process to the manager here. The successor's takeover ends its credential.
+// bind cannot make the process die with the manager on this platform. The successor's takeover revokes its credential.
 func bind(cmd *exec.Cmd) { cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} }

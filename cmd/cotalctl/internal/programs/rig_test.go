@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// listed is a program of the test binary.
+// listed returns a program that runs the test binary in a role.
 func listed(name, role, starts string) Program {
 	return Program{Program: manager.Program{Name: name, Max: defaultMax, Idle: defaultIdle}, Command: []string{check(os.Executable())},
 		Run: runSelf, Env: []string{roleVariable + "=" + role, startsVariable + "=" + starts}}
@@ -75,7 +75,7 @@ func (r *rig) program(name, role string) Program {
 	return listed(name, role, filepath.Join(r.dir, name))
 }
 
-// instance registers an endpoint of the program's name.
+// instance registers an endpoint named after the program.
 func (r *rig) instance(name, role string, policy ep.Policy, pool string) (Program, ep.Definition) {
 	def := ep.Definition{Endpoint: "com.acme." + name, Policy: policy,
 		Commands: []ep.CommandDefinition{{Declaration: ep.Declaration{Name: "epoch", Pool: pool}}}}
@@ -85,7 +85,7 @@ func (r *rig) instance(name, role string, policy ep.Policy, pool string) (Progra
 	return p, def
 }
 
-// env is that of the services' current incarnation, with the plane's bearers.
+// env returns the Env of the services' current incarnation, which logs in with the plane's bearers.
 func (r *rig) env(options ...nats.Option) duty.Env {
 	env := r.PlaneEnv(options...)
 	env.Log = slog.New(slog.NewTextHandler(&r.log, nil))
@@ -97,12 +97,12 @@ func (r *rig) start(list ...Program) (stop func()) {
 	return r.ServicesIn(r.env(), append(services.All(), Manager(list))...)
 }
 
-// takeover does what a successor does first.
+// takeover ends the services' current epoch, as a successor would.
 func (r *rig) takeover() {
 	cotaltest.Must(api.TakeoverServices.Call(r.t.Context(), r.operator, r.env().Plane.(api.Manager).By))(r.t)
 }
 
-// statusKey is that of the endpoint's instance. Read it before the instance is retired.
+// statusKey returns the status key of the endpoint's instance. Call it before the instance is retired.
 func (r *rig) statusKey(endpoint string) string {
 	var head ep.Govern
 	cotaltest.Must(duty.Read(r.t.Context(), r.records, ep.GovernKey(endpoint), &head))(r.t)
@@ -120,7 +120,7 @@ func (r *rig) awaitStatus(t *testing.T, key, what string, is func(ep.ServiceStat
 	return s
 }
 
-// pids are those of a program's starts.
+// pids returns the process id of each start of a program.
 func pids(path string) (all []int) {
 	text, _ := os.ReadFile(path)
 	for word := range strings.FieldsSeq(string(text)) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
-// metrics have no label whose value a client chooses.
+// metrics has no label whose value a client can choose.
 type metrics struct {
 	registry  *prometheus.Registry
 	work      *prometheus.CounterVec
@@ -35,10 +35,10 @@ func newMetrics(p *Process) metrics {
 		add.NewGauge(prometheus.GaugeOpts{Name: "epoch", Help: "The last epoch in which this copy has worked."})}
 }
 
-// Metrics are those of this copy.
+// Metrics returns this copy's metrics.
 func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
-// Endpoints serves /metrics, /healthz and /readyz. A copy that waits for another is ready too, so that a rollout goes on.
+// Endpoints serves /metrics, /healthz and /readyz. A standby copy reports ready too, so that a rolling update can proceed.
 func (p *Process) Endpoints() http.Handler {
 	return service.Probes(service.WithRuntime(p.metrics.registry), func() bool { return true }, p.Ready)
 }

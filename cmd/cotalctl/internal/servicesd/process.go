@@ -1,5 +1,5 @@
-// Package servicesd is the process of "cotalctl services serve": a copy of a space's services that waits for the lease, has the
-// plane fence its predecessor, proves the stores and works. It holds no key. See ADR 69.
+// Package servicesd is the process of "cotalctl services serve". It waits for the lease, has the plane fence its predecessor, checks the
+// stores, and then runs the services. It holds no key. Start at serveTerm in process.go. See ADR 69.
 package servicesd
 
 import (
@@ -22,21 +22,21 @@ import (
 )
 
 const (
-	firstPause, lastPause = 50 * time.Millisecond, 500 * time.Millisecond // between two terms
+	firstPause, lastPause = 50 * time.Millisecond, 500 * time.Millisecond // backoff between two terms
 	releaseWait           = 2 * time.Second
 )
 
 // Config describes the process.
 type Config struct {
 	Plane    *api.Client
-	Server   string // URLs of the broker; "" is those that the plane has
+	Server   string // URLs of the broker; the plane's if empty
 	Options  []nats.Option
 	Services []services.Service
 	Holder   string        // names the copy in the lease; random if ""
-	Renew    time.Duration // of the lease; each second if 0
+	Renew    time.Duration // how often the lease is renewed; 1 s if 0
 
 	Registered func() <-chan struct{} // optional: see [duty.Env]
-	TakingOver func()                 // optional: hears that the copy begins to wait for a takeover
+	TakingOver func()                 // optional: called when the copy starts waiting for a takeover
 
 	Log        *slog.Logger
 	LogDropped func() float64 // optional: the number of lost log lines
@@ -49,7 +49,7 @@ type Process struct {
 	metrics metrics
 	state   atomic.Value // one of the states below
 
-	// own is the incarnation in which no other copy can work. This one needs no takeover to work in it.
+	// own is an incarnation in which no other copy can work, so this copy may use it without a takeover.
 	own    ep.Incarnation
 	proved bool
 }
@@ -68,11 +68,11 @@ func New(c Config) *Process {
 // Working reports whether this is the copy that answers.
 func (p *Process) Working() bool { return p.state.Load() == working }
 
-// Ready reports whether this copy works, or waits for one that has the lease.
+// Ready reports whether this copy is working, or is waiting for another copy's lease.
 func (p *Process) Ready() bool { return p.state.Load() != starting }
 
-// Run waits and works until ctx ends, and then stops cleanly. It waits without end for a plane or a server that is away. It
-// fails only if trying again cannot help.
+// Run waits for the lease and works until ctx ends, and then stops cleanly. It waits indefinitely for an unreachable plane or server. It
+// fails only if retrying cannot help.
 func (p *Process) Run(ctx context.Context) error {
 	for pause, logged := firstPause, ""; ; pause = min(2*pause, lastPause) {
 		err := p.serveTerm(ctx)
@@ -88,11 +88,11 @@ func (p *Process) Run(ctx context.Context) error {
 			logged = err.Error()
 			p.config.Log.Warn("not working", "reason", logged)
 		}
-		_ = store.Sleep(ctx, pause) // the next term ends at once
+		_ = store.Sleep(ctx, pause) // if ctx has ended, the next term returns at once
 	}
 }
 
-// refusal returns the error with which the process ends, or nil if it tries again.
+// refusal returns the fatal error for err, or nil if the process should retry.
 func refusal(err error) error {
 	switch failure, _ := errors.AsType[*api.Error](err); {
 	case errors.Is(err, errBelowFloor), errors.Is(err, store.ErrEdited):
@@ -105,7 +105,7 @@ func refusal(err error) error {
 	return nil
 }
 
-// serveTerm goes once from waiting to the end of work.
+// serveTerm waits for the lease, takes over if necessary, and runs the services until the term ends.
 func (p *Process) serveTerm(ctx context.Context) error {
 	joined, err := p.join(ctx)
 	if err != nil {
@@ -119,7 +119,7 @@ func (p *Process) serveTerm(ctx context.Context) error {
 	if err := p.awaitLease(t); err != nil {
 		return t.cause(err)
 	}
-	// Read with the lease in hand: whoever has worked before has done so in this incarnation or an earlier one.
+	// Read again while holding the lease: any earlier copy worked in this incarnation or an older one.
 	if joined, err = p.join(ctx); err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (p *Process) join(ctx context.Context) (api.Services, error) {
 	return joined, err
 }
 
-// awaitLease proves the stores first, so that a copy which cannot work ends no epoch.
+// awaitLease takes the lease. It checks the stores first, so that a copy that cannot work does not end another's epoch.
 func (p *Process) awaitLease(t *term) error {
 	if !p.proved {
 		if err := t.proveStores(); err != nil {
@@ -174,7 +174,7 @@ func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error
 	if err != nil {
 		return nil, err
 	}
-	// Two copies can have asked for this one takeover. At most one has held the lease throughout.
+	// Two copies may have requested the same takeover, but at most one has held the lease throughout.
 	if err := p.lease.Confirm(t.ctx, t.supervisor); err != nil {
 		defer t.close()
 		return nil, t.cause(err)
@@ -184,7 +184,7 @@ func (p *Process) takeOver(ctx context.Context, seen api.Services) (*term, error
 	return t, nil
 }
 
-// work runs the services until the term ends. It releases the lease if the process is to end.
+// work runs the services until the term ends. It releases the lease if the process is about to exit.
 func (p *Process) work(ctx context.Context, t *term) error {
 	kept := make(chan struct{})
 	go func() {

@@ -80,7 +80,7 @@ func TestLogins(t *testing.T) {
 
 	remote := s.Copy()
 	remote.Plane = Must(api.Holder(url, secret, nil))(t)
-	_, stop := start(t, remote) // it cannot know that nobody has worked before
+	_, stop := start(t, remote) // this copy cannot know that it is the first
 	second := joined(t, s)
 	_, stale := old.Plane.Takeover(ctx, bob, 2)
 	if second.Epoch != 2 || reader.IsConnected() || ep.CodeOf(stale) != ep.Expired {

@@ -20,11 +20,12 @@ var errBelowFloor = errors.New("it is below its floors")
 
 const (
 	proofWait = time.Minute
-	// scanned bounds the search for deletion markers, which takes a request for each key. A marker elsewhere fails its first reader.
+	// scanned limits the search for deletion markers, which costs one request per key. A marker outside that range fails when it is first
+	// read.
 	scanned = 500
 )
 
-// proveStores refuses a store that the contract would not have made (§13.8, §13.12).
+// proveStores checks that the streams have their protected settings, and that no permanent record was deleted (§13.8, §13.12).
 func (t *term) proveStores() error {
 	ctx, cancel := context.WithTimeout(t.ctx, proofWait)
 	defer cancel()
@@ -57,7 +58,7 @@ func (t *term) proveStores() error {
 	return err
 }
 
-// proveStream returns the stream's last sequence.
+// proveStream checks a stream against its floor, and returns its last sequence.
 func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, error) {
 	const codeNoStream = 10059
 	var info struct {
@@ -89,7 +90,7 @@ func proveStream(ctx context.Context, nc *nats.Conn, floor api.Floor) (uint64, e
 	return info.State.Last, nil
 }
 
-// findMarker reads the oldest keys of a kind, and those among the latest writes.
+// findMarker looks for a deletion marker among the oldest and the newest keys that match pattern.
 func findMarker(ctx context.Context, records store.Store, pattern string, last uint64) error {
 	for _, after := range []uint64{0, last - min(last, scanned)} {
 		read := 0

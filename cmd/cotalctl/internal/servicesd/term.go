@@ -19,23 +19,24 @@ import (
 )
 
 const (
-	loginWait    = 5 * time.Second // for a bearer at a reconnect, and for a server
+	loginWait    = 5 * time.Second // timeout for fetching a bearer at a reconnect, and for connecting
 	redialWait   = 100 * time.Millisecond
-	pingInterval = 2 * time.Second // a server that misses two is left, well before the lease lapses
+	pingInterval = 2 * time.Second // after two missed pings the client changes server, well before the lease expires
 )
 
-// term is a copy's time in one incarnation of the services. All its logins are pinned to that.
+// term is the period that a copy spends in one incarnation of the services. All its logins are bound to that incarnation.
 type term struct {
 	ep.Incarnation
 	env        duty.Env
-	supervisor *nats.Conn // for the lease; it outlasts ctx, for the release
+	supervisor *nats.Conn // for the lease; stays open after ctx ends, to release it
 
 	config Config
 	ctx    context.Context // ends when the incarnation is superseded or the lease is lost
 	end    context.CancelCauseFunc
 }
 
-// Env is the surroundings of the services in one incarnation, without a lease. superseded hears when a login is refused for good.
+// Env returns the [duty.Env] for one incarnation of the services, without taking the lease. superseded is called when a login is refused
+// permanently.
 func Env(c Config, joined api.Services, superseded func(error)) duty.Env {
 	c.Server = cmp.Or(c.Server, joined.Server)
 	return duty.Env{Space: ep.Space(joined.Space), Self: ep.Caller{ID: registration.Services.Dot(), UID: joined.Instance}, Epoch: joined.Epoch,
@@ -60,10 +61,10 @@ func (t *term) close() {
 	t.supervisor.Close()
 }
 
-// cause prefers the reason why the term has ended to an error that follows from that.
+// cause returns the reason why the term ended, if it has, and otherwise err.
 func (t *term) cause(err error) error { return cmp.Or(context.Cause(t.ctx), err) }
 
-// dialOnce connects with a bearer that the plane gives once. The connection ends when that is refused.
+// dialOnce connects with a bearer that is never renewed. The connection closes once the broker refuses the bearer.
 func (c Config) dialOnce(b api.Bearer) (*nats.Conn, error) {
 	_, login := b.Login()
 	return nats.Connect(c.Server, slices.Concat(login, []nats.Option{nats.Name("cotalctl services session"), nats.Timeout(loginWait),
@@ -79,26 +80,26 @@ type logins struct {
 
 func (l logins) bearer(ctx context.Context, login duty.Login) (api.Bearer, error) {
 	bearer, err := api.LoginService.Call(ctx, l.Plane, api.ServiceLogin{By: l.by, Login: login})
-	// A conflict is a frozen gate: the takeover may yet take long, and it always ends this epoch.
+	// Conflict means that the gate is frozen. The takeover may still take a while, but it always ends this epoch.
 	if failure, ok := errors.AsType[*api.Error](err); ok && slices.Contains([]string{api.Expired, api.Conflict, api.Unauthenticated}, failure.Code) {
 		l.superseded(fmt.Errorf("epoch %d is superseded: %w", l.by.Epoch, err))
 	}
 	return bearer, err
 }
 
-// connect asks for a new bearer at each reconnect. Nothing is buffered meanwhile: a write must not arrive after its caller has
-// given up.
+// connect opens a connection that fetches a new bearer at each reconnect. It disables the reconnect buffer: a write must not arrive after
+// its caller has given up.
 func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, error) {
 	bearer, err := l.bearer(ctx, login)
 	if err != nil {
 		return nil, err
 	}
 	id, fetched, log := rand.Text(), time.Now(), l.Log.With("connection", login.Profile)
-	user := func() (string, string) { // nats.go calls it for one attempt at a time
+	user := func() (string, string) { // nats.go never calls this concurrently
 		if time.Since(fetched) > redialWait {
 			ctx, cancel := context.WithTimeout(context.Background(), loginWait)
 			defer cancel()
-			if fresh, err := l.bearer(ctx, login); err == nil { // else a further callout may still admit the old one
+			if fresh, err := l.bearer(ctx, login); err == nil { // otherwise keep the old bearer, which another callout may still admit
 				bearer.Token, fetched = fresh.Token, time.Now()
 			}
 		}
@@ -109,7 +110,7 @@ func (l logins) connect(ctx context.Context, login duty.Login) (*nats.Conn, erro
 		nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(), nats.ReconnectWait(redialWait), nats.ReconnectJitter(redialWait, redialWait),
 		nats.ReconnectBufSize(-1), nats.PingInterval(pingInterval),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next bearer, or its refusal, says more
+			if !errors.Is(err, nats.ErrAuthExpired) && !errors.Is(err, nats.ErrAuthorization) { // the next fetch of a bearer fixes or explains these
 				log.Error("connection error", "error", err)
 			}
 		})}, l.Options)

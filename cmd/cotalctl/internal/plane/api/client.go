@@ -21,7 +21,7 @@ import (
 // maxAnswer bounds the body of an answer, in bytes.
 const maxAnswer = 256 << 20
 
-// The plane ends a call after CallTime. A client waits longer, so its own limit only ends the wait for a frozen plane.
+// The plane cancels a call after CallTime. The operator's client waits longer, so it times out only if the plane is frozen.
 const (
 	CallTime     = 2 * time.Minute
 	operatorWait = CallTime + 10*time.Second
@@ -39,13 +39,13 @@ type Client struct {
 	notes              io.Writer
 }
 
-// Noting makes the client say on w when an answer is overdue.
+// Noting makes the client print a note to w when an answer is slow.
 func (c *Client) Noting(w io.Writer) *Client {
 	c.notes = w
 	return c
 }
 
-// noteSlow writes nothing once stop has returned.
+// noteSlow prints a note after slowAfter. It prints nothing once stop has returned.
 func (c *Client) noteSlow() (stop func()) {
 	written := make(chan struct{})
 	timer := time.AfterFunc(slowAfter, func() {
@@ -77,7 +77,7 @@ func (c *Client) Listening(ctx context.Context) bool {
 	return err == nil && conn.Close() == nil
 }
 
-// Holder returns a client that proves who it is with a token. config may be nil.
+// Holder returns a client that authenticates with a token. config may be nil.
 func Holder(address, token string, config *tls.Config) (*Client, error) {
 	if err := CheckURL(address); err != nil {
 		return nil, err
@@ -102,7 +102,8 @@ func CheckURL(address string) error {
 // Loopback reports whether a host is this machine, without resolving it.
 func Loopback(host string) bool { return exchange.Loopback(host) }
 
-// Call asks the plane and follows no redirect. Its errors have an exit code and a hint; those of the plane wrap an *Error.
+// Call sends the request to the plane, without following redirects. Its errors have an exit code and a hint; an error from the plane wraps
+// an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {
 	defer c.noteSlow()()
 	err = c.call(ctx, string(route), in, &out)
@@ -139,7 +140,7 @@ func (c *Client) call(ctx context.Context, path string, in, out any) error {
 	return failure.Exit()
 }
 
-// Exit gives the error its exit code.
+// Exit wraps the error with the matching exit code.
 func (e *Error) Exit() error {
 	switch status := e.Status(); {
 	case status == http.StatusBadRequest:

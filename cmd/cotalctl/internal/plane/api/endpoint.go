@@ -21,21 +21,21 @@ type Call = registration.Call
 
 // Registration asks for an instance of an endpoint, and for its credential file.
 type Registration struct {
-	Definition ep.Definition  `json:"definition"`             // without commands: as it is registered
+	Definition ep.Definition  `json:"definition"`             // if it has no commands, the registered contract is kept
 	Instance   string         `json:"instance,omitempty"`     // its name or its id
 	Owner      string         `json:"owner,omitempty"`        // an owner token, or the name of an agent
-	Params     map[string]any `json:"params,omitempty"`       // of the instance's agent
+	Params     map[string]any `json:"params,omitempty"`       // the parameters of the instance's agent
 	Revise     []string       `json:"reviseTraits,omitempty"` // the commands whose governed traits may be stripped or changed
 	Calls      []Call         `json:"calls,omitempty"`
 	Creds      bool           `json:"creds,omitempty"`
 	TTL        time.Duration  `json:"ttl,omitempty"`
 }
 
-// Registered answers a registration that is in force. The actor of its principal is the instance's id.
+// Registered is the result of a completed registration. The actor of its principal is the instance's id.
 type Registered struct {
 	Outcome
 	Name   string   `json:"name"`
-	Others []string `json:"others,omitempty"` // the instances whose credentials a changed contract has ended
+	Others []string `json:"others,omitempty"` // other instances whose credentials were revoked by a changed contract
 }
 
 // InstanceName names an instance, or all of an endpoint.
@@ -44,7 +44,7 @@ type InstanceName struct {
 	Instance string `json:"instance,omitempty"` // its name or its id
 }
 
-// InstanceOperation asks for the takeover of an instance, which may be left out if the endpoint has only one.
+// InstanceOperation asks for the takeover of an instance. The instance may be omitted if the endpoint has only one.
 type InstanceOperation struct {
 	InstanceName
 	Epoch uint64        `json:"epoch,omitempty"` // as in [Operation]
@@ -52,7 +52,7 @@ type InstanceOperation struct {
 	TTL   time.Duration `json:"ttl,omitempty"`
 }
 
-// Endpoint is what the registry says of an endpoint.
+// Endpoint describes a registered endpoint.
 type Endpoint struct {
 	Endpoint  string        `json:"endpoint"`
 	Owner     string        `json:"owner"`
@@ -70,7 +70,7 @@ type Instance struct {
 	Principal string `json:"principal"`
 	Epoch     uint64 `json:"epoch"`
 	Pending   string `json:"pending,omitempty"` // the kind of an unfinished operation
-	State     string `json:"state,omitempty"`   // as its process has last reported it at this epoch
+	State     string `json:"state,omitempty"`   // the last state that its process reported in this epoch
 }
 
 // Transfer gives a domain to an owner.

@@ -22,7 +22,7 @@ const (
 	AcceptSession Route[SessionCall, Bearer]     = "/v1/session/accept"
 )
 
-// SessionEnd tells the bearer of a session why that has ended.
+// SessionEnd tells the holder of a session's bearer why the session has ended.
 const SessionEnd Route[SessionCall, Ending] = "/v1/session/reason"
 
 // Ending has the reason of a session's end frame, or none while the session lasts.
@@ -30,7 +30,7 @@ type Ending struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// Done answers a request that is in force.
+// Done is an empty request or answer.
 type Done struct{}
 
 // SignerName names a trust anchor.

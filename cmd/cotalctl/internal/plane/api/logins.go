@@ -9,7 +9,7 @@ type LoginRevocation struct {
 	Rows []string `json:"rows,omitempty"`
 }
 
-// RevokedLogins answers a revocation that is in force.
+// RevokedLogins is the result of a completed revocation.
 type RevokedLogins struct {
 	Principal string          `json:"principal,omitempty"`
 	Rows      map[string]bool `json:"rows"` // by key: whether it was active before

@@ -5,7 +5,7 @@ import (
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
-// Routes of the manager, which are served as those of the services are.
+// Routes of the manager. They are served and authenticated like those of the services.
 const (
 	SpawnAgent    Route[Spawning, Outcome]         = "/v1/manager/spawn" // only a new agent gets a file
 	SpawnedAgents Route[Done, []Principal]         = "/v1/manager/agents"
@@ -17,7 +17,7 @@ const (
 
 // Spawning asks for an agent that runs a program.
 type Spawning struct {
-	By ep.Incarnation `json:"by"` // refused unless it is the current one
+	By ep.Incarnation `json:"by"` // must be the services' current incarnation
 	Activation
 }
 
@@ -32,5 +32,5 @@ type Attachment struct {
 type ManagerSession struct {
 	By           ep.Incarnation `json:"by"`
 	ID           string         `json:"sessionId"`
-	CredentialID string         `json:"credentialId,omitempty"` // of the serving half, once it is accepted
+	CredentialID string         `json:"credentialId,omitempty"` // the credential of the serving half, once it is accepted
 }

@@ -24,17 +24,17 @@ const SecretPrefix = "cotal-secret:"
 // Who names a principal.
 type Who struct {
 	Name    string `json:"name"`              // ACTOR or OWNER.ACTOR
-	Subject string `json:"subject,omitempty"` // of the person who owns it, at the plane's OIDC issuer
+	Subject string `json:"subject,omitempty"` // the OIDC subject of the person who owns the principal
 }
 
-// Operation asks for a change of a principal, and for what to issue afterwards.
+// Operation asks for a change of a principal, and says which credentials to issue afterwards.
 type Operation struct {
 	Who
-	ID     string        `json:"opId,omitempty"`         // of a takeover
+	ID     string        `json:"opId,omitempty"`         // optional name of a takeover
 	UID    string        `json:"lifecycleUid,omitempty"` // if set, it must be the current one
-	Epoch  uint64        `json:"epoch,omitempty"`        // that a takeover is to end; if it has ended already, nothing is done
+	Epoch  uint64        `json:"epoch,omitempty"`        // the epoch that a takeover ends; if it has already ended, there is no new takeover
 	Creds  bool          `json:"creds,omitempty"`
-	TTL    time.Duration `json:"ttl,omitempty"` // of the credential
+	TTL    time.Duration `json:"ttl,omitempty"` // the lifetime of the credential
 	Secret bool          `json:"secret,omitempty"`
 }
 
@@ -43,14 +43,14 @@ type Grants struct {
 	Params map[string]any `json:"params,omitempty"` // of the profile agent, without owner, actor and uid
 	Views  []string       `json:"views,omitempty"`  // further profiles that its person may log in with
 
-	Program string `json:"program,omitempty"` // that the manager runs as it
+	Program string `json:"program,omitempty"` // the program that the manager runs as this principal
 }
 
 // Activation asks for a lifecycle.
 type Activation struct {
 	Operation
 	Grants
-	Calls []Call `json:"calls,omitempty"` // become capabilities, as the endpoints are registered now
+	Calls []Call `json:"calls,omitempty"` // converted to capabilities, using the endpoints' current registrations
 }
 
 // Principal is the state of an alias.
@@ -61,13 +61,13 @@ type Principal struct {
 	Epoch       uint64             `json:"epoch"`
 	Gate        string             `json:"gate"`
 	Pending     string             `json:"pending,omitempty"`  // the kind of an unfinished operation
-	Endpoint    string             `json:"endpoint,omitempty"` // that it is an instance of
-	Revoked     bool               `json:"revoked,omitempty"`  // its root credential is
+	Endpoint    string             `json:"endpoint,omitempty"` // the endpoint that it is an instance of
+	Revoked     bool               `json:"revoked,omitempty"`  // true if its root credential is revoked
 	Credentials []cotal.Credential `json:"credentials"`
 	Grants
 }
 
-// Outcome answers an operation that is in force.
+// Outcome is the result of a completed operation.
 type Outcome struct {
 	Principal Principal `json:"principal"`
 	Changed   bool      `json:"changed"`

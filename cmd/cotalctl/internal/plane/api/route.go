@@ -1,5 +1,5 @@
-// Package api is how a running authority plane is asked: JSON over HTTP, by the operator on a socket in the space's directory and by
-// holders over HTTPS. It has the routes and their client.
+// Package api has the routes of a running authority plane and their client. It is JSON over HTTP: the operator uses a socket in the space
+// directory, and holders use HTTPS. Start in route.go.
 package api
 
 import (
@@ -30,7 +30,7 @@ const (
 	Internal           = "internal"
 )
 
-// Error is the body of every answer but 200.
+// Error is the body of every answer whose status is not 200.
 type Error struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
@@ -88,7 +88,7 @@ func (route Route[In, Out]) Handle(mux *Mux, handler func(context.Context, In) (
 			w.WriteHeader(failure.Status())
 			answer = failure
 		}
-		_ = json.NewEncoder(w).Encode(answer) // fails only if the client has left
+		_ = json.NewEncoder(w).Encode(answer) // fails only if the client has disconnected
 	})
 }
 

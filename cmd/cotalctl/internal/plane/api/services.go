@@ -11,7 +11,7 @@ import (
 
 // Routes of the services: on the operator's socket, and on the exchange with the services' secret.
 const (
-	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if need be
+	JoinServices     Route[Done, Services]       = "/v1/services/join" // activates their lifecycle and registers their endpoints, if necessary
 	TakeoverServices Route[ep.Incarnation, Done] = "/v1/services/takeover"
 	LoginService     Route[ServiceLogin, Bearer] = "/v1/services/login"
 	StoreFloors      Route[Done, Floors]         = "/v1/services/floors"
@@ -21,22 +21,22 @@ const (
 // ServicesSecret is the operator's route that gives the secret of the services. It lasts as long as their lifecycle.
 const ServicesSecret Route[Done, string] = "/v1/services/secret"
 
-// ServicesSecretPrefix begins that secret.
+// ServicesSecretPrefix is the prefix of the services' secret.
 const ServicesSecretPrefix = SecretPrefix + "services:"
 
-// Services is the state of the services' lifecycle, and what a copy must know of its space.
+// Services has the state of the services' lifecycle, with the space's name and servers.
 type Services struct {
 	ep.Incarnation        // its instance is the lifecycle's UID
-	New            bool   `json:"new,omitempty"`     // this call has activated it
+	New            bool   `json:"new,omitempty"`     // true if this call activated the lifecycle
 	Pending        bool   `json:"pending,omitempty"` // a takeover is unfinished
 	Space          string `json:"space"`
 	Server         string `json:"server"`
 }
 
-// Floors are what the contract says of the stores.
+// Floors are the contract's requirements for streams and buckets.
 type Floors struct {
 	Streams      []Floor  `json:"streams"`
-	NeverDeleted []string `json:"neverDeleted"` // patterns of keys of the records
+	NeverDeleted []string `json:"neverDeleted"` // key patterns in the records bucket
 }
 
 // Floor is the declared configuration of a stream or bucket.
@@ -48,9 +48,9 @@ type Floor struct {
 	FormerRetention string          `json:"formerRetention,omitempty"`
 }
 
-// ServiceLogin asks for the bearer of a duty.
+// ServiceLogin asks for a bearer for one of the services' profiles.
 type ServiceLogin struct {
-	By    ep.Incarnation `json:"by"` // refused unless it is the current one
+	By    ep.Incarnation `json:"by"` // must be the services' current incarnation
 	Login duty.Login     `json:"login"`
 }
 
@@ -63,7 +63,7 @@ type Management struct {
 	Epoch uint64         `json:"epoch,omitempty"`
 }
 
-// What a [Management] does.
+// The values of [Management.Do].
 const DoTakeover, DoRetire = "takeover", "retire"
 
 // Manager is the [duty.Plane] of one incarnation of the services.

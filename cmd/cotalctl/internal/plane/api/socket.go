@@ -14,10 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
-// longestSocketPath fits the address of a socket on every platform.
+// longestSocketPath is a path length that fits a Unix socket address on every platform.
 const longestSocketPath = 100
 
-// SocketPath is where the plane of a space listens. Only the owner can enter the directory, and that is the authentication.
+// SocketPath returns the path of the operator's socket. File permissions are its only authentication: only the owner can enter the
+// directory.
 func SocketPath(dir, space string) string { return filepath.Join(dir, "spaces", space, "plane.sock") }
 
 // Listen opens the operator's socket. It replaces one that a killed plane has left.
@@ -32,7 +33,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	_ = os.Remove(path) // if it stays, listening fails
+	_ = os.Remove(path) // if this fails, ListenUnix reports the error
 	short, done := shorten(path)
 	defer done()
 	listener, err := net.ListenUnix("unix", &net.UnixAddr{Name: short, Net: "unix"})
@@ -47,7 +48,7 @@ func Listen(ctx context.Context, path string) (net.Listener, error) {
 	return s, nil
 }
 
-// socket removes its file while it still listens, so it never removes that of a successor.
+// socket removes its file before it stops listening, so it never removes a successor's file.
 type socket struct {
 	net.Listener
 	close func() error
@@ -61,7 +62,8 @@ func dialSocket(ctx context.Context, path string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "unix", short)
 }
 
-// shorten reaches a long path through a link in a private temporary folder, which done removes. If that fails it returns the path.
+// shorten returns a short alias for a long socket path, through a symlink in a private temporary folder that done removes. On failure it
+// returns path unchanged.
 func shorten(path string) (short string, done func()) {
 	folder, err := filepath.Abs(filepath.Dir(path))
 	if len(path) <= longestSocketPath || err != nil {
