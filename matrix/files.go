@@ -2,7 +2,6 @@ package matrix
 
 import (
 	"cmp"
-	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,81 +10,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/profiles"
 )
 
-//go:embed */*.yaml
-var embedded embed.FS
-
 const contractFile = "contract.yaml"
-
-// EmbeddedNames returns the names of the contracts that ship with the tool, sorted.
-func EmbeddedNames() []string { return slices.Clone(embeddedNames()) }
-
-// embeddedNames searches the embedded files once: an audit asks for the names with every invariant.
-var embeddedNames = sync.OnceValue(func() []string {
-	files, err := fs.Glob(embedded, "*/"+contractFile)
-	if err != nil {
-		return nil // the pattern is constant and valid
-	}
-	names := make([]string, len(files))
-	for i, f := range files {
-		names[i] = path.Dir(f)
-	}
-	return names
-})
-
-// Embedded loads a contract that ships with the tool. Positions read "<name>/rows.yaml" and "<name>/profiles/….yaml". An
-// unknown name is an error that lists the known ones; a contract with errors gives [source.Errors].
-func Embedded(name string) (*contract.Contract, error) {
-	if c, ok := decode(name); ok {
-		return c, nil
-	}
-	return fromYAML(name)
-}
-
-// fromYAML is Embedded without the encoded form.
-func fromYAML(name string) (*contract.Contract, error) {
-	b, err := embeddedBundle(name)
-	if err != nil {
-		return nil, err
-	}
-	return b.load()
-}
-
-// embeddedBundles are the parsed files of embedded contracts, by name.
-var embeddedBundles sync.Map
-
-// embeddedBundle parses the files of an embedded contract once: every overlay reads its base, and a process may load many.
-func embeddedBundle(name string) (*bundle, error) {
-	if b, ok := embeddedBundles.Load(name); ok {
-		return b.(*bundle).reporting(&source.Report{}), nil
-	}
-	b, err := parseEmbedded(name)
-	if err == nil && b.r.Err() == nil {
-		embeddedBundles.Store(name, b.reporting(nil)) // a copy: what this load reports is not the next one's
-	}
-	return b, err
-}
-
-func parseEmbedded(name string) (*bundle, error) {
-	names := EmbeddedNames()
-	if !slices.Contains(names, name) {
-		return nil, fmt.Errorf("contract %q is not embedded, want one of %s", name, strings.Join(names, ", "))
-	}
-	profileFiles, err := profiles.FS(name)
-	if err != nil {
-		return nil, fmt.Errorf("profiles of contract %s: %w", name, err)
-	}
-	b := bundle{r: &source.Report{}}
-	b.main(embedded, name, name)
-	b.profileFiles(profileFiles, ".", path.Join(name, "profiles"))
-	return &b, nil
-}
 
 // reporting is the same files for another load, whose errors go to r.
 func (b *bundle) reporting(r *source.Report) *bundle {
@@ -269,17 +199,4 @@ func reason(err error) string {
 
 func (b *bundle) fail(file, what, want string) {
 	b.r.Add(source.Error{Pos: contract.Pos{File: file, Line: 1, Col: 1}, What: what, Want: want})
-}
-
-// EmbeddedSource is where a position of a contract that ships with the tool stands in the repository of the tool, as a path below
-// its root; false where the file is of no such contract.
-func EmbeddedSource(file string) (string, bool) {
-	name, rest, ok := strings.Cut(file, "/")
-	if !ok || !slices.Contains(EmbeddedNames(), name) {
-		return "", false
-	}
-	if profile, ok := strings.CutPrefix(rest, "profiles/"); ok {
-		return path.Join("profiles", name, profile), true
-	}
-	return path.Join("matrix", name, rest), true
 }

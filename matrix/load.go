@@ -3,8 +3,6 @@ package matrix
 import (
 	"fmt"
 	"math"
-	"path"
-	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -162,87 +160,15 @@ func (l *loader) roles(n source.Node) {
 	}
 }
 
-// declared reads the name of something in known; noun is what it is ("profile").
-func declared[V any](n source.Node, known map[string]V, noun string) string {
-	name := n.Text()
-	if _, ok := known[name]; name != "" && !ok {
-		n.Fail(fmt.Sprintf("%s %q is not declared", noun, name), "", "", source.Suggest(name, contract.SortedKeys(known)))
-		return ""
-	}
-	return name
-}
-
-// declaredList reads a list of such names.
-func declaredList[V any](n source.Node, known map[string]V, noun string) []string {
-	if !n.Given() {
-		return nil
-	}
-	names := n.Strings()
-	for _, item := range n.Elements() {
-		if item.IsText() {
-			declared(item, known, noun)
-		}
-	}
-	return names
-}
-
-// id checks the name of a declaration and that it is not taken.
-func id[V any](f source.Field, known map[string]V, noun string) bool {
-	switch _, twice := known[f.Name]; {
-	case !contract.IsName(f.Name):
-		f.Key.Fail(fmt.Sprintf("%s name %q is not valid", noun, f.Name), "", "a letter, then letters, digits, '-' or '_'", "")
-		return false
-	case twice:
-		again(f.Key, fmt.Sprintf("%s %q is declared twice", noun, f.Name), "another name", declaredAt(known[f.Name]))
-		return false
-	}
-	return true
-}
-
-// again reports a second declaration; first is where the one before stands, or the zero position.
-func again(n source.Node, what, want string, first contract.Pos) {
-	hint := ""
-	if first != (contract.Pos{}) {
-		what += ", also at " + first.String()
-		if own := n.Pos().File; rootOf(first.File) != rootOf(own) {
-			hint = "an overlay adds to its base and redefines nothing"
-		}
-	}
-	n.Fail(what, "", want, hint)
-}
-
-// rootOf is the directory of a contract that a file of it stands in.
-func rootOf(file string) string { return strings.TrimSuffix(path.Dir(file), "/profiles") }
-
-// declaredAt is where a declaration stands, where that is kept.
-func declaredAt(v any) contract.Pos {
-	switch v := v.(type) {
-	case *contract.Grammar:
-		return v.Pos
-	case *contract.Record:
-		return v.Pos
-	case *contract.Kind:
-		return v.Pos
-	case *contract.Residual:
-		return v.Pos
-	case *contract.Resource:
-		return v.Pos
-	case *contract.Consumer:
-		return v.Pos
-	case *contract.Lifecycle:
-		return v.Pos
-	case *contract.Choice:
-		return v.Pos
-	case contract.Pos:
-		return v
-	}
-	return contract.Pos{}
-}
-
 // optionalFields are the entries of a map that may be left out, but not be empty.
 func optionalFields(n source.Node) []source.Field {
 	if !n.Given() {
 		return nil
 	}
 	return n.Fields()
+}
+
+// fail reports what is wrong with something that is already read.
+func (l *loader) fail(pos contract.Pos, row, what, got, want, hint string) {
+	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})
 }

@@ -63,11 +63,6 @@ func (l *loader) extend(b *bundle) {
 	})
 }
 
-// fail reports what is wrong with something that is already read.
-func (l *loader) fail(pos contract.Pos, row, what, got, want, hint string) {
-	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})
-}
-
 func (l *loader) before() before {
 	was := before{names: l.names(), derivable: map[string]bool{}, consumers: contract.SortedKeys(l.c.Consumers),
 		lifecycles: contract.SortedKeys(l.c.Lifecycles), rows: slices.Clone(l.c.Rows)}

@@ -5,12 +5,10 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
-	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // policyProfile is a profile of a policy, with what other profiles' lines must know of it.
@@ -30,14 +28,6 @@ type policyProfile struct {
 	keys     []policyRead // the parts of buckets that it reads or writes
 	inspects []string     // stores, or inspectAll
 	domains  []string     // in which it has a JetStream line; "" is the local one
-}
-
-// policyOps read one item of each operation.
-var policyOps = map[string]func(*policyProfile, source.Node){
-	"publish": (*policyProfile).publish, "request": (*policyProfile).publish, "subscribe": (*policyProfile).subscribe,
-	"serve": (*policyProfile).serve, "consume": (*policyProfile).consume, "read": (*policyProfile).read, "kv": (*policyProfile).kv,
-	"object": (*policyProfile).object, "inspect": (*policyProfile).inspect, "manage": (*policyProfile).manage,
-	"deny": (*policyProfile).deny, "rows": (*policyProfile).rawRow,
 }
 
 var policySettings = []string{"admin", "expires", "inbox", "params", "account", "connection_types", "max_payload", "max_subscriptions",
@@ -119,72 +109,4 @@ func (pr *policyProfile) declaration() source.Field {
 		}
 	}
 	return source.Field{Key: pr.key, Name: pr.name, Value: m.Build(d)}
-}
-
-// grant adds a row with one operation of the long form. at is the item of the policy that it comes from.
-func (pr *policyProfile) grant(at source.Node, op string, value any) {
-	pr.row(at, source.Object{op: value})
-}
-
-func (pr *policyProfile) row(at source.Node, row source.Object) {
-	p := pr.policy
-	row["each"] = pr.iterate(row)
-	row["id"], row["profile"] = p.rowID(pr.name+"-"+at.Name(), "profile "+pr.name), pr.name
-	p.rows = append(p.rows, policyRow{at.Build(row), at.Name()})
-}
-
-func (pr *policyProfile) publish(n source.Node) {
-	if s, ok := pr.subject(n); ok {
-		pr.grant(n, "publish", s.text)
-		if n.Name() == "request" {
-			pr.requests = append(pr.requests, s)
-		}
-	}
-}
-
-func (pr *policyProfile) subscribe(n source.Node) {
-	s, ok := pr.subject(n)
-	if !ok {
-		return
-	}
-	pr.grant(n, "subscribe", s.text)
-	isMQTT := func(n source.Node) bool { return strings.HasPrefix(strings.ToLower(textOf(n)), "mqtt") }
-	if parent, ok := strings.CutSuffix(s.text, ".>"); ok && slices.ContainsFunc(pr.m.Get("connection_types").OneOrMore(), isMQTT) {
-		pr.grant(n, "subscribe", parent) // the topic a/# subscribes to both a.> and a
-	}
-}
-
-func (pr *policyProfile) deny(n source.Node) {
-	s, ok := pr.phrase(n)
-	if !ok || !s.unreserved() {
-		return
-	}
-	if subject.Covers(subject.Pattern(s.text), "*.*.*.>") {
-		s.fail("also denies the profile's inbox and its other lines", "leave it out: what no line grants is refused")
-		return
-	}
-	pr.denies = append(pr.denies, s)
-	pr.row(n, source.Object{"effect": "deny", "publish": s.text})
-	pr.row(n, source.Object{"effect": "deny", "subscribe": s.text})
-}
-
-// rawRowKeys are the keys of a row that a profile may write below "rows".
-var rawRowKeys = []string{"publish", "subscribe", "serve", "consume", "read", "kv", "stream", "system", "api", "effect", "each", "when",
-	"cite", "waivers"}
-
-// rawRow passes a row of the long form on, with an id and the profile.
-func (pr *policyProfile) rawRow(n source.Node) {
-	if !wantMap(n, "a row", "write rows: [{api: STREAM.NAMES}]") {
-		return
-	}
-	p, m := pr.policy, n.Map(rawRowKeys...)
-	row := source.Object{"id": p.rowID(pr.name+"-row", "profile "+pr.name), "profile": pr.name}
-	for _, key := range rawRowKeys {
-		row[key] = m.Get(key)
-	}
-	p.rows = append(p.rows, policyRow{node: n.Build(row)})
-	c := m.Get("consume")
-	if st := p.stores[c.Peek("stream")]; st != nil && c.Peek("name") != "" && !m.Has("effect") {
-		p.consumers = append(p.consumers, &policyConsumer{at: c, owner: pr, store: st, name: c.Peek("name"), raw: true})
-	}
 }

@@ -83,19 +83,6 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 	}
 }
 
-// streamSubjects reads what a stream captures. One that copies other streams, or that somebody else manages, need not say.
-func (l *loader) streamSubjects(r *contract.Resource, m source.Map) {
-	if !r.Unmanaged && !m.Has("mirror") && !m.Has("sources") {
-		m.Need("subjects")
-	}
-	for _, item := range m.Get("subjects").Items() {
-		if t, ok := profiles.Template(item); ok {
-			r.Subjects = append(r.Subjects, t)
-			l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
-		}
-	}
-}
-
 // syncOf reads whether every write reaches the disk at once. It is a setting of the server, not of the stream: what the contract asks for
 // goes into the server's configuration. A stream in memory or with asynchronous writes would not be synced all the same.
 func syncOf(n source.Node, config map[string]any) string {
@@ -175,45 +162,4 @@ func (l *loader) node(n source.Node, env func() *env) contract.Node {
 		l.later(func() { l.checkNode(n, t, env()) })
 	}
 	return contract.Node{Text: &t}
-}
-
-func (l *loader) consumer(f source.Field) {
-	if !id(f, l.c.Consumers, "consumer") {
-		return
-	}
-	m := f.Value.MapRefusing(refused(consumerKeys, consumerOwn), slices.Concat(consumerOwn, writable(consumerKeys))...)
-	c := &contract.Consumer{ID: f.Name, Pos: f.Key.Pos(), Resource: declared(m.Need("stream"), l.c.Resources, "resource"),
-		Ephemeral: m.Get("ephemeral").Bool(), Standing: m.Get("standing").Bool(), Unique: l.stated(m, "unique").Text(),
-		Cite: profiles.Cite(m.Get("cite")), Start: contract.StartAll}
-	l.c.Consumers[f.Name] = c
-	if t, ok := profiles.Template(m.Need("name")); ok && !notOneToken(m.Get("name"), t, samplesOf(t)) {
-		c.Name = t
-	}
-	if t, ok := profiles.Template(m.Get("filter")); ok {
-		c.Filter = &t
-	}
-	l.consumerFilters(c, m)
-	if s := m.Get("start").OneOf(string(contract.StartAll), string(contract.StartNew), string(contract.StartAfterFrontier)); s != "" {
-		c.Start = contract.Start(s)
-	}
-	if pull := m.Get("pull"); pull.Given() && !pull.Bool() {
-		pull.Fail("push consumer", "pull: false", "pull: true", "a push consumer's deliver subject is free in the request body")
-	}
-	c.Config = settings(m, consumerKeys, noAliases)
-	c.Config["ack_policy"] = m.Need("ack").OneOf("none", "explicit", "all")
-	c.Config["deliver_policy"] = map[contract.Start]string{contract.StartAll: "all", contract.StartNew: "new",
-		contract.StartAfterFrontier: "by_start_sequence"}[c.Start]
-	completeConsumer(c.Config)
-	l.consumerReplicas(c, m)
-	if c.Standing && c.Ephemeral {
-		m.Get("standing").Fail("ephemeral consumer is standing", "", "one of ephemeral and standing", "")
-	}
-	if c.Standing {
-		l.later(func() {
-			l.checkName(m.Get("name"), c.Name, l.spaceEnv())
-			if c.Filter != nil {
-				l.checkSubject(m.Get("filter"), *c.Filter, l.spaceEnv())
-			}
-		})
-	}
 }

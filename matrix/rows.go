@@ -133,15 +133,6 @@ func (r *rowReader) place() {
 	r.row.Account = r.l.declaredAccount(r.m.Get("account"), nil)
 }
 
-// declaredTopologies reads a list of topologies of the contract.
-func (l *loader) declaredTopologies(n source.Node) []string {
-	known := map[string]*contract.Topology{}
-	for _, t := range l.c.Topologies {
-		known[t.Name] = t
-	}
-	return declaredList(n, known, "topology")
-}
-
 // applies returns the topologies in which the row stands.
 func (r *rowReader) applies() []*contract.Topology {
 	if len(r.row.Topologies) == 0 {

@@ -169,19 +169,6 @@ func (c *Contract) Topology(name string) (*Topology, bool) {
 	return nil, false
 }
 
-// Kind is a record kind of the contract: a key grammar and its rules.
-type Kind struct {
-	Name         string
-	Grammar      *Grammar // of a third party's name, which becomes one token; nil: the name is one
-	ThirdParty   bool     // registered by an overlay
-	Pos          Pos
-	Key          Template
-	Split        bool // spec and status halves
-	NeverDeleted bool
-	Readable     bool // by callers, through the read mediator
-	Cite         string
-}
-
 // Residual says in words what a compromised holder of a row can still do, and what bounds it.
 type Residual struct {
 	ID              string

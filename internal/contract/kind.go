@@ -2,6 +2,19 @@ package contract
 
 import "strings"
 
+// Kind is a record kind of the contract: a key grammar and its rules.
+type Kind struct {
+	Name         string
+	Grammar      *Grammar // of a third party's name, which becomes one token; nil: the name is one
+	ThirdParty   bool     // registered by an overlay
+	Pos          Pos
+	Key          Template
+	Split        bool // spec and status halves
+	NeverDeleted bool
+	Readable     bool // by callers, through the read mediator
+	Cite         string
+}
+
 // Tokens are the tokens of the kind's key: the name of one that is a placeholder and nothing else, in braces, or text.
 func (k *Kind) Tokens() []string {
 	var b strings.Builder

@@ -113,3 +113,13 @@ type LifecycleRecord struct {
 	Value  Node
 	Added  []string // lists of Value that rows written under an earlier edition of the contract lack
 }
+
+// KeyParam returns the name of the parameter that must be the user's public key, or "". A profile has at most one.
+func KeyParam(p *Profile) string {
+	for _, param := range p.Params {
+		if param.IsUserKey {
+			return param.Name
+		}
+	}
+	return ""
+}

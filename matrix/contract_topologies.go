@@ -119,3 +119,12 @@ func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string 
 	}
 	return name
 }
+
+// declaredTopologies reads a list of topologies of the contract.
+func (l *loader) declaredTopologies(n source.Node) []string {
+	known := map[string]*contract.Topology{}
+	for _, t := range l.c.Topologies {
+		known[t.Name] = t
+	}
+	return declaredList(n, known, "topology")
+}

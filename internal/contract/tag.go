@@ -19,13 +19,3 @@ func OwnsTag(p *Profile) bool {
 func EndsInTag(tags []string) bool {
 	return len(tags) > 1 && strings.HasPrefix(tags[len(tags)-1], Tag+":")
 }
-
-// KeyParam returns the name of the parameter that must be the user's public key, or "". A profile has at most one.
-func KeyParam(p *Profile) string {
-	for _, param := range p.Params {
-		if param.IsUserKey {
-			return param.Name
-		}
-	}
-	return ""
-}

@@ -21,15 +21,6 @@ var (
 	dateText     = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
 )
 
-// matching reads a string of a given shape.
-func matching(n source.Node, shape *regexp.Regexp, want string) string {
-	text := n.Text()
-	if text != "" && !shape.MatchString(text) {
-		n.Fail(n.Name(), fmt.Sprintf("%q", text), want, "")
-	}
-	return text
-}
-
 // header reads all of contract.yaml but records, variants and lifecycles.
 func (l *loader) header(m source.Map) {
 	l.c.Name = matching(m.Need("contract"), contractName, `a name such as "orders-v1"`)

@@ -19,20 +19,6 @@ var whyNames = []string{"cas-pinning", "data", "fencing"}
 // resourceFlags are the keys of a resource that are no stream configuration and that a setting invariant may name.
 var resourceFlags = []string{"closed", "delete", "update"}
 
-// oneOfList reads a list of words of a closed set.
-func oneOfList(n source.Node, words []string) []string {
-	if !n.Given() {
-		return nil
-	}
-	out := n.Strings()
-	for _, item := range n.Elements() {
-		if textOf(item) != "" {
-			item.OneOf(words...)
-		}
-	}
-	return out
-}
-
 func verbList(n source.Node) []string { return oneOfList(n, contract.VerbNames()) }
 
 // verbsOn checks that verbs of a whole account are not asked of resources.

@@ -85,24 +85,29 @@ func (l *loader) checkOrigin(r *contract.Resource, n source.Node) {
 	}
 }
 
-// consumerFilters reads "filters" of a standing consumer: the word all, or several subjects.
-func (l *loader) consumerFilters(c *contract.Consumer, m source.Map) {
-	n := m.Get("filters")
-	c.Unpinned = n.Given()
-	switch {
-	case !n.Given():
-	case c.Filter != nil || !c.Standing:
-		n.Fail("filters cannot be pinned to a create request", "", "standing: true, and no filter beside it", "")
-	case !n.IsList():
-		n.OneOf("all")
-	case n.Len() < 2:
-		n.Fail("filters holds fewer than two subjects", "", "filter for one subject, filters: all for none", "")
-	default:
-		for _, item := range n.Elements() {
-			if t, ok := profiles.Template(item); ok {
-				c.Filters = append(c.Filters, t)
-				l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
-			}
+// streamSubjects reads what a stream captures. One that copies other streams, or that somebody else manages, need not say.
+func (l *loader) streamSubjects(r *contract.Resource, m source.Map) {
+	if !r.Unmanaged && !m.Has("mirror") && !m.Has("sources") {
+		m.Need("subjects")
+	}
+	for _, item := range m.Get("subjects").Items() {
+		if t, ok := profiles.Template(item); ok {
+			r.Subjects = append(r.Subjects, t)
+			l.later(func() { l.checkSubject(item, t, l.spaceEnv()) })
 		}
+	}
+}
+
+// formerRetention reads the retention that a stream keeps if it was made with it.
+func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
+	if !n.Given() {
+		return
+	}
+	key, _ := keyNamed(streamKeys, "retention")
+	switch r.FormerRetention = n.OneOf(key.Enum...); {
+	case l.overlay:
+		n.Fail(`key "former-retention" may not be set`, "", "", "in an overlay it would change the replicas of the base's consumers")
+	case r.FormerRetention == r.Config["retention"]:
+		n.Fail("former-retention is the stream's retention", "", "another one", "leave it out")
 	}
 }
