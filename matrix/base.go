@@ -3,7 +3,6 @@ package matrix
 import (
 	_ "embed"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -52,7 +51,7 @@ func (l *loader) baseParts(n source.Node) {
 	usual := []string{partInbox, partUserInfo, partDuties, partResiduals}
 	switch {
 	case n.IsList():
-		l.parts = verbs(n, append(usual, partConnID))
+		l.parts = oneOfList(n, append(usual, partConnID))
 	case n.Given() && !n.IsBool():
 		n.Wrong("true, or a list such as [inbox, duties]")
 	case n.Bool():
@@ -76,11 +75,11 @@ func (l *loader) addBase() {
 	l.baseResiduals()
 }
 
-var notInRowID = regexp.MustCompile(`[^A-Z0-9]+`)
+var notInRowID = lazyRegexp(`[^A-Z0-9]+`)
 
 // addRow adds a row of the base. Its id is made from name, with a number where that id is taken.
 func (l *loader) addRow(name string, at contract.Pos, holders []string, op contract.Op) *contract.Row {
-	stem := "BASE-" + strings.Trim(notInRowID.ReplaceAllString(strings.ToUpper(name), "-"), "-")
+	stem := "BASE-" + strings.Trim(notInRowID().ReplaceAllString(strings.ToUpper(name), "-"), "-")
 	row := &contract.Row{ID: stem, Pos: at, Builtin: true, Profiles: holders, Op: op, Class: contract.ClassDirect}
 	for n := 2; l.rowAt[row.ID] != (contract.Pos{}); n++ {
 		row.ID = fmt.Sprintf("%s-%d", stem, n)

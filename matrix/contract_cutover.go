@@ -18,12 +18,12 @@ func (l *loader) cutover(n source.Node) {
 	for _, f := range m.Need("planes").Fields() {
 		c.Planes = append(c.Planes, contract.Plane{Name: f.Name, Subject: l.cutSubject(f.Value)})
 	}
-	for _, f := range optionalFields(m.Get("generations")) {
+	for _, f := range m.Get("generations").Fields() {
 		for _, item := range f.Value.Items() {
 			c.Generations[f.Name] = append(c.Generations[f.Name], l.cutSubject(item))
 		}
 	}
-	for _, f := range optionalFields(m.Get("notes")) {
+	for _, f := range m.Get("notes").Fields() {
 		key, others := "publish", []string{"of", "says", "stream"}
 		if f.Value.Has("subscribe") {
 			key, others = "subscribe", others[:2]

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,20 +15,20 @@ import (
 const spaceName = "space"
 
 var (
-	contractName = regexp.MustCompile(`^[a-z][a-z0-9.-]{0,63}$`)
-	versionText  = regexp.MustCompile(`^[0-9]+\.[0-9]+(\.[0-9]+)?$`)
-	dateText     = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
+	contractName = lazyRegexp(`^[a-z][a-z0-9.-]{0,63}$`)
+	versionText  = lazyRegexp(`^[0-9]+\.[0-9]+(\.[0-9]+)?$`)
+	dateText     = lazyRegexp(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
 )
 
 // header reads all of contract.yaml but records, variants and lifecycles.
 func (l *loader) header(m source.Map) {
-	l.c.Name = matching(m.Need("contract"), contractName, `a name such as "orders-v1"`)
+	l.c.Name = matching(m.Need("contract"), contractName(), `a name such as "orders-v1"`)
 	l.types.Strict, l.defaultInbox = m.Get("strict").Bool(), m.Get("inbox")
 	l.baseParts(m.Get("base"))
 	doc := l.stated(m, "document").Map("title", "version", "date", "superseded-by")
 	l.c.Document = contract.Document{Title: cmp.Or(doc.Need("title").Text(), l.c.Name), Version: doc.Need("version").Text(),
-		Date: matching(doc.Need("date"), dateText, `a date such as "2026-01-31"`)}
-	l.c.Document.SupersededBy = matching(doc.Get("superseded-by"), contractName, `a name such as "orders-v2"`)
+		Date: matching(doc.Need("date"), dateText(), `a date such as "2026-01-31"`)}
+	l.c.Document.SupersededBy = matching(doc.Get("superseded-by"), contractName(), `a name such as "orders-v2"`)
 	l.broker(m.Get("broker"))
 	l.grammars(m.Get("grammars"))
 	l.defaultGrammar(spaceName)
@@ -57,8 +56,8 @@ func (l *loader) broker(n source.Node) {
 	keys := []string{"floor", "hardened", "max_control_line", "max_payload", "margin"}
 	broker, defaults := n.Map(keys...), l.builtin("broker").Map(keys...)
 	get := func(key string) source.Node { return cmp.Or(broker.Get(key), defaults.Get(key)) }
-	l.c.Broker = contract.Broker{Floor: matching(get("floor"), versionText, `a version such as "2.12"`),
-		Hardened:       matching(get("hardened"), versionText, `a version such as "2.15.3"`),
+	l.c.Broker = contract.Broker{Floor: matching(get("floor"), versionText(), `a version such as "2.12"`),
+		Hardened:       matching(get("hardened"), versionText(), `a version such as "2.15.3"`),
 		MaxControlLine: int(get("max_control_line").Int(512, math.MaxInt32)), Margin: contract.DefaultMargin}
 	if n := broker.Get("margin"); n.Given() {
 		l.c.Broker.Margin = int(n.Int(0, math.MaxInt32))
@@ -96,9 +95,6 @@ func (l *loader) grammars(n source.Node) {
 
 // symbols reads the subject prefixes; each may name the space and the ones before it.
 func (l *loader) symbols(n source.Node) {
-	if !n.Given() {
-		return
-	}
 	for _, f := range n.Fields() {
 		if f.Name == spaceName {
 			f.Key.Fail(`symbol "space" would hide the space's name`, "", "another name", "")
@@ -116,9 +112,6 @@ func (l *loader) symbols(n source.Node) {
 }
 
 func (l *loader) residuals(n source.Node) {
-	if !n.Given() {
-		return
-	}
 	for _, f := range n.Fields() {
 		if id(f, l.c.Residuals, "residual") {
 			l.c.Residuals[f.Name] = l.residual(f)
@@ -130,7 +123,8 @@ func (l *loader) residual(f source.Field) *contract.Residual {
 	m := f.Value.Map("who", "can", "bound", "covers", "warn", "reaches", "deputy", "probe", "cite")
 	r := &contract.Residual{ID: f.Name, Pos: f.Key.Pos(), Who: m.Need("who").Text(), Can: m.Need("can").Text(),
 		Bound: m.Need("bound").Text(), Covers: checkCodes(m.Get("covers")), Warn: l.declaredTopologies(m.Get("warn")),
-		Deputy: deputyClasses(m.Get("deputy")), Probe: probeActions(m.Get("probe")), Cite: profiles.Cite(m.Get("cite"))}
+		Deputy: knownList(m.Get("deputy"), contract.DeputyClasses(), "deputy class"),
+		Probe:  knownList(m.Get("probe"), contract.ProbeActions(), "probe action"), Cite: profiles.Cite(m.Get("cite"))}
 	for _, item := range m.Get("reaches").Items() {
 		if t, ok := profiles.Template(item); ok {
 			r.Reaches = append(r.Reaches, t)
@@ -144,34 +138,13 @@ func (l *loader) residual(f source.Field) *contract.Residual {
 func checkCodes(n source.Node) []string {
 	var out []string
 	for _, item := range n.Items() {
-		out = append(out, matching(item, checkCode, `a code of a generic check, such as "A014"`))
+		out = append(out, matching(item, checkCode(), `a code of a generic check, such as "A014"`))
 	}
 	return out
 }
 
-// deputyClasses reads classes of bytes that a holder can have the server place.
-func deputyClasses(n source.Node) []string {
-	known := map[string]bool{}
-	for _, class := range contract.DeputyClasses() {
-		known[class] = true
-	}
-	return declaredList(n, known, "deputy class")
-}
-
-// probeActions reads what the probe does to show a residual.
-func probeActions(n source.Node) []string {
-	known := map[string]bool{}
-	for _, action := range contract.ProbeActions() {
-		known[action] = true
-	}
-	return declaredList(n, known, "probe action")
-}
-
 // choices reads the settings that a space makes when it is provisioned.
 func (l *loader) choices(n source.Node) {
-	if !n.Given() {
-		return
-	}
 	for _, f := range n.Fields() {
 		if !id(f, l.c.Settings, "setting") {
 			continue

@@ -12,9 +12,6 @@ import (
 )
 
 func (l *loader) kinds(n source.Node) {
-	if !n.Given() {
-		return
-	}
 	for _, f := range n.Fields() {
 		if !l.kindName(f) {
 			continue

@@ -10,7 +10,7 @@ import (
 
 // lifecycles reads what provisioning creates and removes for one holder of a profile.
 func (l *loader) lifecycles(n source.Node) {
-	for _, f := range optionalFields(n) {
+	for _, f := range n.Fields() {
 		if !id(f, l.c.Lifecycles, "lifecycle") {
 			continue
 		}
@@ -64,14 +64,7 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 	case c.Filter == nil && !filter.Given():
 		at.Fail(fmt.Sprintf("consumer %q has no filter of its own", c.ID), "", "filter, which the broker pins to the create", "")
 	}
-	scope := r.envs
-	prefix := fmt.Sprintf("consumer %q: ", c.ID)
-	if report(at, prefix, scope, func(e *env) []problem { return e.text(c.Name) }) {
-		l.checkName(at, c.Name, scope...)
-	}
-	if c.Filter != nil && report(at, prefix+"filter: ", scope, func(e *env) []problem { return e.text(*c.Filter) }) {
-		l.checkSubject(at, *c.Filter, scope...)
-	}
+	r.checkConsumer(at, c, true)
 	return d
 }
 

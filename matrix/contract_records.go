@@ -13,10 +13,7 @@ import (
 // records reads the typed shapes and their variants. All names are declared before the first type is read, so that the order of
 // the file does not matter.
 func (l *loader) records(n, variants source.Node) {
-	var fields []source.Field
-	if n.Given() {
-		fields = n.Fields()
-	}
+	fields := n.Fields()
 	for _, f := range fields {
 		if !id(f, l.c.Records, "record") {
 			continue
@@ -33,7 +30,7 @@ func (l *loader) records(n, variants source.Node) {
 		}
 	}
 	for _, f := range fields {
-		if r := l.c.Records[f.Name]; r != nil && holds(r, r, map[*contract.Record]bool{}) {
+		if r := l.c.Records[f.Name]; r != nil && containsRecord(r, r, map[*contract.Record]bool{}) {
 			f.Key.Fail(fmt.Sprintf("record %q holds itself", f.Name), "", "a record of finite depth", "")
 			r.Fields, r.Cases = nil, nil // so that nothing walks it without end
 		}
@@ -43,10 +40,8 @@ func (l *loader) records(n, variants source.Node) {
 			l.siblings(f.Value, r)
 		}
 	}
-	if variants.Given() {
-		for _, f := range variants.Fields() {
-			l.variant(f)
-		}
+	for _, f := range variants.Fields() {
+		l.variant(f)
 	}
 }
 
@@ -119,8 +114,8 @@ func (l *loader) needs(siblings []*contract.Param) {
 	}
 }
 
-// holds reports whether r reaches target through its fields.
-func holds(r, target *contract.Record, seen map[*contract.Record]bool) bool {
+// containsRecord reports whether r reaches target through its fields.
+func containsRecord(r, target *contract.Record, seen map[*contract.Record]bool) bool {
 	params := slices.Clone(r.Fields)
 	for _, name := range contract.SortedKeys(r.Cases) {
 		params = append(params, r.Cases[name]...)
@@ -138,7 +133,7 @@ func holds(r, target *contract.Record, seen map[*contract.Record]bool) bool {
 		}
 		if !seen[t.Record] {
 			seen[t.Record] = true
-			if holds(t.Record, target, seen) {
+			if containsRecord(t.Record, target, seen) {
 				return true
 			}
 		}

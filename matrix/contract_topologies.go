@@ -64,15 +64,19 @@ func accounts(n source.Node) []string {
 
 // accountsOf reads a list of accounts of the topology.
 func accountsOf(n source.Node, t *contract.Topology) []string {
-	if !n.Given() {
-		return nil
-	}
 	for _, item := range n.Elements() {
-		if name := textOf(item); name != "" && !slices.Contains(t.Accounts, name) {
-			item.Fail(fmt.Sprintf("account %q is not in topology %s", name, t.Name), "", "one of "+strings.Join(t.Accounts, ", "), source.Suggest(name, t.Accounts))
-		}
+		accountIn(item, t)
 	}
 	return n.Strings()
+}
+
+// accountIn reads the name of one account of the topology.
+func accountIn(n source.Node, t *contract.Topology) string {
+	name := n.Text()
+	if name != "" && !slices.Contains(t.Accounts, name) {
+		n.Fail(fmt.Sprintf("account %q is not in topology %s", name, t.Name), "", "one of "+strings.Join(t.Accounts, ", "), source.Suggest(name, t.Accounts))
+	}
+	return name
 }
 
 // places puts known resources and profiles into accounts of the topology.
@@ -85,11 +89,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 			known := slices.Concat(contract.SortedKeys(l.c.Resources), contract.SortedKeys(l.c.Profiles))
 			f.Key.Fail(fmt.Sprintf("resource or profile %q is not declared", f.Name), "", "", source.Suggest(f.Name, known))
 		}
-		account := f.Value.Text()
-		if account != "" && !slices.Contains(t.Accounts, account) {
-			f.Value.Fail(fmt.Sprintf("account %q is not in topology %s", account, t.Name), "", "one of "+strings.Join(t.Accounts, ", "), source.Suggest(account, t.Accounts))
-		}
-		t.Place[f.Name] = account
+		t.Place[f.Name] = accountIn(f.Value, t)
 	}
 	if _, rest := t.Place["*"]; place.IsMap() && !rest {
 		place.Fail(`place without "*"`, "", "an account for all that is not named", "")

@@ -2,20 +2,16 @@ package matrix
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // waivedCode is the form of the code of any finding: of a generic check, of an invariant, of a rule that a user gives.
-var waivedCode = regexp.MustCompile(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+var waivedCode = lazyRegexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 
 // waivers reads what stands beside a row, or, at the top of a contract, about a profile or resource.
 func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
-	if !n.Given() {
-		return nil
-	}
 	keys := []string{"code", "reason", "until"}
 	if top {
 		keys = append(keys, "about")
@@ -27,7 +23,7 @@ func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 		if !item.IsMap() {
 			continue
 		}
-		w := &contract.Waiver{Pos: item.Pos(), Code: matching(m.Need("code"), waivedCode, `the code of a finding, such as "A014"`),
+		w := &contract.Waiver{Pos: item.Pos(), Code: matching(m.Need("code"), waivedCode(), `the code of a finding, such as "A014"`),
 			Reason: m.Need("reason").Text()}
 		l.waiverEnd(w, m.Need("until"))
 		if top {

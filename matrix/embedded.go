@@ -120,11 +120,11 @@ func sourceOf(name string) (uint32, error) {
 	if err != nil {
 		return 0, err
 	}
-	people, err := profiles.FS(name)
+	profileFiles, err := profiles.FS(name)
 	if err != nil {
 		return 0, err
 	}
-	return checksum(rows, people)
+	return checksum(rows, profileFiles)
 }
 
 // checksum is one of the names and contents of all files of some directories. It finds a forgotten go generate. It need not stop an

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -13,7 +13,7 @@ import (
 )
 
 // fixtureName also names files.
-var fixtureName = regexp.MustCompile(`^[a-z0-9]+(-[a-z0-9]+)*$`)
+var fixtureName = lazyRegexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 
 const fixtureWant = "a file name of a-z 0-9 and single '-'"
 
@@ -28,7 +28,7 @@ func (l *loader) fixtures(n source.Node) {
 	taken := map[string]contract.Pos{}
 	name := func(m source.Map) string {
 		at := m.Need("name")
-		name := matching(at, fixtureName, fixtureWant)
+		name := matching(at, fixtureName(), fixtureWant)
 		if first, twice := taken[name]; twice && name != "" {
 			again(at, fmt.Sprintf("fixture %q is declared twice", name), "another name", first)
 		}
@@ -119,7 +119,8 @@ func jsonValue(n source.Node) any {
 		return out
 	case n.IsMap() && n.Has("repeat"):
 		m := n.Map("repeat", "times")
-		return repeat(m.Need("repeat").Text(), int(m.Need("times").Int(1, mostRepeats)))
+		text, times := m.Need("repeat").Text(), int(m.Need("times").Int(1, mostRepeats))
+		return strings.Repeat(text, min(times, mostRepeats/max(len(text), 1)))
 	case n.IsMap():
 		out := map[string]any{}
 		for _, f := range n.Entries() {
@@ -128,17 +129,6 @@ func jsonValue(n source.Node) any {
 		return out
 	}
 	return n.Text()
-}
-
-func repeat(text string, times int) string {
-	out := make([]byte, 0, min(len(text)*times, mostRepeats))
-	for range times {
-		if len(out)+len(text) > mostRepeats {
-			break
-		}
-		out = append(out, text...)
-	}
-	return string(out)
 }
 
 func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(source.Map) string) *contract.SizeTable {

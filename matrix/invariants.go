@@ -2,7 +2,6 @@ package matrix
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,8 +15,8 @@ import (
 const maxRuleToken = 2*maxSubjectTokens - 1
 
 var (
-	checkCode = regexp.MustCompile(`^A[0-9]{3}$`) // of the generic checks: no invariant may take one
-	ruleCode  = regexp.MustCompile(`^[A-Z][0-9]{3}$`)
+	checkCode = lazyRegexp(`^A[0-9]{3}$`) // of the generic checks: no invariant may take one
+	ruleCode  = lazyRegexp(`^[A-Z][0-9]{3}$`)
 )
 
 // ruleKind is what one kind of invariant needs and admits beside code, kind, title, severity, cite and topologies.
@@ -87,8 +86,8 @@ func (l *loader) invariants(files []source.Node) {
 			m := item.Map(ruleKeys(kind)...)
 			inv := &contract.Invariant{Pos: item.Pos(), Overlay: l.overlay, Kind: m.Need("kind").OneOf(contract.SortedKeys(ruleKinds)...),
 				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
-			inv.Code = matching(m.Need("code"), ruleCode, `a letter and three digits, such as "C101"`)
-			if checkCode.MatchString(inv.Code) {
+			inv.Code = matching(m.Need("code"), ruleCode(), `a letter and three digits, such as "C101"`)
+			if checkCode().MatchString(inv.Code) {
 				m.Get("code").Fail("code "+inv.Code+": A and digits are the generic checks'", "", "another letter", "take one such as C101")
 			}
 			if first, twice := l.ruleAt[inv.Code]; twice && inv.Code != "" {
@@ -122,14 +121,12 @@ func (l *loader) invariant(inv *contract.Invariant, m source.Map, k ruleKind) {
 	inv.On = declaredList(m.Get("on"), l.c.Resources, "resource")
 	l.verbsOn(inv.AllVerbs(), m)
 	inv.Class = m.Get("class").OneOf(contract.LifetimeOneShot, contract.LifetimeStanding, contract.LifetimeNone)
-	inv.Classes = deputyClasses(m.Get("classes"))
+	inv.Classes = knownList(m.Get("classes"), contract.DeputyClasses(), "deputy class")
 	inv.Max, inv.Trust = m.Get("max").Duration(), m.Get("trust").OneOf(trustNames...)
 	if inv.Class == contract.LifetimeNone && m.Get("max").Given() {
 		m.Get("max").Fail("max of the lifetime class none", "", "a class that expires", "")
 	}
-	if n := m.Get("bytes"); n.Given() {
-		inv.Bytes = int(size(n))
-	}
+	inv.Bytes = int(size(m.Get("bytes")))
 	l.tokensOf(inv, m)
 	l.queue(inv, m.Get("queue"))
 	l.ruleParts(inv, m)
@@ -148,14 +145,7 @@ func (l *loader) families(m source.Map, use famUse) []contract.Template {
 	case !many.Given() && use == needFamily:
 		m.Fail(`missing key "family"`, "", "family or families", "")
 	}
-	var out []contract.Template
-	for _, n := range items {
-		if t, ok := profiles.Template(n); ok {
-			l.checkSubject(n, t, l.spaceEnv())
-			out = append(out, t)
-		}
-	}
-	return out
+	return l.familyList(items)
 }
 
 // queue reads the queue group that is due: a token of the subject by index, or a template.

@@ -113,9 +113,6 @@ func (l *loader) declaredException(n source.Node) string {
 // within reads the families within which the profiles must stay: templates that may name what the profiles have, each alone or with a
 // queue.
 func (l *loader) within(inv *contract.Invariant, n source.Node) {
-	if !n.Given() {
-		return
-	}
 	for _, item := range n.Elements() { // none: nothing at all
 		if item.IsMap() && item.Has("verbs") {
 			inv.Within = append(inv.Within, l.withinVerbs(inv, item.Map("verbs", "on")))
@@ -229,7 +226,7 @@ func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Templat
 func (l *loader) side(n source.Node) contract.Side {
 	m := n.Map("publish", "subscribe", "verbs", "on")
 	someOf(m, []string{"publish", "subscribe", "verbs"})
-	s := contract.Side{Publish: l.familyList(m.Get("publish")), Subscribe: l.familyList(m.Get("subscribe")), Verbs: verbList(m.Get("verbs")),
+	s := contract.Side{Publish: l.familyList(m.Get("publish").Items()), Subscribe: l.familyList(m.Get("subscribe").Items()), Verbs: verbList(m.Get("verbs")),
 		On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	if m.Get("on").Given() && !m.Get("verbs").Given() {
 		m.Get("on").Fail("on without verbs", "", "verbs on these resources", "")
@@ -238,12 +235,9 @@ func (l *loader) side(n source.Node) contract.Side {
 	return s
 }
 
-func (l *loader) familyList(n source.Node) []contract.Template {
-	if !n.Given() {
-		return nil
-	}
+func (l *loader) familyList(items []source.Node) []contract.Template {
 	var out []contract.Template
-	for _, item := range n.Items() {
+	for _, item := range items {
 		if t, ok := profiles.Template(item); ok {
 			l.checkSubject(item, t, l.spaceEnv())
 			out = append(out, t)
@@ -254,9 +248,7 @@ func (l *loader) familyList(n source.Node) []contract.Template {
 
 // ruleSettings reads what a resource must be configured with, in the words of resources.yaml, and must protect.
 func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
-	if n := m.Get("protect"); n.Given() {
-		inv.Protect = protect(n)
-	}
+	inv.Protect = protect(m.Get("protect"))
 	n := m.Get("settings")
 	if !n.Given() {
 		return
@@ -276,7 +268,7 @@ func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
 	for _, key := range fixed {
 		switch v := given.Get(key); {
 		case v.Given() && key == "subjects" && v.IsList():
-			inv.Settings[key] = contract.SubjectList(l.familyList(v))
+			inv.Settings[key] = contract.SubjectList(l.familyList(v.Items()))
 		case v.Given():
 			v.OneOf("none")
 			inv.Settings[key] = nil

@@ -160,14 +160,6 @@ func (l *loader) roles(n source.Node) {
 	}
 }
 
-// optionalFields are the entries of a map that may be left out, but not be empty.
-func optionalFields(n source.Node) []source.Field {
-	if !n.Given() {
-		return nil
-	}
-	return n.Fields()
-}
-
 // fail reports what is wrong with something that is already read.
 func (l *loader) fail(pos contract.Pos, row, what, got, want, hint string) {
 	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,6 +15,7 @@ import (
 	"testing/fstest"
 
 	"github.com/google/go-cmp/cmp"
+	"github.com/rogpeppe/go-internal/txtar"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -46,8 +48,6 @@ func tmpl(t *testing.T, text string) contract.Template {
 	return out
 }
 
-func ptr[T any](v T) *T { return &v }
-
 // Every construct of a row arrives in its value.
 func TestLoadRows(t *testing.T) {
 	c := loadFull(t)
@@ -77,13 +77,13 @@ func TestLoadRows(t *testing.T) {
 			Op: contract.Op{Kind: contract.OpServe, Subject: tmpl(t, "{P}.order.>"), Queue: tmpl(t, "depot")}},
 		{ID: "KEEP-PUT", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 1, Col: 3}, Profiles: []string{"keeper"}, Class: "mediated", Cite: "§5", Unbound: "*",
 			Each: []contract.Each{{As: "half", Literals: []contract.Literal{{Text: tmpl(t, "spec")}, {Text: tmpl(t, "status")}}}},
-			Op:   contract.Op{Kind: contract.OpKV, Resource: "shelf", Verbs: []string{"put"}, Key: ptr(tmpl(t, "{kind.key}.{half}"))}},
+			Op:   contract.Op{Kind: contract.OpKV, Resource: "shelf", Verbs: []string{"put"}, Key: new(tmpl(t, "{kind.key}.{half}"))}},
 		{ID: "CLERK-DIRECT", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 6, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5",
 			Account: "back", Topologies: []string{"deep"},
-			Op: contract.Op{Kind: contract.OpRead, Resource: "GOODS", How: "direct-get", Why: "data", Key: ptr(tmpl(t, "{P}.goods.>"))}},
+			Op: contract.Op{Kind: contract.OpRead, Resource: "GOODS", How: "direct-get", Why: "data", Key: new(tmpl(t, "{P}.goods.>"))}},
 		{ID: "CLERK-TREES", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 7, Col: 3}, Profiles: []string{"clerk"}, Class: "mediated", Cite: "§5", Exception: "trees",
 			Each: []contract.Each{{As: "tree", Path: []string{"trees"}}},
-			Op:   contract.Op{Kind: contract.OpConsume, Resource: "shelf", Name: tmpl(t, "scan"), Filter: ptr(tmpl(t, "$KV.{shelf.bucket}.{tree}")), Verbs: []string{"create"}}},
+			Op:   contract.Op{Kind: contract.OpConsume, Resource: "shelf", Name: tmpl(t, "scan"), Filter: new(tmpl(t, "$KV.{shelf.bucket}.{tree}")), Verbs: []string{"create"}}},
 		{ID: "CLERK-SYS", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 9, Col: 3}, Profiles: []string{"doctor"}, Class: "mediated", Cite: "§6",
 			Op: contract.Op{Kind: contract.OpSystem, Subject: tmpl(t, "SERVER.PING.VARZ"), Verbs: []string{"request"}}},
 		{ID: "SHARE", Pos: contract.Pos{File: "c/rows-b.yaml", Line: 11, Col: 3}, Class: "mediated", Cite: "§6", Topologies: []string{"deep"},
@@ -120,7 +120,7 @@ func TestLoadResources(t *testing.T) {
 		{goods.Home, "front"},
 		{shelf.Bucket, true},
 		{shelf.Initial, []contract.Initial{{Pos: contract.Pos{File: "c/resources.yaml", Line: 8, Col: 74}, Key: tmpl(t, "=defaults"),
-			Value: contract.Node{Map: map[string]contract.Node{"retain": {Text: ptr(tmpl(t, "{retain}"))}, "where": {Text: ptr(tmpl(t, "{GOODS}"))}}}}}},
+			Value: contract.Node{Map: map[string]contract.Node{"retain": {Text: new(tmpl(t, "{retain}"))}, "where": {Text: new(tmpl(t, "{GOODS}"))}}}}}},
 		{c.Consumers["goodsD"].Start, contract.StartAfterFrontier},
 		{c.Consumers["goodsD"].Config["ack_wait"], 60 * secs},
 		{c.Consumers["goodsD"].Config["deliver_policy"], "by_start_sequence"},
@@ -164,14 +164,14 @@ func TestLoadProfilesAndRest(t *testing.T) {
 		{c.Roles, map[string]string{"provision": "clerk", "teardown": "clerk"}},
 		{c.Settings["mode"].Values, map[string]map[string]string{"local": {"retain": "long"}, "public": {"retain": "short"}}},
 		{life.Durables, []contract.LifecycleDurable{{Consumer: "goodsD"},
-			{Consumer: "dealD", Each: []contract.Each{{As: "d", Path: []string{"deals"}}}, Filter: ptr(tmpl(t, "{P}.goods.{d.site}.>")),
+			{Consumer: "dealD", Each: []contract.Each{{As: "d", Path: []string{"deals"}}}, Filter: new(tmpl(t, "{P}.goods.{d.site}.>")),
 				When: []contract.Cond{{Path: []string{"d", "whole"}, Kind: contract.CondEqual, Values: []string{"true"}}}},
-			{Consumer: "roleD", When: []contract.Cond{{Path: []string{"role"}, Kind: contract.CondPresent}}, Filter: ptr(tmpl(t, "{P}.queue.{role}")), Keep: true}}},
+			{Consumer: "roleD", When: []contract.Cond{{Path: []string{"role"}, Kind: contract.CondPresent}}, Filter: new(tmpl(t, "{P}.queue.{role}")), Keep: true}}},
 		{c.Profiles["porter"].Params[2].Also, "part"},
 		{c.Records["deal"].Fields[1].Needs, []contract.Cond{{Path: []string{"names"}, Kind: contract.CondHas, Values: []string{"stock"}}}},
 		{c.Records["deal"].Fields[1].Hint, "name the orders"},
 		{c.Records["deal"].Fields[4].Within, "orders.name"},
-		{life.Records[0].Value.Map["since"], contract.Node{Map: map[string]contract.Node{"GOODS": {Text: ptr(tmpl(t, "{frontier.GOODS}"))}}}},
+		{life.Records[0].Value.Map["since"], contract.Node{Map: map[string]contract.Node{"GOODS": {Text: new(tmpl(t, "{frontier.GOODS}"))}}}},
 		{life.Records[0].Value.Map["v"], contract.Node{Lit: int64(1)}},
 		{rule("C002").Token, 3},
 		{rule("C003").Tokens, map[int]string{3: "user"}},
@@ -364,4 +364,18 @@ func TestLoadRefusesDoubling(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", tt.file, err, tt.want)
 		}
 	}
+}
+
+// base is the contract with every construct, as a file system whose root directory is "c".
+func base(t testing.TB) fstest.MapFS {
+	t.Helper()
+	archive, err := txtar.ParseFile("testdata/full.txtar")
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := fstest.MapFS{}
+	for _, f := range archive.Files {
+		out[path.Join("c", f.Name)] = &fstest.MapFile{Data: f.Data}
+	}
+	return out
 }

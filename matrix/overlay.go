@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// before is what a base holds before its overlay is read.
-type before struct {
+// baseState records what the base declares before its overlay is read.
+type baseState struct {
 	names      map[string]bool // all names that its templates can bind, and the bare words of its rows
 	derivable  map[string]bool // placeholders of its kinds' keys
 	consumers  []string
@@ -25,18 +25,16 @@ type before struct {
 func (l *loader) extend(b *bundle) {
 	root := b.contract.Map("contract", "extends", "subjects", "topologies", "grammars", "records", "variants", "kinds", "residuals",
 		"settings", "lifecycles", "waivers")
-	was := l.before()
-	l.overlay, l.r, l.taken = true, b.r, was.names
+	base := l.baseState()
+	l.overlay, l.r, l.taken = true, b.r, base.names
 	l.types.ConnID = nil // an overlay declares all parameters of its profiles
 	l.c.Base = &contract.Base{Name: l.c.Name, Symbols: contract.SortedKeys(l.c.Symbols)}
-	l.c.Name = matching(root.Need("contract"), contractName, `a name such as "acme-v1"`)
+	l.c.Name = matching(root.Need("contract"), contractName(), `a name such as "acme-v1"`)
 	if slices.Contains(EmbeddedNames(), l.c.Name) {
 		root.Get("contract").Fail(fmt.Sprintf("contract %q ships with the tool", l.c.Name), "", "a name of the overlay's own", "")
 	}
-	l.overlayNames(root, b.resources, was)
-	if n := root.Get("grammars"); n.Given() {
-		l.grammars(n)
-	}
+	l.overlayNames(root, b.resources, base)
+	l.grammars(root.Get("grammars"))
 	l.symbols(root.Get("subjects"))
 	l.kinds(root.Get("kinds"))
 	l.residuals(root.Get("residuals"))
@@ -55,52 +53,52 @@ func (l *loader) extend(b *bundle) {
 	l.later(l.gates)
 	l.later(l.kindsApart)
 	l.later(func() {
-		l.overlayProfiles(was)
-		l.overlayResources(was)
-		l.overlayLifecycles(was)
+		l.overlayProfiles(base)
+		l.overlayResources(base)
+		l.overlayLifecycles(base)
 		l.overlayRows()
 		l.overlayAccounts()
 	})
 }
 
-func (l *loader) before() before {
-	was := before{names: l.names(), derivable: map[string]bool{}, consumers: contract.SortedKeys(l.c.Consumers),
+func (l *loader) baseState() baseState {
+	base := baseState{names: l.names(), derivable: map[string]bool{}, consumers: contract.SortedKeys(l.c.Consumers),
 		lifecycles: contract.SortedKeys(l.c.Lifecycles), rows: slices.Clone(l.c.Rows)}
 	for name := range l.c.Resources {
-		was.names[name] = true
+		base.names[name] = true
 	}
 	for name := range l.c.Symbols {
-		was.names[name] = true
+		base.names[name] = true
 	}
 	for name := range l.bound {
-		was.names[name] = true
+		base.names[name] = true
 	}
 	for _, p := range l.c.Profiles {
 		if p.Family != nil {
-			was.names[p.Family.Param] = true
+			base.names[p.Family.Param] = true
 		}
 	}
 	for _, row := range l.c.Rows {
 		for _, e := range row.Each {
-			was.names[e.As] = true
+			base.names[e.As] = true
 			for _, lit := range e.Literals {
-				was.names[lit.Text.Source] = true
+				base.names[lit.Text.Source] = true
 			}
 		}
 	}
 	for _, k := range l.c.Kinds {
 		for _, path := range k.Key.Paths() {
-			was.derivable[path[0]] = true
+			base.derivable[path[0]] = true
 		}
 	}
-	return was
+	return base
 }
 
 // overlayNames refuses the symbols and resources that a template of the base would take for something else: an optional
 // parameter that is not given, a word of an each list, a resource.
-func (l *loader) overlayNames(root source.Map, resources source.Node, was before) {
+func (l *loader) overlayNames(root source.Map, resources source.Node, base baseState) {
 	taken := func(f source.Field, noun string, same bool) {
-		if was.names[f.Name] && !same { // the same twice is reported as such
+		if base.names[f.Name] && !same { // the same twice is reported as such
 			f.Key.Fail(fmt.Sprintf("%s %q has a name that templates of %s use", noun, f.Name, l.c.Base.Name), "", "another name", "")
 		}
 	}
@@ -135,7 +133,7 @@ func entriesOf(n source.Node, key string) []source.Field {
 }
 
 // overlayProfiles checks that an overlay's profiles leave the base's templates their meaning, and can hold the rows of everybody.
-func (l *loader) overlayProfiles(was before) {
+func (l *loader) overlayProfiles(base baseState) {
 	for _, p := range contract.Sorted(l.c.Profiles) {
 		if !p.Overlay {
 			continue
@@ -148,11 +146,11 @@ func (l *loader) overlayProfiles(was before) {
 		}
 		for _, d := range p.Derive {
 			_, symbol := l.symbolAt[d.Name]
-			if symbol || l.c.Resources[d.Name] != nil || was.derivable[d.Name] {
+			if symbol || l.c.Resources[d.Name] != nil || base.derivable[d.Name] {
 				l.fail(p.Pos, "", fmt.Sprintf("profile %q derives %q, a name that templates of %s use", p.Name, d.Name, l.c.Base.Name), "", "another name", "")
 			}
 		}
-		for _, row := range was.rows {
+		for _, row := range base.rows {
 			if !slices.Contains(row.Profiles, "*") || !row.Holds(p.Name) || l.envs[p.Name] == nil {
 				continue
 			}
@@ -167,7 +165,7 @@ func (l *loader) overlayProfiles(was before) {
 // overlayResources checks that what an overlay stores is neither the base's nor anybody's replies, and that it adds no consumer to
 // a store of the base: consumer names are one namespace per stream, and a create reaches whoever has the name
 // (docs/broker-facts.md#j4).
-func (l *loader) overlayResources(was before) {
+func (l *loader) overlayResources(base baseState) {
 	for _, r := range contract.Sorted(l.c.Resources) {
 		if !r.Overlay {
 			continue
@@ -178,7 +176,7 @@ func (l *loader) overlayResources(was before) {
 	}
 	for _, c := range contract.Sorted(l.c.Consumers) {
 		r := l.c.Resources[c.Resource]
-		if r != nil && !r.Overlay && !slices.Contains(was.consumers, c.ID) {
+		if r != nil && !r.Overlay && !slices.Contains(base.consumers, c.ID) {
 			l.fail(c.Pos, "", fmt.Sprintf("consumer %q is on %s, which is of %s (%s)", c.ID, r.ID, l.c.Base.Name, r.Pos), "", "a stream or bucket of the overlay", "")
 		}
 	}
@@ -223,9 +221,9 @@ func (l *loader) spaceText(t contract.Template) string {
 
 // overlayLifecycles checks that what provisioning makes for a holder is the overlay's own: it works with a credential of the base,
 // whose rows reach further than an overlay's.
-func (l *loader) overlayLifecycles(was before) {
+func (l *loader) overlayLifecycles(base baseState) {
 	for _, c := range contract.Sorted(l.c.Lifecycles) {
-		if slices.Contains(was.lifecycles, c.Name) {
+		if slices.Contains(base.lifecycles, c.Name) {
 			continue
 		}
 		var used []string

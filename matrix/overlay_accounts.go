@@ -15,7 +15,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 	for _, t := range l.c.Topologies {
 		known[t.Name] = t
 	}
-	for _, f := range optionalFields(n) {
+	for _, f := range n.Fields() {
 		t := known[f.Name]
 		if t == nil {
 			f.Key.Fail(fmt.Sprintf("topology %q is not one of %s", f.Name, l.c.Base.Name), "", "one of "+strings.Join(contract.SortedKeys(known), ", "), source.Suggest(f.Name, contract.SortedKeys(known)))
@@ -27,9 +27,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 			switch {
 			case (r == nil || !r.Overlay) && (q == nil || !q.Overlay):
 				p.Key.Fail(fmt.Sprintf("%q is no resource or profile of the overlay", p.Name), "", "one that it declares", "the places of the base stay as they are")
-			case account != "" && !slices.Contains(t.Accounts, account):
-				p.Value.Fail(fmt.Sprintf("account %q is not in topology %s", account, t.Name), "", "one of "+strings.Join(t.Accounts, ", "), source.Suggest(account, t.Accounts))
-			case account != "":
+			case slices.Contains(t.Accounts, accountIn(p.Value, t)):
 				t.Place[p.Name] = account
 			}
 		}

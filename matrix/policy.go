@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -85,8 +84,8 @@ type policyExport struct {
 
 var (
 	policyKeys = []string{"policy", "streams", "buckets", "objects", "accounts", "exports", "inbox", "profiles", "users", "tests"}
-	policyName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,63}$`)
-	idWord     = regexp.MustCompile(`[A-Z0-9]+`)
+	policyName = lazyRegexp(`^[a-z][a-z0-9-]{0,63}$`)
+	idWord     = lazyRegexp(`[A-Z0-9]+`)
 )
 
 const policyHint = "cotalctl explain policy lists every key"
@@ -100,7 +99,7 @@ func (p *policy) read(root source.Node) {
 		return
 	}
 	p.m = root.Map(policyKeys...)
-	matching(p.m.Need("policy"), policyName, `lower-case letters, digits and '-', such as "shop"`)
+	matching(p.m.Need("policy"), policyName(), `lower-case letters, digits and '-', such as "shop"`)
 	if p.accounts = accounts(asList(p.m.Get("accounts"))); len(p.accounts) == 0 {
 		p.accounts = []string{"main"}
 	}
@@ -155,7 +154,7 @@ func (p *policy) readExport(n source.Node) {
 
 // rowID makes the next id of a series, such as WEB-KV-2. owner is what errors of the row name in place of the id.
 func (p *policy) rowID(series, owner string) string {
-	series = strings.Join(idWord.FindAllString(strings.ToUpper(series), -1), "-")
+	series = strings.Join(idWord().FindAllString(strings.ToUpper(series), -1), "-")
 	p.rowCount[series]++
 	id := fmt.Sprintf("%s-%d", series, p.rowCount[series])
 	p.rowOwner[id] = owner

@@ -3,7 +3,6 @@ package matrix
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -24,7 +23,7 @@ type policyConsumer struct {
 
 func (c *policyConsumer) perHolder() bool { return strings.Contains(c.name, "{") }
 
-var consumerName = regexp.MustCompile("^" + wordExpr + "(__" + placeholder.String() + ")*$")
+var consumerName = lazyRegexp("^" + wordExpr + "(__" + placeholderExpr + ")*$")
 
 func (pr *policyProfile) consume(n source.Node) {
 	m, stream := mapOr(n, "stream", "filter", "consumer", "create")
@@ -73,10 +72,10 @@ func (c *policyConsumer) longForm() source.Object {
 func (c *policyConsumer) readName(n source.Node) bool {
 	written := phraseText(n)
 	c.name = cmp.Or(written, c.owner.name)
-	if !consumerName.MatchString(c.name) || len(written) > 2*maxWordBytes {
+	if !consumerName().MatchString(c.name) || len(written) > 2*maxWordBytes {
 		return phrase{at: n, text: written}.fail("is not a valid name", "use "+wordRule+`; placeholders follow as in "worker__{id}"`)
 	}
-	for _, text := range placeholder.FindAllString(strings.Join(c.filters, " "), -1) {
+	for _, text := range placeholder().FindAllString(strings.Join(c.filters, " "), -1) {
 		if !strings.Contains(c.name, text) {
 			c.name += "__" + text
 		}
@@ -85,7 +84,7 @@ func (c *policyConsumer) readName(n source.Node) bool {
 		return phrase{at: n, text: written}.fail("would be shared by holders with different filters",
 			fmt.Sprintf("write consumer: %q", c.name))
 	}
-	for _, text := range placeholder.FindAllString(c.name, -1) {
+	for _, text := range placeholder().FindAllString(c.name, -1) {
 		if p := c.owner.param(c.at, strings.Trim(text, "{}")); p.kind == paramDotted || p.admits(`_/\`) {
 			c.at.Fail(text+" cannot be part of a consumer's name", "", `a parameter without '.', '_', '/' and '\'`,
 				"remove it from params, or narrow its expression")
@@ -113,7 +112,7 @@ func (c *policyConsumer) creatable() bool {
 
 // agrees refuses two items that can name the same consumer and describe it differently: each would get the messages of the other.
 func (c *policyConsumer) agrees() bool {
-	form := func(name string) string { return placeholder.ReplaceAllString(name, "{}") }
+	form := func(name string) string { return placeholder().ReplaceAllString(name, "{}") }
 	for _, o := range c.owner.policy.consumers {
 		if o.raw || o.store != c.store || form(o.name) != form(c.name) {
 			continue

@@ -30,7 +30,7 @@ func (pr *policyProfile) serve(n source.Node) {
 			askers = append(askers, s.text+".>")
 		}
 	}
-	discovery := discoverySubjects(matching(m.Get("service"), plainToken, "a name of letters, digits, '-' and '_'"))
+	discovery := discoverySubjects(matching(m.Get("service"), plainToken(), "a name of letters, digits, '-' and '_'"))
 	for _, item := range subjects.OneOrMore() {
 		if s, ok := pr.subject(item); ok {
 			pr.grant(n, "subscribe", s.text)

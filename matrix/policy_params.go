@@ -3,7 +3,6 @@ package matrix
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"regexp/syntax"
 	"slices"
 	"strconv"
@@ -22,7 +21,7 @@ const (
 	maxWordBytes = 64
 )
 
-var policyWord = regexp.MustCompile("^" + wordExpr + "$")
+var policyWord = lazyRegexp("^" + wordExpr + "$")
 
 // The kinds of a parameter; any other text is a regular expression for one token.
 const (
@@ -115,7 +114,7 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 		case source.Object:
 			each = append(each, pr.iterate(value)...)
 		case string:
-			row[key] = placeholder.ReplaceAllStringFunc(value, func(text string) string {
+			row[key] = placeholder().ReplaceAllStringFunc(value, func(text string) string {
 				name := strings.Trim(text, "{}")
 				if p := pr.params[name]; p == nil || p.kind != paramList {
 					return text

@@ -41,7 +41,7 @@ var serverWords = map[string]string{
 }
 
 func (p *policy) readProfile(f source.Field) {
-	if !contract.IsName(f.Name) || !policyWord.MatchString(f.Name) || len(f.Name) > maxWordBytes {
+	if !contract.IsName(f.Name) || !policyWord().MatchString(f.Name) || len(f.Name) > maxWordBytes {
 		f.Key.Fail(fmt.Sprintf("profile name %q is not valid", f.Name), "", "", "begin with a letter, and use at most 64 "+wordRule)
 		return
 	}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -185,7 +184,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		}
 	}
 	written := contract.Redact(name)
-	if !plainValue.MatchString(name) {
+	if !plainValue().MatchString(name) {
 		written = strconv.Quote(written)
 	}
 	if (op == "consume" || op == "read") && strings.Contains(name, ".") {
@@ -199,7 +198,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 }
 
 // plainValue is a text that needs no quotes anywhere in YAML.
-var plainValue = regexp.MustCompile(`^\w[\w.*>-]*$`)
+var plainValue = lazyRegexp(`^\w[\w.*>-]*$`)
 
 // accountInfo grants the request with which nats.js begins any use of JetStream.
 func (pr *policyProfile) accountInfo(item source.Node, domain string) {

@@ -63,7 +63,7 @@ func readPhrase(n source.Node) (phrase, bool) {
 		if !strings.ContainsAny(token, "{}") {
 			continue
 		}
-		if placeholder.FindString(token) != token {
+		if placeholder().FindString(token) != token {
 			return s, s.fail("has a placeholder that is not a whole token", "write it between dots, as in orders.{user}.new")
 		}
 		if name := strings.Trim(token, "{}"); !slices.Contains(s.params, name) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -81,18 +80,20 @@ func explainSyntax(file string, data []byte, err error) error {
 	return list
 }
 
+const placeholderExpr = `\{[A-Za-z][\w-]*\}`
+
 var (
-	placeholder = regexp.MustCompile(`\{[A-Za-z][\w-]*\}`)
+	placeholder = lazyRegexp(placeholderExpr)
 	// lexeme is a comment, a quoted text on one line, a word that may hold placeholders, or a bracket.
-	lexeme = regexp.MustCompile(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholder.String() + `|[^\s,\[\]{}])+|[\[\]{}]`)
+	lexeme = lazyRegexp(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholderExpr + `|[^\s,\[\]{}])+|[\[\]{}]`)
 )
 
 // missingQuotes finds the first word that YAML cannot read without quotes, or whose quote is not closed.
 func missingQuotes(file string, text []byte) *source.Error {
 	depth, key := 0, ""
-	for _, at := range lexeme.FindAllIndex(text, -1) {
+	for _, at := range lexeme().FindAllIndex(text, -1) {
 		word, what := string(text[at[0]:at[1]]), ""
-		switch first, name := word[0], placeholder.FindString(word); {
+		switch first, name := word[0], placeholder().FindString(word); {
 		case first == '#':
 		case word == "[" || word == "{":
 			depth++

@@ -3,7 +3,6 @@ package matrix
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,8 +14,8 @@ import (
 const maxUsers = 5000
 
 var (
-	userName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // it becomes part of a file name
-	userKey  = regexp.MustCompile(`^U[A-Z2-7]{55}$`)
+	userName = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // it becomes part of a file name
+	userKey  = lazyRegexp(`^U[A-Z2-7]{55}$`)
 )
 
 // policyUsers reads the users of a policy whose profiles are loaded. The result is not nil.
@@ -82,7 +81,7 @@ func listedUsers(n source.Node) []source.Field {
 
 func readUser(f source.Field, p *contract.Profile) contract.User {
 	u := contract.User{Pos: f.Key.Pos(), Name: p.Name + "." + f.Name, Profile: p.Name}
-	if !userName.MatchString(f.Name) || contract.Redact(f.Name) != f.Name {
+	if !userName().MatchString(f.Name) || contract.Redact(f.Name) != f.Name {
 		f.Key.Fail("the name of a user", fmt.Sprintf("%q", f.Name), "a letter or digit, then up to 63 of these or '_', '.', '-'", "")
 		return u
 	}
@@ -96,7 +95,7 @@ func readUser(f source.Field, p *contract.Profile) contract.User {
 			fmt.Sprintf("the name fills one parameter that is no list; write the others as %s: {%s: VALUE}", f.Name, missing[0]))
 	}
 	if _, isParam := u.Values["key"]; settings.Has("key") && !isParam {
-		if u.Key = settings.Get("key").Text(); !userKey.MatchString(u.Key) {
+		if u.Key = settings.Get("key").Text(); !userKey().MatchString(u.Key) {
 			settings.Get("key").Fail("user "+u.Name+": key is not a public user key", "", "56 characters that begin with U", "never write a seed here")
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -29,9 +30,6 @@ func textOf(n source.Node) string {
 
 // oneOfList reads a list of words of a closed set.
 func oneOfList(n source.Node, words []string) []string {
-	if !n.Given() {
-		return nil
-	}
 	out := n.Strings()
 	for _, item := range n.Elements() {
 		if textOf(item) != "" {
@@ -53,9 +51,6 @@ func declared[V any](n source.Node, known map[string]V, noun string) string {
 
 // declaredList reads a list of such names.
 func declaredList[V any](n source.Node, known map[string]V, noun string) []string {
-	if !n.Given() {
-		return nil
-	}
 	names := n.Strings()
 	for _, item := range n.Elements() {
 		if item.IsText() {
@@ -116,4 +111,18 @@ func declaredAt(v any) contract.Pos {
 		return v
 	}
 	return contract.Pos{}
+}
+
+// knownList is declaredList for a fixed set of words.
+func knownList(n source.Node, words []string, noun string) []string {
+	known := map[string]bool{}
+	for _, word := range words {
+		known[word] = true
+	}
+	return declaredList(n, known, noun)
+}
+
+// lazyRegexp compiles an expression on first use, so that it adds nothing to the start of a command.
+func lazyRegexp(expr string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
 }

@@ -24,30 +24,26 @@ var (
 func (l *loader) resources(n source.Node) {
 	m := n.Map("defaults", "streams", "buckets", "objects", "consumers")
 	defaults := m.Get("defaults").Map("streams", "buckets")
-	streamBase := l.base(defaults.Get("streams"), false)
-	bucketBase := l.base(defaults.Get("buckets"), true)
-	for _, f := range optionalFields(m.Get("streams")) {
+	streamBase := storeDefaults(defaults.Get("streams"), nil)
+	bucketBase := storeDefaults(defaults.Get("buckets"), bucketAliases)
+	for _, f := range m.Get("streams").Fields() {
 		l.resource(f, streamBase, kindStream)
 	}
-	for _, f := range optionalFields(m.Get("buckets")) {
+	for _, f := range m.Get("buckets").Fields() {
 		l.resource(f, bucketBase, kindBucket)
 	}
-	for _, f := range optionalFields(m.Get("objects")) {
+	for _, f := range m.Get("objects").Fields() {
 		l.resource(f, objectDefaults, kindObject)
 	}
-	for _, f := range optionalFields(m.Get("consumers")) {
+	for _, f := range m.Get("consumers").Fields() {
 		l.consumer(f)
 	}
 }
 
-// base reads the configuration that is merged under every stream or bucket.
-func (l *loader) base(n source.Node, bucket bool) map[string]any {
-	own := []string{}
-	alias := noAliases
-	if bucket {
-		own, alias = []string{"history", "ttl"}, bucketAliases
-	}
-	return settings(n.MapRefusing(refused(streamKeys, nil), slices.Concat(own, writable(streamKeys))...), streamKeys, alias)
+// storeDefaults reads the settings that apply to every stream, or every bucket, that does not state its own.
+func storeDefaults(n source.Node, aliases map[string]string) map[string]any {
+	keys := slices.Concat(contract.SortedKeys(aliases), writable(streamKeys))
+	return settings(n.MapRefusing(refused(streamKeys, nil), keys...), streamKeys, aliases)
 }
 
 func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) {
@@ -99,9 +95,6 @@ func syncOf(n source.Node, config map[string]any) string {
 }
 
 func protect(n source.Node) []string {
-	if !n.Given() {
-		return nil
-	}
 	keys := n.Strings()
 	known := make([]string, len(streamKeys))
 	for i, k := range streamKeys {
@@ -117,9 +110,6 @@ func protect(n source.Node) []string {
 
 // initial reads the records that a bucket holds from the first day. They may name the settings of the contract.
 func (l *loader) initial(n source.Node) []contract.Initial {
-	if !n.Given() {
-		return nil
-	}
 	var out []contract.Initial
 	for _, f := range n.Fields() {
 		key, err := contract.ParseTemplate(f.Name)

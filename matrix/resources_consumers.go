@@ -31,7 +31,7 @@ func (l *loader) consumer(f source.Field) {
 	if pull := m.Get("pull"); pull.Given() && !pull.Bool() {
 		pull.Fail("push consumer", "pull: false", "pull: true", "a push consumer's deliver subject is free in the request body")
 	}
-	c.Config = settings(m, consumerKeys, noAliases)
+	c.Config = settings(m, consumerKeys, nil)
 	c.Config["ack_policy"] = m.Need("ack").OneOf("none", "explicit", "all")
 	c.Config["deliver_policy"] = map[contract.Start]string{contract.StartAll: "all", contract.StartNew: "new",
 		contract.StartAfterFrontier: "by_start_sequence"}[c.Start]

@@ -3,7 +3,6 @@ package matrix
 import (
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
@@ -134,18 +133,14 @@ var consumerKeys = []ConfigKey{
 }
 
 // StreamKeys returns the JSON keys of a stream configuration in name order.
-func StreamKeys() []ConfigKey { return append([]ConfigKey(nil), streamKeys...) }
+func StreamKeys() []ConfigKey { return slices.Clone(streamKeys) }
 
 // ConsumerKeys returns the JSON keys of a consumer configuration in name order.
-func ConsumerKeys() []ConfigKey { return append([]ConfigKey(nil), consumerKeys...) }
+func ConsumerKeys() []ConfigKey { return slices.Clone(consumerKeys) }
 
-func keyNamed(table []ConfigKey, name string) (ConfigKey, bool) {
-	for _, k := range table {
-		if k.Name == name {
-			return k, true
-		}
-	}
-	return ConfigKey{}, false
+// keyNamed returns a key that the table is known to have.
+func keyNamed(table []ConfigKey, name string) ConfigKey {
+	return table[slices.IndexFunc(table, func(k ConfigKey) bool { return k.Name == name })]
 }
 
 // writable are the keys of a table that a contract may write.
@@ -165,8 +160,10 @@ func complete(cfg map[string]any, bucket bool) {
 		cfg["allow_rollup_hdrs"] = true // the server turns it on for schedules
 	}
 	if _, given := cfg["duplicate_window"]; !given {
-		age, _ := cfg["max_age"].(int64)
-		cfg["duplicate_window"] = shorter(2*minutes, age)
+		cfg["duplicate_window"] = 2 * minutes
+		if age, _ := cfg["max_age"].(int64); age > 0 {
+			cfg["duplicate_window"] = min(2*minutes, age)
+		}
 	}
 	for _, k := range streamKeys {
 		if _, given := cfg[k.Name]; given || k.Kind == KeyFixed {
@@ -177,14 +174,6 @@ func complete(cfg map[string]any, bucket bool) {
 			cfg[k.Name] = v
 		}
 	}
-}
-
-// shorter is window, or age where that is set and below it.
-func shorter(window, age int64) int64 {
-	if age > 0 && age < window {
-		return age
-	}
-	return window
 }
 
 // completeConsumer fills in the broker's defaults of a pull consumer for the keys that cfg does not hold.
@@ -201,10 +190,7 @@ func completeConsumer(cfg map[string]any) {
 }
 
 // aliases are the words of a contract for a JSON key.
-var (
-	bucketAliases = map[string]string{"history": "max_msgs_per_subject", "ttl": "max_age"}
-	noAliases     = map[string]string{}
-)
+var bucketAliases = map[string]string{"history": "max_msgs_per_subject", "ttl": "max_age"}
 
 // settings reads the configuration keys of m into a Config map; nothing else of m is touched.
 func settings(m source.Map, table []ConfigKey, aliases map[string]string) map[string]any {
@@ -223,8 +209,7 @@ func settings(m source.Map, table []ConfigKey, aliases map[string]string) map[st
 			n.Fail(fmt.Sprintf("%s and %s are the same setting", alias, name), "", "one of them", "")
 			continue
 		}
-		k, _ := keyNamed(table, name) // aliases name keys of the table
-		cfg[name] = setting(n, k)
+		cfg[name] = setting(n, keyNamed(table, name))
 	}
 	return cfg
 }
@@ -245,13 +230,13 @@ func setting(n source.Node, k ConfigKey) any {
 	return n.Text()
 }
 
-var sizeText = regexp.MustCompile(`^([1-9][0-9]{0,6})(KiB|MiB|GiB)$`)
+var sizeText = lazyRegexp(`^([1-9][0-9]{0,6})(KiB|MiB|GiB)$`)
 
 func size(n source.Node) int64 {
 	if n.IsInt() {
 		return n.Int(-1, math.MaxInt64)
 	}
-	if m := sizeText.FindStringSubmatch(textOf(n)); m != nil {
+	if m := sizeText().FindStringSubmatch(textOf(n)); m != nil {
 		v, _ := strconv.ParseInt(m[1], 10, 64) // seven digits
 		return v << map[string]uint{"KiB": 10, "MiB": 20, "GiB": 30}[m[2]]
 	}

@@ -2,7 +2,6 @@ package matrix
 
 import (
 	"fmt"
-	"regexp"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -17,31 +16,27 @@ type storeKind struct {
 }
 
 var (
-	kindStream = &storeKind{"stream", "streams", streamOwn, noAliases}
+	kindStream = &storeKind{"stream", "streams", streamOwn, nil}
 	kindBucket = &storeKind{"bucket", "buckets", bucketOwn, bucketAliases}
 	kindObject = &storeKind{"object store", "objects", objectOwn, map[string]string{"ttl": "max_age"}}
 
 	// objectDefaults are what nats.go's CreateObjectStore writes into every store.
 	objectDefaults = map[string]any{"allow_direct": true, "allow_rollup_hdrs": true, "discard": "new"}
 
-	plainToken = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
+	plainToken = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 )
 
 // asObjectStore turns a resource into the stream that backs the object store of its name.
 func asObjectStore(r *contract.Resource) {
 	name := r.Name.Source
-	around := func(before, after string) contract.Template {
-		t, _ := contract.ParseTemplate(before + name + after) // the name has been parsed
-		return t
-	}
-	r.Object, r.Name = true, around("OBJ_", "")
-	r.Subjects = []contract.Template{around("$O.", ".C.>"), around("$O.", ".M.>")}
+	r.Object, r.Name = true, joinTemplate("OBJ_", name)
+	r.Subjects = []contract.Template{joinTemplate("$O.", name, ".C.>"), joinTemplate("$O.", name, ".M.>")}
 }
 
 // ownership reads whether somebody else manages a resource, and in which JetStream domain.
 func (l *loader) ownership(r *contract.Resource, m source.Map) {
 	r.Unmanaged = m.Get("manage").Given() && !m.Get("manage").Bool()
-	r.Domain = matching(m.Get("domain"), plainToken, "the name of a JetStream domain, such as hub")
+	r.Domain = matching(m.Get("domain"), plainToken(), "the name of a JetStream domain, such as hub")
 	if r.Domain != "" && !r.Unmanaged {
 		m.Get("domain").Fail(r.ID+" is in another domain, where cotalctl creates nothing", "", "", "add manage: false")
 	}
@@ -103,8 +98,7 @@ func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
 	if !n.Given() {
 		return
 	}
-	key, _ := keyNamed(streamKeys, "retention")
-	switch r.FormerRetention = n.OneOf(key.Enum...); {
+	switch r.FormerRetention = n.OneOf(keyNamed(streamKeys, "retention").Enum...); {
 	case l.overlay:
 		n.Fail(`key "former-retention" may not be set`, "", "", "in an overlay it would change the replicas of the base's consumers")
 	case r.FormerRetention == r.Config["retention"]:

@@ -2,7 +2,6 @@ package matrix
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -11,7 +10,7 @@ import (
 )
 
 var (
-	rowID   = regexp.MustCompile(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+	rowID   = lazyRegexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 	rowKeys = slices.Concat([]string{"id", "cite", "profile", "except", "effect", "account", "topologies", "each", "when", "class", "residuals",
 		"exception", "unbound", "waivers"}, opKeys)
 )
@@ -50,7 +49,7 @@ func (l *loader) row(n source.Node) {
 
 func (r *rowReader) identity() {
 	id := r.m.Need("id")
-	r.row.ID = matching(id, rowID, "upper-case words joined by '-', such as ORDER-POST")
+	r.row.ID = matching(id, rowID(), "upper-case words joined by '-', such as ORDER-POST")
 	if first, twice := r.l.rowAt[r.row.ID]; twice {
 		again(id, "row id is used twice", "another id", first)
 	} else if r.row.ID != "" {
@@ -135,12 +134,7 @@ func (r *rowReader) place() {
 
 // applies returns the topologies in which the row stands.
 func (r *rowReader) applies() []*contract.Topology {
-	if len(r.row.Topologies) == 0 {
-		return r.l.c.Topologies
-	}
-	return slices.DeleteFunc(slices.Clone(r.l.c.Topologies), func(t *contract.Topology) bool {
-		return !slices.Contains(r.row.Topologies, t.Name)
-	})
+	return slices.DeleteFunc(slices.Clone(r.l.c.Topologies), func(t *contract.Topology) bool { return !r.row.In(t.Name) })
 }
 
 // subject reads a template that becomes a subject below a prefix.

@@ -2,7 +2,6 @@ package matrix
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -14,12 +13,8 @@ const eachForm = `"path.to.list as name" or "[A, 'text {x}'] as name"`
 
 // eaches reads the nested iterations of a row; each name is in scope of what follows.
 func (r *rowReader) eaches() {
-	n := r.m.Get("each")
-	if !n.Given() {
-		return
-	}
 	taken := map[string]bool{}
-	for _, item := range n.Items() {
+	for _, item := range r.m.Get("each").Items() {
 		text := item.Text()
 		if text == "" {
 			continue
@@ -93,7 +88,7 @@ func (e *env) element(path []string) (binding, problem) {
 	return binding{typ: b.typ.Elem}, none
 }
 
-var literal = regexp.MustCompile(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)`)
+var literal = lazyRegexp(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)`)
 
 // literals reads "[A, B, 'text {x}']": a bare word that is a resource's id is that resource, other bare words are text, quoted
 // text is a template.
@@ -106,7 +101,7 @@ func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool 
 	var resources []string
 	var texts []contract.Template
 	for rest != "" {
-		m := literal.FindStringSubmatch(rest)
+		m := literal().FindStringSubmatch(rest)
 		if m == nil {
 			n.Fail("each item", fmt.Sprintf("%q", over), eachForm, "")
 			return false

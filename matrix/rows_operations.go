@@ -63,20 +63,10 @@ func (r *rowReader) operation() {
 	}
 }
 
-func verbs(n source.Node, known []string) []string {
-	out := n.Strings()
-	for _, item := range n.Elements() {
-		if item.IsText() {
-			item.OneOf(known...)
-		}
-	}
-	return out
-}
-
 func (r *rowReader) consume(n source.Node) {
 	m := n.Map("durable", "stream", "name", "filter", "verbs", "unnamed")
 	op := &r.row.Op
-	op.Verbs = verbs(m.Need("verbs"), consumeVerbs)
+	op.Verbs = oneOfList(m.Need("verbs"), consumeVerbs)
 	if f := m.Get("filter"); f.Given() {
 		t := r.subject(f, "")
 		op.Filter = &t
@@ -98,7 +88,8 @@ func (r *rowReader) consume(n source.Node) {
 	}
 	op.Consumer = declared(durable, r.l.c.Consumers, "consumer")
 	if c := r.l.c.Consumers[op.Consumer]; c != nil {
-		r.durable(durable, c)
+		reads := func(verb string) bool { return verb == "create" || verb == "next" || verb == "ack" }
+		r.checkConsumer(durable, c, op.Filter == nil && slices.ContainsFunc(op.Verbs, reads))
 		if op.Filter == nil && !c.Unpinned {
 			r.needFilter(n, c.Filter)
 		}
@@ -126,18 +117,13 @@ func (r *rowReader) needFilter(n source.Node, filter *contract.Template) {
 	}
 }
 
-// durable checks that the templates of a declared consumer can be evaluated in every scope of the row.
-func (r *rowReader) durable(n source.Node, c *contract.Consumer) {
+// checkConsumer checks that the name of a declared consumer, and its filter if that is used, can be evaluated in every scope of the row.
+func (r *rowReader) checkConsumer(n source.Node, c *contract.Consumer, usesFilter bool) {
 	prefix := fmt.Sprintf("consumer %q: ", c.ID)
-	ok := report(n, prefix, r.envs, func(e *env) []problem { return e.text(c.Name) })
-	if ok {
+	if report(n, prefix, r.envs, func(e *env) []problem { return e.text(c.Name) }) {
 		r.l.checkName(n, c.Name, r.envs...)
 	}
-	reads := func(verb string) bool { return verb == "create" || verb == "next" || verb == "ack" }
-	if c.Filter == nil || r.row.Op.Filter != nil || !slices.ContainsFunc(r.row.Op.Verbs, reads) {
-		return
-	}
-	if report(n, prefix+"filter: ", r.envs, func(e *env) []problem { return e.text(*c.Filter) }) {
+	if usesFilter && c.Filter != nil && report(n, prefix+"filter: ", r.envs, func(e *env) []problem { return e.text(*c.Filter) }) {
 		r.l.checkSubject(n, *c.Filter, r.envs...)
 	}
 }
@@ -221,7 +207,7 @@ func (r *rowReader) stream(n source.Node) {
 	m := n.Map("stream", "bucket", "verbs")
 	op := &r.row.Op
 	op.Resource = r.target(m)
-	op.Verbs = verbs(m.Need("verbs"), streamVerbs)
+	op.Verbs = oneOfList(m.Need("verbs"), streamVerbs)
 	res := r.l.c.Resources[op.Resource]
 	if res == nil || r.row.Deny {
 		return

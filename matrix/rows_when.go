@@ -26,7 +26,7 @@ func promises(conds []contract.Cond) bool {
 // conditions reads a map of paths to tests and checks them against the types of every scope.
 func conditions(n source.Node, envs []*env) []contract.Cond {
 	var out []contract.Cond
-	for _, f := range optionalFields(n) {
+	for _, f := range n.Fields() {
 		path := strings.Split(f.Name, ".")
 		if slices.ContainsFunc(path, func(s string) bool { return !contract.IsName(s) }) {
 			f.Key.Fail("condition", fmt.Sprintf("%q", f.Name), "a path such as c.endpoint", "")

@@ -125,7 +125,7 @@ func nameOf(dir string) (string, error) {
 		return "", fmt.Errorf("contract directory: %w", err)
 	}
 	// A dot would split the name in two tokens of its subjects.
-	if base := filepath.Base(abs); contractName.MatchString(base) && !strings.Contains(base, ".") {
+	if base := filepath.Base(abs); contractName().MatchString(base) && !strings.Contains(base, ".") {
 		return base, nil
 	}
 	return "my-contract", nil

@@ -179,9 +179,6 @@ func claim(names map[string]bool, e source.Field) bool {
 }
 
 func tags(n source.Node, names map[string]bool) []string {
-	if !n.Given() {
-		return nil
-	}
 	out := n.Strings()
 	for _, item := range n.Elements() {
 		if name := item.Text(); name != "" && !names[name] {
@@ -221,9 +218,6 @@ func lifetime(n source.Node) contract.Lifetime {
 }
 
 func family(n source.Node) *contract.Family {
-	if !n.Given() {
-		return nil
-	}
 	fields := n.Fields()
 	if len(fields) > 1 {
 		n.Fail("family", fmt.Sprintf("%d parameters", len(fields)), "exactly one", "")
@@ -232,11 +226,7 @@ func family(n source.Node) *contract.Family {
 		return nil
 	}
 	m := fields[0].Value.Map("of", "where")
-	f := &contract.Family{Param: fields[0].Name, Of: m.Need("of").OneOf("kinds")}
-	if w := where(m.Get("where")); w != nil {
-		f.Where = w.Where
-	}
-	return f
+	return &contract.Family{Param: fields[0].Name, Of: m.Need("of").OneOf("kinds"), Where: Flags(m.Get("where"))}
 }
 
 // Template reads a template; false where it was not given or is not valid.

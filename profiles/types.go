@@ -2,8 +2,6 @@ package profiles
 
 import (
 	"fmt"
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 
@@ -23,8 +21,6 @@ type Scope struct {
 	Resources map[string]*contract.Resource
 	needs     map[*contract.Param]source.Node
 }
-
-func keysOf[V any](m map[string]V) iter.Seq[string] { return maps.Keys(m) }
 
 // Needs are the conditions that a boolean holds its siblings to, as written: they can be read once all types are.
 func (s *Scope) Needs(p *contract.Param) (source.Node, bool) {
@@ -108,9 +104,7 @@ func (s *Scope) form(p *contract.Param, form string, n source.Node) {
 		m = n.Map("optional", "also")
 		s.optional(p, m)
 	}
-	if also := m.Get("also"); also.Given() {
-		p.Also = also.Text()
-	}
+	p.Also = m.Get("also").Text()
 }
 
 // optional reads {optional: T}: T as it is written, but that it may be absent.
@@ -193,20 +187,9 @@ func (s *Scope) pattern(p *contract.Param, m source.Map) {
 	}
 }
 
-func whereOf(f *contract.Filter) map[string]bool {
-	if f == nil {
-		return nil
-	}
-	return f.Where
-}
-
 // own checks that the place of each named placeholder is certain in every key that has it: all before it are one token each.
 func (s *Scope) own(n source.Node, t *contract.Type) {
-	found, admitted := map[string]bool{}, Kinds(s.Kinds, whereOf(t.Within))
-	if t.Never != nil {
-		never := Kinds(s.Kinds, whereOf(t.Never))
-		admitted = slices.DeleteFunc(admitted, func(k *contract.Kind) bool { return slices.Contains(never, k) })
-	}
+	found := map[string]bool{}
 	for _, k := range contract.Sorted(s.Kinds) {
 		certain := true
 		for _, token := range k.Tokens() {
@@ -219,7 +202,7 @@ func (s *Scope) own(n source.Node, t *contract.Type) {
 			if !slices.Contains(t.Own, name) {
 				continue
 			}
-			if found[name] = true; !certain && slices.Contains(admitted, k) {
+			if found[name] = true; !certain && k.Admitted(t) {
 				n.Fail(fmt.Sprintf("own %q has no certain place in the key of kind %s", name, k.Name), fmt.Sprintf("%q", k.Key.Source),
 					"placeholders of one token each up to it, named as their grammars", "")
 			}

@@ -69,8 +69,8 @@ func forEachIf(each []contract.Each, when []contract.Cond) string {
 	if over := repeated(each); len(over) > 0 {
 		text += " for " + strings.Join(over, ", ")
 	}
-	if held := conditions(when); held != "" {
-		text += " if " + held
+	if all := conditions(when); all != "" {
+		text += " if " + all
 	}
 	return text
 }

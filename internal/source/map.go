@@ -27,7 +27,7 @@ func (n Node) Map(keys ...string) Map { return n.MapRefusing(nil, keys...) }
 // MapRefusing is Map for a mapping of which some keys are known and refused: why says for each what takes its place.
 func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 	m := Map{Node: n, fields: map[string]Node{}}
-	for _, f := range n.entries() {
+	for _, f := range n.Entries() {
 		switch reason, refused := why[f.Name]; {
 		case slices.Contains(keys, f.Name):
 			m.fields[f.Name] = f.Value
@@ -54,11 +54,8 @@ func (n Node) Fields() []Field {
 	if n.IsMap() && len(n.y.Content) == 0 {
 		n.Fail(n.label(), "an empty map", "at least one entry", "")
 	}
-	return n.entries()
+	return n.Entries()
 }
-
-// Entries is Fields for a mapping that may be empty.
-func (n Node) Entries() []Field { return n.entries() }
 
 // Has reports whether a mapping has a key, without reading anything.
 func (n Node) Has(key string) bool {
@@ -97,7 +94,8 @@ func (n Node) Len() int {
 	return 0
 }
 
-func (n Node) entries() []Field {
+// Entries is Fields for a mapping that may be empty.
+func (n Node) Entries() []Field {
 	if n.y == nil {
 		return nil
 	}

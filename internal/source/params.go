@@ -69,13 +69,13 @@ func (d *paramDecoder) value(n Node, path string) any {
 			out = append(out, d.value(item, at))
 		}
 		return out
-	case n.y.Kind == yaml.ScalarNode && n.y.ShortTag() == "!!null":
+	case n.IsNull():
 		return contract.Null{}
 	case n.IsBool():
 		return n.Bool()
 	case n.y.Kind == yaml.ScalarNode && d.isBool(path):
 		return n.Bool() // reports what to write
-	case n.y.Kind == yaml.ScalarNode && n.y.ShortTag() == "!!str" && n.y.Value == "":
+	case n.scalarOf("!!str") && n.y.Value == "":
 		return "" // the parameter's own grammar says whether it may be empty
 	}
 	return n.Text()

@@ -37,12 +37,12 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	}
 	if notUTF8 != nil { // where comments alone hold the bytes, nothing is misread
 		text = bytes.ToValidUTF8(text, []byte(string(utf8.RuneError)))
-		if doc, err := decode(text); err != nil || doc == nil || holds(doc, utf8.RuneError) {
+		if doc, err := decode(text); err != nil || doc == nil || containsRune(doc, utf8.RuneError) {
 			r.AddErr(notUTF8)
 			return Node{}
 		}
 	}
-	hidden := findUnseen(string(text))
+	hidden := findInvisibles(string(text))
 	if c := hidden.control; c != nil {
 		r.Add(Error{Pos: c.pos(file), What: fmt.Sprintf("control character %U", c.char), Want: "text", Hint: "remove it"})
 		return Node{}
@@ -69,9 +69,9 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	return Node{y: doc, file: file, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
 }
 
-// holds reports whether a character stands in any key or value.
-func holds(n *yaml.Node, r rune) bool {
-	return strings.ContainsRune(n.Value, r) || slices.ContainsFunc(n.Content, func(n *yaml.Node) bool { return holds(n, r) })
+// containsRune reports whether a character stands in any key or value.
+func containsRune(n *yaml.Node, r rune) bool {
+	return strings.ContainsRune(n.Value, r) || slices.ContainsFunc(n.Content, func(n *yaml.Node) bool { return containsRune(n, r) })
 }
 
 // isJSON reports whether a text is written as JSON is, where tabs may indent.
@@ -81,7 +81,7 @@ func isJSON(text []byte) bool {
 }
 
 // tabs reports the first tab for all of them: a file that is indented with tabs has one in every line.
-func (u unseen) tabs(file string) Error {
+func (u invisibles) tabs(file string) Error {
 	e := Error{Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
 	if u.tabbed > 1 {
 		e.What = fmt.Sprintf("tab character, the first of %d lines with one", u.tabbed)

@@ -33,17 +33,17 @@ type blank struct {
 	offset int
 }
 
-// unseen are the characters of a text that no editor shows.
-type unseen struct {
+// invisibles are the characters of a text that no editor shows.
+type invisibles struct {
 	control *blank // the first one that the YAML parser refuses, without saying where
 	tab     mark   // the first one
 	tabbed  int    // lines that hold a tab
 	blanks  []blank
 }
 
-// findUnseen reads a text once.
-func findUnseen(text string) unseen {
-	var out unseen
+// findInvisibles reads a text once.
+func findInvisibles(text string) invisibles {
+	var out invisibles
 	at, tabbed := mark{1, 1}, 0
 	for i, r := range text {
 		switch {
@@ -150,7 +150,7 @@ var within = map[string]string{
 }
 
 // cause is what to mend where a text is not YAML: a blank in the place of a space comes before the place at which the parser stops.
-func (u unseen) cause(file string, text []byte, err error) Error {
+func (u invisibles) cause(file string, text []byte, err error) Error {
 	e, ok := err.(*syntaxError)
 	if !ok {
 		return Error{Pos: At(file, nil, 0), What: "not valid YAML: " + err.Error()}
