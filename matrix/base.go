@@ -15,7 +15,7 @@ import (
 //go:embed base.yaml
 var baseText []byte
 
-// baseFile is the file name in positions of the base contract.
+// baseFile is the file name that positions in the base contract carry.
 const baseFile = "cotalctl/base.yaml"
 
 var parsedBase = sync.OnceValue(func() source.Node { return source.Parse(&source.Report{}, baseFile, baseText) })
@@ -26,7 +26,7 @@ const (
 	partUserInfo  = "user-info"
 	partDuties    = "duties"
 	partResiduals = "residuals"
-	partConnID    = "connection-id" // for contracts with an inbox row of their own, so "base: true" leaves it out
+	partConnID    = "connection-id" // not part of "base: true": it is for contracts that write their own inbox row
 )
 
 // builtin returns a top-level value of the base contract.
@@ -77,7 +77,7 @@ func (l *loader) addBase() {
 
 var notInRowID = lazyRegexp(`[^A-Z0-9]+`)
 
-// addRow adds a row of the base. Its id is made from name, with a number where that id is taken.
+// addRow adds a row of the base contract. The id is derived from name, with a number appended if that id is taken.
 func (l *loader) addRow(name string, at contract.Pos, holders []string, op contract.Op) *contract.Row {
 	stem := "BASE-" + strings.Trim(notInRowID().ReplaceAllString(strings.ToUpper(name), "-"), "-")
 	row := &contract.Row{ID: stem, Pos: at, Builtin: true, Profiles: holders, Op: op, Class: contract.ClassDirect}
@@ -88,7 +88,7 @@ func (l *loader) addRow(name string, at contract.Pos, holders []string, op contr
 	return row
 }
 
-// joinTemplate parses the concatenation of texts that are each a valid template.
+// joinTemplate concatenates valid templates and parses the result.
 func joinTemplate(texts ...string) contract.Template {
 	t, _ := contract.ParseTemplate(strings.Join(texts, ""))
 	return t

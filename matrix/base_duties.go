@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// dutyPrefix begins the names of the built-in profiles.
+// dutyPrefix is the prefix of the built-in profiles' names.
 const dutyPrefix = "cotalctl-"
 
 // duties adds a profile with its rows for each role that the contract does not fill itself.
@@ -39,7 +39,7 @@ func (l *loader) duty(role string, m source.Map) {
 	d.Builtin, d.Inbox = true, joinTemplate(subject.Inbox, "_{", profiles.ConnID, "}")
 	l.c.Profiles[d.Name], l.c.Roles[role], l.envs[d.Name] = d.Profile, d.Name, l.profileEnv(d)
 	for _, row := range l.c.Rows {
-		if slices.Contains(row.Profiles, "*") { // the author means the contract's own profiles
+		if slices.Contains(row.Profiles, "*") { // "*" means only the contract's own profiles
 			row.Except = append(row.Except, d.Name)
 		}
 	}
@@ -47,7 +47,7 @@ func (l *loader) duty(role string, m source.Map) {
 	l.rows([]source.Node{m.Get("rows")})
 	switch role {
 	case contract.RoleProvision:
-		d.Gate = l.c.Broker.MostGate() // it grows with the number of streams
+		d.Gate = l.c.Broker.MostGate() // the credential grows with the number of streams
 		l.provisionAccounts(d.Profile)
 		l.provisionStores(d.Profile)
 		l.provisionConsumers(d.Profile)
@@ -67,7 +67,7 @@ func (l *loader) storeRequest(name string, p *contract.Profile, resource, verb s
 	row.Each = []contract.Each{{As: "baseStore", Literals: []contract.Literal{{Resource: resource}}}}
 }
 
-// provisionAccounts lets the provisioner read the limits and list the streams of every account, also of one without declared streams.
+// provisionAccounts lets the provisioner read the limits and list the streams of every account, even one without declared streams.
 func (l *loader) provisionAccounts(p *contract.Profile) {
 	var all []string
 	for _, t := range l.c.Topologies {
@@ -107,7 +107,7 @@ func (l *loader) provisionStores(p *contract.Profile) {
 	}
 }
 
-// initialKey is the key of an initial record, or all keys where it depends on a setting, which a row cannot name.
+// initialKey returns the key of an initial record. It returns ">" if the key depends on a setting, because rows cannot name settings.
 func (l *loader) initialKey(key contract.Template) *contract.Template {
 	if slices.ContainsFunc(key.Paths(), func(path []string) bool { return l.bound[path[0]] != "" }) {
 		key = contract.Lit(">")

@@ -16,7 +16,7 @@ const (
 	inboxShared  = "shared"
 )
 
-// inboxChoice is the "inbox:" that applies to a profile: its own, else that of the contract.
+// inboxChoice returns the profile's "inbox:" value, or the contract's if the profile has none.
 func (l *loader) inboxChoice(d profiles.Decl) source.Node {
 	if d.InboxChoice.Given() {
 		return d.InboxChoice
@@ -40,7 +40,7 @@ func (l *loader) setInbox(d profiles.Decl) {
 	}
 }
 
-// privateInbox is _INBOX_<profile>, then each parameter that is always one literal token, in alphabetical order.
+// privateInbox returns _INBOX_<profile>, followed by each parameter that is always one literal token, in alphabetical order.
 func privateInbox(p *contract.Profile) contract.Template {
 	var names []string
 	if p.Family != nil {
@@ -68,7 +68,7 @@ func alwaysOneToken(p *contract.Param) bool {
 	return p.Type.Kind == contract.TypeEnum && !slices.ContainsFunc(p.Type.Enum, func(v string) bool { return !subject.IsToken(v) })
 }
 
-// inboxPrefix reads a prefix of the author's choice. Its first token is literal, because services may publish to all that follows it.
+// inboxPrefix reads a custom inbox prefix. The first token must be literal, because services may publish to any subject below it.
 func (l *loader) inboxPrefix(n source.Node, e *env) contract.Template {
 	t, ok := profiles.Template(n)
 	if !ok || !l.checkText(n, t, e) {

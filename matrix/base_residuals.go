@@ -8,14 +8,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// The residuals that the rows of the duties name.
+// Ids of the residuals that the built-in profiles' rows carry.
 const (
 	provisioning = "BASE-PROVISIONING"
 	seesMetadata = "BASE-METADATA"
 )
 
-// baseResiduals gives rows the residuals that no permission can remove, unless they declare the same class themselves. The base's own
-// rows always get them. A residual that no row needs is left out.
+// baseResiduals attaches to rows the residuals that no permission can remove, unless a row declares the same class itself. The base's own
+// rows always get them. A residual that no row needs is omitted.
 func (l *loader) baseResiduals() {
 	classes := map[*contract.Row][]string{}
 	for _, row := range l.c.Rows {
@@ -43,8 +43,8 @@ func (l *loader) declares(row *contract.Row, class string) bool {
 	})
 }
 
-// redirected lists the classes of answers that a holder of the row may be able to redirect. Configuring a stream and taking a snapshot
-// are not among them: whoever grants these must declare the risk.
+// redirected lists the classes of replies that a holder of the row may be able to redirect. It omits stream configuration and snapshots: a
+// contract that grants these must declare the risk itself.
 func (l *loader) redirected(row *contract.Row) []string {
 	op, store := &row.Op, l.c.Resources[row.Op.Resource]
 	kv := func(verb string) bool {
@@ -71,7 +71,7 @@ func (l *loader) redirected(row *contract.Row) []string {
 	return nil
 }
 
-// redirectable are the requests whose answers are of a class, by class.
+// redirectable maps each deputy class to the request subjects whose replies are in that class.
 var redirectable = map[string][]subject.Pattern{
 	contract.DeputyAPI:     {"$JS.API.>", "$JS.*.API.>"},
 	contract.DeputyPayload: {"$JS.API.DIRECT.GET.>", "$JS.*.API.DIRECT.GET.>"},
@@ -102,7 +102,7 @@ func publishClasses(r *contract.Resource) (classes []string) {
 	return classes
 }
 
-// storing lists the streams and buckets that may store a subject of the patterns.
+// storing lists the streams and buckets whose subjects may overlap the patterns.
 func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
 	return slices.DeleteFunc(contract.Sorted(l.c.Resources), func(r *contract.Resource) bool {
 		stored := r.Subjects
@@ -113,8 +113,8 @@ func (l *loader) storing(published []subject.Pattern) []*contract.Resource {
 	})
 }
 
-// coveringPatterns cover the subjects that a template can become in one space. A parameter may be several tokens, so it ends the
-// pattern with ">".
+// coveringPatterns returns patterns that cover every subject the template can expand to in one space. A parameter may be several tokens, so
+// the pattern ends with ">" at the first one.
 func (l *loader) coveringPatterns(t contract.Template, each []contract.Each) (out []subject.Pattern) {
 	for _, text := range l.openTexts(t, each) {
 		if known, _, open := strings.Cut(text, ">"); open {
@@ -125,7 +125,7 @@ func (l *loader) coveringPatterns(t contract.Template, each []contract.Each) (ou
 	return out
 }
 
-// openTexts writes out the symbols and literal lists of a template, with ">" for each parameter.
+// openTexts expands the symbols and literal lists of a template and puts ">" in place of each parameter.
 func (l *loader) openTexts(t contract.Template, each []contract.Each) []string {
 	texts := []string{""}
 	for _, part := range t.Parts {
@@ -135,7 +135,7 @@ func (l *loader) openTexts(t contract.Template, each []contract.Each) []string {
 		case part.Path == nil:
 			values = []string{part.Lit}
 		case name == spaceName:
-			values = []string{"x"} // as in the samples of symbols
+			values = []string{"x"} // the space name that symbolText uses
 		case l.symbolText[name] != nil:
 			values = l.symbolText[name]
 		case at >= 0:

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// cutover reads how the contract replaces an earlier one. The names under delete are checked when that one is loaded.
+// cutover reads how the contract replaces an earlier one. The names under "delete" are checked later, when the earlier contract is loaded.
 func (l *loader) cutover(n source.Node) {
 	if !n.Given() {
 		return

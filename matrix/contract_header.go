@@ -20,7 +20,7 @@ var (
 	dateText     = lazyRegexp(`^[0-9]{4}-[0-9]{2}-[0-9]{2}$`)
 )
 
-// header reads all of contract.yaml but records, variants and lifecycles.
+// header reads the sections of contract.yaml that do not depend on resources or profiles.
 func (l *loader) header(m source.Map) {
 	l.c.Name = matching(m.Need("contract"), contractName(), `a name such as "orders-v1"`)
 	l.types.Strict, l.defaultInbox = m.Get("strict").Bool(), m.Get("inbox")
@@ -43,7 +43,7 @@ func (l *loader) header(m source.Map) {
 	l.choices(m.Get("settings"))
 }
 
-// defaultGrammar declares a grammar of the base, unless the contract has its own of that name.
+// defaultGrammar adds a grammar from the base contract, unless the contract declares one of that name.
 func (l *loader) defaultGrammar(name string) *contract.Grammar {
 	if l.c.Grammars[name] == nil {
 		l.c.Grammars[name] = l.builtinGrammar(name)
@@ -51,7 +51,7 @@ func (l *loader) defaultGrammar(name string) *contract.Grammar {
 	return l.c.Grammars[name]
 }
 
-// broker reads what the contract needs of a server. The base supplies what it leaves out.
+// broker reads the contract's requirements on the server. The base contract supplies the defaults.
 func (l *loader) broker(n source.Node) {
 	keys := []string{"floor", "hardened", "max_control_line", "max_payload", "margin"}
 	broker, defaults := n.Map(keys...), l.builtin("broker").Map(keys...)
@@ -71,8 +71,8 @@ func (l *loader) broker(n source.Node) {
 	}
 }
 
-// gates refuses a policy gate that the transport would refuse first (§13.9: "the policy gate MUST be the tighter of the two"): what
-// mint writes must be able to connect.
+// gates refuses a profile's gate (its limit on JWT size) if a credential of that size could not connect. §13.9: "the policy gate MUST be
+// the tighter of the two".
 func (l *loader) gates() {
 	most := l.c.Broker.MostGate()
 	for _, p := range contract.Sorted(l.c.Profiles) {
@@ -93,7 +93,7 @@ func (l *loader) grammars(n source.Node) {
 	}
 }
 
-// symbols reads the subject prefixes; each may name the space and the ones before it.
+// symbols reads the subject prefixes. Each may use the space and earlier prefixes.
 func (l *loader) symbols(n source.Node) {
 	for _, f := range n.Fields() {
 		if f.Name == spaceName {
@@ -134,7 +134,7 @@ func (l *loader) residual(f source.Field) *contract.Residual {
 	return r
 }
 
-// checkCodes reads codes of generic audit checks. Which of them exist is for the audit to say, which a loader cannot import.
+// checkCodes reads codes of generic audit checks. It validates only their form, because the loader cannot import the audit.
 func checkCodes(n source.Node) []string {
 	var out []string
 	for _, item := range n.Items() {
@@ -143,7 +143,7 @@ func checkCodes(n source.Node) []string {
 	return out
 }
 
-// choices reads the settings that a space makes when it is provisioned.
+// choices reads the settings that are chosen when a space is provisioned.
 func (l *loader) choices(n source.Node) {
 	for _, f := range n.Fields() {
 		if !id(f, l.c.Settings, "setting") {

@@ -36,8 +36,8 @@ func (l *loader) kindName(f source.Field) bool {
 	return id(f, l.c.Kinds, "kind")
 }
 
-// kindKey checks a key grammar. Where a row leaves a placeholder of it unbound it becomes "*", so a misspelt one would widen the
-// row: each must be the name of a grammar, or of a parameter, derived name or record field somewhere in the contract.
+// kindKey checks the key template of a kind. Each placeholder must name a grammar, parameter, derived name or record field. Otherwise a
+// misspelt placeholder would stay unbound, become "*" and widen a row.
 func (l *loader) kindKey(n source.Node, key contract.Template) {
 	for _, path := range key.Paths() {
 		if name := strings.Join(path, "."); !l.names()[name] {
@@ -70,7 +70,7 @@ func (l *loader) thirdParty(n source.Node) {
 	l.c.ThirdParty = t
 }
 
-// thirdPartyName checks the name of a kind that an overlay registers: reverse-DNS, so that no two parties choose the same.
+// thirdPartyName checks that a kind registered by an overlay has a reverse-DNS name, so that two parties cannot choose the same.
 func (l *loader) thirdPartyName(f source.Field) bool {
 	t := l.c.ThirdParty
 	switch {
@@ -102,7 +102,8 @@ func fitsDotted(g *contract.Grammar, name string) bool {
 	return !slices.ContainsFunc(strings.Split(name, "."), func(label string) bool { return !g.Token.MatchString(label) })
 }
 
-// thirdPartyKind checks that the base's own families cover the kind, for no row of an overlay does, and that its keys are its own.
+// thirdPartyKind checks an overlay's kind. Its flags must match the base's rows, since an overlay's rows cannot grant it, and its key must
+// begin with its own token.
 func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) {
 	k.ThirdParty, k.Grammar = true, l.c.ThirdParty.Kinds
 	where := l.c.ThirdParty.Where
@@ -122,12 +123,12 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 	}
 }
 
-// kindsApart checks that no two kinds share a key: whoever may read, write or delete by kind would reach the other.
+// kindsApart checks that no two kinds share a key. Otherwise a grant on one kind would reach the other.
 func (l *loader) kindsApart() {
 	kinds := contract.Sorted(l.c.Kinds)
 	for i, a := range kinds {
 		for _, b := range kinds[i+1:] {
-			first, second := a, b // the second is told: a third party's, else the later one
+			first, second := a, b // the error goes to second: the overlay's kind, else the later one
 			if a.ThirdParty != b.ThirdParty && a.ThirdParty || a.ThirdParty == b.ThirdParty && b.Pos.Compare(a.Pos) < 0 {
 				first, second = b, a
 			}
@@ -149,8 +150,8 @@ func (l *loader) sharedKey(a, b *contract.Kind) (witness string, shared bool) {
 	return "", false
 }
 
-// keysOf are patterns that hold every key of a kind and its halves. A placeholder is one token where its grammar says so; what
-// else it may become is not certain, so that everything below it counts. A third party has the whole tree below its token.
+// keysOf returns patterns that cover every key of a kind, including its spec and status halves. A placeholder becomes "*" if its grammar
+// guarantees one token, and ">" otherwise. An overlay's kind owns the whole tree below its token.
 func (l *loader) keysOf(k *contract.Kind) []subject.Pattern {
 	if k.ThirdParty {
 		return []subject.Pattern{subject.Pattern(k.Token()), subject.Pattern(k.Token() + ".>")}
@@ -173,7 +174,8 @@ func (l *loader) keysOf(k *contract.Kind) []subject.Pattern {
 	return patterns(b.String())
 }
 
-// patterns is a text as a pattern: a token that holds a wildcard is one. What is no subject is reported where it stands.
+// patterns converts text to a pattern, widening each token that contains a wildcard to that wildcard. It returns nil for an invalid
+// subject, which is reported where it is declared.
 func patterns(text string) []subject.Pattern {
 	tokens := strings.Split(text, ".")
 	for i, t := range tokens {
@@ -191,7 +193,7 @@ func patterns(text string) []subject.Pattern {
 	return []subject.Pattern{p}
 }
 
-// names are all names that some template of the contract can bind.
+// names returns every name that a template of the contract can bind.
 func (l *loader) names() map[string]bool {
 	out := map[string]bool{spaceName: true}
 	add := func(params []*contract.Param) {

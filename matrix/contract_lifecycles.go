@@ -39,7 +39,7 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 	m := n.Map("consumer", "each", "when", "filter", "keep")
 	d := contract.LifecycleDurable{Consumer: declared(m.Need("consumer"), l.c.Consumers, "consumer"), Keep: m.Get("keep").Bool()}
 	if !known {
-		return d // the profile is reported
+		return d // the unknown profile was already reported
 	}
 	r := &rowReader{l: l, m: m, row: &contract.Row{}, envs: []*env{e.given(false)}}
 	r.eaches()

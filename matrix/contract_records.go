@@ -10,8 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// records reads the typed shapes and their variants. All names are declared before the first type is read, so that the order of
-// the file does not matter.
+// records reads the record types and their variants. It declares all names first, so that their order in the file does not matter.
 func (l *loader) records(n, variants source.Node) {
 	fields := n.Fields()
 	for _, f := range fields {
@@ -32,7 +31,7 @@ func (l *loader) records(n, variants source.Node) {
 	for _, f := range fields {
 		if r := l.c.Records[f.Name]; r != nil && containsRecord(r, r, map[*contract.Record]bool{}) {
 			f.Key.Fail(fmt.Sprintf("record %q holds itself", f.Name), "", "a record of finite depth", "")
-			r.Fields, r.Cases = nil, nil // so that nothing walks it without end
+			r.Fields, r.Cases = nil, nil // break the cycle, so that later walks end
 		}
 	}
 	for _, f := range fields {
@@ -75,7 +74,7 @@ func (l *loader) fields(entries []source.Field) []*contract.Param {
 	return out
 }
 
-// siblings checks what the fields of a record say of each other, once every record is read.
+// siblings checks the references between the fields of a record. It runs after all records are read.
 func (l *loader) siblings(n source.Node, r *contract.Record) {
 	all := [][]*contract.Param{r.Fields}
 	for _, name := range contract.SortedKeys(r.Cases) {
@@ -92,7 +91,7 @@ func (l *loader) siblings(n source.Node, r *contract.Record) {
 	}
 }
 
-// needs reads the conditions that booleans hold their siblings to. They see those alone.
+// needs reads the "needs" conditions of booleans. A condition may name only the boolean's siblings.
 func (l *loader) needs(siblings []*contract.Param) {
 	for _, p := range siblings {
 		n, ok := l.types.Needs(p)
@@ -106,7 +105,7 @@ func (l *loader) needs(siblings []*contract.Param) {
 		known := contract.SortedKeys(e.names)
 		for _, f := range n.Entries() {
 			if name, _, _ := strings.Cut(f.Name, "."); contract.IsName(name) && !slices.Contains(known, name) {
-				e.names[name] = binding{} // a resource of that name is not meant
+				e.names[name] = binding{} // hide a resource of the same name
 				f.Key.Fail(fmt.Sprintf("%s needs %q, which is not beside it", p.Name, name), "", "", source.Suggest(name, known))
 			}
 		}

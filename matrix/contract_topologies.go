@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// placement reads the topologies. A contract without any gets one, of its accounts or of the base's.
+// placement reads the topologies. A contract without any gets a single one, with its own accounts or the base's.
 func (l *loader) placement(topologies, names source.Node) {
 	if topologies.Given() {
 		if names.Given() {
@@ -79,7 +79,7 @@ func accountIn(n source.Node, t *contract.Topology) string {
 	return name
 }
 
-// places puts known resources and profiles into accounts of the topology.
+// places reads which account of the topology each resource and profile is in.
 func (l *loader) places(t *contract.Topology, m source.Map) {
 	place := m.Need("place")
 	for _, f := range place.Fields() {
@@ -96,7 +96,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 	}
 }
 
-// declaredAccount reads an account name that some topology has or, where in is given, that each of those topologies has.
+// declaredAccount reads an account name. At least one topology must have the account, and so must every topology listed in the argument in.
 func (l *loader) declaredAccount(n source.Node, in []*contract.Topology) string {
 	name := n.Text()
 	if name == "" || name == contract.SystemAccount {

@@ -7,10 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// waivedCode is the form of the code of any finding: of a generic check, of an invariant, of a rule that a user gives.
+// waivedCode matches the code of a generic check, an invariant or a user's rule.
 var waivedCode = lazyRegexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
 
-// waivers reads what stands beside a row, or, at the top of a contract, about a profile or resource.
+// waivers reads the waivers of a row or, if top is set, those at the top of a contract, which name a profile or resource.
 func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 	keys := []string{"code", "reason", "until"}
 	if top {
@@ -39,9 +39,9 @@ func (l *loader) waivers(n source.Node, top bool) []*contract.Waiver {
 	return out
 }
 
-// waiverEnd reads the last day. Only a superseded contract, which will not be mended, may say "never".
+// waiverEnd reads the waiver's last day. Only a superseded contract, which will not be fixed, may say "never".
 func (l *loader) waiverEnd(w *contract.Waiver, n source.Node) {
-	if w.Forever = n.Reporting(&source.Report{}).Text() == "never"; !w.Forever { // a date is no text, which is no error here
+	if w.Forever = n.Reporting(&source.Report{}).Text() == "never"; !w.Forever { // discard the error that Text reports for a date
 		w.Until = n.Date()
 	} else if l.overlay || l.c.Document.SupersededBy == "" {
 		n.Fail("until", `"never"`, "a date", "only a contract with superseded-by in its document may waive without an end")

@@ -1,6 +1,7 @@
-// Package matrix owns the contract format: it loads a contract directory (contract.yaml, resources.yaml, rows*.yaml,
-// invariants*.yaml, profiles/*.yaml), cross-checks all of it and hands out resolved Go values. It owns the embedded contracts, the
-// JSON Schema of the format and the scaffold of a new contract. It refuses every key, name, placeholder, subject and
-// configuration key that it does not know, reports all errors at once with their positions, and returns nothing on error. What a
-// row means on the broker is the business of package compile.
+// Package matrix loads policies (one file) and contracts (a directory), cross-checks them and returns Go values. It refuses unknown keys
+// and names and reports all errors at once, with positions. It also owns the embedded contracts, the JSON Schemas and the scaffolds.
+// Package compile decides what a row means on the broker.
+//
+// Start in policy.go for policies, and in policy_operations.go for publish, kv, consume and the like. Start in load.go for contracts: the
+// other files are named after the YAML file that they read.
 package matrix

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// The reference page names every key that the loader knows.
+// docs/contract-format.md names every key that the loader knows.
 func TestDocNamesEveryKey(t *testing.T) {
 	data, err := os.ReadFile("../docs/contract-format.md")
 	if err != nil {

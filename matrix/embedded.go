@@ -23,7 +23,7 @@ var embedded embed.FS
 // EmbeddedNames returns the names of the contracts that ship with the tool, sorted.
 func EmbeddedNames() []string { return slices.Clone(embeddedNames()) }
 
-// embeddedNames searches the embedded files once: an audit asks for the names with every invariant.
+// embeddedNames caches the names, because an audit asks for them with every invariant.
 var embeddedNames = sync.OnceValue(func() []string {
 	files, err := fs.Glob(embedded, "*/"+contractFile)
 	if err != nil {
@@ -36,8 +36,8 @@ var embeddedNames = sync.OnceValue(func() []string {
 	return names
 })
 
-// Embedded loads a contract that ships with the tool. Positions read "<name>/rows.yaml" and "<name>/profiles/….yaml". An
-// unknown name is an error that lists the known ones; a contract with errors gives [source.Errors].
+// Embedded loads a contract that ships with the tool. Positions read "<name>/resources.yaml" or "<name>/profiles/….yaml". The error for an
+// unknown name lists the known ones; an invalid contract gives [source.Errors].
 func Embedded(name string) (*contract.Contract, error) {
 	if c, ok := decode(name); ok {
 		return c, nil
@@ -54,7 +54,7 @@ func fromYAML(name string) (*contract.Contract, error) {
 	return b.load()
 }
 
-// embeddedBundles are the parsed files of embedded contracts, by name.
+// embeddedBundles caches the parsed files of embedded contracts by name.
 var embeddedBundles sync.Map
 
 // embeddedBundle parses the files of an embedded contract once: every overlay reads its base, and a process may load many.
@@ -64,7 +64,7 @@ func embeddedBundle(name string) (*bundle, error) {
 	}
 	b, err := parseEmbedded(name)
 	if err == nil && b.r.Err() == nil {
-		embeddedBundles.Store(name, b.reporting(nil)) // a copy: what this load reports is not the next one's
+		embeddedBundles.Store(name, b.reporting(nil)) // store a copy, so that this load's errors do not reach the next load
 	}
 	return b, err
 }
@@ -84,8 +84,8 @@ func parseEmbedded(name string) (*bundle, error) {
 	return &b, nil
 }
 
-// EmbeddedSource is where a position of a contract that ships with the tool stands in the repository of the tool, as a path below
-// its root; false where the file is of no such contract.
+// EmbeddedSource maps the file name in a position of an embedded contract to its path in this repository. It returns false for any other
+// file.
 func EmbeddedSource(file string) (string, bool) {
 	name, rest, ok := strings.Cut(file, "/")
 	if !ok || !slices.Contains(EmbeddedNames(), name) {
@@ -97,15 +97,15 @@ func EmbeddedSource(file string) (string, bool) {
 	return path.Join("matrix", name, rest), true
 }
 
-// To parse and check the YAML of a contract takes longer than most commands do. So every contract that ships with the tool is also
-// kept as the values that its YAML gives. The YAML stays the source: values that were made of other YAML are not used.
+// Parsing and checking a contract's YAML takes longer than most commands, so contracts.bin holds every embedded contract already loaded.
+// The YAML remains the source: an entry is ignored if the YAML has changed since.
 
 //go:generate go test . -count=1 -run ^TestEncoded$ -update
 
 //go:embed contracts.bin
 var encoded string
 
-// decode returns an embedded contract without reading its YAML; false where its encoded form is missing or out of date.
+// decode returns an embedded contract from contracts.bin, or false if the entry is missing or out of date.
 func decode(name string) (*contract.Contract, bool) {
 	source, err := sourceOf(name)
 	if err != nil {
@@ -114,7 +114,7 @@ func decode(name string) (*contract.Contract, bool) {
 	return codec.Decode(encoded, source)
 }
 
-// sourceOf is the checksum of the YAML of an embedded contract.
+// sourceOf returns the checksum of an embedded contract's YAML.
 func sourceOf(name string) (uint32, error) {
 	rows, err := fs.Sub(embedded, name)
 	if err != nil {
@@ -127,8 +127,8 @@ func sourceOf(name string) (uint32, error) {
 	return checksum(rows, profileFiles)
 }
 
-// checksum is one of the names and contents of all files of some directories. It finds a forgotten go generate. It need not stop an
-// attacker: whoever can change these files can change the program.
+// checksum covers the names and contents of all files in dirs. It detects a forgotten go generate. It need not resist an attacker, who
+// could as well change the program.
 func checksum(dirs ...fs.FS) (uint32, error) {
 	sum, block := crc32.New(crc32.MakeTable(crc32.Castagnoli)), make([]byte, 4<<10)
 	for _, dir := range dirs {

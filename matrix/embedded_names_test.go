@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// words are all texts of up to three characters that hold a letter, a digit and both separators, and a few long ones for the
-// grammars that admit no short text.
+// words returns all strings of up to three characters from an alphabet of a letter, a digit and both separators. It adds a few long strings
+// for grammars that admit no short one.
 func words() []string {
 	level, out := []string{""}, []string{}
 	for range 3 {
@@ -29,7 +29,7 @@ func words() []string {
 		"U"+strings.Repeat("A", 55), "U"+strings.Repeat("B", 55))
 }
 
-// candidates are texts of a grammar as they stand in a name.
+// candidates returns values of a grammar in the form that they take inside a name.
 func candidates(g *contract.Grammar) []string {
 	fit := slices.DeleteFunc(words(), func(w string) bool { return !g.Token.MatchString(w) })
 	if !g.Dotted {
@@ -50,7 +50,7 @@ func candidates(g *contract.Grammar) []string {
 	return out
 }
 
-// placeholderGrammar finds the grammar of a placeholder by its last name: of a grammar, a parameter or a record's field.
+// placeholderGrammar finds a placeholder's grammar by the last element of its path, which names a grammar, a parameter or a record field.
 func placeholderGrammar(c *contract.Contract, path []string) *contract.Grammar {
 	name := path[len(path)-1]
 	if g, ok := c.Grammars[name]; ok {
@@ -74,7 +74,7 @@ func placeholderGrammar(c *contract.Contract, path []string) *contract.Grammar {
 	return nil
 }
 
-// literalsOf are the texts that rows on a declared consumer iterate under a name.
+// literalsOf returns the literals that rows on a declared consumer bind to name with "each".
 func literalsOf(c *contract.Contract, name string) (texts []string) {
 	for _, row := range c.Rows {
 		for _, e := range row.Each {
@@ -126,8 +126,8 @@ func namesOf(t *testing.T, c *contract.Contract, parts []contract.Part, name, tu
 	}
 }
 
-// TestConsumerNamesAreInjective: no two tuples of a shipped consumer-name grammar give one name, over all short values that hold
-// every separator. An endpoint's dotted form and its token form are one endpoint, so that a tuple is compared in token form.
+// No two tuples of values give the same consumer name in a shipped contract. The test tries all short values with every separator. Tuples
+// are compared in token form, because an endpoint's dotted form and token form mean the same endpoint.
 func TestConsumerNamesAreInjective(t *testing.T) {
 	tried := 0
 	contracts := []*contract.Contract{}
@@ -158,8 +158,8 @@ func TestConsumerNamesAreInjective(t *testing.T) {
 	}
 }
 
-// TestThirdPartyTokens: two names of third parties' kinds never become one token, none becomes the name of a kind that ships, and
-// so no name of one lies in the key tree, the durable or the ingress of another.
+// Two third-party kind names never map to the same token, or to the name of a shipped kind. So one kind cannot reach another's keys,
+// durable or ingress subject.
 func TestThirdPartyTokens(t *testing.T) {
 	c, err := Embedded("cotal-v0.5")
 	if err != nil {
@@ -172,7 +172,7 @@ func TestThirdPartyTokens(t *testing.T) {
 	}).Filter(func(name string) bool { return fitsDotted(g, name) })
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := name.Draw(t, "a"), name.Draw(t, "b")
-		if rapid.Bool().Draw(t, "near") { // the same letters with the labels cut elsewhere
+		if rapid.Bool().Draw(t, "near") { // same letters, split into other labels
 			b = strings.Replace(strings.Replace(a, ".", "-", 1), "-", ".", rapid.IntRange(0, 1).Draw(t, "cut"))
 		}
 		first, second := &contract.Kind{Name: a, Grammar: g, ThirdParty: true}, &contract.Kind{Name: b, Grammar: g, ThirdParty: true}

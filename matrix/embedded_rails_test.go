@@ -8,8 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// TestCoreRailsAreNotCaptured: requests, replies and session frames are core messages that no declared stream or bucket may store,
-// beside a control that is captured.
+// No stream or bucket stores requests, replies or session frames. Events, which are stored, serve as the control.
 func TestCoreRailsAreNotCaptured(t *testing.T) {
 	c, err := Embedded("cotal-v0.5")
 	if err != nil {

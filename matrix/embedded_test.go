@@ -14,14 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// diffContracts compares everything, positions included; of an expression its text.
+// diffContracts compares all fields, including positions. Regular expressions are compared by their text.
 func diffContracts(want, got *contract.Contract) string {
 	return cmp.Diff(want, got, cmp.Comparer(func(a, b *regexp.Regexp) bool {
 		return a == b || a != nil && b != nil && a.String() == b.String()
 	}))
 }
 
-// TestEncoded: the encoded form of every embedded contract is up to date, is used, and is what the YAML gives.
+// contracts.bin is up to date for every embedded contract, is used, and decodes to the same values as the YAML.
 func TestEncoded(t *testing.T) {
 	const file, outOfDate = "contracts.bin", "%s is out of date for %s, want what go generate ./matrix writes"
 	var all []byte
@@ -40,7 +40,7 @@ func TestEncoded(t *testing.T) {
 		}
 		all = append(all, data...)
 		if *update {
-			continue // this program holds the old file
+			continue // the test binary still embeds the old file
 		}
 		got, ok := decode(name)
 		if !ok {
@@ -61,7 +61,7 @@ func TestEncoded(t *testing.T) {
 	}
 }
 
-// TestEncodedEveryConstruct: a contract with every construct of the format comes back as it was.
+// A contract that uses every construct of the format survives encoding and decoding.
 func TestEncodedEveryConstruct(t *testing.T) {
 	want := loadFull(t)
 	data, err := codec.Encode(want, 0)
@@ -77,7 +77,7 @@ func TestEncodedEveryConstruct(t *testing.T) {
 	}
 }
 
-// TestChecksum: every change of a file that a contract is made of changes the checksum, so that old values are not used.
+// Any change to a contract's files changes the checksum, so that stale values are not used.
 func TestChecksum(t *testing.T) {
 	files := fstest.MapFS{"contract.yaml": {Data: []byte("a")}, "rows.yaml": {Data: []byte("b")}}
 	seen := map[uint32]string{}
@@ -102,7 +102,7 @@ func TestChecksum(t *testing.T) {
 	}
 }
 
-// TestEmbeddedIsTheCallers: callers load at the same time, and what one does to its contract reaches no other.
+// Callers can load concurrently, and one caller's changes to its contract do not affect another's.
 func TestEmbeddedIsTheCallers(t *testing.T) {
 	name := "cotal-v0.5"
 	var all sync.WaitGroup

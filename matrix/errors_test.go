@@ -32,7 +32,7 @@ const (
 	overlayErrorsFile = "testdata/overlay_errors.txtar"
 )
 
-// escapes let a case hold a line break or a tab in its one line.
+// escapes lets a one-line case contain a line break or a tab.
 var escapes = strings.NewReplacer(`\n`, "\n", `\t`, "\t")
 
 func errorCases(t testing.TB, file string) (*txtar.Archive, []errorCase) {
@@ -54,7 +54,7 @@ func errorCases(t testing.TB, file string) (*txtar.Archive, []errorCase) {
 	return archive, out
 }
 
-// overlayBase is the overlay that init writes, below "c".
+// overlayBase returns the overlay that init writes, in directory "c".
 func overlayBase(t testing.TB) fstest.MapFS {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "acme")
@@ -72,7 +72,7 @@ func overlayBase(t testing.TB) fstest.MapFS {
 	return fsys
 }
 
-// apply changes a contract as the case says.
+// apply makes the case's change to a contract.
 func (c errorCase) apply(t testing.TB, fsys fstest.MapFS) fstest.MapFS {
 	t.Helper()
 	name := path.Join("c", c.file)
@@ -88,7 +88,7 @@ func (c errorCase) apply(t testing.TB, fsys fstest.MapFS) fstest.MapFS {
 	return fsys
 }
 
-// render is every error of a load in a line, with its hint.
+// render prints each error of a load on one line, with its hint.
 func render(err error) string {
 	var list source.Errors
 	if !errors.As(err, &list) {
@@ -108,8 +108,8 @@ func render(err error) string {
 // basePosition is a position in the contract that an overlay extends.
 var basePosition = regexp.MustCompile(`(cotal-v0\.5)/([a-z/-]+\.yaml):(\d+):(\d+)`)
 
-// withoutBase checks that each position in the base points at something that the error names, and leaves line and column out:
-// they change whenever the base does.
+// withoutBase checks that each position in the base points at a name that the error mentions. It then strips line and column, which change
+// with every edit of the base.
 func withoutBase(t *testing.T, text string) string {
 	t.Helper()
 	for line := range strings.Lines(text) {
@@ -135,7 +135,7 @@ func withoutBase(t *testing.T, text string) string {
 
 func TestLoadErrors(t *testing.T) { testErrors(t, errorsFile, base, 40) }
 
-// What an overlay may not say: each case changes the overlay that init writes.
+// Each case makes one invalid change to the overlay that init writes.
 func TestOverlayErrors(t *testing.T) { testErrors(t, overlayErrorsFile, overlayBase, 30) }
 
 func testErrors(t *testing.T, file string, base func(testing.TB) fstest.MapFS, least int) {

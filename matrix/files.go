@@ -17,7 +17,7 @@ import (
 
 const contractFile = "contract.yaml"
 
-// reporting is the same files for another load, whose errors go to r.
+// reporting returns a copy of the bundle whose errors go to r.
 func (b *bundle) reporting(r *source.Report) *bundle {
 	all := func(files []source.Node) []source.Node {
 		out := make([]source.Node, len(files))
@@ -59,8 +59,8 @@ func load(fsys fs.FS, dir, label string) (*contract.Contract, error) {
 	return b.load()
 }
 
-// unread are the errors for which a file, or a part of one, was not taken in. They are reported alone: every name that is declared there
-// would be reported too, wherever another file uses it.
+// unread returns the errors that kept a file, or part of one, from being read. They are reported alone: otherwise every use of a name
+// declared in that file would be an error too.
 func (b *bundle) unread() error {
 	var list source.Errors
 	if !errors.As(b.r.Err(), &list) {
@@ -72,11 +72,11 @@ func (b *bundle) unread() error {
 	return list
 }
 
-// overlay reports whether the contract extends another. It needs no file but contract.yaml.
+// overlay reports whether the contract extends another. An overlay needs only contract.yaml.
 func (b *bundle) overlay() bool { return b.contract.Has("extends") }
 
-// findBase parses the contract that this one extends: one that ships with the tool, so that it is complete, was tested as it is,
-// and says itself what is closed.
+// findBase parses the contract that this one extends. Only an embedded contract qualifies: it is complete, tested, and declares what is
+// closed to overlays.
 func (b *bundle) findBase() error {
 	for _, f := range b.contract.Entries() {
 		if f.Name != "extends" {
@@ -97,7 +97,7 @@ func (b *bundle) findBase() error {
 	return b.r.Err()
 }
 
-// bundle is the parsed files of one contract.
+// bundle holds the parsed files of one contract.
 type bundle struct {
 	r          *source.Report
 	label      string
@@ -108,10 +108,10 @@ type bundle struct {
 	profiles   []source.Node
 	fixtures   source.Node
 	base       *bundle       // the contract that this one extends
-	expand     func(*loader) // of a policy: adds its rows once resources and profiles are loaded
+	expand     func(*loader) // adds a policy's rows once resources and profiles are loaded
 }
 
-// main reads the files beside the profiles. Any other YAML file is refused: a misspelt name would drop its rows.
+// main reads the contract's files except the profiles. It refuses any other YAML file, because a misspelt name would drop rows.
 func (b *bundle) main(fsys fs.FS, dir, label string) {
 	b.label = label
 	for _, name := range b.yamlNames(fsys, dir, label) {
@@ -141,7 +141,7 @@ func (b *bundle) main(fsys fs.FS, dir, label string) {
 	b.need(len(b.rows) > 0, fsys, dir, "rows.yaml")
 }
 
-// need reports a file that is not there; one that is there and broken is already reported.
+// need reports a missing file. A file that exists but is broken has already been reported.
 func (b *bundle) need(given bool, fsys fs.FS, dir, name string) {
 	if _, err := fs.Stat(fsys, path.Join(dir, name)); !given && errors.Is(err, fs.ErrNotExist) {
 		b.fail(path.Join(b.label, name), "file is missing", "")
@@ -157,7 +157,7 @@ func (b *bundle) profileFiles(fsys fs.FS, dir, label string) {
 		}
 		b.profiles = append(b.profiles, b.parse(fsys, dir, name, label))
 	}
-	entries, _ := fs.ReadDir(fsys, dir) // what cannot be read is reported
+	entries, _ := fs.ReadDir(fsys, dir) // yamlNames has reported the error
 	for _, e := range entries {
 		if e.IsDir() && !source.Junk(e.Name()) {
 			b.fail(path.Join(label, e.Name()), "a directory among the profiles is not read", "profiles/*.yaml")
@@ -168,7 +168,7 @@ func (b *bundle) profileFiles(fsys fs.FS, dir, label string) {
 	}
 }
 
-// yamlNames lists the YAML files of a directory, sorted; other files are not the contract's.
+// yamlNames lists the YAML files of a directory, sorted.
 func (b *bundle) yamlNames(fsys fs.FS, dir, label string) []string {
 	entries, err := fs.ReadDir(fsys, dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -176,7 +176,7 @@ func (b *bundle) yamlNames(fsys fs.FS, dir, label string) []string {
 	}
 	var names []string
 	for _, e := range entries {
-		// In any spelling, and whatever it is: a name that is nearly right would drop its rows.
+		// Accept any case and any file type, so that a nearly correct name is reported and its rows are not silently dropped.
 		if ext := path.Ext(e.Name()); !source.Junk(e.Name()) && (strings.EqualFold(ext, ".yaml") || strings.EqualFold(ext, ".yml")) {
 			names = append(names, e.Name())
 		}
@@ -188,7 +188,7 @@ func (b *bundle) parse(fsys fs.FS, dir, name, label string) source.Node {
 	return source.ParseFile(b.r, fsys, path.Join(dir, name), path.Join(label, name))
 }
 
-// reason is an error without the path that its position already names.
+// reason returns the error's text without the path, which the position already shows.
 func reason(err error) string {
 	var pathErr *fs.PathError
 	if errors.As(err, &pathErr) {

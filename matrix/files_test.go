@@ -12,19 +12,19 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestMisnamedFiles: a name that is nearly that of a contract's file would drop its rows, so that it is refused in any spelling.
+// A file whose name is nearly right is refused in any spelling, because ignoring it would drop its rows.
 func TestMisnamedFiles(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]string{
 		"":                      "",
 		"notes.txt":             "",
-		".#rows.yaml":           "", // what editors and file systems leave is no part of the contract
+		".#rows.yaml":           "", // leftovers of editors and file systems are ignored
 		"._contract.yaml":       "",
 		"profiles/._more.yaml":  "",
 		"profiles/.DS_Store":    "",
 		"profiles/@eaDir/x":     "",
 		".rows.yaml":            `file ".rows.yaml" is not part of a contract`,
-		"docs/rows.yaml":        "", // another directory is not the contract's
+		"docs/rows.yaml":        "", // other directories are ignored
 		"ROWS.YAML":             `file "ROWS.YAML" is not part of a contract`,
 		"rows-more.yml":         `file "rows-more.yml" is not part of a contract`,
 		"rows-d.yaml/x":         "file is a directory, want a file",
@@ -54,7 +54,7 @@ func TestMisnamedFiles(t *testing.T) {
 	}
 }
 
-// TestUnreadFileAlone: where a file is not taken in, that is what is reported, and not that its names are missing everywhere else.
+// An unreadable file is reported alone, without an error for each use of the names that it declares.
 func TestUnreadFileAlone(t *testing.T) {
 	t.Parallel()
 	for name, change := range map[string]struct{ old, new, want string }{
@@ -91,7 +91,7 @@ func TestUnreadFileAlone(t *testing.T) {
 	}
 }
 
-// TestSeveralInvariantFiles: invariants are read from every invariants*.yaml, in a contract and in an overlay, and judge together.
+// Invariants are read from every invariants*.yaml of a contract or an overlay, and are checked together.
 func TestSeveralInvariantFiles(t *testing.T) {
 	t.Parallel()
 	const rule = `- {code: %s, kind: never, family: "other.>", severity: error, cite: "§1"}` + "\n"

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// fixtureName also names files.
+// fixtureName is strict because a fixture's name becomes a file name.
 var fixtureName = lazyRegexp(`^[a-z0-9]+(-[a-z0-9]+)*$`)
 
 const fixtureWant = "a file name of a-z 0-9 and single '-'"
@@ -51,7 +51,7 @@ func (l *loader) fixtures(n source.Node) {
 	}
 }
 
-// fixture reads a credential. One that is like another takes its profile, place and parameters, and gives those that differ.
+// fixture reads a credential. With "like" it inherits the profile, topology, account and parameters of an earlier one.
 func (l *loader) fixture(n source.Node, byName map[string]*contract.Fixture, name func(source.Map) string) *contract.Fixture {
 	m := n.Map("name", "like", "profile", "topology", "account", "params", "expect", "cite")
 	if !n.IsMap() {
@@ -101,10 +101,10 @@ func payload(n source.Node, name func(source.Map) string) *contract.Payload {
 	return p
 }
 
-// mostRepeats bounds a text that is written as its repetition.
+// mostRepeats limits the bytes that {repeat: TEXT, times: N} expands to.
 const mostRepeats = 1 << 20
 
-// jsonValue reads a JSON value; {repeat: TEXT, times: N} is a long text.
+// jsonValue reads a JSON value and expands {repeat: TEXT, times: N} to a long string.
 func jsonValue(n source.Node) any {
 	switch {
 	case n.IsBool():
@@ -148,7 +148,7 @@ func sizeTable(n source.Node, byName map[string]*contract.Fixture, name func(sou
 	return t
 }
 
-// rising reads numbers, each greater than the one before.
+// rising reads a strictly increasing list of numbers.
 func rising(n source.Node, low, high int64) []int {
 	var out []int
 	for _, item := range n.Items() {

@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// FuzzLoad puts hostile bytes in the place of one file of a contract: a load never panics, and gives either a contract or
-// positioned errors, the same ones again.
+// FuzzLoad replaces one file of a contract with arbitrary bytes. Load must not panic, and must return either a contract or errors with
+// positions, the same each time.
 func FuzzLoad(f *testing.F) {
 	fsys := base(f)
 	var files []string
@@ -43,7 +43,7 @@ func FuzzLoad(f *testing.F) {
 	})
 }
 
-// FuzzLoadOverlay does the same with an overlay; whatever it says, the rows and kinds of its base are still there.
+// FuzzLoadOverlay is FuzzLoad for an overlay. The rows and kinds of the base must survive any input.
 func FuzzLoadOverlay(f *testing.F) {
 	fsys := overlayBase(f)
 	files := contract.SortedKeys(fsys)
@@ -75,7 +75,7 @@ func FuzzLoadOverlay(f *testing.F) {
 	})
 }
 
-// fuzzed loads a contract with other bytes in one file, and checks that it gives either a contract or positioned errors.
+// fuzzed loads a contract with one file replaced, and checks that the result is a contract or errors with positions.
 func fuzzed(t *testing.T, fsys fstest.MapFS, file string, data []byte) *contract.Contract {
 	t.Helper()
 	changed := fstest.MapFS{}

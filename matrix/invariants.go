@@ -11,22 +11,22 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// maxRuleToken is the last index that a token may have: an API prefix and a subject behind it.
+// maxRuleToken is the highest token index. It allows for an API prefix followed by a full subject.
 const maxRuleToken = 2*maxSubjectTokens - 1
 
 var (
-	checkCode = lazyRegexp(`^A[0-9]{3}$`) // of the generic checks: no invariant may take one
+	checkCode = lazyRegexp(`^A[0-9]{3}$`) // reserved for the generic checks
 	ruleCode  = lazyRegexp(`^[A-Z][0-9]{3}$`)
 )
 
-// ruleKind is what one kind of invariant needs and admits beside code, kind, title, severity, cite and topologies.
+// ruleKind lists the keys that one kind of invariant requires and allows, besides the common keys of ruleKeys.
 type ruleKind struct {
 	need, may []string
 	family    famUse
-	oneOf     []string // at least one of these, which may also lists
+	oneOf     []string // at least one is required; each is also in may
 }
 
-// famUse says whether a kind is about families.
+// famUse says whether a kind takes "family" or "families".
 type famUse int
 
 const (
@@ -35,7 +35,7 @@ const (
 	needFamily
 )
 
-// ruleKinds are the closed set of invariant kinds.
+// ruleKinds lists every kind of invariant.
 var ruleKinds = map[string]ruleKind{
 	contract.Confined:       {family: mayFamily, need: []string{"within"}, may: []string{"profiles", "direction", "exception"}},
 	"deny-present":          {family: needFamily, need: []string{"profiles"}, may: []string{"direction", "account"}},
@@ -54,7 +54,7 @@ var ruleKinds = map[string]ruleKind{
 	"verb-holders":          {need: []string{"by"}, may: []string{"verb", "verbs", "on", "profiles", "why", "exception"}, oneOf: []string{"verb", "verbs"}},
 }
 
-// ruleKeys are the keys that a kind admits; of an unknown kind those of all, so that only the kind is reported.
+// ruleKeys returns the keys that a kind allows. For an unknown kind it returns the keys of all kinds, so that only the kind is reported.
 func ruleKeys(kind string) []string {
 	keys := []string{"code", "kind", "title", "severity", "cite", "topologies"}
 	add := func(k ruleKind) {
@@ -104,7 +104,7 @@ func (l *loader) invariants(files []source.Node) {
 	}
 }
 
-// someOf reports a map that has none of the keys.
+// someOf reports an error if the map has none of the keys.
 func someOf(m source.Map, keys []string) {
 	if len(keys) > 0 && m.IsMap() && !slices.ContainsFunc(keys, func(key string) bool { return m.Get(key).Given() }) {
 		m.Fail(fmt.Sprintf("missing key %q", keys[0]), "", strings.Join(keys, " or "), "")
@@ -148,7 +148,7 @@ func (l *loader) families(m source.Map, use famUse) []contract.Template {
 	return l.familyList(items)
 }
 
-// queue reads the queue group that is due: a token of the subject by index, or a template.
+// queue reads the required queue group: a template, or the index of a subject token.
 func (l *loader) queue(inv *contract.Invariant, n source.Node) {
 	inv.Queued = n.Given()
 	switch {
@@ -170,7 +170,7 @@ func (l *loader) queue(inv *contract.Invariant, n source.Node) {
 	}
 }
 
-// tokens reads token index → parameter; the parameter must be one of the profiles that the rule is about.
+// tokens reads a map from token index to parameter. One of the rule's profiles must declare the parameter.
 func (l *loader) tokens(n source.Node, inv *contract.Invariant) map[int]string {
 	out := map[int]string{}
 	for _, f := range n.Fields() {

@@ -10,18 +10,17 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// trustNames are the trust classes of a profile.
 var trustNames = []string{contract.TrustUntrusted, contract.TrustSinglePurpose, contract.TrustProvisioning, contract.TrustSystem, contract.TrustSealed}
 
-// whyNames are the reasons that a read may state.
+// whyNames are the values of "why" in a read.
 var whyNames = []string{"cas-pinning", "data", "fencing"}
 
-// resourceFlags are the keys of a resource that are no stream configuration and that a setting invariant may name.
+// resourceFlags are the resource keys, other than stream configuration, that a setting invariant may name.
 var resourceFlags = []string{"closed", "delete", "update"}
 
 func verbList(n source.Node) []string { return oneOfList(n, contract.VerbNames()) }
 
-// verbsOn checks that verbs of a whole account are not asked of resources.
+// verbsOn refuses "on" together with a verb that acts on a whole account.
 func (l *loader) verbsOn(names []string, m source.Map) {
 	for _, name := range names {
 		if m.Get("on").Given() && !slices.ContainsFunc(contract.Verbs(name), func(v contract.Verb) bool { return !v.Account }) && len(contract.Verbs(name)) > 0 {
@@ -30,7 +29,7 @@ func (l *loader) verbsOn(names []string, m source.Map) {
 	}
 }
 
-// tokensOf reads which tokens an invariant is about: those of an identity with their parameters, or a list that must be literal.
+// tokensOf reads "token" and "tokens". For pinned-token they are indexes; for other kinds "tokens" maps indexes to parameters.
 func (l *loader) tokensOf(inv *contract.Invariant, m source.Map) {
 	one, tokens := m.Get("token"), m.Get("tokens")
 	inv.Token = int(one.Int(0, maxRuleToken))
@@ -54,7 +53,7 @@ func (l *loader) tokensOf(inv *contract.Invariant, m source.Map) {
 	}
 }
 
-// ruleParts reads what only few kinds have.
+// ruleParts reads the keys that only a few kinds have.
 func (l *loader) ruleParts(inv *contract.Invariant, m source.Map) {
 	inv.Why = oneOfList(m.Get("why"), whyNames)
 	if n := m.Get("account"); n.Given() {
@@ -75,14 +74,14 @@ func (l *loader) ruleParts(inv *contract.Invariant, m source.Map) {
 	l.ruleSettings(inv, m)
 }
 
-// ruleAccounts reads the account of an invariant, or the list of those that a placement admits.
+// ruleAccounts reads an invariant's account. A placement may list several.
 func (l *loader) ruleAccounts(inv *contract.Invariant, n source.Node) {
 	in := l.ruleTopologies(inv)
 	if inv.Kind != contract.Placement || !n.IsList() {
 		inv.Account = l.declaredAccount(n, in)
 		return
 	}
-	n.Strings() // each once
+	n.Strings() // reports duplicates
 	for _, item := range n.Elements() {
 		if item.IsText() {
 			inv.Accounts = append(inv.Accounts, l.declaredAccount(item, in))
@@ -90,7 +89,7 @@ func (l *loader) ruleAccounts(inv *contract.Invariant, n source.Node) {
 	}
 }
 
-// ruleTopologies are those in which an invariant holds.
+// ruleTopologies returns the topologies to which an invariant applies.
 func (l *loader) ruleTopologies(inv *contract.Invariant) []*contract.Topology {
 	return slices.DeleteFunc(slices.Clone(l.c.Topologies), func(t *contract.Topology) bool { return !inv.In(t.Name) })
 }
@@ -110,10 +109,10 @@ func (l *loader) declaredException(n source.Node) string {
 	return name
 }
 
-// within reads the families within which the profiles must stay: templates that may name what the profiles have, each alone or with a
+// within reads the subject families that the profiles must stay within. Each is a template over the profiles' names, with an optional
 // queue.
 func (l *loader) within(inv *contract.Invariant, n source.Node) {
-	for _, item := range n.Elements() { // none: nothing at all
+	for _, item := range n.Elements() { // an empty list allows nothing
 		if item.IsMap() && item.Has("verbs") {
 			inv.Within = append(inv.Within, l.withinVerbs(inv, item.Map("verbs", "on")))
 			continue
@@ -140,7 +139,7 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 	}
 }
 
-// withinVerbs reads the subjects of verbs as a bound of what is published.
+// withinVerbs reads a bound that is given as API verbs instead of a family.
 func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bound {
 	b := contract.Bound{Verbs: verbList(m.Need("verbs")), On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	l.verbsOn(b.Verbs, m)
@@ -150,7 +149,8 @@ func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bou
 	return b
 }
 
-// holderEnvs are the scopes of profiles for templates that only hold where all of their names are bound.
+// holderEnvs returns the scopes of the named profiles, or of all. Optional values are allowed, since a bound applies only where they are
+// set.
 func (l *loader) holderEnvs(holders []string) []*env {
 	var envs []*env
 	if len(holders) == 0 {
@@ -164,7 +164,8 @@ func (l *loader) holderEnvs(holders []string) []*env {
 	return envs
 }
 
-// holdersOfLists leaves the profiles that have the lists which the family iterates over, if any has: for the others it is no family.
+// holdersOfLists keeps only the profiles that have the lists which the family iterates over. If no profile has them it keeps all, so that
+// the error is reported.
 func (r *rowReader) holdersOfLists() {
 	some := slices.DeleteFunc(slices.Clone(r.envs), func(e *env) bool {
 		for _, item := range r.m.Get("each").Elements() {
@@ -185,8 +186,8 @@ func (r *rowReader) holdersOfLists() {
 	}
 }
 
-// boundSubject checks a template against every profile that binds all of its names; some profile must. One that binds none of them never
-// has the subject. A template about all profiles may be about the space alone.
+// boundSubject checks a template against each profile that binds all its names. At least one profile must, unless the invariant covers all
+// profiles and the template names only the space. Other profiles never have the subject.
 func (l *loader) boundSubject(n source.Node, b contract.Bound, t contract.Template, envs []*env, all bool) {
 	var some []*env
 	for _, e := range envs {
@@ -207,7 +208,8 @@ func (l *loader) boundSubject(n source.Node, b contract.Bound, t contract.Templa
 	}
 }
 
-// wholeTokens refuses what no credential states: the fields of records, but those of elements.
+// wholeTokens refuses placeholders that name a record field, which no credential states. Fields of "each" elements and of resources are
+// allowed.
 func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Template, envs []*env) {
 	for _, path := range t.Paths() {
 		known := len(path) == 1 || slices.ContainsFunc(b.Each, func(e contract.Each) bool { return e.As == path[0] })
@@ -222,7 +224,7 @@ func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Templat
 	}
 }
 
-// side reads one of the two authorities of a disjoint invariant.
+// side reads one of the two sides of a disjoint invariant.
 func (l *loader) side(n source.Node) contract.Side {
 	m := n.Map("publish", "subscribe", "verbs", "on")
 	someOf(m, []string{"publish", "subscribe", "verbs"})
@@ -246,14 +248,14 @@ func (l *loader) familyList(items []source.Node) []contract.Template {
 	return out
 }
 
-// ruleSettings reads what a resource must be configured with, in the words of resources.yaml, and must protect.
+// ruleSettings reads the settings that a resource must have, written as in resources.yaml, and the keys that it must protect.
 func (l *loader) ruleSettings(inv *contract.Invariant, m source.Map) {
 	inv.Protect = protect(m.Get("protect"))
 	n := m.Get("settings")
 	if !n.Given() {
 		return
 	}
-	n.Fields() // not empty
+	n.Fields() // reports an empty map
 	fixed := append(slices.Clone(contract.AbsentKeys), "subjects")
 	given := n.MapRefusing(refused(streamKeys, fixed), slices.Concat(resourceFlags, []string{"sync"}, fixed, contract.SortedKeys(bucketAliases), writable(streamKeys))...)
 	inv.Settings = settings(given, streamKeys, bucketAliases)

@@ -9,25 +9,25 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// loader turns the files of one contract into values, in the order in which they name each other.
+// loader turns the files of one contract into values. It reads each declaration before those that refer to it.
 type loader struct {
 	c     *contract.Contract
 	types *profiles.Scope
 	decls []profiles.Decl
-	envs  map[string]*env // of a profile, by name
-	// symbolText are samples of what each symbol becomes.
+	envs  map[string]*env // template scopes by profile name
+	// symbolText holds sample expansions of each symbol.
 	symbolText   map[string][]string
-	overlay      bool // the files read now extend the contract that was read before
+	overlay      bool // true while an overlay's files are read
 	rowAt        map[string]contract.Pos
-	ruleAt       map[string]contract.Pos // of an invariant, by code
+	ruleAt       map[string]contract.Pos // by invariant code
 	symbolAt     map[string]contract.Pos
-	bound        map[string]string // names that settings bind, and which
+	bound        map[string]string // name → the setting that binds it
 	kindAt       map[string]source.Node
-	taken        map[string]bool // names that templates of the base use; nil but in an overlay
-	r            *source.Report  // of the files that are read now
-	parts        []string        // of the base contract, that this one asks for
+	taken        map[string]bool // names that the base's templates use; nil outside an overlay
+	r            *source.Report  // collects the errors of the current files
+	parts        []string        // the parts that "base:" asks for
 	defaultInbox source.Node
-	// deferred are checks of early declarations against later ones.
+	// deferred holds checks that need declarations which are read later.
 	deferred []func()
 }
 
@@ -61,7 +61,7 @@ func (b *bundle) load() (*contract.Contract, error) {
 	l.extend(b)
 	c, err := l.done(b.r)
 	if err == nil {
-		err = b.base.r.Err() // an overlay with which the base is wrong
+		err = b.base.r.Err() // the overlay has made the base invalid
 	}
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (b *bundle) load() (*contract.Contract, error) {
 	return c, nil
 }
 
-// done runs the checks of early declarations against late ones and hands out the contract, or what is wrong.
+// done runs the deferred checks and returns the contract or its errors.
 func (l *loader) done(r *source.Report) (*contract.Contract, error) {
 	for _, check := range l.deferred {
 		check()
@@ -81,7 +81,7 @@ func (l *loader) done(r *source.Report) (*contract.Contract, error) {
 	return l.c, nil
 }
 
-// own reads a contract that stands alone.
+// own reads a contract that is not an overlay.
 func (l *loader) own(b *bundle) {
 	// 1. Declarations that name nothing else: grammars, kinds, symbols, accounts, residuals, settings.
 	root := b.contract.Map("contract", "document", "subjects", "broker", "topologies", "grammars", "records", "variants", "kinds",
@@ -93,7 +93,7 @@ func (l *loader) own(b *bundle) {
 	// 3. Records, whose fields name grammars, each other and resources; then profiles.
 	l.records(root.Get("records"), root.Get("variants"))
 	l.profiles(b.profiles)
-	// 4. What names all of these.
+	// 4. Rows, and everything else that refers to the above.
 	l.rows(b.rows)
 	if b.expand != nil {
 		b.expand(l)
@@ -130,13 +130,13 @@ func (l *loader) profiles(files []source.Node) {
 			d.MaxPayload = payloadLimit(d.Payload)
 		}
 	}
-	for _, d := range l.decls { // those of a base again: what an overlay declares is in their scope too
+	for _, d := range l.decls { // includes the base's profiles, whose scope gains the overlay's declarations
 		l.envs[d.Name] = l.profileEnv(d)
 		l.setInbox(d)
 	}
 }
 
-// payloadLimit reads the max_payload of a profile; 0 where it has none.
+// payloadLimit reads a profile's max_payload. It returns 0 if there is none.
 func payloadLimit(n source.Node) int64 {
 	if !n.Given() || n.IsInt() {
 		return n.Int(1, math.MaxInt32)
@@ -148,7 +148,7 @@ func payloadLimit(n source.Node) int64 {
 	return bytes
 }
 
-// roles reads which profile the tool takes for its own duties.
+// roles reads which profile cotalctl uses for each of its own duties.
 func (l *loader) roles(n source.Node) {
 	known := []string{contract.RoleProvision, contract.RoleTeardown, contract.RolePushClaims, contract.RoleDoctor, contract.RoleInspect,
 		contract.RoleConnect, contract.RoleSchedules, contract.RoleReplicas}
@@ -160,7 +160,7 @@ func (l *loader) roles(n source.Node) {
 	}
 }
 
-// fail reports what is wrong with something that is already read.
+// fail reports an error in a declaration that has already been read.
 func (l *loader) fail(pos contract.Pos, row, what, got, want, hint string) {
 	l.r.Add(source.Error{Pos: pos, Row: row, What: what, Got: got, Want: want, Hint: hint})
 }

@@ -48,7 +48,7 @@ func tmpl(t *testing.T, text string) contract.Template {
 	return out
 }
 
-// Every construct of a row arrives in its value.
+// Every construct of a row reaches the loaded value.
 func TestLoadRows(t *testing.T) {
 	c := loadFull(t)
 	if got, want := len(c.Rows), 20; got != want {
@@ -339,7 +339,7 @@ func TestEmbedded(t *testing.T) {
 	}
 }
 
-// A chain of names that double one another is refused at the length of a subject, not evaluated.
+// A chain of names that each double the previous one is refused at the subject length limit, without being expanded in full.
 func TestLoadRefusesDoubling(t *testing.T) {
 	derive, symbols := "  derive: {me: \"{user}\", dash: \"{user}-{me}\"", "subjects: {P: \"depot.{space}\", S0: \"{P}\""
 	for i := range 60 {
@@ -366,7 +366,7 @@ func TestLoadRefusesDoubling(t *testing.T) {
 	}
 }
 
-// base is the contract with every construct, as a file system whose root directory is "c".
+// base returns the contract that uses every construct, in directory "c".
 func base(t testing.TB) fstest.MapFS {
 	t.Helper()
 	archive, err := txtar.ParseFile("testdata/full.txtar")

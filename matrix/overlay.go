@@ -12,16 +12,16 @@ import (
 
 // baseState records what the base declares before its overlay is read.
 type baseState struct {
-	names      map[string]bool // all names that its templates can bind, and the bare words of its rows
-	derivable  map[string]bool // placeholders of its kinds' keys
+	names      map[string]bool // names that its templates can bind, and the literals of its rows
+	derivable  map[string]bool // placeholders in the keys of its kinds
 	consumers  []string
 	lifecycles []string
 	rows       []*contract.Row
 }
 
-// extend reads an overlay: it adds to the contract that was read before, whose declarations stay as they are. What its rows may
-// give is for the compiler to judge, which knows the subjects; here is refused what would change the meaning of the base's own
-// templates, and what no overlay has a use for.
+// extend reads an overlay, which adds to the contract already loaded and changes none of its declarations. It refuses anything that would
+// change the meaning of the base's templates, and features that no overlay needs. The compiler, which knows the subjects, judges what the
+// overlay's rows grant.
 func (l *loader) extend(b *bundle) {
 	root := b.contract.Map("contract", "extends", "subjects", "topologies", "grammars", "records", "variants", "kinds", "residuals",
 		"settings", "lifecycles", "waivers")
@@ -94,11 +94,11 @@ func (l *loader) baseState() baseState {
 	return base
 }
 
-// overlayNames refuses the symbols and resources that a template of the base would take for something else: an optional
-// parameter that is not given, a word of an each list, a resource.
+// overlayNames refuses a symbol or resource whose name a template of the base already uses, such as an optional parameter or a literal of
+// an "each" list. The template would resolve to the new declaration.
 func (l *loader) overlayNames(root source.Map, resources source.Node, base baseState) {
 	taken := func(f source.Field, noun string, same bool) {
-		if base.names[f.Name] && !same { // the same twice is reported as such
+		if base.names[f.Name] && !same { // a duplicate declaration is reported elsewhere
 			f.Key.Fail(fmt.Sprintf("%s %q has a name that templates of %s use", noun, f.Name, l.c.Base.Name), "", "another name", "")
 		}
 	}
@@ -119,7 +119,7 @@ func (l *loader) overlayNames(root source.Map, resources source.Node, base baseS
 	}
 }
 
-// entriesOf are the entries below a key of a map that is read elsewhere.
+// entriesOf returns the entries below one key of a map, without validating the map.
 func entriesOf(n source.Node, key string) []source.Field {
 	if !n.IsMap() {
 		return nil
@@ -132,7 +132,7 @@ func entriesOf(n source.Node, key string) []source.Field {
 	return nil
 }
 
-// overlayProfiles checks that an overlay's profiles leave the base's templates their meaning, and can hold the rows of everybody.
+// overlayProfiles checks that an overlay's profiles shadow no name of the base, and declare the parameters that the base's "*" rows need.
 func (l *loader) overlayProfiles(base baseState) {
 	for _, p := range contract.Sorted(l.c.Profiles) {
 		if !p.Overlay {
@@ -162,9 +162,8 @@ func (l *loader) overlayProfiles(base baseState) {
 	}
 }
 
-// overlayResources checks that what an overlay stores is neither the base's nor anybody's replies, and that it adds no consumer to
-// a store of the base: consumer names are one namespace per stream, and a create reaches whoever has the name
-// (docs/broker-facts.md#j4).
+// overlayResources checks that an overlay stores neither the base's subjects nor replies, and adds no consumer to a store of the base. A
+// stream has one namespace of consumers, so a create could hit an existing one (docs/broker-facts.md#j4).
 func (l *loader) overlayResources(base baseState) {
 	for _, r := range contract.Sorted(l.c.Resources) {
 		if !r.Overlay {
@@ -203,7 +202,7 @@ func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 	}
 }
 
-// spaceText is a template of a space with "*" in place of whatever its name is.
+// spaceText expands the symbols of a template and puts "*" in place of the space's name.
 func (l *loader) spaceText(t contract.Template) string {
 	var b strings.Builder
 	for _, part := range t.Parts {
@@ -219,8 +218,8 @@ func (l *loader) spaceText(t contract.Template) string {
 	return b.String()
 }
 
-// overlayLifecycles checks that what provisioning makes for a holder is the overlay's own: it works with a credential of the base,
-// whose rows reach further than an overlay's.
+// overlayLifecycles checks that an overlay's lifecycles use only the overlay's resources. Provisioning runs with a credential of the base,
+// which reaches further than an overlay may.
 func (l *loader) overlayLifecycles(base baseState) {
 	for _, c := range contract.Sorted(l.c.Lifecycles) {
 		if slices.Contains(base.lifecycles, c.Name) {
@@ -243,7 +242,7 @@ func (l *loader) overlayLifecycles(base baseState) {
 	}
 }
 
-// overlayRows refuses the operations that reach past the accounts of the space.
+// overlayRows refuses exceptions, and operations that reach outside an account of the space.
 func (l *loader) overlayRows() {
 	for _, row := range l.c.Rows {
 		if row.Overlay && row.Exception != "" {

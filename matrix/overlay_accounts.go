@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// overlayPlaces reads in which accounts of the base's topologies the overlay's own resources and profiles stand.
+// overlayPlaces reads the accounts of the overlay's resources and profiles in the base's topologies.
 func (l *loader) overlayPlaces(n source.Node) {
 	known := map[string]*contract.Topology{}
 	for _, t := range l.c.Topologies {
@@ -34,7 +34,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 	}
 }
 
-// overlayAccounts checks that nothing of an overlay stands in the broker's own account, or where a topology keeps others out.
+// overlayAccounts checks that an overlay places nothing in the system account or in a closed account.
 func (l *loader) overlayAccounts() {
 	check := func(pos contract.Pos, row, what string, t *contract.Topology, account string) {
 		if account != contract.SystemAccount && !slices.Contains(t.Closed, account) {

@@ -65,8 +65,8 @@ type policy struct {
 	consumers []*policyConsumer
 	rows      []policyRow
 	warnings  []*contract.Problem
-	rowCount  map[string]int    // by the part of an id before its number
-	rowOwner  map[string]string // by row id: "profile web"
+	rowCount  map[string]int    // rows so far, by id without its number
+	rowOwner  map[string]string // row id → its owner in messages, such as "profile web"
 }
 
 // policyRow is a row of the long form and the key of the policy that it comes from.
@@ -152,7 +152,7 @@ func (p *policy) readExport(n source.Node) {
 	p.rows = append(p.rows, policyRow{n.Build(source.Object{"id": p.rowID("export", "exports"), "share": share}), "exports"})
 }
 
-// rowID makes the next id of a series, such as WEB-KV-2. owner is what errors of the row name in place of the id.
+// rowID returns the next id of a series, such as WEB-KV-2. Errors in the row show owner instead of the id.
 func (p *policy) rowID(series, owner string) string {
 	series = strings.Join(idWord().FindAllString(strings.ToUpper(series), -1), "-")
 	p.rowCount[series]++
@@ -161,7 +161,7 @@ func (p *policy) rowID(series, owner string) string {
 	return id
 }
 
-// longForm is the contract that the policy stands for.
+// longForm returns the contract that the policy expands to.
 func (p *policy) longForm(r *source.Report) *bundle {
 	var declared []source.Field
 	for _, pr := range p.profiles {
@@ -169,7 +169,7 @@ func (p *policy) longForm(r *source.Report) *bundle {
 	}
 	header := source.Object{"contract": p.m.Get("policy"), "base": true, "accounts": p.accounts, "inbox": p.m.Get("inbox")}
 	expand := func(l *loader) {
-		if r.Err() == nil { // else the rows would repeat what is wrong with the declarations
+		if r.Err() == nil { // otherwise the rows would repeat the errors of the declarations
 			p.expand(l)
 		}
 	}
@@ -183,7 +183,7 @@ func (p *policy) expand(l *loader) {
 	c.Policy = true
 	for _, st := range p.stores {
 		if !st.states("num_replicas") {
-			delete(c.Resources[st.name].Config, "num_replicas") // the space decides
+			delete(c.Resources[st.name].Config, "num_replicas") // the space sets the replica count
 		}
 	}
 	p.checkInboxes(c)

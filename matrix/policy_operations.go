@@ -8,7 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// policyOps read one item of each operation.
+// policyOps maps each short operation of a profile to the method that expands one of its items into rows.
+//
+// To add an operation, add a method that calls grant and list it here. Then add its key to schema/policy.part.json and describe it in
+// docs/policy.md. If its rows need to be exempt from an audit check, see internal/checks/policy.go.
 var policyOps = map[string]func(*policyProfile, source.Node){
 	"publish": (*policyProfile).publish, "request": (*policyProfile).publish, "subscribe": (*policyProfile).subscribe,
 	"serve": (*policyProfile).serve, "consume": (*policyProfile).consume, "read": (*policyProfile).read, "kv": (*policyProfile).kv,
@@ -16,7 +19,7 @@ var policyOps = map[string]func(*policyProfile, source.Node){
 	"deny": (*policyProfile).deny, "rows": (*policyProfile).rawRow,
 }
 
-// grant adds a row with one operation of the long form. at is the item of the policy that it comes from.
+// grant adds a row with one long-form operation. at is the policy item that the row comes from.
 func (pr *policyProfile) grant(at source.Node, op string, value any) {
 	pr.row(at, source.Object{op: value})
 }
@@ -67,7 +70,7 @@ func (pr *policyProfile) deny(n source.Node) {
 var rawRowKeys = []string{"publish", "subscribe", "serve", "consume", "read", "kv", "stream", "system", "api", "effect", "each", "when",
 	"cite", "waivers"}
 
-// rawRow passes a row of the long form on, with an id and the profile.
+// rawRow adds a row that is written in the long form, and supplies its id and profile.
 func (pr *policyProfile) rawRow(n source.Node) {
 	if !wantMap(n, "a row", "write rows: [{api: STREAM.NAMES}]") {
 		return

@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// policyConsumer is a named consumer as one item of a profile uses it.
+// policyConsumer is a named consumer, as one item of a profile describes it.
 type policyConsumer struct {
 	at      source.Node
 	owner   *policyProfile
 	store   *policyStore
 	name    string   // WORD, then __{param} for each parameter
 	filters []string // sorted; empty: the whole stream
-	create  bool     // by its holder; else with the space
+	create  bool     // true if the holder creates it; otherwise it is created with the space
 	raw     bool     // named below "rows"
 }
 
@@ -51,7 +51,7 @@ func (pr *policyProfile) consume(n source.Node) {
 	pr.grant(n, "consume", c.longForm())
 }
 
-// longForm is the operation of the consumer's row.
+// longForm returns the operation of the consumer's row.
 func (c *policyConsumer) longForm() source.Object {
 	op, verbs := source.Object{"stream": c.store.name, "name": c.name}, []string{"info", "next", "ack", "ack-v2"}
 	create := "create-any"
@@ -94,7 +94,7 @@ func (c *policyConsumer) readName(n source.Node) bool {
 	return true
 }
 
-// creatable reports whether somebody can create the consumer with exactly its filters.
+// creatable reports whether the holder or apply can create the consumer with exactly its filters.
 func (c *policyConsumer) creatable() bool {
 	switch {
 	case c.create && len(c.filters) > 1:
@@ -110,7 +110,7 @@ func (c *policyConsumer) creatable() bool {
 	return false
 }
 
-// agrees refuses two items that can name the same consumer and describe it differently: each would get the messages of the other.
+// agrees refuses two items that can name the same consumer but describe it differently. Each would receive the other's messages.
 func (c *policyConsumer) agrees() bool {
 	form := func(name string) string { return placeholder().ReplaceAllString(name, "{}") }
 	for _, o := range c.owner.policy.consumers {
@@ -134,7 +134,7 @@ func (c *policyConsumer) id() string { return c.store.name + "__" + c.name }
 // standingConsumers declares the consumers that are made with the space.
 func (p *policy) standingConsumers() []source.Field {
 	byID := map[string]source.Field{}
-	for _, c := range slices.Backward(p.consumers) { // so that the first mention gives the position
+	for _, c := range slices.Backward(p.consumers) { // backwards, so that the first mention supplies the position
 		if !c.standing() {
 			continue
 		}
@@ -152,7 +152,7 @@ func (p *policy) standingConsumers() []source.Field {
 	return contract.Sorted(byID)
 }
 
-// protectConsumers denies a reader the named consumers of its stream, which a grant for any name would reach.
+// protectConsumers denies a reader access to the named consumers of its stream. Its grant for any consumer name would otherwise reach them.
 func (pr *policyProfile) protectConsumers() {
 	done := map[string]bool{}
 	for _, r := range pr.reads {
@@ -184,7 +184,7 @@ func (pr *policyProfile) lists(st *policyStore) bool {
 	return slices.Contains(pr.inspects, st.name) || slices.Contains(pr.inspects, inspectAll)
 }
 
-// hasFellowReaders reports whether somebody reads the same stream with another filter.
+// hasFellowReaders reports whether another user reads the same stream with a different filter.
 func (pr *policyProfile) hasFellowReaders(r policyRead) bool {
 	differs := func(o policyRead) bool {
 		return o.store == r.store && o.item.Name() == "read" && o.filter.text != r.filter.text
@@ -193,7 +193,7 @@ func (pr *policyProfile) hasFellowReaders(r policyRead) bool {
 		slices.ContainsFunc(pr.policy.profiles, func(o *policyProfile) bool { return o != pr && slices.ContainsFunc(o.reads, differs) })
 }
 
-// deniedVerbs are those of a reader on a named consumer that no other line of the profile grants.
+// deniedVerbs returns the verbs to deny a reader on a named consumer: those that no other line of the profile grants.
 func (pr *policyProfile) deniedVerbs(c *policyConsumer) []string {
 	for _, own := range pr.policy.consumers {
 		switch {

@@ -14,7 +14,7 @@ import (
 type policyService struct {
 	at       source.Node
 	subject  phrase
-	patterns []subject.Pattern // the subject, and those of discovery
+	patterns []subject.Pattern // the subject and the service's discovery subjects
 	askers   []string          // inboxes of askers that the policy does not list
 }
 
@@ -47,7 +47,7 @@ func (s phrase) inboxPrefix() bool {
 		"write it without wildcards, as in askers: _INBOX")
 }
 
-// discoverySubjects are those on which a micro service is asked about itself: with all others, by name, and by instance.
+// discoverySubjects returns the $SRV subjects of a NATS micro service: for all services, by name and by instance.
 func discoverySubjects(service string) []subject.Pattern {
 	if service == "" {
 		return nil
@@ -59,8 +59,8 @@ func discoverySubjects(service string) []subject.Pattern {
 	return out
 }
 
-// answer lets the profile publish to the inboxes of those who ask it. It never uses response permissions, with which an asker could
-// have the answer written to any subject.
+// answer lets the profile publish to the inboxes of its requesters. It never uses response permissions, which would let a requester direct
+// the reply to any subject.
 func (pr *policyProfile) answer(c *contract.Contract) {
 	granted := map[string]bool{}
 	for _, s := range pr.services {
@@ -120,7 +120,7 @@ func (pr *policyProfile) warn(s phrase, format, hint string) {
 	pr.policy.warnings = append(pr.policy.warnings, &contract.Problem{Pos: s.at.Pos(), What: what, Hint: hint})
 }
 
-// checkInboxes refuses an inbox prefix of the author's own that a subject or another inbox reaches.
+// checkInboxes refuses a custom inbox prefix that overlaps a subject or another inbox.
 func (p *policy) checkInboxes(c *contract.Contract) {
 	for _, pr := range p.profiles {
 		if text := textOf(pr.inbox()); text == "" || text == inboxPrivate || text == inboxShared {
@@ -133,7 +133,7 @@ func (p *policy) checkInboxes(c *contract.Contract) {
 	}
 }
 
-// warnCommonInbox reports a prefix that leaves out a parameter by which holders differ.
+// warnCommonInbox warns if a custom prefix omits a parameter, so that different holders share one inbox.
 func (pr *policyProfile) warnCommonInbox() {
 	s := phrase{at: pr.inbox(), text: textOf(pr.inbox())}
 	for _, name := range contract.SortedKeys(pr.params) {

@@ -14,12 +14,12 @@ import (
 
 // policyRead is the part of a store that one item of a profile reaches.
 type policyRead struct {
-	item   source.Node // its name is the operation
+	item   source.Node // item.Name() is the operation
 	store  *policyStore
-	filter phrase // the zero value: all of them
+	filter phrase // zero for the whole store
 }
 
-// filters reads the filters or keys of an item. Where it has none, the result is one zero phrase.
+// filters reads the filters or keys of an item. If there are none, it returns one zero phrase.
 func (pr *policyProfile) filters(n source.Node, pinned bool) []phrase {
 	if !n.Given() {
 		return []phrase{{}}
@@ -37,7 +37,7 @@ func (pr *policyProfile) filters(n source.Node, pinned bool) []phrase {
 	return out
 }
 
-// watch grants consumers whose names the client chooses, with one filter or, for "", with any.
+// watch grants consumers whose names the client chooses. An empty filter allows any filter.
 func (pr *policyProfile) watch(item source.Node, st *policyStore, filter string, more ...string) {
 	op := source.Object{"stream": st.name, "unnamed": true}
 	create := "create-any"
@@ -56,7 +56,7 @@ func (pr *policyProfile) messageGet(item source.Node, st *policyStore) {
 	pr.grant(item, "read", source.Object{st.target(): st.name, "how": "msg-get", "why": "data"})
 }
 
-// get grants single messages: by subject within a filter, and by sequence too where there is none.
+// get grants reads of single messages by subject. Without a filter it also grants reads by sequence.
 func (pr *policyProfile) get(item source.Node, st *policyStore, filter phrase) {
 	pr.reads = append(pr.reads, policyRead{item, st, filter})
 	pr.directGet(item, st, cmp.Or(filter.text, ">"))
@@ -78,7 +78,7 @@ func (pr *policyProfile) read(n source.Node) {
 	}
 }
 
-// partOf says which word of "do" covers a client's call.
+// partOf maps a client's call to the "do" value that covers it.
 var partOf = map[string]string{"get": "read", "watch": "read", "keys": "read", "list": "read", "history": "read",
 	"put": "write", "create": "write", "update": "write", "delete": "write", "purge": "write"}
 
@@ -187,13 +187,13 @@ func (pr *policyProfile) inspect(n source.Node) {
 			pr.grant(n, "api", tail)
 		}
 	case st == nil:
-		pr.open(n, n, kindStream) // reports it
+		pr.open(n, n, kindStream) // reports the undeclared store
 	case pr.open(n, n, st.kind) != nil:
 		pr.streamVerbs(n, st, "consumers")
 	}
 }
 
-// manageVerbs are the stream verbs of each word of "manage".
+// manageVerbs maps each "do" value of manage to its stream verbs.
 var manageVerbs = map[string][]string{"purge": {"purge"}, "update": {"create", "update"}, "delete": {"delete"},
 	"backup": {"snapshot"}, "restore": {"restore"}}
 
@@ -225,7 +225,7 @@ func (pr *policyProfile) manage(n source.Node) {
 	}
 }
 
-// checkReads refuses a filter that matches nothing, and a deny that reading a stream gets around.
+// checkReads refuses a filter that matches nothing, and a deny that the profile could bypass by reading a stream.
 func (pr *policyProfile) checkReads(c *contract.Contract) {
 	for _, r := range pr.reads {
 		if r.store.kind != kindStream {
@@ -252,7 +252,7 @@ func (pr *policyProfile) checkReads(c *contract.Contract) {
 	}
 }
 
-// heldBy lists the subjects that a stream may hold. Somebody else's stream that states none may hold any.
+// heldBy lists the subjects that a stream may store. An unmanaged stream without declared subjects may store any.
 func heldBy(c *contract.Contract, stream string) []string {
 	var out []string
 	for _, r := range c.Origins(c.Resources[stream]) {

@@ -39,7 +39,7 @@ type policyParam struct {
 
 func (p *policyParam) oneToken() bool { return p.kind != paramDotted && p.kind != paramList }
 
-// admits reports whether the author's own expression can match one of the characters.
+// admits reports whether the parameter's custom expression can match any of chars.
 func (p *policyParam) admits(chars string) bool {
 	re, err := syntax.Parse(p.kind, syntax.Perl)
 	if err != nil || slices.Contains(paramKinds, p.kind) {
@@ -49,7 +49,7 @@ func (p *policyParam) admits(chars string) bool {
 	return err != nil || slices.ContainsFunc(prog.Inst, func(i syntax.Inst) bool { return strings.ContainsFunc(chars, i.MatchRune) })
 }
 
-// longForm is the type of the parameter in a profile's declaration.
+// longForm returns the parameter's type for the profile's declaration.
 func (p *policyParam) longForm() source.Node {
 	word := source.Object{"token": wordExpr, "max": maxWordBytes, "hint": "use " + wordRule}
 	switch p.kind {
@@ -74,7 +74,7 @@ func (pr *policyProfile) readParams() {
 	}
 }
 
-// param returns the parameter of a name, which its first use declares.
+// param returns the named parameter, and declares it on first use.
 func (pr *policyProfile) param(at source.Node, name string) *policyParam {
 	if pr.params[name] == nil {
 		pr.params[name] = &policyParam{at: at, kind: paramToken}
@@ -85,7 +85,7 @@ func (pr *policyProfile) param(at source.Node, name string) *policyParam {
 	return pr.params[name]
 }
 
-// phrase reads a subject, filter or key, and makes parameters of its placeholders.
+// phrase reads a subject, filter or key, and declares its placeholders as parameters.
 func (pr *policyProfile) phrase(n source.Node) (phrase, bool) {
 	s, ok := readPhrase(n)
 	if !ok {
@@ -103,10 +103,10 @@ func (pr *policyProfile) phrase(n source.Node) (phrase, bool) {
 	return s, true
 }
 
-// itemSuffix makes the name of one element from the name of a list.
+// itemSuffix is appended to a list's name to name one element.
 const itemSuffix = "-item"
 
-// iterate replaces the lists in the texts of a row by their elements, and returns the row's "each".
+// iterate rewrites each list placeholder in the row to name one element, and returns the row's "each".
 func (pr *policyProfile) iterate(row source.Object) []string {
 	var each []string
 	for key, value := range row {
@@ -128,7 +128,7 @@ func (pr *policyProfile) iterate(row source.Object) []string {
 	return slices.Compact(each)
 }
 
-// needOwnInbox refuses a line whose answers differ between holders while the private inbox is the same for all of them.
+// needOwnInbox refuses a line whose replies differ between holders if all holders share one private inbox.
 func (pr *policyProfile) needOwnInbox(s phrase) {
 	private := cmp.Or(textOf(pr.inbox()), inboxPrivate) == inboxPrivate
 	if private && len(s.params) > 0 && !slices.ContainsFunc(contract.Sorted(pr.params), (*policyParam).oneToken) {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// policyProfile is a profile of a policy, with what other profiles' lines must know of it.
+// policyProfile is a profile of a policy. It records its lines for the checks that span profiles.
 type policyProfile struct {
 	policy        *policy
 	key           source.Node
@@ -20,20 +20,20 @@ type policyProfile struct {
 	params        map[string]*policyParam
 	admin         bool
 
-	subjects []phrase // all that it publishes or subscribes to
+	subjects []phrase // published or subscribed to
 	requests []phrase
 	denies   []phrase
 	services []policyService
 	reads    []policyRead
 	keys     []policyRead // the parts of buckets that it reads or writes
-	inspects []string     // stores, or inspectAll
-	domains  []string     // in which it has a JetStream line; "" is the local one
+	inspects []string     // store names, or inspectAll
+	domains  []string     // JetStream domains that it uses; "" is the local one
 }
 
 var policySettings = []string{"admin", "expires", "inbox", "params", "account", "connection_types", "max_payload", "max_subscriptions",
 	"source_networks"}
 
-// serverWords are keys that people know from a server's configuration.
+// serverWords has hints for keys that authors know from nats-server's configuration.
 var serverWords = map[string]string{
 	"pub": "write publish", "sub": "write subscribe", "allow": "write publish or subscribe",
 	"permissions":     "write publish and subscribe directly below the profile",
@@ -77,12 +77,12 @@ func (p *policy) readProfile(f source.Field) {
 	}
 }
 
-// inbox is the setting that applies to the profile, if any.
+// inbox returns the profile's inbox setting, or else the policy's.
 func (pr *policyProfile) inbox() source.Node {
 	return cmp.Or(pr.m.Get("inbox"), pr.policy.m.Get("inbox"))
 }
 
-// declaration is the profile in the long form.
+// declaration returns the profile in the long form.
 func (pr *policyProfile) declaration() source.Field {
 	var params []source.Field
 	var tags []string
@@ -97,7 +97,7 @@ func (pr *policyProfile) declaration() source.Field {
 	d := source.Object{"account": pr.account, "params": params, "tags": tags, "inbox": m.Get("inbox"),
 		"connection_types": m.Get("connection_types"), "source_networks": m.Get("source_networks"),
 		"max_payload": m.Get("max_payload")}
-	// These two have other names in the long form, so they are checked here.
+	// max_subscriptions and expires have other names in the long form. Check them here, so that errors use the policy's names.
 	if n := m.Get("max_subscriptions"); n.Int(1, math.MaxInt32) > 0 {
 		d["subs"] = n
 	}

@@ -30,7 +30,7 @@ func ScaffoldPolicy(path string) error {
 	if err != nil {
 		return err
 	}
-	name := strings.Join(strings.Fields(filepath.Base(path)), " ") // it stands in a comment of one line
+	name := strings.Join(strings.Fields(filepath.Base(path)), " ") // the name goes into a one-line comment
 	if err := writeFile(path, []byte(strings.ReplaceAll(policyTemplate, "POLICY_FILE", name))); err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func objectAt(o jsonObject, path ...string) jsonObject {
 	return o
 }
 
-// closedObject is the schema of a map that has no keys but some of the given properties.
+// closedObject returns the schema of a map that allows only the listed keys of properties.
 func closedObject(properties jsonObject, keys []string) jsonObject {
 	chosen := jsonObject{}
 	for _, key := range keys {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// policyStatements lists what a valid policy says, one statement for each item of a list. Layout and comments make no difference.
+// policyStatements flattens a valid policy into statements, one for each list item. Layout and comments do not affect the result.
 func policyStatements(root source.Node) []contract.Statement {
 	var out []contract.Statement
 	add := func(section, name string, f source.Field) {

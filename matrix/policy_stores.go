@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-const maxReplicas = 5 // the limit of the server
+const maxReplicas = 5 // nats-server's limit
 
 // policyStore is a stream, bucket or object store of a policy.
 type policyStore struct {
@@ -22,20 +22,20 @@ type policyStore struct {
 	key                   source.Node
 	name, account, domain string
 	subjects              []phrase
-	keys                  []phrase               // of a bucket: those that profiles name
+	keys                  []phrase               // for a bucket: the keys that profiles name
 	stated                map[string]source.Node // the author's settings, by their names in the long form
-	implied               source.Object          // settings that the profiles' lines call for, where the author states none
+	implied               source.Object          // settings that the profiles' lines need; stated ones win
 }
 
 func (st *policyStore) states(key string) bool { return st.stated[key].Given() }
 
-// imply sets a flag that a line depends on, and reports whether the author's own settings allow that.
+// imply sets a flag that a line depends on. It returns false if the author has stated the opposite.
 func (st *policyStore) imply(key string, value bool) bool {
 	st.implied[key] = value
 	return !st.states(key) || st.stated[key].Bool() == value
 }
 
-// policyStoreKeys are the keys of the long form without those that a policy decides itself.
+// policyStoreKeys returns the long form's store keys, minus those that a policy sets implicitly.
 func policyStoreKeys(kind *storeKind) []string {
 	decided := func(key string) bool {
 		return slices.Contains([]string{"name", "update", "delete", "closed", "initial"}, key)
@@ -109,7 +109,7 @@ func (p *policy) capture(st *policyStore, n source.Node) {
 	st.subjects = append(st.subjects, s)
 }
 
-// checkAges refuses durations that the server would refuse only after the grants are pushed.
+// checkAges refuses durations that the server would reject, which would otherwise fail only after the grants are pushed.
 func (p *policy) checkAges(c *contract.Contract) {
 	for _, st := range contract.Sorted(p.stores) {
 		age, _ := c.Resources[st.name].Config["max_age"].(int64)
@@ -134,7 +134,7 @@ func (p *policy) storedIn(account string) []phrase {
 	return out
 }
 
-// resources is resources.yaml of the long form.
+// resources builds the long form's resources.yaml.
 func (p *policy) resources() source.Node {
 	sections := source.Object{"consumers": p.standingConsumers()}
 	for _, st := range contract.Sorted(p.stores) {
@@ -151,7 +151,7 @@ func (p *policy) resources() source.Node {
 	return p.m.Build(sections)
 }
 
-// open reads the name n of the store that an item is about, and grants what every client asks first. It returns nil after an error.
+// open reads the store name n of an item, and grants the info requests that every client sends first. It returns nil after an error.
 func (pr *policyProfile) open(item, n source.Node, kind *storeKind) *policyStore {
 	name := phraseText(n)
 	switch st := pr.policy.stores[name]; {
@@ -197,7 +197,7 @@ func (p *policy) undeclared(op string, n source.Node, kind *storeKind) {
 		hint+" One that exists already is declared as "+written+": {manage: false}")
 }
 
-// plainValue is a text that needs no quotes anywhere in YAML.
+// plainValue matches text that never needs quotes in YAML.
 var plainValue = lazyRegexp(`^\w[\w.*>-]*$`)
 
 // accountInfo grants the request with which nats.js begins any use of JetStream.
@@ -213,7 +213,7 @@ func (pr *policyProfile) accountInfo(item source.Node, domain string) {
 	pr.domains = append(pr.domains, domain)
 }
 
-// target is the key by which an operation of the long form names the store.
+// target returns the key, "bucket" or "stream", by which a long-form operation names the store.
 func (st *policyStore) target() string {
 	if st.kind == kindBucket {
 		return "bucket"

@@ -17,10 +17,10 @@ type phrase struct {
 	at     source.Node
 	text   string
 	params []string        // its placeholders, in order, each once
-	reach  subject.Pattern // covers it for all values of its placeholders
+	reach  subject.Pattern // covers the phrase for all placeholder values
 }
 
-// fail reports the phrase with its key: `publish "a b" holds a space`.
+// fail reports an error that begins with the key and the phrase, such as `publish "a b" holds a space`. It returns false.
 func (s phrase) fail(what, hint string) bool {
 	s.at.Fail(fmt.Sprintf("%s %q %s", s.at.Name(), s.text, what), "", "", hint)
 	return false
@@ -33,7 +33,7 @@ func (s phrase) firstToken() string {
 	return first
 }
 
-// phraseText reads a text, and explains what YAML makes of a subject without quotes.
+// phraseText reads a string, with specific errors for unquoted subjects that YAML misreads.
 func phraseText(n source.Node) string {
 	switch {
 	case n.IsFolded():
@@ -78,7 +78,7 @@ func readPhrase(n source.Node) (phrase, bool) {
 	return s, true
 }
 
-// spelled refuses characters that a subject has only by mistake.
+// spelled refuses characters that appear in a subject only by mistake.
 func (s phrase) spelled() bool {
 	key, words := s.at.Name(), strings.Fields(s.text)
 	switch {
@@ -103,7 +103,7 @@ func (s phrase) fixed() bool {
 	return len(s.params) == 0 || s.fail("has a placeholder, which has no value here", "write * in its place")
 }
 
-// pinnable refuses a final * in what becomes the end of an API subject (broker-facts J1, J4b).
+// pinnable refuses a final * in a filter or key that becomes the end of an API subject (docs/broker-facts.md, J1 and J4b).
 func (s phrase) pinnable() bool {
 	before, star := strings.CutSuffix(s.text, "*")
 	return !star || s.fail("ends in *, which the server cannot tell from > here",
@@ -156,7 +156,7 @@ func (pr *policyProfile) subject(n source.Node) (phrase, bool) {
 	return s, true
 }
 
-// checkFirstTokens refuses a leading placeholder if one of its values would reach what the policy grants under a fixed name.
+// checkFirstTokens refuses a leading placeholder if one of its values would reach a subject or key that the policy grants literally.
 func (pr *policyProfile) checkFirstTokens(c *contract.Contract) {
 	for _, s := range pr.subjects {
 		if s.text[0] == '{' {
@@ -192,7 +192,7 @@ func (p *policy) grantedIn(account string) []phrase {
 	return out
 }
 
-// canBegin reports whether the grammar of a leading placeholder admits a token. It is true of a subject that has none.
+// canBegin reports whether the phrase's leading placeholder can have the value token. It returns true if there is no leading placeholder.
 func (pr *policyProfile) canBegin(c *contract.Contract, s phrase, token string) bool {
 	for _, param := range c.Profiles[pr.name].Params {
 		if s.firstToken() == "{"+param.Name+"}" {

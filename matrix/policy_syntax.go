@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// wantMap reports a value that is not a map; what names it in the message.
+// wantMap reports an error unless n is a map. The message calls the value what.
 func wantMap(n source.Node, what, hint string) bool {
 	switch {
 	case n.IsMap():
@@ -34,10 +34,10 @@ func namedEntries(n source.Node) []source.Field {
 	return n.Fields()
 }
 
-// asList is a value of one or more items as the list that the long form wants.
+// asList turns a single item or a list into a list, as the long form requires.
 func asList(n source.Node) source.Node { return n.Build(n.OneOrMore()) }
 
-// mapOr reads a map, or a single value that stands for its first key.
+// mapOr reads a map, or a single value as shorthand for the map's first key.
 func mapOr(n source.Node, keys ...string) (source.Map, source.Node) {
 	if !n.IsMap() {
 		return source.Map{}, n
@@ -46,7 +46,7 @@ func mapOr(n source.Node, keys ...string) (source.Map, source.Node) {
 	return m, m.Need(keys[0])
 }
 
-// exactlyOne returns which of some keys a map has.
+// exactlyOne returns the one key of keys that the map has, or reports an error.
 func exactlyOne(m source.Map, hint string, keys ...string) (string, bool) {
 	given := slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !m.Has(key) })
 	if len(given) != 1 {
@@ -56,7 +56,7 @@ func exactlyOne(m source.Map, hint string, keys ...string) (string, bool) {
 	return given[0], true
 }
 
-// explainSyntax improves the errors of a file that is not strict YAML. The parser notices missing quotes lines away from their place.
+// explainSyntax adds causes and hints to YAML syntax errors. The parser often notices a missing quote only several lines later.
 func explainSyntax(file string, data []byte, err error) error {
 	var list source.Errors
 	if !errors.As(err, &list) {
@@ -65,7 +65,7 @@ func explainSyntax(file string, data []byte, err error) error {
 	for _, e := range list {
 		switch {
 		case strings.HasPrefix(e.What, "not valid YAML"):
-			text, _ := source.Text(file, data) // the parser has read it
+			text, _ := source.Text(file, data) // cannot fail: the parser has decoded the same bytes
 			if cause := missingQuotes(file, text); cause != nil && cause.Pos.Line <= e.Pos.Line {
 				return source.Errors{cause}
 			}
@@ -84,7 +84,7 @@ const placeholderExpr = `\{[A-Za-z][\w-]*\}`
 
 var (
 	placeholder = lazyRegexp(placeholderExpr)
-	// lexeme is a comment, a quoted text on one line, a word that may hold placeholders, or a bracket.
+	// lexeme matches a comment, a one-line quoted string, a word that may contain placeholders, or a bracket.
 	lexeme = lazyRegexp(`#.*|"(?:[^"\\\n]|\\.)*"|'[^'\n]*'|(?:` + placeholderExpr + `|[^\s,\[\]{}])+|[\[\]{}]`)
 )
 

@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// policyExamples are the valid policies by file name.
+// policyExamples returns the valid policies by file name.
 func policyExamples(t testing.TB) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob("testdata/policies/*.yaml")

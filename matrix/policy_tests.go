@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// testForms are the operations of a test, each with what follows it.
+// testForms maps each operation of a policy test to the form of its arguments.
 var testForms = map[string]string{
 	"publish": "SUBJECT", "subscribe": "SUBJECT", "request": "SUBJECT", "serve": "SUBJECT",
 	"consume": "STREAM [FILTER]", "read": "STREAM [FILTER]", "kv read": "BUCKET [KEYS]", "kv write": "BUCKET [KEYS]",
@@ -39,7 +39,7 @@ func policyTests(n source.Node, c *contract.Contract) []contract.Test {
 	return out
 }
 
-// testUser reads who is tested. In web.alice, alice is the value of the one parameter that params does not give.
+// testUser reads the user under test. In web.alice, alice is the value of the one parameter that params does not give.
 func testUser(f source.Field, params source.Node, c *contract.Contract) (contract.Test, bool) {
 	profile, name, _ := strings.Cut(f.Name, ".")
 	test := contract.Test{User: f.Name, Profile: profile}

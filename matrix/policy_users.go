@@ -10,11 +10,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// maxUsers lets an account revoke all of them twice within the 1 MiB that a server takes by default.
+// maxUsers is low enough for an account JWT to revoke every user twice within the server's default limit of 1 MiB.
 const maxUsers = 5000
 
 var (
-	userName = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // it becomes part of a file name
+	userName = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`) // the name becomes part of a file name
 	userKey  = lazyRegexp(`^U[A-Z2-7]{55}$`)
 )
 
@@ -72,7 +72,7 @@ func listedUsers(n source.Node) []source.Field {
 			item.Fail("a user with settings in a list", "", "", "write all users of the profile as a map: {alice: {key: U…}, bob: {}}")
 			continue
 		}
-		if name := item.Text(); item.IsText() { // else Text has reported it
+		if name := item.Text(); item.IsText() { // Text has reported any other type
 			out = append(out, source.Field{Name: name, Key: item, Value: item.Build(source.Object{})})
 		}
 	}
@@ -109,7 +109,7 @@ func paramNames(p *contract.Profile) (names []string) {
 	return names
 }
 
-// paramValues reads the parameters of one user. If exactly one that is no list is not given, name is its value.
+// paramValues reads the parameters of one user. If exactly one scalar parameter is missing, name becomes its value.
 func paramValues(p *contract.Profile, name string, given source.Map) (values map[string]string, missing []string) {
 	values = map[string]string{}
 	var single []string

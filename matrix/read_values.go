@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// matching reads a string of a given shape.
+// matching reads a string that must match shape.
 func matching(n source.Node, shape *regexp.Regexp, want string) string {
 	text := n.Text()
 	if text != "" && !shape.MatchString(text) {
@@ -20,7 +20,7 @@ func matching(n source.Node, shape *regexp.Regexp, want string) string {
 	return text
 }
 
-// textOf is the text of a string value, "" for any other, without reporting it.
+// textOf returns the value if it is a string, and "" otherwise. It reports no error.
 func textOf(n source.Node) string {
 	if !n.IsText() {
 		return ""
@@ -28,7 +28,7 @@ func textOf(n source.Node) string {
 	return n.Text()
 }
 
-// oneOfList reads a list of words of a closed set.
+// oneOfList reads a list whose items must all be in words.
 func oneOfList(n source.Node, words []string) []string {
 	out := n.Strings()
 	for _, item := range n.Elements() {
@@ -39,7 +39,7 @@ func oneOfList(n source.Node, words []string) []string {
 	return out
 }
 
-// declared reads the name of something in known; noun is what it is ("profile").
+// declared reads a name that must be a key of known. noun, such as "profile", appears in the error.
 func declared[V any](n source.Node, known map[string]V, noun string) string {
 	name := n.Text()
 	if _, ok := known[name]; name != "" && !ok {
@@ -49,7 +49,7 @@ func declared[V any](n source.Node, known map[string]V, noun string) string {
 	return name
 }
 
-// declaredList reads a list of such names.
+// declaredList is declared for a list of names.
 func declaredList[V any](n source.Node, known map[string]V, noun string) []string {
 	names := n.Strings()
 	for _, item := range n.Elements() {
@@ -60,7 +60,7 @@ func declaredList[V any](n source.Node, known map[string]V, noun string) []strin
 	return names
 }
 
-// id checks the name of a declaration and that it is not taken.
+// id checks that the name of a new declaration is valid and not taken.
 func id[V any](f source.Field, known map[string]V, noun string) bool {
 	switch _, twice := known[f.Name]; {
 	case !contract.IsName(f.Name):
@@ -73,7 +73,7 @@ func id[V any](f source.Field, known map[string]V, noun string) bool {
 	return true
 }
 
-// again reports a second declaration; first is where the one before stands, or the zero position.
+// again reports a duplicate declaration. first is the position of the earlier one, or zero if unknown.
 func again(n source.Node, what, want string, first contract.Pos) {
 	hint := ""
 	if first != (contract.Pos{}) {
@@ -85,10 +85,10 @@ func again(n source.Node, what, want string, first contract.Pos) {
 	n.Fail(what, "", want, hint)
 }
 
-// rootOf is the directory of a contract that a file of it stands in.
+// rootOf returns the contract directory that file belongs to.
 func rootOf(file string) string { return strings.TrimSuffix(path.Dir(file), "/profiles") }
 
-// declaredAt is where a declaration stands, where that is kept.
+// declaredAt returns the position of a declaration, or zero if its type records none.
 func declaredAt(v any) contract.Pos {
 	switch v := v.(type) {
 	case *contract.Grammar:

@@ -58,7 +58,7 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 	maps.Copy(r.Config, settings(m, streamKeys, alias))
 	complete(r.Config, bucket)
 	if h := m.Get("history"); h.Given() && bucket {
-		h.Int(1, 64) // the broker's own bound of a bucket's history
+		h.Int(1, 64) // the limit on a bucket's history
 	}
 	r.Sync = syncOf(m.Get("sync"), r.Config)
 	r.Protect = protect(m.Get("protect"))
@@ -79,8 +79,8 @@ func (l *loader) resource(f source.Field, base map[string]any, kind *storeKind) 
 	}
 }
 
-// syncOf reads whether every write reaches the disk at once. It is a setting of the server, not of the stream: what the contract asks for
-// goes into the server's configuration. A stream in memory or with asynchronous writes would not be synced all the same.
+// syncOf reads "sync", which asks that every write reach the disk at once. It is a setting of the server, so it goes into the server's
+// configuration. The server does not sync streams in memory or with asynchronous writes.
 func syncOf(n source.Node, config map[string]any) string {
 	if !n.Given() {
 		return ""
@@ -108,7 +108,7 @@ func protect(n source.Node) []string {
 	return keys
 }
 
-// initial reads the records that a bucket holds from the first day. They may name the settings of the contract.
+// initial reads the records that a bucket is created with. They may use the contract's settings.
 func (l *loader) initial(n source.Node) []contract.Initial {
 	var out []contract.Initial
 	for _, f := range n.Fields() {
@@ -123,8 +123,7 @@ func (l *loader) initial(n source.Node) []contract.Initial {
 	return out
 }
 
-// node reads a JSON value; its strings are templates, checked later in the scope that env gives, or not
-// at all where env is nil.
+// node reads a JSON value whose strings are templates. They are checked later in the scope that env returns, unless env is nil.
 func (l *loader) node(n source.Node, env func() *env) contract.Node {
 	switch {
 	case n.IsMap():

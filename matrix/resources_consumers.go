@@ -72,7 +72,7 @@ func (l *loader) consumerFilters(c *contract.Consumer, m source.Map) {
 	}
 }
 
-// consumerReplicas reads how many servers hold a consumer at most.
+// consumerReplicas reads the maximum number of replicas of a consumer.
 func (l *loader) consumerReplicas(c *contract.Consumer, m source.Map) {
 	n := m.Get("replicas")
 	if !n.Given() {

@@ -21,8 +21,8 @@ const (
 	KeySize     KeyKind = "size"     // bytes, or "64KiB", "8MiB", "1GiB" → int64 bytes
 	KeyEnum     KeyKind = "enum"     // one of Enum → string
 	KeyText     KeyKind = "text"     // string
-	// KeyFixed keys are never written by a contract: they are derived from other keys or would let a stream or consumer reach
-	// beyond its declaration. They do not stand in a Config map; Why says what takes their place. They may be protected.
+	// A contract cannot set a KeyFixed key, though it may protect one. Such a key is derived from others, or would let a stream or consumer
+	// reach beyond its declaration. It never appears in a Config map.
 	KeyFixed KeyKind = "fixed"
 )
 
@@ -31,8 +31,8 @@ type ConfigKey struct {
 	Name    string
 	Kind    KeyKind
 	Enum    []string
-	Default any    // what the broker stores where the key is not given: bool, int64 or string
-	Why     string // KeyFixed
+	Default any    // the server's value if the key is omitted: bool, int64 or string
+	Why     string // for KeyFixed: why it is refused, or what to write instead
 }
 
 const (
@@ -143,7 +143,7 @@ func keyNamed(table []ConfigKey, name string) ConfigKey {
 	return table[slices.IndexFunc(table, func(k ConfigKey) bool { return k.Name == name })]
 }
 
-// writable are the keys of a table that a contract may write.
+// writable returns the keys of a table that a contract may set.
 func writable(table []ConfigKey) []string {
 	var out []string
 	for _, k := range table {
@@ -189,10 +189,10 @@ func completeConsumer(cfg map[string]any) {
 	}
 }
 
-// aliases are the words of a contract for a JSON key.
+// bucketAliases maps the KV names of settings to their stream configuration keys.
 var bucketAliases = map[string]string{"history": "max_msgs_per_subject", "ttl": "max_age"}
 
-// settings reads the configuration keys of m into a Config map; nothing else of m is touched.
+// settings reads the configuration keys of m into a Config map and ignores other keys.
 func settings(m source.Map, table []ConfigKey, aliases map[string]string) map[string]any {
 	cfg := map[string]any{}
 	for _, k := range table {
@@ -237,14 +237,14 @@ func size(n source.Node) int64 {
 		return n.Int(-1, math.MaxInt64)
 	}
 	if m := sizeText().FindStringSubmatch(textOf(n)); m != nil {
-		v, _ := strconv.ParseInt(m[1], 10, 64) // seven digits
+		v, _ := strconv.ParseInt(m[1], 10, 64) // cannot fail: at most seven digits
 		return v << map[string]uint{"KiB": 10, "MiB": 20, "GiB": 30}[m[2]]
 	}
 	n.Wrong(`bytes such as 1024, or "64KiB", "8MiB", "1GiB"`)
 	return 0
 }
 
-// refused are the keys of a table that a contract may not write, with the reason, but for those that the format itself defines.
+// refused maps each key that a contract may not set to the reason. It skips own, the keys that the contract format defines itself.
 func refused(table []ConfigKey, own []string) map[string]string {
 	out := map[string]string{}
 	for _, k := range table {

@@ -34,7 +34,7 @@ func names(table []ConfigKey) []string {
 	return out
 }
 
-// A field that a newer server adds must be judged before a contract can leave it out.
+// The tables list every field of the server's types, so a field that a newer server adds fails here until it is classified.
 func TestTablesMatchServer(t *testing.T) {
 	for _, tt := range []struct {
 		name  string
@@ -97,7 +97,7 @@ func connect(t *testing.T) *nats.Conn {
 	return nc
 }
 
-// stored is a table value as it comes back in JSON; what the server leaves out is the zero of its kind.
+// stored returns a key's value from the server's JSON in the table's type. An omitted key is the zero value of its kind.
 func stored(cfg map[string]any, k ConfigKey) any {
 	v, ok := cfg[k.Name]
 	switch n, isNumber := v.(float64); {
@@ -148,7 +148,7 @@ func TestDefaultsAreTheServers(t *testing.T) {
 	}
 }
 
-// The defaults of a bucket are what the client library writes into one.
+// The defaults of a bucket match those that nats.go writes.
 func TestBucketDefaultsAreTheClients(t *testing.T) {
 	nc := connect(t)
 	js, err := nc.JetStream()

@@ -8,10 +8,10 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// storeKind is what differs between the declarations of streams, buckets and object stores.
+// storeKind describes how the declarations of streams, buckets and object stores differ.
 type storeKind struct {
 	noun, section string
-	own           []string // its keys beside those of a stream's configuration
+	own           []string // keys allowed in addition to the stream configuration
 	aliases       map[string]string
 }
 
@@ -20,7 +20,7 @@ var (
 	kindBucket = &storeKind{"bucket", "buckets", bucketOwn, bucketAliases}
 	kindObject = &storeKind{"object store", "objects", objectOwn, map[string]string{"ttl": "max_age"}}
 
-	// objectDefaults are what nats.go's CreateObjectStore writes into every store.
+	// objectDefaults are the settings that nats.go's CreateObjectStore writes into every store.
 	objectDefaults = map[string]any{"allow_direct": true, "allow_rollup_hdrs": true, "discard": "new"}
 
 	plainToken = lazyRegexp(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
@@ -33,7 +33,7 @@ func asObjectStore(r *contract.Resource) {
 	r.Subjects = []contract.Template{joinTemplate("$O.", name, ".C.>"), joinTemplate("$O.", name, ".M.>")}
 }
 
-// ownership reads whether somebody else manages a resource, and in which JetStream domain.
+// ownership reads whether a resource is managed outside cotalctl, and its JetStream domain.
 func (l *loader) ownership(r *contract.Resource, m source.Map) {
 	r.Unmanaged = m.Get("manage").Given() && !m.Get("manage").Bool()
 	r.Domain = matching(m.Get("domain"), plainToken(), "the name of a JetStream domain, such as hub")
@@ -80,7 +80,7 @@ func (l *loader) checkOrigin(r *contract.Resource, n source.Node) {
 	}
 }
 
-// streamSubjects reads what a stream captures. One that copies other streams, or that somebody else manages, need not say.
+// streamSubjects reads the subjects that a stream captures. They are optional if the stream is unmanaged or copies other streams.
 func (l *loader) streamSubjects(r *contract.Resource, m source.Map) {
 	if !r.Unmanaged && !m.Has("mirror") && !m.Has("sources") {
 		m.Need("subjects")
@@ -93,7 +93,7 @@ func (l *loader) streamSubjects(r *contract.Resource, m source.Map) {
 	}
 }
 
-// formerRetention reads the retention that a stream keeps if it was made with it.
+// formerRetention reads the earlier retention policy, which an existing stream may keep.
 func (l *loader) formerRetention(r *contract.Resource, n source.Node) {
 	if !n.Given() {
 		return

@@ -64,7 +64,7 @@ func (r *rowReader) identity() {
 	r.unbound(r.m.Get("unbound"))
 }
 
-// unbound reads what an unbound placeholder of a kind's key becomes; it may stand in the row or inside its kv.
+// unbound reads the value of unbound placeholders in a kind's key. It may be given in the row or inside its kv.
 func (r *rowReader) unbound(n source.Node) {
 	if !n.Given() {
 		return
@@ -75,7 +75,7 @@ func (r *rowReader) unbound(n source.Node) {
 	r.row.Unbound = n.OneOf("*")
 }
 
-// profiles reads whose row it is and opens a scope for each. A share has none: it belongs to accounts.
+// profiles reads the row's profiles and opens a scope for each. A share row has no profile, because it belongs to accounts.
 func (r *rowReader) profiles() {
 	n := r.m.Get("profile")
 	if e := r.m.Get("except"); e.Given() && textOf(n) != "*" {
@@ -132,7 +132,7 @@ func (r *rowReader) place() {
 	r.row.Account = r.l.declaredAccount(r.m.Get("account"), nil)
 }
 
-// applies returns the topologies in which the row stands.
+// applies returns the topologies to which the row applies.
 func (r *rowReader) applies() []*contract.Topology {
 	return slices.DeleteFunc(slices.Clone(r.l.c.Topologies), func(t *contract.Topology) bool { return !r.row.In(t.Name) })
 }

@@ -11,7 +11,7 @@ import (
 
 const eachForm = `"path.to.list as name" or "[A, 'text {x}'] as name"`
 
-// eaches reads the nested iterations of a row; each name is in scope of what follows.
+// eaches reads the nested iterations of a row. Each name is in scope for the later ones.
 func (r *rowReader) eaches() {
 	taken := map[string]bool{}
 	for _, item := range r.m.Get("each").Items() {
@@ -34,7 +34,7 @@ func (r *rowReader) eaches() {
 			continue
 		}
 		for i, env := range r.envs {
-			r.envs[i] = env.with(as, binding{}) // reported here, not where the name is used
+			r.envs[i] = env.with(as, binding{}) // mark the name as broken, so that its uses are not reported too
 		}
 	}
 }
@@ -74,7 +74,7 @@ func (r *rowReader) each(n source.Node, over, as string) (contract.Each, bool) {
 	return e, true
 }
 
-// element is the binding of an element of the list at path.
+// element returns the binding of one element of the list at path.
 func (e *env) element(path []string) (binding, problem) {
 	b, p := e.resolve(path)
 	switch {
@@ -90,8 +90,7 @@ func (e *env) element(path []string) (binding, problem) {
 
 var literal = lazyRegexp(`^\s*(?:'([^']*)'|"([^"]*)"|([^\s,'"\[\]{}]+))\s*(,|$)`)
 
-// literals reads "[A, B, 'text {x}']": a bare word that is a resource's id is that resource, other bare words are text, quoted
-// text is a template.
+// literals reads "[A, B, 'text {x}']". A bare word is a resource if one has that id, and text otherwise. Quoted text is a template.
 func (r *rowReader) literals(n source.Node, over string, e *contract.Each) bool {
 	rest, ok := strings.CutSuffix(over[1:], "]")
 	if !ok || strings.TrimSpace(rest) == "" {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// The prefixes below which an operation's template stands.
+// The prefixes that the compiler puts before an operation's template.
 const (
 	apiPrefix = "$JS.API."
 	kvPrefix  = "$KV.x."
@@ -96,7 +96,7 @@ func (r *rowReader) consume(n source.Node) {
 	}
 }
 
-// consumerName reads the name of a consumer that is not declared, or that the client chooses it.
+// consumerName reads the name of an undeclared consumer, or "unnamed" if the client chooses the name.
 func (r *rowReader) consumerName(m source.Map) {
 	op := &r.row.Op
 	op.Unnamed = m.Get("unnamed").Bool()
@@ -110,7 +110,7 @@ func (r *rowReader) consumerName(m source.Map) {
 	}
 }
 
-// needFilter refuses a create without a filter: the broker pins to the request only what the subject names.
+// needFilter refuses a create without a filter. The server enforces only a filter that appears in the request's subject.
 func (r *rowReader) needFilter(n source.Node, filter *contract.Template) {
 	if filter == nil && slices.Contains(r.row.Op.Verbs, "create") {
 		n.Fail("consumer create without a filter", "", "filter: in the row or in the consumer", "")
@@ -128,7 +128,7 @@ func (r *rowReader) checkConsumer(n source.Node, c *contract.Consumer, usesFilte
 	}
 }
 
-// target reads the stream or the bucket of an operation, whose key must say which of the two it is.
+// target reads the stream or bucket of an operation. The key must match the resource's type.
 func (r *rowReader) target(m source.Map) string {
 	stream, bucket := m.Get("stream"), m.Get("bucket")
 	switch {

@@ -10,7 +10,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// conditions reads the conditions of a row.
 func (r *rowReader) conditions() {
 	r.row.When = conditions(r.m.Get("when"), r.envs)
 	for i, e := range r.envs {
@@ -18,7 +17,7 @@ func (r *rowReader) conditions() {
 	}
 }
 
-// promises reports whether some condition asks for a value, rather than for its absence.
+// promises reports whether any condition requires a value to be present.
 func promises(conds []contract.Cond) bool {
 	return slices.ContainsFunc(conds, func(c contract.Cond) bool { return c.Kind != contract.CondAbsent })
 }
@@ -96,13 +95,13 @@ func test(n source.Node, c contract.Cond, envs []*env) (contract.Cond, bool) {
 	return c, false
 }
 
-// elementEnvs are scopes of nothing but the fields of a list's elements.
+// elementEnvs returns scopes that contain only the fields of a list's elements.
 func elementEnvs(n source.Node, path []string, envs []*env) ([]*env, bool) {
 	var out []*env
 	ok := report(n, "", envs, func(e *env) []problem {
 		b, p := e.resolve(path)
 		if p.found() || b.broken() {
-			return nil // reported at the path
+			return nil // conditions has reported the path
 		}
 		if b.typ == nil || b.typ.Kind != contract.TypeList || b.typ.Elem.Kind != contract.TypeRecord {
 			return []problem{{what: fmt.Sprintf("condition any: %s is not a list of records", strings.Join(path, "."))}}
@@ -122,7 +121,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 	return report(n, "", envs, func(e *env) []problem {
 		b, p := e.resolve(c.Path)
 		if p.found() || b.broken() || b.typ == nil && c.Kind != contract.CondHas {
-			return nil // reported at the path, or text, which equals what it equals
+			return nil // already reported, or untyped text, which may equal anything
 		}
 		t, name := b.typ, strings.Join(c.Path, ".")
 		switch {
@@ -144,7 +143,7 @@ func compared(n source.Node, c contract.Cond, boolean bool, envs []*env) bool {
 	})
 }
 
-// mismatch says what a value of the type would be; "" where v is one.
+// mismatch returns "" if v is a value of the type. Otherwise it describes the values that are.
 func mismatch(l *loader, t *contract.Type, v string, boolean bool) string {
 	fits, want := true, "text"
 	switch t.Kind {

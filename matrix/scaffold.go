@@ -17,14 +17,14 @@ import (
 //go:embed scaffold overlays schema/contract.schema.json
 var scaffoldFiles embed.FS
 
-// scaffoldName stands for the contract's name in the templates.
+// scaffoldName is the placeholder for the contract's name in the templates.
 const scaffoldName = "CONTRACT_NAME"
 
 // Schema returns the JSON Schema (2020-12) of the contract files.
 func Schema() []byte {
 	data, err := scaffoldFiles.ReadFile("schema/contract.schema.json")
 	if err != nil {
-		return nil // embedded above
+		return nil // cannot happen: the path is embedded
 	}
 	return data
 }
@@ -34,11 +34,11 @@ func Schema() []byte {
 // removes what it wrote.
 func Scaffold(dir string) error { return scaffold(dir, "scaffold") }
 
-// OverlayNames returns the embedded contracts that [ScaffoldOverlay] has an overlay of, sorted.
+// OverlayNames returns the sorted names of the embedded contracts that [ScaffoldOverlay] supports.
 func OverlayNames() []string {
 	entries, err := fs.ReadDir(scaffoldFiles, "overlays")
 	if err != nil {
-		return nil // embedded above
+		return nil // cannot happen: the path is embedded
 	}
 	names := make([]string, len(entries))
 	for i, e := range entries {
@@ -58,14 +58,14 @@ func scaffold(dir, from string) (err error) {
 	if err != nil {
 		return err
 	}
-	var written, made []string // files, and directories with each parent before its children
+	var written, made []string // files written; directories made, parents first
 	defer func() {
 		if err != nil {
 			for _, file := range written {
 				err = errors.Join(err, os.Remove(file))
 			}
 			for _, dir := range slices.Backward(made) {
-				_ = os.Remove(dir) // the error may be that it could not be made
+				_ = os.Remove(dir) // the directory may never have been made
 			}
 		}
 	}()
@@ -124,14 +124,14 @@ func nameOf(dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("contract directory: %w", err)
 	}
-	// A dot would split the name in two tokens of its subjects.
+	// A dot would split the name into two subject tokens.
 	if base := filepath.Base(abs); contractName().MatchString(base) && !strings.Contains(base, ".") {
 		return base, nil
 	}
 	return "my-contract", nil
 }
 
-// writeFile writes a file by way of a temporary one, so that no reader sees a part of it.
+// writeFile writes a temporary file and renames it, so that no reader sees a partial file.
 func writeFile(path string, data []byte) error {
 	dir := filepath.Dir(path)
 	if err := os.MkdirAll(dir, 0o755); err != nil {

@@ -14,7 +14,7 @@ func TestScaffold(t *testing.T) {
 	for _, tt := range []struct{ dir, want string }{
 		{"orders", "orders"},
 		{"Deep/Orders v1", "my-contract"},
-		{".", "my-contract"}, // the test's own directory has a number for a name
+		{".", "my-contract"}, // the test's temporary directory has a numeric name
 	} {
 		dir := filepath.Join(t.TempDir(), tt.dir)
 		if err := Scaffold(dir); err != nil {

@@ -21,7 +21,7 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// schemas are what schemaFor has compiled, by definition: it takes as long as many validations.
+// schemas caches the results of schemaFor by definition, because compiling takes as long as many validations.
 var schemas sync.Map
 
 // schemaFor compiles the schema, or one of its definitions.
@@ -50,7 +50,7 @@ func schemaFor(t *testing.T, def string) *jsonschema.Schema {
 	return s
 }
 
-// definition is the schema definition of a contract file.
+// definition returns the name of the schema definition for a contract file.
 func definition(file string) string {
 	switch base := path.Base(file); {
 	case strings.Contains(file, "profiles/"):
@@ -64,7 +64,7 @@ func definition(file string) string {
 	}
 }
 
-// plain is YAML as JSON has it: string keys only.
+// plain converts decoded YAML to JSON values, with string keys only.
 func plain(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -72,7 +72,7 @@ func plain(v any) any {
 			v[k] = plain(e)
 		}
 		return v
-	case time.Time: // a date that was not quoted; editors take it for text
+	case time.Time: // an unquoted date; editors treat it as a string
 		return v.Format(time.DateOnly)
 	case map[any]any:
 		out := map[string]any{}
@@ -151,7 +151,7 @@ func TestSchemaAccepts(t *testing.T) {
 	}
 }
 
-// What the loader refuses for its structure, the schema refuses too.
+// The schema refuses the same structural errors as the loader.
 func TestSchemaRefuses(t *testing.T) {
 	ran := 0
 	for file, base := range map[string]func(testing.TB) fstest.MapFS{errorsFile: base, overlayErrorsFile: overlayBase} {
@@ -173,7 +173,7 @@ func TestSchemaRefuses(t *testing.T) {
 	}
 }
 
-// properties lists what an object of the schema admits.
+// properties lists the keys that an object of the schema allows.
 func properties(t *testing.T, doc any, keys ...string) []string {
 	t.Helper()
 	for _, k := range keys {

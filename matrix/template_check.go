@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// problem is what is wrong with a template or condition in one scope; the same problem in several is reported once.
+// problem is an error in a template or condition within one scope. The same problem in several scopes is reported once.
 type problem struct {
 	what, got, want, hint string
 }
@@ -18,7 +18,7 @@ var none problem
 
 func (p problem) found() bool { return p != none }
 
-// text lists what is wrong with the placeholders of a template that becomes text.
+// text lists the problems with the placeholders of a template that expands to text.
 func (e *env) text(t contract.Template) []problem {
 	var out []problem
 	for _, part := range t.Parts {
@@ -39,7 +39,7 @@ func (e *env) text(t contract.Template) []problem {
 	return out
 }
 
-// guarded reports an optional value in a template that is evaluated under no condition.
+// guarded returns a problem if a template uses an optional value without a condition.
 func (e *env) guarded(path []string, b binding) problem {
 	if b.optional == "" || e.conditional || e.unbound {
 		return none
@@ -48,7 +48,7 @@ func (e *env) guarded(path []string, b binding) problem {
 		hint: fmt.Sprintf("%s is optional: add a condition, such as when: {%s: present}", b.optional, b.optional)}
 }
 
-// placeholder reports a value that cannot become text.
+// placeholder returns a problem if the value cannot be expanded to text.
 func (e *env) placeholder(part contract.Part, b binding) problem {
 	name := strings.Join(part.Path, ".")
 	kind := contract.TypeScalar
@@ -58,7 +58,7 @@ func (e *env) placeholder(part contract.Part, b binding) problem {
 	oneOf := kind == contract.TypeRecord && b.typ.Record.Cases != nil
 	switch {
 	case b.broken(), kind == contract.TypeRecord && b.typ.Record.Fields == nil && !oneOf:
-		return none // reported where it is declared
+		return none // already reported at the declaration
 	case b.stream:
 		return problem{what: fmt.Sprintf("placeholder {%s} names no stream", name), want: fmt.Sprintf("{%s.ID}", name)}
 	case part.Splice && !oneOf:
@@ -77,7 +77,7 @@ func (e *env) placeholder(part contract.Part, b binding) problem {
 	return none
 }
 
-// splice checks the tokens of each case: they name fields of the case, else names of the scope.
+// splice checks the tokens of each case. Their placeholders resolve to the case's fields first, then to the scope.
 func (e *env) splice(name string, r *contract.Record) problem {
 	v, ok := e.l.c.Variants[r.Name]
 	if !ok {
@@ -98,7 +98,7 @@ func (e *env) splice(name string, r *contract.Record) problem {
 	return none
 }
 
-// kindKeys checks that each key grammar can be evaluated here.
+// kindKeys checks that the key template of each kind can be evaluated in this scope.
 func (e *env) kindKeys(name string, kinds []*contract.Kind) problem {
 	if e.unbound {
 		return none
@@ -111,7 +111,7 @@ func (e *env) kindKeys(name string, kinds []*contract.Kind) problem {
 	return none
 }
 
-// report states each problem once, with the profiles in which it holds. It returns whether there was none.
+// report reports each problem once, naming the profiles that have it. It returns true if there was none.
 func report(n source.Node, prefix string, envs []*env, problems func(*env) []problem) bool {
 	holders := map[problem][]string{}
 	for _, e := range envs {
@@ -125,7 +125,7 @@ func report(n source.Node, prefix string, envs []*env, problems func(*env) []pro
 			}
 		}
 	}
-	for p, names := range holders { // sorted with all other errors
+	for p, names := range holders { // map order is harmless: errors are sorted later
 		n.Fail(prefix+p.what+inProfiles(names), p.got, p.want, p.hint)
 	}
 	return len(holders) == 0
@@ -151,17 +151,17 @@ func inProfiles(names []string) string {
 	return " in profiles " + strings.Join(names, ", ")
 }
 
-// checkText checks a template that becomes text of any form.
+// checkText checks the placeholders of a template in every scope.
 func (l *loader) checkText(n source.Node, t contract.Template, envs ...*env) bool {
 	return report(n, "", envs, func(e *env) []problem { return e.text(t) })
 }
 
-// checkSubject checks a template that becomes a subject: its placeholders, and its tokens with a sample for each of them.
+// checkSubject checks the placeholders of a subject template, and that its sample expansions are valid subjects.
 func (l *loader) checkSubject(n source.Node, t contract.Template, envs ...*env) {
 	l.checkBelow("", n, t, envs...)
 }
 
-// checkBelow is checkSubject for what stands below a prefix such as "$JS.API.".
+// checkBelow is checkSubject for a template that follows a prefix such as "$JS.API.".
 func (l *loader) checkBelow(prefix string, n source.Node, t contract.Template, envs ...*env) {
 	if t.IsZero() || !l.checkText(n, t, envs...) {
 		return
@@ -187,7 +187,7 @@ func (l *loader) checkName(n source.Node, t contract.Template, envs ...*env) {
 	}
 }
 
-// notOneToken reports a name that is more than one token in some form, and returns whether it did.
+// notOneToken reports an error and returns true if any sample of a name is not a single token.
 func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	bad := func(s string) bool { return s == "" || strings.ContainsAny(s, ".*>/\\ \t\r\n") }
 	if !slices.ContainsFunc(samples, bad) {
@@ -198,7 +198,7 @@ func notOneToken(n source.Node, t contract.Template, samples []string) bool {
 	return true
 }
 
-// checkNode checks a string of a JSON value. One that is a single placeholder may be a list or an optional value.
+// checkNode checks a string in a JSON value. A string that is a single placeholder may name a list or an optional value.
 func (l *loader) checkNode(n source.Node, t contract.Template, envs ...*env) {
 	if len(t.Parts) != 1 || t.Parts[0].Path == nil || t.Parts[0].Splice {
 		l.checkText(n, t, envs...)

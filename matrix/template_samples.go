@@ -11,19 +11,19 @@ import (
 )
 
 const (
-	maxSubjectTokens = 16   // of an application subject
-	maxSubjectBytes  = 1024 // of any subject
+	maxSubjectTokens = 16   // for subjects that do not begin with $
+	maxSubjectBytes  = 1024 // for every subject
 	maxSamples       = 2048
 )
 
-// samples returns texts that a template can become, enough to show every form of its tokens: "x" for a token, "x.>" for what
-// admits a tail, each literal of an each item, each case of a variant. A template with too many forms gives the first of them.
+// samples returns up to maxSamples expansions of a template that show every form of its tokens: "x" for a token, "x.>" for a value that
+// admits a tail, each literal of an "each" item and each case of a variant.
 func (e *env) samples(t contract.Template) []string {
 	out := []string{""}
 	for _, p := range t.Parts {
 		alts := []string{p.Lit}
 		if p.Path != nil {
-			b, _ := e.resolve(p.Path) // checked before
+			b, _ := e.resolve(p.Path) // errors were reported earlier
 			if p.Splice {
 				alts = e.spliceSamples(b)
 			} else {
@@ -35,7 +35,7 @@ func (e *env) samples(t contract.Template) []string {
 	return out
 }
 
-// combine appends every alternative to every prefix. An empty splice takes the dot before or after it along.
+// combine appends every alternative to every prefix. An empty splice also removes one adjacent dot.
 func combine(prefixes, alts []string) []string {
 	out := make([]string, 0, len(prefixes)*len(alts))
 	for _, p := range prefixes {
@@ -50,14 +50,14 @@ func combine(prefixes, alts []string) []string {
 				out = append(out, p+emptySplice)
 			default:
 				text := strings.TrimPrefix(strings.Replace(p+a, emptySplice+".", "", 1), emptySplice)
-				out = append(out, text[:min(len(text), 2*maxSubjectBytes)]) // longer ones are refused at that length too
+				out = append(out, text[:min(len(text), 2*maxSubjectBytes)]) // a truncated sample is still refused as too long
 			}
 		}
 	}
 	return out
 }
 
-// emptySplice marks a splice of no tokens at the start of a template; NUL stands in no template that is well formed.
+// emptySplice marks a splice of no tokens at the start of a template. No valid template contains NUL.
 const emptySplice = "\x00"
 
 func (e *env) spliceSamples(b binding) []string {
@@ -112,7 +112,7 @@ func unique(s []string) []string {
 	return slices.Compact(s)
 }
 
-// samplesOf is a template with "x" for every placeholder.
+// samplesOf expands a template with "x" for every placeholder.
 func samplesOf(t contract.Template) []string {
 	var b strings.Builder
 	for _, p := range t.Parts {

@@ -12,34 +12,34 @@ import (
 	"github.com/cotalctl/cotalctl/profiles"
 )
 
-// env is what a template can name at one place of a contract.
+// env is a scope: the names that a template can use at one place in a contract.
 type env struct {
 	l      *loader
-	holder string // "agent", for messages; "" outside profiles
+	holder string // the profile's name, for messages; "" outside profiles
 	names  map[string]binding
-	// conditional: some condition must hold before a template is evaluated, so that it may take an optional value. Which
-	// values a condition promises is for the author to say: a value that is absent nevertheless is refused by compile.
+	// conditional is set if a condition guards the template, which may then use optional values. The loader does not check that the
+	// condition implies them; compile refuses a value that turns out to be absent.
 	conditional bool
-	// unbound: optional values and placeholders of a kind's key may stay unbound, as the row says what they become.
+	// unbound is set if the row has "unbound", so that optional values and placeholders of a kind's key need no value.
 	unbound bool
 }
 
-// binding is what a name stands for; nothing set: its declaration is broken and was reported.
+// binding is the meaning of a name. The zero binding marks a broken declaration that was already reported.
 type binding struct {
-	typ       *contract.Type   // a declared shape
-	text      []string         // text: samples of what it can be
-	resources []string         // ids
-	key       []*contract.Kind // the key of a member of these kinds
+	typ       *contract.Type   // a declared type
+	text      []string         // samples of untyped text
+	resources []string         // resource ids
+	key       []*contract.Kind // the key template of one of these kinds
 	stream    bool             // a sequence number per stream id ("frontier")
-	optional  string           // path of an optional value that it takes, or ""
+	optional  string           // path of an optional value that the name depends on, or ""
 }
 
-// broken reports a binding that stands for a declaration with errors.
+// broken reports whether the name's declaration has errors.
 func (b binding) broken() bool {
 	return b.typ != nil && b.typ.Kind == "" || b.typ == nil && b.text == nil && b.resources == nil && b.key == nil && !b.stream
 }
 
-// spaceEnv is the scope of what belongs to a space: its name, the symbols, the resources.
+// spaceEnv returns the scope of a space: its name, the symbols and the resources.
 func (l *loader) spaceEnv() *env {
 	e := &env{l: l, names: map[string]binding{}}
 	for name, samples := range l.symbolText {
@@ -49,7 +49,7 @@ func (l *loader) spaceEnv() *env {
 	return e
 }
 
-// settingsEnv adds the names that the settings of a space bind.
+// settingsEnv returns spaceEnv plus the names that settings bind.
 func (l *loader) settingsEnv() *env {
 	e := l.spaceEnv()
 	for _, c := range l.c.Settings {
@@ -62,7 +62,7 @@ func (l *loader) settingsEnv() *env {
 	return e
 }
 
-// profileEnv adds the parameters of a profile and its derived names, which it checks in order.
+// profileEnv returns spaceEnv plus a profile's parameters and derived names. It checks the derived names in order.
 func (l *loader) profileEnv(d profiles.Decl) *env {
 	e := l.spaceEnv()
 	e.holder = d.Name
@@ -85,7 +85,7 @@ func (l *loader) profileEnv(d profiles.Decl) *env {
 	return e
 }
 
-// paramBinding binds a parameter or field under the path by which it is named.
+// paramBinding returns the binding of the parameter or field at path.
 func paramBinding(p *contract.Param, path string) binding {
 	b := binding{typ: p.Type}
 	if p.Optional && p.Default == nil && p.Type.Kind != contract.TypeList {
@@ -102,14 +102,14 @@ func (e *env) with(name string, b binding) *env {
 	return &child
 }
 
-// given returns a copy of e for templates that are evaluated under conditions, or not.
+// given returns a copy of e with conditional set.
 func (e *env) given(conditional bool) *env {
 	child := *e
 	child.conditional = conditional
 	return &child
 }
 
-// optional names the first optional value that a template takes, or "".
+// optional returns the path of the first optional value that a template uses, or "".
 func (e *env) optional(t contract.Template) string {
 	for _, path := range t.Paths() {
 		if b, problem := e.resolve(path); !problem.found() && b.optional != "" {
@@ -129,7 +129,7 @@ func (e *env) lookup(name string) (binding, bool) {
 	return binding{}, false
 }
 
-// resolve finds what a path names.
+// resolve returns the binding of a path.
 func (e *env) resolve(path []string) (b binding, p problem) {
 	b, ok := e.lookup(path[0])
 	if !ok {
@@ -189,7 +189,7 @@ func (e *env) resourceField(b binding, field string, missing problem) (binding, 
 	return b, missing
 }
 
-// recordField finds a field of a record; a field of one case of a one-of record is there only in that case.
+// recordField finds a field of a record. A field of a one-of record counts as optional, because only one case has it.
 func recordField(b binding, field string, path []string, missing problem) (binding, problem) {
 	full := strings.Join(path, ".")
 	known := []string{}
@@ -210,7 +210,7 @@ func recordField(b binding, field string, path []string, missing problem) (bindi
 		}
 	}
 	if b.typ.Record.Fields == nil && b.typ.Record.Cases == nil {
-		return binding{}, none // broken, and reported
+		return binding{}, none // the record is broken and was already reported
 	}
 	missing.hint = source.Suggest(field, known)
 	return b, missing

@@ -1,4 +1,4 @@
-// Package profiles owns profile declarations: trust class, lifetime, parameters and their types, and the embedded declarations
-// of the contracts that ship with the tool (one directory per contract). It turns YAML into contract types and refuses unknown
-// keys, undeclared type names and grammars that would let a token hold a subject separator or wildcard. It does not know rows.
+// Package profiles reads profile declarations (trust class, lifetime, parameters and their types) and embeds those of the shipped
+// contracts, one directory each. It refuses unknown keys, undeclared types, and grammars that admit a subject separator or wildcard in a
+// token. It knows nothing of rows. Start in profile.go.
 package profiles

@@ -11,8 +11,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Grammar reads a token or dotted-name grammar. Its expression may match only characters that are safe inside a subject token:
-// printable ASCII without space, ".", "*" and ">". The extra keys are those that may stand beside a grammar written in place.
+// Grammar reads a token or dotted-name grammar. Its expression may match only characters that are safe in a subject token: printable ASCII
+// except space, ".", "*" and ">". extra lists further keys that the map may have.
 func Grammar(name string, n source.Node, extra ...string) *contract.Grammar {
 	keys := append([]string{"token", "dotted", "max", "wildcards", "as-token", "hint"}, extra...)
 	return grammar(name, n.Map(keys...))
@@ -50,7 +50,7 @@ func expression(n source.Node) (string, *regexp.Regexp) {
 	if text == "" {
 		return "", nil
 	}
-	// Both the text alone and the anchored whole must parse: "a)|(b" is no expression, and "\\Qb" swallows the anchor.
+	// Both the text alone and the anchored whole must parse: "a)|(b" parses only when wrapped, and "\\Qb" swallows the anchor.
 	whole := "^(?:" + text + ")$"
 	_, err := syntax.Parse(text, syntax.Perl)
 	var parsed *syntax.Regexp

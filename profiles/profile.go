@@ -14,14 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Decl is a declared profile with the nodes of what can only be checked once the whole contract is read.
+// Decl is a declared profile, plus the YAML nodes that can be checked only after the whole contract is read.
 type Decl struct {
 	*contract.Profile
 	Account source.Node
-	Derives []source.Node // of Profile.Derive, by index
+	Derives []source.Node // parallel to Profile.Derive
 
 	InboxChoice source.Node
-	Payload     source.Node // max_payload
+	Payload     source.Node // the value of max_payload
 }
 
 // Parse reads one profile file: a map of profile names to declarations. A broken declaration is reported and still returned, so
@@ -51,7 +51,7 @@ func (s *Scope) Stated(m source.Map, key string) source.Node {
 	return m.Get(key)
 }
 
-// settings reads what a profile says beside its parameters.
+// settings reads the keys of a profile other than its parameters.
 func settings(f source.Field, m source.Map, scope *Scope) Decl {
 	p := &contract.Profile{Name: f.Name, Pos: f.Key.Pos(), Trust: contract.TrustUntrusted}
 	d := Decl{Profile: p, Account: scope.Stated(m, "account"), InboxChoice: m.Get("inbox"), Payload: m.Get("max_payload")}
@@ -100,7 +100,7 @@ func profile(f source.Field, scope *Scope) Decl {
 	return d
 }
 
-// also checks the second keys of parameters: each is a name of its own, so that a file says one thing once.
+// also checks that each parameter's alias ("also") is a valid name that the profile does not use otherwise.
 func also(params source.Node, list []*contract.Param, names map[string]bool) {
 	taken := maps.Clone(names)
 	for _, p := range list {
@@ -116,9 +116,9 @@ func also(params source.Node, list []*contract.Param, names map[string]bool) {
 	}
 }
 
-// Siblings checks what parameters, or fields of a record, say of those beside them: a scalar takes another's value, a list another
-// list's of scalars, where it is not given; a list lies within one, or within a scalar field of a list of records
-// ("commands.name"); a list of records is unique in a scalar field of theirs.
+// Siblings checks the references among the parameters of a profile or the fields of a record. "from" must name another scalar, and a list's
+// "default" another list of scalars. "within" must name a list of scalars, or a scalar field of a list of records ("commands.name").
+// "unique" must name a required scalar field of the listed records.
 func Siblings(n source.Node, params []*contract.Param) {
 	for _, p := range params {
 		switch {
@@ -141,7 +141,7 @@ func Siblings(n source.Node, params []*contract.Param) {
 	}
 }
 
-// coveredBy reports whether a path names a list of scalars, or with fields a scalar field of a list of records.
+// coveredBy reports whether path names a list of scalars or, if fields is set, a scalar field of a list of records.
 func coveredBy(params []*contract.Param, path string, fields bool) bool {
 	name, field, dotted := strings.Cut(path, ".")
 	at := slices.IndexFunc(params, func(p *contract.Param) bool { return p.Name == name && p.Type.Kind == contract.TypeList })
@@ -155,7 +155,7 @@ func coveredBy(params []*contract.Param, path string, fields bool) bool {
 	return hasField(elem, field, func(f *contract.Param) bool { return f.Type.Kind == contract.TypeScalar })
 }
 
-// hasScalar reports whether a record always has a field of text.
+// hasScalar reports whether a record has a required scalar field of that name.
 func hasScalar(t *contract.Type, field string) bool {
 	return hasField(t, field, func(f *contract.Param) bool { return f.Type.Kind == contract.TypeScalar && !f.Optional })
 }
@@ -164,7 +164,7 @@ func hasField(t *contract.Type, name string, is func(*contract.Param) bool) bool
 	return t.Kind == contract.TypeRecord && slices.ContainsFunc(t.Record.Fields, func(f *contract.Param) bool { return f.Name == name && is(f) })
 }
 
-// claim takes a name in the profile's own scope; a second parameter or derived name of the same name would shadow the first.
+// claim reserves a name in the profile's scope. It refuses a duplicate, which would shadow the earlier parameter or derived name.
 func claim(names map[string]bool, e source.Field) bool {
 	switch {
 	case !contract.IsName(e.Name):
@@ -195,7 +195,7 @@ func lifetime(n source.Node) contract.Lifetime {
 	}
 	if n.IsText() {
 		l := contract.Lifetime{Class: contract.LifetimeStanding, Default: n.Duration()}
-		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // else it is no duration, which is reported
+		if l.Default == 0 && strings.HasPrefix(n.Text(), "0") { // Duration has reported other text that yields 0
 			n.Fail("lifetime", "zero", "more than zero", "")
 		}
 		return l
@@ -229,7 +229,7 @@ func family(n source.Node) *contract.Family {
 	return &contract.Family{Param: fields[0].Name, Of: m.Need("of").OneOf("kinds"), Where: Flags(m.Get("where"))}
 }
 
-// Template reads a template; false where it was not given or is not valid.
+// Template reads a template. It returns false if the value is missing or invalid.
 func Template(n source.Node) (contract.Template, bool) {
 	text := n.Text()
 	if text == "" {

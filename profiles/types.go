@@ -9,9 +9,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Scope is what a type may name: declared grammars, records, record kinds and resources by id.
+// Scope holds the declarations that a type may refer to: grammars, records, record kinds and resources.
 type Scope struct {
-	Strict bool              // the contract must state what others may leave out
+	Strict bool              // the contract has strict: true, so some optional keys are required
 	Home   string            // the account of a profile that names none
 	ConnID *contract.Grammar // if set, a profile that does not declare the parameter [ConnID] gets it
 
@@ -22,7 +22,7 @@ type Scope struct {
 	needs     map[*contract.Param]source.Node
 }
 
-// Needs are the conditions that a boolean holds its siblings to, as written: they can be read once all types are.
+// Needs returns the unparsed "needs" conditions of a boolean. They can be parsed only after all types are known.
 func (s *Scope) Needs(p *contract.Param) (source.Node, bool) {
 	n, ok := s.needs[p]
 	return n, ok
@@ -38,8 +38,8 @@ func (s *Scope) need(p *contract.Param, n source.Node) {
 // forms are the keys that select the form of a type written as a map, in order of precedence.
 var forms = []string{"list", "enum", "grammar", "record", "token", "dotted", "pattern", "of", "bool", "optional"}
 
-// Param reads one parameter of a profile or field of a record: its type, whether it is optional, its default. A type that is
-// wrong is reported and has no kind, so that what names it is not reported again.
+// Param reads one parameter of a profile or field of a record: its type, whether it is optional, and its default. An invalid type is
+// reported and left without a kind, so that its uses are not reported again.
 func (s *Scope) Param(name string, n source.Node) *contract.Param {
 	p := &contract.Param{Name: name, Pos: n.Pos(), Type: &contract.Type{}}
 	if n.IsList() {
@@ -107,7 +107,7 @@ func (s *Scope) form(p *contract.Param, form string, n source.Node) {
 	p.Also = m.Get("also").Text()
 }
 
-// optional reads {optional: T}: T as it is written, but that it may be absent.
+// optional reads {optional: T}, a T that may be absent.
 func (s *Scope) optional(p *contract.Param, m source.Map) {
 	inner := s.Param(p.Name, m.Get("optional"))
 	if needs, ok := s.Needs(inner); ok {
@@ -117,7 +117,7 @@ func (s *Scope) optional(p *contract.Param, m source.Map) {
 	*p = *inner
 }
 
-// boolean reads {bool: DEFAULT} with what must hold where it is true.
+// boolean reads {bool: DEFAULT} and the conditions that must hold when the value is true.
 func (s *Scope) boolean(p *contract.Param, m source.Map) {
 	p.Type, p.Default = &contract.Type{Kind: contract.TypeBool}, m.Get("bool").Bool()
 	needs, hint := m.Get("needs"), m.Get("hint")
@@ -145,7 +145,7 @@ func (s *Scope) element(n source.Node) *contract.Type {
 	return e.Type
 }
 
-// scalarExtras reads what may stand beside a scalar's grammar.
+// scalarExtras reads "optional", "default" and "from" of a scalar.
 func scalarExtras(p *contract.Param, m source.Map) {
 	p.Optional = m.Get("optional").Bool()
 	d, from := m.Get("default"), m.Get("from")
@@ -187,7 +187,8 @@ func (s *Scope) pattern(p *contract.Param, m source.Map) {
 	}
 }
 
-// own checks that the place of each named placeholder is certain in every key that has it: all before it are one token each.
+// own checks that each "own" placeholder has a fixed position in every key that uses it: it and all earlier placeholders must be one token
+// each.
 func (s *Scope) own(n source.Node, t *contract.Type) {
 	found := map[string]bool{}
 	for _, k := range contract.Sorted(s.Kinds) {
@@ -251,7 +252,7 @@ func (s *Scope) recordNamed(n source.Node) *contract.Type {
 	return &contract.Type{}
 }
 
-// enum reads the words of an enumeration; each can stand as one token.
+// enum reads the values of an enumeration. Each must be a valid subject token.
 func enum(n source.Node) []string {
 	words := n.Strings()
 	for i, item := range n.Elements() {
@@ -262,10 +263,9 @@ func enum(n source.Node) []string {
 	return words
 }
 
-// flags are the flags of a record kind by which a filter selects.
 var flags = contract.KindFlags()
 
-// Flags reads the flags of record kinds by which something selects; nil where it was not given.
+// Flags reads a selection of record kinds by their flags. It returns nil if none is given.
 func Flags(n source.Node) map[string]bool {
 	if f := where(n); f != nil {
 		return f.Where
@@ -273,7 +273,7 @@ func Flags(n source.Node) map[string]bool {
 	return nil
 }
 
-// where reads {flag: bool, ...}; nil where it was not given.
+// where reads {flag: bool, ...}. It returns nil if the value is missing.
 func where(n source.Node) *contract.Filter {
 	if !n.Given() {
 		return nil
@@ -289,7 +289,7 @@ func where(n source.Node) *contract.Filter {
 	return f
 }
 
-// filter reads "kinds where FLAG" or "kinds where not FLAG"; nil where it was not given.
+// filter reads "kinds where FLAG" or "kinds where not FLAG". It returns nil if the value is missing.
 func filter(n source.Node) *contract.Filter {
 	text := n.Text()
 	if text == "" {

@@ -18,7 +18,7 @@ func userKey(p *contract.Param, m source.Map) {
 	p.Default, p.IsUserKey = contract.DefaultUserKey, true
 }
 
-// checkUserKey refuses the parameter that was read last if it is a second one with "is".
+// checkUserKey refuses the parameter just read if an earlier one already has "is: user-key".
 func checkUserKey(p *contract.Profile, last source.Field) {
 	if first := contract.KeyParam(p); p.Params[len(p.Params)-1].IsUserKey && first != last.Name {
 		last.Key.Fail("a second parameter is the user's key", "", "one", "use {"+first+"}")

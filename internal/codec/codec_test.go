@@ -10,12 +10,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// compareExpressions: the fields of an expression are not exported, and its text says all.
+// compareExpressions compares regular expressions by their text, since their fields are unexported.
 var compareExpressions = cmp.Comparer(func(a, b *regexp.Regexp) bool {
 	return a == b || a != nil && b != nil && a.String() == b.String()
 })
 
-// values returns contracts that together have every sort of value.
+// values returns contracts that together contain every type of value.
 func values() map[string]*contract.Contract {
 	word := &contract.Grammar{Name: "word", Pos: contract.Pos{File: "c/contract.yaml", Line: 3, Col: 5}, Token: regexp.MustCompile(`^(?:[a-z]{1,9})$`)}
 	loop := &contract.Record{Name: "loop"}
@@ -65,8 +65,8 @@ func TestRoundTrip(t *testing.T) {
 	}
 }
 
-// TestPointers: what two pointers point to is one value after decoding too, and an expression is shared by nobody, since a caller may
-// change its own.
+// Two pointers to one value still point to one value after decoding. Regular expressions are not shared, because a caller may modify its
+// own.
 func TestPointers(t *testing.T) {
 	c := values()["expressions"]
 	c.Kinds = map[string]*contract.Kind{"k": {Grammar: c.Grammars["word"]}}
@@ -86,7 +86,7 @@ func TestPointers(t *testing.T) {
 	}
 }
 
-// TestRefused: a contract is decoded only where its bytes are whole and of the source that is asked for.
+// Decode refuses bytes that are incomplete or were made from another source.
 func TestRefused(t *testing.T) {
 	data, err := Encode(values()["any"], 7)
 	if err != nil {
@@ -107,7 +107,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// TestSeveral: of several contracts in a row, each is found by its source.
+// Decode finds each of several concatenated contracts by its source checksum.
 func TestSeveral(t *testing.T) {
 	var all []byte
 	for source, name := range []string{"text", "any", "text"} {
@@ -128,7 +128,7 @@ func TestSeveral(t *testing.T) {
 	}
 }
 
-// TestUnknownType: a value that Decode could not give back is an error, not a hole.
+// Encode returns an error for a value that Decode could not restore, instead of skipping it.
 func TestUnknownType(t *testing.T) {
 	c := &contract.Contract{Resources: map[string]*contract.Resource{"r": {Config: map[string]any{"max_msgs": 1}}}}
 	_, err := Encode(c, 0)

@@ -10,9 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Decode returns a new contract from what [Encode] gave, one or several times in a row: the one that has the source. It returns false
-// where there is none, or was written for other Go types, or is damaged. It checks nothing more, as only Encode writes what has the right
-// checksum.
+// Decode finds the contract with the given source checksum in data, which is one or more concatenated results of [Encode]. It returns false
+// if there is none, or if the entry is damaged or was written for other Go types. An entry with a valid checksum is not validated further.
 func Decode(data string, source uint32) (*contract.Contract, bool) {
 	for len(data) >= head {
 		sum, size := binary.BigEndian.Uint32([]byte(data[:4])), int(binary.BigEndian.Uint32([]byte(data[4:head])))
@@ -67,7 +66,7 @@ func (d *decoder) signed() int64 {
 
 func (d *decoder) text() string { return d.texts[d.number()] }
 
-// value sets v, which is zero.
+// value decodes into v, which must be zero.
 func (d *decoder) value(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.String:
@@ -85,13 +84,13 @@ func (d *decoder) value(v reflect.Value) {
 	}
 }
 
-// reference sets what can be nil, and is not.
+// reference decodes a slice, map, pointer or interface that is not nil.
 func (d *decoder) reference(v reflect.Value, n int) {
 	switch v.Kind() {
 	case reflect.Slice:
 		v.Grow(max(n, 1)) // an empty list is not nil
 		v.SetLen(n)
-		v.SetCap(n) // so that an append copies, as two holders of a list may both append to it
+		v.SetCap(n) // force append to copy, since two owners may append to the same list
 		for i := range n {
 			d.value(v.Index(i))
 		}
@@ -134,7 +133,7 @@ func (d *decoder) fields(v reflect.Value) {
 	}
 }
 
-// expression compiles each text once: many grammars have the same, and compiling it takes longer than decoding the rest of a grammar.
+// expression compiles each distinct text once. Many grammars share one, and compiling costs more than decoding the rest of a grammar.
 func (d *decoder) expression(text string) *regexp.Regexp {
 	if d.expressions[text] == nil {
 		d.expressions[text] = regexp.MustCompile(text)

@@ -1,3 +1,3 @@
-// Package codec turns a loaded contract into bytes and back, so that a program need not parse and check the YAML of a contract that
-// ships with it. It owns the form of these bytes. It checks no contract: what is encoded was loaded, and so was checked.
+// Package codec encodes a loaded contract as bytes and decodes it, so that a command need not parse and check the YAML of a shipped
+// contract. It does not validate contracts: only loaded ones are encoded. Start in format.go.
 package codec

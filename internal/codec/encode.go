@@ -12,8 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Encode returns a contract as bytes, the same ones for the same contract. source is a checksum of the files that the contract was
-// loaded from: [Decode] asks for the same.
+// Encode returns the deterministic encoding of a contract. source is a checksum of the contract's files; [Decode] must be given the same.
 func Encode(c *contract.Contract, source uint32) ([]byte, error) {
 	e := &encoder{texts: map[string]int{}, pointers: map[any]int{}}
 	e.value(reflect.ValueOf(c))
@@ -31,9 +30,9 @@ func Encode(c *contract.Contract, source uint32) ([]byte, error) {
 
 type encoder struct {
 	out      []byte
-	order    []string       // the texts
+	order    []string       // the strings, in order of first use
 	texts    map[string]int // text → its index in order
-	pointers map[any]int    // pointer → how many were written before it
+	pointers map[any]int    // pointer → its index
 	err      error
 }
 
@@ -75,7 +74,7 @@ func (e *encoder) value(v reflect.Value) {
 	}
 }
 
-// reference writes a number above 0, and then what it refers to.
+// reference encodes a slice, map, pointer or interface that is not nil: a number above 0, then the content.
 func (e *encoder) reference(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Slice:

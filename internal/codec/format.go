@@ -9,16 +9,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// version changes with the form of the bytes:
+// version must change with the layout of an entry, which is:
 //
 //	checksum | length of what follows | texts | number of pointers | the contract
 //
-// The checksum and the length have four bytes each, all other numbers are varints. The texts are their number, then each with its length;
-// further on a text is its index. Of a struct, a set of bits says which fields are not zero, and only those follow. What can be nil begins
-// with 0 where it is. A pointer that was written before is its index among the pointers, so that a value with two pointers to it stays one.
+// The checksum and the length take four bytes each; all other numbers are varints. The texts are a count, then each string with its
+// length; the contract refers to them by index. A struct is a bit set of its non-zero fields, then those fields. A nil value is 0. A
+// pointer that was written before is encoded as its index, so that shared values stay shared.
 const version = "1"
 
-// dynamic are the types that a field of type any may hold; the bytes name one by its index.
+// dynamic lists the types that a field of type any may hold. The encoding refers to them by index.
 var dynamic = []reflect.Type{reflect.TypeFor[string](), reflect.TypeFor[int64](), reflect.TypeFor[bool](), reflect.TypeFor[[]any](),
 	reflect.TypeFor[map[string]any](), reflect.TypeFor[contract.Null]()}
 
@@ -33,14 +33,14 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // head is the size of the checksum and the length.
 const head = 8
 
-// checksum is one of all that decides what the bytes mean: their source, their form, the Go types, and they themselves.
+// checksum covers everything that determines the meaning of an entry: its source, the format version, the Go types and the body.
 func checksum(source uint32, body string) uint32 {
 	form := append(make([]byte, 0, 16<<10), version...)
 	for _, t := range dynamic {
 		form = append(form, t.String()...)
 	}
 	sum := crc32.Update(source, castagnoli, describe(form, reflect.TypeFor[contract.Contract](), map[reflect.Type]bool{}))
-	// By blocks, as the whole body would be copied.
+	// Hash in blocks, to avoid copying the whole body.
 	var block [4096]byte
 	for len(body) > 0 {
 		n := copy(block[:], body)
@@ -49,7 +49,7 @@ func checksum(source uint32, body string) uint32 {
 	return sum
 }
 
-// describe appends the fields of a struct type and of every one that it reaches.
+// describe appends the field names and types of t and of every struct type that t reaches.
 func describe(out []byte, t reflect.Type, seen map[reflect.Type]bool) []byte {
 	switch t.Kind() {
 	case reflect.Pointer, reflect.Slice, reflect.Map:

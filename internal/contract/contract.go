@@ -1,6 +1,6 @@
-// Package contract holds a wire contract as plain Go values: what the YAML of matrix/ and profiles/ says after loading and
-// before anything is compiled from it. It owns the vocabulary (row, profile, resource, grammar, residual) and the template
-// syntax; it knows NATS names but no protocol on NATS, reads no files and decides nothing.
+// Package contract holds a loaded contract as plain Go values, before anything is compiled from it. It defines the vocabulary (row,
+// profile, resource, grammar, residual) and the template syntax. It knows NATS but no protocol built on it, and reads no files. Start with
+// [Contract].
 package contract
 
 import (
@@ -31,19 +31,19 @@ func (p Pos) Compare(q Pos) int {
 	return cmp.Or(cmp.Compare(p.File, q.File), cmp.Compare(p.Line, q.Line), cmp.Compare(p.Col, q.Col))
 }
 
-// SystemAccount is the account name that every topology has beside its own: the broker's system account.
+// SystemAccount names the broker's system account, which every topology has implicitly.
 const SystemAccount = "system"
 
 // Contract is one wire contract, complete and cross-checked. Maps are keyed by declared id; emit them through [Sorted].
 type Contract struct {
 	Name       string
 	Base       *Base       // the contract that this one extends; nil: none
-	ThirdParty *ThirdParty // what an overlay may add to the collections of this contract; nil: nothing
+	ThirdParty *ThirdParty // the record kinds that an overlay may add; nil: none
 	Document   Document
 	Broker     Broker
 	Symbols    map[string]Template // subject prefixes such as P
 	Space      string              // the parameter that names the space, always "space"
-	Topologies []*Topology         // as declared; the first one marked default, else the first, is the default
+	Topologies []*Topology         // in declaration order; the default is the marked one, else the first
 	Grammars   map[string]*Grammar
 	Records    map[string]*Record
 	Variants   map[string]*Variant
@@ -54,41 +54,41 @@ type Contract struct {
 	Profiles   map[string]*Profile
 	Lifecycles map[string]*Lifecycle
 	Settings   map[string]*Choice // space-level choices made at provisioning, such as a deployment kind
-	Roles      map[string]string  // what the tool itself does for a space → the profile that it does it as; see Role…
+	Roles      map[string]string  // Role… constant → the profile that cotalctl uses for that duty
 	Rows       []*Row             // in declaration order
 	Invariants []*Invariant
-	Waivers    []*Waiver // of findings that are about no row
+	Waivers    []*Waiver // for findings that belong to no row
 	Fixtures   *Fixtures // nil: the contract declares none
 	Cutover    *Cutover  // nil: it replaces no other contract
 	Policy     bool      // loaded from a policy file
 	Tests      []Test
-	Users      []User      // nil if the policy has no users:
-	Statements []Statement // of a policy
-	Warnings   []*Problem  // lines of a policy that are valid and probably not what was meant
+	Users      []User      // nil if the policy has no "users" key
+	Statements []Statement // set only for a policy
+	Warnings   []*Problem  // policy lines that are valid but probably mistakes
 }
 
-// Base is what an overlay must know of the contract that it extends. What the overlay added is marked where it stands.
+// Base describes the contract that an overlay extends. The overlay's additions are marked by their Overlay fields.
 type Base struct {
 	Name    string
-	Symbols []string // the base's own, sorted
+	Symbols []string // the symbols that the base declares, sorted
 }
 
 // ThirdParty says which record kinds an overlay may register.
 type ThirdParty struct {
-	Kinds *Grammar        // of their names: dotted, with the token that a name becomes
+	Kinds *Grammar        // the grammar of their names: dotted, with as-token
 	Where map[string]bool // flags that such a kind must have, or not have
 }
 
-// Roles of a contract: the tool's own duties, each done with a credential of the named profile.
+// Roles are cotalctl's own duties. The contract names a profile for each.
 const (
 	RoleProvision  = "provision"       // creates the resources of a space
 	RoleTeardown   = "teardown"        // deletes what may be deleted
 	RolePushClaims = "push-claims"     // pushes account JWTs into a running resolver (system account)
 	RoleDoctor     = "doctor"          // reads the servers' state (system account)
 	RoleInspect    = "inspect"         // reads the metadata of a space's streams and consumers
-	RoleConnect    = "probe-connect"   // connects, and that is all
-	RoleSchedules  = "probe-schedules" // makes a scratch stream, arms a schedule in it and hears it fire
-	RoleReplicas   = "scale-replicas"  // raises the number of replicas of a create-or-verify store
+	RoleConnect    = "probe-connect"   // only connects
+	RoleSchedules  = "probe-schedules" // creates a scratch stream, sets a schedule in it and waits for it to fire
+	RoleReplicas   = "scale-replicas"  // raises the replica count of a store that otherwise cannot be updated
 )
 
 // Document names the specification that a contract implements.
@@ -97,28 +97,28 @@ type Document struct {
 	SupersededBy         string // the contract that replaces this one, or ""
 }
 
-// Broker is the version floor of a contract.
+// Broker holds a contract's requirements on nats-server.
 type Broker struct {
-	Floor, Hardened string // "2.12", "2.15.3"
-	MaxControlLine  int    // bytes that a provisioned broker is configured with
+	Floor, Hardened string // the oldest usable version, and the one that closes known holes
+	MaxControlLine  int    // the max_control_line of a provisioned server, in bytes
 	MaxPayload      int    // bytes of the largest message; 0 where the contract states none
-	Margin          int    // bytes that a control line must have over the largest CONNECT
+	Margin          int    // spare bytes between the largest CONNECT and MaxControlLine
 }
 
-// The settings of sizes where a contract or profile states none.
+// Default sizes, for a contract or profile that states none.
 const (
 	DefaultGate   = 16384 // bytes of an encoded user JWT
 	DefaultMargin = 1024
 )
 
-// ConnectOverhead is what a CONNECT line of nats.go holds beside the user JWT, for a client without a name. A test of internal/mint
-// holds it to the library.
+// ConnectOverhead is the size of nats.go's CONNECT line without the user JWT, for a client without a name. A test in internal/mint checks
+// it against the library.
 const ConnectOverhead = 261
 
-// MostGate is the largest policy gate that is tighter than the transport: a credential at the gate still connects, with the margin.
+// MostGate returns the largest allowed gate (limit on JWT size). A credential of that size still connects, with the margin to spare.
 func (b Broker) MostGate() int { return b.MaxControlLine - b.Margin - ConnectOverhead }
 
-// GateOf is the policy gate of a profile: its own, else the default one, which never exceeds what the transport carries.
+// GateOf returns a profile's limit on JWT size: its own gate, or else the default, capped at MostGate.
 func (c *Contract) GateOf(p *Profile) int {
 	if p.Gate > 0 {
 		return p.Gate
@@ -126,18 +126,18 @@ func (c *Contract) GateOf(p *Profile) int {
 	return min(DefaultGate, c.Broker.MostGate())
 }
 
-// Topology says in which account of a space each resource and profile stands.
+// Topology assigns each resource and profile to an account of the space.
 type Topology struct {
 	Name     string
 	Pos      Pos
 	Default  bool
 	Accounts []string
-	Closed   []string          // accounts in which nothing of an overlay stands
+	Closed   []string          // accounts in which an overlay may place nothing
 	Place    map[string]string // resource or profile id → account; "*" is the rest
 }
 
-// Account returns the account in which the named resource or profile stands: its own place, else the declared home where
-// this topology has that account, else the place of "*".
+// Account returns the account of a resource or profile: its entry in Place, else home if the topology has that account, else the entry for
+// "*".
 func (t *Topology) Account(id, home string) string {
 	if a, ok := t.Place[id]; ok {
 		return a
@@ -175,22 +175,22 @@ type Residual struct {
 	Pos             Pos
 	Builtin         bool // supplied by the base contract
 	Who, Can, Bound string
-	Covers          []string   // codes of the generic checks whose finding on a row with this residual is declared by it
-	Warn            []string   // topologies in which the residual deserves a warning, and not only a note
-	Reaches         []Template // families: the residual is one of the entries that reach one of them; empty: of all that its rows give
-	Deputy          []string   // of [DeputyClasses]: what a holder can have the server store elsewhere, declared by the residual
-	Probe           []string   // of [ProbeActions]: what shows that the residual is possible
+	Covers          []string   // codes of the generic checks whose findings on its rows the residual accepts
+	Warn            []string   // topologies in which the residual is a warning instead of a note
+	Reaches         []Template // limits the residual to permissions that reach one of these families; empty: no limit
+	Deputy          []string   // the [DeputyClasses] that the residual declares
+	Probe           []string   // the [ProbeActions] that demonstrate the residual
 	Cite            string
 }
 
-// Waiver accepts the findings of one code for a while: those of the row that it stands beside, or those about a profile or resource.
+// Waiver accepts, until a date, the findings of one code for one row, profile or resource.
 type Waiver struct {
 	Pos     Pos
 	Code    string
-	About   string // a profile or resource; "" beside a row
+	About   string // a profile or resource; "" in a row's waiver
 	Reason  string
-	Until   time.Time // the last day, at its beginning in UTC
-	Forever bool      // it has no last day
+	Until   time.Time // the start of the last valid day, in UTC
+	Forever bool      // never expires
 }
 
 // Expired reports whether the last day is over.

@@ -1,14 +1,14 @@
 package contract
 
-// Cutover describes how a contract replaces an earlier one. Its templates name only the space.
+// Cutover describes how a contract replaces an earlier one. Its templates use only space-level names.
 type Cutover struct {
 	Pos         Pos
 	From        string // an embedded contract
 	Cite        string
-	Planes      []Plane               // that no old credential may reach
-	Stores      []string              // ids of resources, likewise
-	Delete      []string              // ids of consumers of From that are in the way of a cut in place
-	Generations map[string][]Template // old credentials without a contract: they have a publish grant within each pattern
+	Planes      []Plane               // subject families that no old credential may reach
+	Stores      []string              // ids of resources that no old credential may reach
+	Delete      []string              // ids of From's consumers that block an in-place cutover
+	Generations map[string][]Template // recognizes old credentials that have no contract: they can publish within each pattern
 	Notes       []CutNote
 }
 
@@ -21,8 +21,8 @@ type Plane struct {
 // CutNote is a known overlap between old credentials and new subjects that is not an error.
 type CutNote struct {
 	Plane
-	Subscribe bool   // else it is about publishing
-	Of        string // From or a generation; "" is all of them
-	Stream    string // id of the stream whose consumers hand the message out, or ""
+	Subscribe bool   // false: the overlap is in publishing
+	Of        string // From, or the name of a generation; "" means all
+	Stream    string // id of the stream whose consumers deliver the message, or ""
 	Says      string
 }

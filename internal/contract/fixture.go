@@ -11,16 +11,16 @@ type Fixtures struct {
 	Tables      []*SizeTable
 }
 
-// Fixture is one credential. Profiles that no fixture names have one of their own for each account, of generated parameters.
+// Fixture is one credential. A profile that no fixture names gets one per account, with generated parameters.
 type Fixture struct {
 	Name     string
 	Pos      Pos
 	Profile  string
-	Topology string         // "" is the default one
-	Account  string         // "" is the profile's own
-	Params   map[string]any // as a parameter file gives them, the space among them
-	At       map[string]Pos // of each parameter, by dotted path
-	Refused  bool           // it must not fit the gate
+	Topology string         // "" means the default topology
+	Account  string         // "" means the profile's account
+	Params   map[string]any // as in a parameter file, including the space
+	At       map[string]Pos // position of each parameter, by dotted path
+	Refused  bool           // minting must refuse it as too large
 	Cite     string
 }
 
@@ -30,29 +30,28 @@ type Payload struct {
 	Pos     Pos
 	Headers map[string]string
 	JSON    any // string, int64, bool, []any, map[string]any
-	Bytes   int // what the JSON must come to; 0: not stated
+	Bytes   int // required length of the JSON; 0: not stated
 	Cite    string
 }
 
-// SizeTable shows how large a fixture's credential becomes: a row for each length of the space's name, a column for each number of texts that
-// every one of Lists holds.
+// SizeTable shows how a fixture's credential grows. It has a row for each length of the space's name and a column for each list length.
 type SizeTable struct {
 	Name   string
 	Pos    Pos
-	Like   *Fixture // what the others are; its parameters are those of the table already
-	Lists  []string // list parameters
-	Text   string   // of a list's elements; "{n}" becomes the element's number, of three digits
+	Like   *Fixture // the base fixture, with the table's own parameters applied
+	Lists  []string // the list parameters that are filled
+	Text   string   // text of each element; "{n}" becomes its three-digit number
 	Counts []int
-	Spaces []int // lengths
+	Spaces []int // lengths of the space's name
 	Cite   string
 }
 
-// The keys of the fixtures' account are derived from published labels, so whoever wants to can sign with them: no space may trust
-// either. A test of internal/fixtures holds these to the labels.
+// The fixtures' account keys are derived from published labels, so anyone can sign with them and no space may trust them. A test in
+// internal/fixtures checks them against the labels.
 const (
 	FixtureAccount = "AADL4PQA2PCUBG6OV5IETYGLF7KPETDKXS45PX22V5FHQUSY6X45PWOM"
 	FixtureSigner  = "ACPD474TX2C35WZMGG63ICKX47A2YL2O3ULCK5UAQ6WLLU4E2IEMPVQA"
 )
 
-// IsFixtureKey reports whether a public key is one that everybody can sign with.
+// IsFixtureKey reports whether public is one of the fixture keys, whose seeds are public.
 func IsFixtureKey(public string) bool { return public == FixtureAccount || public == FixtureSigner }

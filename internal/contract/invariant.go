@@ -6,88 +6,88 @@ import (
 	"time"
 )
 
-// ExclusiveWrite is the kind of an invariant that names who alone may publish in a family.
+// ExclusiveWrite is the kind of invariant that names the only profiles that may publish in a family.
 const ExclusiveWrite = "exclusive-write"
 
-// The kinds of invariants whose families say what they look at, not what is anybody's.
+// In these kinds of invariant, the families only select what is checked. They do not reserve subjects for a profile.
 const (
 	Confined  = "confined"
 	Placement = "placement"
 )
 
-// ExclusiveRead is the kind of an invariant that names who alone may subscribe in a family.
+// ExclusiveRead is the kind of invariant that names the only profiles that may subscribe in a family.
 const ExclusiveRead = "exclusive-read"
 
-// Invariant is one audit rule of the contract over a closed set of kinds; unused fields are empty.
+// Invariant is one audit rule of the contract. Fields that its kind does not use are empty.
 type Invariant struct {
 	Code       string
 	Pos        Pos
 	Overlay    bool
-	Title      string // in a few words; "" where kind and families say it
+	Title      string // optional
 	Kind       string
 	Severity   string
 	Cite       string
-	Topologies []string // in which it holds; empty: all
+	Topologies []string // where the invariant applies; empty: all
 	Families   []Template
-	By         []string       // profiles that may
-	Profiles   []string       // profiles it is about; empty: all
+	By         []string       // profiles that are allowed or exempt
+	Profiles   []string       // profiles that are checked; empty: all
 	Tokens     map[int]string // token index → parameter
 	Token      int
 	Pinned     []int  // token indexes that must be literal
-	Direction  string // DirPublish, DirSubscribe or DirBoth; "" is what the kind says
+	Direction  string // DirPublish, DirSubscribe or DirBoth; "" means the kind's default
 	Verb       string // "stream.msg-get", "consumer.create", …, or a group such as "stream.manage"
 	Verbs      []string
-	Why        []string // what the rows of the holders must state
+	Why        []string // the "why" values that the holders' rows must state
 	On         []string // resource ids
 	Queue      Template
-	Queued     bool // a queue is asked for: Queue, else the one that token Token spells
+	Queued     bool // a queue is required: Queue if set, else the subject's token at index Token
 	Class      string
-	Max        time.Duration // of a lifetime; 0: not bounded
-	Trust      string        // of profiles with the lifetime class
-	Bytes      int           // of an encoded user JWT
+	Max        time.Duration // longest lifetime; 0: no limit
+	Trust      string        // required trust of profiles with the lifetime class
+	Bytes      int           // size limit of an encoded user JWT
 	Within     []Bound
 	Between    []Side
 	Settings   map[string]any // resource setting by JSON name, or update, delete, closed
 	Protect    []string       // settings that the resource must protect
-	Account    string         // of deny-present, or the one of a placement
-	Accounts   []string       // of a placement that admits several
-	Exception  string         // rows with this exception may pass, as far as they give the entry
-	Classes    []string       // of no-deputy: of [DeputyClasses]; empty: all
+	Account    string         // for deny-present, and for a placement with one account
+	Accounts   []string       // for a placement that allows several accounts
+	Exception  string         // permissions that come from a row with this exception pass
+	Classes    []string       // for no-deputy: the [DeputyClasses] to check; empty: all
 }
 
-// In reports whether the invariant holds in a topology.
+// In reports whether the invariant applies to a topology.
 func (i *Invariant) In(topology string) bool {
 	return len(i.Topologies) == 0 || slices.Contains(i.Topologies, topology)
 }
 
-// The directions that an invariant may be about.
+// The values of [Invariant].Direction.
 const (
 	DirPublish   = "publish"
 	DirSubscribe = "subscribe"
 	DirBoth      = "both"
 )
 
-// Bound is a family within which something must lie, which may name parameters and derived names of the profiles, and the elements of
-// their lists: then it is one family for each binding of Each that meets When. Or it is the subjects on which verbs act.
+// Bound is a set of subjects that permissions must stay within: a family, or the subjects of API verbs. Family may use the profiles'
+// parameters and derived names, and is repeated for each binding of Each that meets When.
 type Bound struct {
 	Each   []Each
 	When   []Cond
 	Family Template
-	Queue  Template // zero: with any queue, or none
-	Verbs  []string // in place of Family: on the resources of On, or on any
+	Queue  Template // zero: any queue, or none
+	Verbs  []string // replaces Family; applies to the resources in On, or to all
 	On     []string
 
-	Unbound string // what an absent optional value becomes, as in a row; "": the family then holds nothing
+	Unbound string // replaces an absent optional value, as in a row; if "", the family is then empty
 }
 
-// Side is one of two authorities that no credential may hold together.
+// Side is one of two sets of permissions that no credential may combine.
 type Side struct {
 	Publish, Subscribe []Template
-	Verbs              []string // beside Publish: on the resources of On, or on any
+	Verbs              []string // adds to Publish; applies to the resources in On, or to all
 	On                 []string
 }
 
-// AllVerbs lists the verbs that the invariant names, however it names them.
+// AllVerbs returns Verb and Verbs as one list.
 func (i *Invariant) AllVerbs() []string {
 	if i.Verb == "" {
 		return i.Verbs
@@ -103,11 +103,11 @@ func (i *Invariant) Places() []string {
 	return []string{i.Account}
 }
 
-// AbsentKeys are the keys of a stream that no resource may set; a setting invariant states that they are none.
+// AbsentKeys are the stream keys for which a setting invariant can require the value "none".
 var AbsentKeys = []string{"mirror", "republish", "sources", "subject_transform"}
 
-// Setting returns how a resource stands to a key of [Invariant].Settings: its configuration, or one of its flags, or its subjects as
-// they are written; nil for a key that it does not set.
+// Setting returns the resource's value for a key of [Invariant].Settings: a configuration value, a flag, or its subjects as written. It
+// returns nil if the resource does not set the key.
 func (r *Resource) Setting(key string) any {
 	switch key {
 	case "update":
@@ -130,7 +130,7 @@ func (r *Resource) Setting(key string) any {
 	return r.Config[key]
 }
 
-// SubjectList is a list of subjects as [Invariant].Settings holds it.
+// SubjectList formats subjects for comparison with [Invariant].Settings.
 func SubjectList(list []Template) string {
 	var out []string
 	for _, t := range list {

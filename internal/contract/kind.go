@@ -5,17 +5,17 @@ import "strings"
 // Kind is a record kind of the contract: a key grammar and its rules.
 type Kind struct {
 	Name         string
-	Grammar      *Grammar // of a third party's name, which becomes one token; nil: the name is one
+	Grammar      *Grammar // turns a third party's name into one token; nil if the name already is one
 	ThirdParty   bool     // registered by an overlay
 	Pos          Pos
 	Key          Template
-	Split        bool // spec and status halves
+	Split        bool // stored under two keys, spec and status
 	NeverDeleted bool
-	Readable     bool // by callers, through the read mediator
+	Readable     bool // callers may read it through the read mediator
 	Cite         string
 }
 
-// Tokens are the tokens of the kind's key: the name of one that is a placeholder and nothing else, in braces, or text.
+// Tokens splits the kind's key into tokens. Placeholders keep their braces.
 func (k *Kind) Tokens() []string {
 	var b strings.Builder
 	for _, p := range k.Key.Parts {
@@ -28,10 +28,10 @@ func (k *Kind) Tokens() []string {
 	return strings.Split(b.String(), ".")
 }
 
-// KindFlags are the flags of a record kind by which a filter selects.
+// KindFlags returns the flags by which a filter can select record kinds.
 func KindFlags() []string { return []string{"split", "never-deleted", "readable", "third-party"} }
 
-// Has reports whether the kind has the flags that a filter asks for, and not those that it asks not to have.
+// Has reports whether each flag in where has the wanted value.
 func (k *Kind) Has(where map[string]bool) bool {
 	flags := map[string]bool{"split": k.Split, "never-deleted": k.NeverDeleted, "readable": k.Readable, "third-party": k.ThirdParty}
 	for name, want := range where {
@@ -42,13 +42,13 @@ func (k *Kind) Has(where map[string]bool) bool {
 	return true
 }
 
-// Token is the kind's name as it stands in a subject or a name: one token.
+// Token returns the kind's name as one token, for use in subjects and names.
 func (k *Kind) Token() string { return k.Grammar.OneToken(k.Name) }
 
-// Holds reports whether a kind is one that the filter selects; a nil filter selects all.
+// Holds reports whether the filter selects the kind. A nil filter selects all.
 func (f *Filter) Holds(k *Kind) bool { return f == nil || k.Has(f.Where) }
 
-// Admitted reports whether a pattern or member of the type may be of the kind.
+// Admitted reports whether the kind passes the Within and Never filters of the type.
 func (k *Kind) Admitted(t *Type) bool {
 	return t.Within.Holds(k) && (t.Never == nil || !t.Never.Holds(k))
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// Problem is one thing that is wrong with a contract or with the input of a compile: where, in which row, what, and what to do.
+// Problem is one error in a contract or in the input of a compile, with its position and a hint.
 type Problem struct {
 	Pos  Pos
 	Row  string // row id, or ""
@@ -40,7 +40,7 @@ func (p *Problem) Error() string {
 	return Redact(b.String())
 }
 
-// Problems are several problems, reported together. A nil or empty value is no error: return it through [Problems.Err].
+// Problems are several problems, reported together. Return them through [Problems.Err], so that an empty list becomes a nil error.
 type Problems []*Problem
 
 // Err sorts the problems by position, row and text, drops repeats, and returns them as an error, or nil where there are none.
@@ -55,7 +55,7 @@ func (ps Problems) Err() error {
 	return slices.CompactFunc(sorted, func(a, b *Problem) bool { return *a == *b })
 }
 
-// Error is one line per problem.
+// Error returns one line per problem.
 func (ps Problems) Error() string {
 	lines := make([]string, len(ps))
 	for i, p := range ps {

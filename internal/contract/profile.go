@@ -22,30 +22,30 @@ const (
 	LifetimeNone     = "none" // never expires
 )
 
-// Lifetime bounds a profile's credentials.
+// Lifetime limits how long a profile's credentials are valid.
 type Lifetime struct {
 	Class   string
 	Default time.Duration // 0 for LifetimeNone
-	Max     time.Duration // 0: no more than Default
+	Max     time.Duration // 0: the same as Default
 }
 
-// Profile declares who holds a set of rows.
+// Profile declares a kind of client. Rows grant it permissions.
 type Profile struct {
 	Name     string
 	Pos      Pos
-	Home     string // account
+	Home     string // the profile's account
 	Trust    string
 	Lifetime Lifetime
-	Gate     int // bound of the encoded user JWT in bytes; 0: the default of minting
+	Gate     int // size limit of the encoded user JWT in bytes; 0: the default
 	Params   []*Param
-	Derive   []Derive // evaluated in order, each sees the ones before
+	Derive   []Derive // evaluated in order; each may use the earlier ones
 	Tags     []string // parameters and derived names that a user JWT carries as "name:value" for humans and audits
 	Family   *Family
 	Subs     int64 // user JWT "subs" limit; 0: none stated
 	Overlay  bool
 	Builtin  bool // supplied by the base contract, for a duty of the tool
 
-	Inbox Template // the prefix of its inbox, without ".>"; zero where the contract has inbox rows of its own
+	Inbox Template // inbox prefix without ".>"; zero if the contract writes its own inbox rows
 
 	ConnTypes      []string // allowed connection types, as a JWT spells them; empty: STANDARD and WEBSOCKET
 	MaxPayload     int64    // in bytes; 0: no limit
@@ -59,8 +59,8 @@ func DeclaredProfiles(c *Contract) []string {
 	return slices.DeleteFunc(SortedKeys(c.Profiles), func(name string) bool { return c.Profiles[name].Builtin })
 }
 
-// InboxFamily is a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It is "" where the profile has no Inbox, or
-// one without a fixed first token.
+// InboxFamily returns a pattern that covers the inboxes of all holders, such as "_INBOX_web.>". It returns "" if the profile has no Inbox,
+// or its first token is not fixed.
 func (p *Profile) InboxFamily() string {
 	fixed, _, _ := strings.Cut(p.Inbox.Source+".", "{")
 	if end := strings.LastIndex(fixed, "."); end > 0 {
@@ -69,10 +69,10 @@ func (p *Profile) InboxFamily() string {
 	return ""
 }
 
-// Family makes one profile of every member of a collection; its parameter is bound to the member.
+// Family gives a profile a required parameter, whose value is a member of a collection.
 type Family struct {
 	Param string
-	Of    string // "kinds"
+	Of    string // always "kinds"
 	Where map[string]bool
 }
 
@@ -86,22 +86,22 @@ type Derive struct {
 type Lifecycle struct {
 	Name      string
 	Pos       Pos
-	Profile   string // whose parameters it takes
+	Profile   string // the profile whose parameters its templates use
 	By        string // profile that creates
 	RemovedBy string // profile that removes
-	Once      bool   // a retired one is never begun again: a successor has an identity of its own
+	Once      bool   // a retired lifecycle is never restarted; a successor gets a new identity
 	Durables  []LifecycleDurable
 	Records   []LifecycleRecord
 	Cite      string
 }
 
-// LifecycleDurable is a durable of a lifecycle, or one per element of what it iterates. A kept one (role-shared) survives the
-// lifecycle.
+// LifecycleDurable is a durable consumer of a lifecycle, repeated for each binding of Each. With Keep, as for a durable that a role shares,
+// it survives the lifecycle.
 type LifecycleDurable struct {
 	Consumer string
 	Each     []Each
 	When     []Cond
-	Filter   *Template // of a consumer that has none of its own
+	Filter   *Template // set only if the consumer declares none
 	Keep     bool
 }
 
@@ -111,7 +111,7 @@ type LifecycleRecord struct {
 	Bucket string
 	Key    Template
 	Value  Node
-	Added  []string // lists of Value that rows written under an earlier edition of the contract lack
+	Added  []string // lists in Value that rows written by an earlier edition of the contract lack
 }
 
 // KeyParam returns the name of the parameter that must be the user's public key, or "". A profile has at most one.

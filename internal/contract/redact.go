@@ -5,21 +5,20 @@ import (
 	"strings"
 )
 
-// keyMaterial is what a seed or a JWT looks like, also where it was cut, and a whole seed also inside a longer word. A public key is
-// too short to hold one. A seed in a tag is in lower case.
+// keyMaterial matches a seed or a JWT, even a truncated one. It also matches a whole seed inside a longer word, and a lower-case seed, as
+// in a tag. A public key is too short to contain a seed.
 var keyMaterial = regexp.MustCompile(`\bS[OACNUX][A-Z2-7]{24,}|S[OACNUX][A-Z2-7]{56}|s[oacnux]a[a-z2-7]{55}|\beyJ[A-Za-z0-9_-]{8,}[A-Za-z0-9_.-]*`)
 
-// agentSecret is the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
+// agentSecret matches the secret that a plane gives to a managed agent: a prefix, four fields and a MAC.
 var agentSecret = regexp.MustCompile(`\w+-secret:(?:\w+:){4}[0-9a-f]+`)
 
-// In URLs a secret stands before the host, or is the content of data:. A password may hold / and @, unless it reads as a port.
+// A URL can carry a secret before the host, or as the content of data:. A password may contain / and @, unless it looks like a port.
 var (
 	userInfo   = regexp.MustCompile(`(://)(?:[^\s/"'@:\[]*:\d*[^\s\d/"',@][^\s"',]*|[^\s/"'@]+)@`)
 	dataOfURLs = regexp.MustCompile(`(?i)(\bdata:[^\s,"']*,)[^\s"']+`)
 )
 
-// Redact removes seeds, JWTs and the secrets of URLs from a text that quotes somebody's input: a key file given in the place of another must
-// not be read out.
+// Redact removes seeds, JWTs and URL secrets from a text that quotes user input. A key file that was passed by mistake must not be echoed.
 func Redact(text string) string {
 	if !mayHoldKeys(text) {
 		return text
@@ -29,8 +28,7 @@ func Redact(text string) string {
 	return keyMaterial.ReplaceAllString(text, "[key material]")
 }
 
-// mayHoldKeys reports whether some part of a text begins as a secret does. Most texts have none, and a search by the expression
-// costs more than all else that is done to them.
+// mayHoldKeys is a fast check for the beginning of any secret. Most texts have none, and the regular expressions would dominate their cost.
 func mayHoldKeys(text string) bool {
 	for i := 0; i+3 < len(text); i++ {
 		switch text[i] {

@@ -7,17 +7,17 @@ type Resource struct {
 	ID        string
 	Pos       Pos
 	Bucket    bool
-	Name      Template // of the stream, or of the bucket (its stream is KV_<name>)
+	Name      Template // the stream's or bucket's name; a bucket's stream is KV_<name>
 	Subjects  []Template
-	Home      string         // account
+	Home      string         // the resource's account
 	Config    map[string]any // NATS stream configuration by JSON name: bool, int64, string; durations in nanoseconds
 	Protect   []string       // configuration keys that may never be weakened
-	Closed    bool           // no row of an overlay reaches it
-	Overlay   bool           // declared by an overlay, as the same field says elsewhere
-	Update    bool           // provisioning may update it; else create-or-verify
-	Delete    bool           // a teardown row may exist for it
+	Closed    bool           // an overlay's rows may not reach it
+	Overlay   bool           // declared by an overlay
+	Update    bool           // provisioning may update it; otherwise it only creates or verifies it
+	Delete    bool           // a row may grant its deletion
 	Sync      string         // [SyncAlways], or "": the server syncs to disk at its interval
-	Unmanaged bool           // manage: false. It exists already, and provisioning leaves it alone
+	Unmanaged bool           // manage: false; provisioning leaves it alone
 	Domain    string         // the JetStream domain that it is in, or "" for the local one
 	Object    bool           // an object store: Name and Subjects are those of its stream, OBJ_<name>
 	Mirror    string         // id of the stream that it mirrors, or ""
@@ -25,7 +25,7 @@ type Resource struct {
 	Initial   []Initial
 	Cite      string
 
-	FormerRetention string // what a stream may have instead, because an earlier edition of the contract made it so; or ""
+	FormerRetention string // the retention of an earlier edition of the contract, which an existing stream may keep; or ""
 }
 
 // Origins returns r and every stream whose messages reach it by mirrors and sources.
@@ -41,10 +41,10 @@ func (c *Contract) Origins(r *Resource) []*Resource {
 	return out
 }
 
-// SyncAlways asks that a message is on the disk before it is acknowledged.
+// SyncAlways requires a message to be on disk before it is acknowledged.
 const SyncAlways = "always"
 
-// Initial is a record that exists from the first day of a bucket.
+// Initial is a record that a bucket is created with.
 type Initial struct {
 	Pos   Pos
 	Key   Template
@@ -59,21 +59,21 @@ type Node struct {
 	Lit  any
 }
 
-// Consumer is a consumer-name grammar with the configuration of the durables it names.
+// Consumer is a template for consumer names, with the configuration of those consumers.
 type Consumer struct {
 	ID        string
 	Pos       Pos
 	Resource  string // stream or bucket id
 	Name      Template
-	Filter    *Template  // nil: the row that creates it states one
+	Filter    *Template  // nil: the row that creates the consumer states the filter
 	Unpinned  bool       // it has no filter or several, so its create subject cannot name one
-	Filters   []Template // of an unpinned consumer; empty: the whole stream
+	Filters   []Template // set only if Unpinned; empty: the whole stream
 	Ephemeral bool
 	Standing  bool           // created with the space, not with a lifecycle
 	Config    map[string]any // NATS consumer configuration by JSON name; durations in nanoseconds
-	Replicas  int            // at most so many servers hold it; 0: as Config says
+	Replicas  int            // maximum replica count; 0: use Config
 	Start     Start
-	Unique    string // why no two tuples give one name
+	Unique    string // explains why different parameter values cannot give the same name
 	Cite      string
 }
 

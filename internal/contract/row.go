@@ -10,9 +10,9 @@ type Row struct {
 	Builtin    bool     // supplied by the base contract
 	Short      string   // the key of a policy that the row was expanded from, such as "kv"; "" for a row in the long form
 	Profiles   []string // names, or "*" for every profile
-	Except     []string // beside "*": profiles that do not have the row
-	Deny       bool     // effect: deny
-	Account    string   // "" : the account of the row's resource, else of the profile
+	Except     []string // with "*": the profiles that do not have the row
+	Deny       bool     // the row has "effect: deny"
+	Account    string   // "" means the account of the row's resource, else of the profile
 	Topologies []string // empty: all
 	Each       []Each
 	When       []Cond
@@ -22,10 +22,10 @@ type Row struct {
 	Residuals  []string
 	Waivers    []*Waiver
 	Exception  string // names the general rule that the row breaks on purpose, such as "endpoint-wildcard"
-	Unbound    string // what an absent optional, or an unbound placeholder of a kind's key, becomes: "*", or "" (an error)
+	Unbound    string // "*" replaces absent optional values and unbound placeholders of a kind's key; "" makes them errors
 }
 
-// In reports whether the row stands in a topology.
+// In reports whether the row applies to a topology.
 func (r *Row) In(topology string) bool {
 	return len(r.Topologies) == 0 || slices.Contains(r.Topologies, topology)
 }
@@ -57,7 +57,7 @@ const (
 	OpKV        OpKind = "kv"      // put, get or watch of a key grammar
 	OpStream    OpKind = "stream"  // create, info, update, purge, delete of a resource
 	OpSystem    OpKind = "system"  // request or subscribe below $SYS
-	OpAPI       OpKind = "api"     // a raw API tail
+	OpAPI       OpKind = "api"     // a raw subject below $JS.API.
 	OpShare     OpKind = "share"   // an export of one account and its import in others
 )
 
@@ -65,16 +65,16 @@ const (
 type Op struct {
 	Kind     OpKind
 	Subject  Template  // publish, subscribe, serve, system (below $SYS.), api (below $JS.API.), share
-	Queue    Template  // serve
+	Queue    Template  // for serve
 	Resource string    // consume without a declared consumer, read, kv, stream: stream or bucket id
 	Consumer string    // consume: id of a declared consumer
 	Name     Template  // consume without a declared consumer: the literal consumer name
 	Unnamed  bool      // consume: the client chooses the name, so the row reaches every consumer of the stream
 	Filter   *Template // consume: filter of a create; overrides the consumer's own
-	Verbs    []string  // consume, stream; kv: put, get, watch; system: request, subscribe
+	Verbs    []string  // for consume and stream; kv: put, get or watch; system: request or subscribe
 	How      string    // read: "msg-get", "direct-get"
 	Why      string    // read: "fencing", "cas-pinning", "data", …
-	Key      *Template // kv, and direct-get by subject
+	Key      *Template // for kv, and for direct-get by subject
 	From     string    // share: exporting account
 	To       []string  // share: importing accounts
 	Type     string    // share: "stream" or "service"
@@ -100,8 +100,8 @@ type CondKind string
 const (
 	CondPresent CondKind = "present"
 	CondAbsent  CondKind = "absent"
-	CondEqual   CondKind = "equal" // to Values[0]
-	CondIn      CondKind = "in"    // one of Values
+	CondEqual   CondKind = "equal" // equals Values[0]
+	CondIn      CondKind = "in"    // equals one of Values
 	CondHas     CondKind = "has"   // the list holds Values[0]
 	CondAny     CondKind = "any"   // some element meets all of Sub
 )

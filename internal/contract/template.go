@@ -19,7 +19,7 @@ type Part struct {
 	Splice bool
 }
 
-// String is the part as a template writes it.
+// String returns the part in template syntax.
 func (p Part) String() string {
 	switch {
 	case p.Path == nil:
@@ -81,7 +81,7 @@ func IsName(s string) bool {
 	return s != ""
 }
 
-// Lit is a template without placeholders.
+// Lit returns a template without placeholders.
 func Lit(text string) Template { return Template{Source: text, Parts: []Part{{Lit: text}}} }
 
 // IsZero reports whether the template was not given.
@@ -98,5 +98,5 @@ func (t Template) Paths() [][]string {
 	return out
 }
 
-// String is the text as written.
+// String returns the template as written.
 func (t Template) String() string { return t.Source }

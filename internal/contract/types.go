@@ -17,19 +17,19 @@ const (
 
 // Grammar is the shape of one token, or of a dotted name of such tokens.
 type Grammar struct {
-	Name    string // "" for one written in place
+	Name    string // "" for an inline grammar
 	Pos     Pos
-	Token   *regexp.Regexp // anchored at both ends; each segment of a dotted name
+	Token   *regexp.Regexp // anchored at both ends; matches each segment of a dotted name
 	Source  string         // the expression as written, for messages
 	Dotted  bool
-	Max     int // bytes in all; 0: as the expression bounds it
+	Max     int // limit on the total length in bytes; 0: none
 	Star    StarRule
 	Tail    bool              // a final ">" is admitted
-	AsToken map[string]string // replacements that make one token of a dotted name
+	AsToken map[string]string // replacements that turn a dotted name into one token
 	Hint    string            // what to do when a value does not fit
 }
 
-// OneToken applies the as-token transform to a text of the grammar: all replacements at once. A nil grammar has none.
+// OneToken applies the grammar's as-token replacements to text in a single pass. A nil grammar leaves text unchanged.
 func (g *Grammar) OneToken(text string) string {
 	if g == nil || len(g.AsToken) == 0 {
 		return text
@@ -55,23 +55,23 @@ const (
 	TypeMember  TypeKind = "member"  // a member of a collection ("kinds")
 )
 
-// Type is the typed shape of a value, once for flags, files and capabilities alike.
+// Type is the type of a parameter or field. Flags, files and capabilities are all checked against it.
 type Type struct {
 	Kind    TypeKind
-	Grammar *Grammar // scalar
+	Grammar *Grammar // for a scalar
 	Enum    []string
-	Elem    *Type    // list
-	Unique  string   // list of records: the field in which no two elements agree, or ""
-	Record  *Record  // record
+	Elem    *Type    // for a list
+	Unique  string   // for a list of records: a field that must differ between elements, or ""
+	Record  *Record  // for a record
 	Of      string   // member: collection; pattern: resource id
 	Within  *Filter  // pattern: subtrees of these kinds only
-	Never   *Filter  // pattern: and of none of these
+	Never   *Filter  // pattern: no subtree of these kinds
 	Own     []string // pattern: placeholders of the kind's key that must be the holder's own parameters
 }
 
 // Filter selects members of a collection by a flag.
 type Filter struct {
-	Of    string // "kinds"
+	Of    string // always "kinds"
 	Where map[string]bool
 }
 
@@ -81,22 +81,22 @@ type Param struct {
 	Pos      Pos
 	Type     *Type
 	Optional bool
-	Default  any    // nil: none; string, bool; DefaultUserKey: the public user key
-	From     string // the parameter beside it whose value it takes where it is not given, or ""
-	Within   string // of a list of texts: the sibling list, or "list.field" of one of records, that must cover every element, or ""
-	Also     string // of a parameter: a second key by which a file may give it, or ""
-	Needs    []Cond // of a boolean: what must hold of its siblings where it is true
-	Hint     string // of a boolean: what to do where that does not hold
+	Default  any    // nil, a string, a bool, or DefaultUserKey
+	From     string // the sibling parameter that supplies the default, or ""
+	Within   string // for a list of strings: the sibling list or "list.field" that must cover every element, or ""
+	Also     string // an alias by which a parameter file may give it, or ""
+	Needs    []Cond // for a boolean: conditions on its siblings that must hold when it is true
+	Hint     string // for a boolean: what to do if Needs does not hold
 
 	IsUserKey bool // Default is DefaultUserKey, and a credential may have no other value
 }
 
-// Null is what a file gives as null: neither absent nor a value of any type.
+// Null represents an explicit null in a file. It is neither absent nor a value of any type.
 type Null struct{}
 
 func (Null) String() string { return "null" }
 
-// DefaultUserKey is the default of a parameter that is the credential's own public user key.
+// DefaultUserKey, as a parameter's default, means the credential's own public user key.
 const DefaultUserKey = "user-key"
 
 // Record is a typed shape of several fields, or one of several cases.
@@ -109,13 +109,13 @@ type Record struct {
 
 // Variant gives the tokens that each case of a record becomes where it is spliced ("{t...}").
 type Variant struct {
-	Name  string // of the record
+	Name  string // the record's name
 	Pos   Pos
 	Cases map[string][]Template
 }
 
-// TypeOf is the type of the value that a file of parameters gives at a dotted path such as "capabilities.0.commands.2.action", or nil
-// where the profile knows no such value.
+// TypeOf returns the type at a dotted path in a parameter file, such as "capabilities.0.commands.2.action". It returns nil for an unknown
+// path.
 func (p *Profile) TypeOf(path string) *Type {
 	fields := p.Params
 	var t *Type

@@ -5,26 +5,26 @@ import (
 	"strings"
 )
 
-// The group verbs of an invariant: each stands for all verbs of its sort.
+// Verb groups. An invariant can name a group in place of all its verbs.
 const (
 	VerbAny            = "any"             // every verb of the JetStream API that names a stream, and acknowledgements
 	VerbStreamManage   = "stream.manage"   // creates, changes, empties, moves or deletes a stream or what it stores
-	VerbStreamRead     = "stream.read"     // reads what is stored without a consumer
+	VerbStreamRead     = "stream.read"     // reads stored messages without a consumer
 	VerbConsumerManage = "consumer.manage" // creates, changes, moves or deletes a consumer
-	VerbConsumerUse    = "consumer.use"    // takes messages of a consumer, and acknowledges them
-	VerbMetadata       = "metadata"        // tells of streams and consumers
-	VerbAccountManage  = "account.manage"  // acts on all of an account, or beyond it
+	VerbConsumerUse    = "consumer.use"    // pulls messages from a consumer and acknowledges them
+	VerbMetadata       = "metadata"        // reads information about streams and consumers
+	VerbAccountManage  = "account.manage"  // acts on a whole account, or beyond it
 )
 
 // Verb is one API verb as invariants name it.
 type Verb struct {
 	Name    string
 	API     string // below "$JS.API."; "" for acknowledgements, which have a prefix of their own
-	Account bool   // names no stream: it acts on, or tells of, all of an account or more
+	Account bool   // the verb names no stream; it concerns a whole account or more
 	Group   string
 }
 
-// verbs is the closed table of nats-server 2.15 (jetstream_api.go), sorted by name.
+// verbs lists every API verb of nats-server 2.15 (jetstream_api.go), sorted by name.
 var verbs = []Verb{
 	{"account.info", "INFO", true, VerbMetadata},
 	{"account.purge", "ACCOUNT.PURGE", true, VerbAccountManage},
@@ -65,11 +65,11 @@ var verbs = []Verb{
 	{"stream.update", "STREAM.UPDATE", false, VerbStreamManage},
 }
 
-// durableCreate is the legacy form of the create, which takes part in consumer.create.
+// durableCreate is the legacy API subject of consumer.create.
 var durableCreate = Verb{"consumer.create", "CONSUMER.DURABLE.CREATE", false, VerbConsumerManage}
 
-// APIVerbs is the closed table as the JetStream API spells it, sorted by that: every verb but acknowledgements, the legacy durable create
-// beside the other. Where a verb acts on a stream, its name follows.
+// APIVerbs returns the verbs sorted by API subject. It includes the legacy durable create and omits acknowledgements. In a request, the
+// stream's name follows the subject of a verb that acts on a stream.
 func APIVerbs() []Verb {
 	out := append(slices.Clone(verbs), durableCreate)
 	out = slices.DeleteFunc(out, func(v Verb) bool { return v.API == "" })
@@ -77,7 +77,7 @@ func APIVerbs() []Verb {
 	return out
 }
 
-// Verbs returns the verbs that a name of an invariant stands for: one, or those of a group; none for an unknown name.
+// Verbs returns the named verb, or the verbs of the named group. It returns nil for an unknown name.
 func Verbs(name string) []Verb {
 	var out []Verb
 	for _, v := range verbs {

@@ -1,3 +1,3 @@
-// Package describe says in words what a contract declares: the parameters of a profile, the shapes of their values, and what a row
-// acts on. The reference pages and the listings of the command use the same words, and each lays them out in its own way.
+// Package describe puts a contract's declarations into words: a profile's parameters and their types (params.go), and what a row acts on
+// (target.go, long_form.go). The reference pages and the command's listings share these words.
 package describe

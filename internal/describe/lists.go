@@ -13,7 +13,7 @@ func Some(names []string, most int) string {
 	return strings.Join(names, ", ")
 }
 
-// Count is a number with a noun whose plural ends in s.
+// Count formats n with a noun whose plural ends in s: "1 row", "2 rows".
 func Count[N int | uint64](n N, noun string) string {
 	if n == 1 {
 		return "1 " + noun

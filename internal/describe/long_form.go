@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// LongForm is the effect, the iteration and the operation of a row as rows.yaml writes them, on one line. Conditions are left out.
+// LongForm formats a row's effect, iteration and operation on one line, in the syntax of rows.yaml. It omits conditions.
 func LongForm(c *contract.Contract, row *contract.Row) string {
 	var each []string
 	for _, e := range row.Each {

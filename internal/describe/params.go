@@ -8,17 +8,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Param is a parameter of a profile, for whoever must give it a value.
+// Param describes a parameter of a profile to the user who must supply its value.
 type Param struct {
 	Name     string `json:"name"`
 	Shape    string `json:"shape"`
 	Required bool   `json:"required"`
 	Default  string `json:"default"`
 	Hint     string `json:"hint"`
-	Also     string `json:"also"` // a second key by which a file may give it, or ""
+	Also     string `json:"also"` // an alias by which a parameter file may give it, or ""
 }
 
-// Params describes the parameters of a profile in their declared order; that of a family comes first.
+// Params describes the parameters of a profile in declaration order. The family parameter comes first.
 func Params(c *contract.Contract, p *contract.Profile) []Param {
 	out := []Param{}
 	if f := p.Family; f != nil {
@@ -27,7 +27,7 @@ func Params(c *contract.Contract, p *contract.Profile) []Param {
 	for _, param := range p.Params {
 		s := Param{Name: param.Name, Shape: shape(c, param.Type), Default: param.From}
 		if param.From != "" && param.Type.Kind != contract.TypeList {
-			s.Default = "{" + param.From + "}" // else it could be the text itself
+			s.Default = "{" + param.From + "}" // the braces distinguish a reference from literal text
 		}
 		if param.Default != nil {
 			s.Default = fmt.Sprint(param.Default)
@@ -64,7 +64,7 @@ func shape(c *contract.Contract, t *contract.Type) string {
 	return cmp.Or(t.Grammar.Name, t.Grammar.Source)
 }
 
-// members are the kinds that a filter admits, in one phrase.
+// members lists the kinds that a filter selects, in one phrase.
 func members(c *contract.Contract, f *contract.Filter) string {
 	var names []string
 	for _, k := range contract.Sorted(c.Kinds) {
@@ -78,13 +78,13 @@ func members(c *contract.Contract, f *contract.Filter) string {
 	return "a member of kinds: " + strings.Join(names, ", ")
 }
 
-// Record is the shape of a record, in the form in which a parameter file writes it.
+// Record describes a record in the syntax of a parameter file.
 type Record struct {
 	Name  string
-	Lines []string // one for each field, or for each case of which a record is one
+	Lines []string // one per field, or one per case of a one-of record
 }
 
-// Records describes the records that the parameters of a profile are made of, each once and before the records within it.
+// Records describes the records that a profile's parameters use. Each appears once, before the records nested in it.
 func Records(c *contract.Contract, p *contract.Profile) []Record {
 	var out []Record
 	seen := map[string]bool{}
@@ -127,7 +127,7 @@ func record(c *contract.Contract, r *contract.Record) Record {
 	return out
 }
 
-// field writes one field of a record with what a value of it must meet.
+// field describes one field of a record, with its constraints.
 func field(c *contract.Contract, f *contract.Param) string {
 	text := f.Name + ": " + shape(c, f.Type)
 	switch {

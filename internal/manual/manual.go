@@ -1,5 +1,5 @@
-// Package manual finds the pages of the documentation by the code of a rule or by name, and makes them readable for those who have the
-// command and no checkout. It owns their names; what the pages say is in docs.
+// Package manual finds documentation pages by name or rule code (manual.go), and renders them for a terminal without a checkout (text.go).
+// The pages themselves are in docs.
 package manual
 
 import (
@@ -12,9 +12,9 @@ import (
 	"strings"
 )
 
-// Page is a page, or the section of one that is about a single rule.
+// Page is a whole page, or the section of a page that describes one rule.
 type Page struct {
-	Name  string // what it is found by: "A001", "contract-format", "adr/0007"
+	Name  string // the lookup key: "A001", "contract-format", "adr/0007"
 	Title string
 	file  string
 	text  string
@@ -29,7 +29,7 @@ var (
 	decision    = regexp.MustCompile(`^(adr/[0-9]{4})-.*\.md$`)
 )
 
-// Manual is every page: the rules by code, then the others by name.
+// Manual holds all pages: the rules sorted by code, then the others by name.
 type Manual []Page
 
 // Read reads the pages from the directory of the documentation.
@@ -58,10 +58,10 @@ func Read(docs fs.FS) (Manual, error) {
 	return append(rules, others...), err
 }
 
-// section reports whether the page is a part of its file.
+// section reports whether the page is only a part of its file.
 func (p *Page) section() bool { return strings.HasPrefix(p.text, "## ") }
 
-// Find returns the page of a name, in any case of its letters, or nil.
+// Find returns the named page, ignoring case, or nil.
 func (m Manual) Find(name string) *Page {
 	at := slices.IndexFunc(m, func(p Page) bool { return strings.EqualFold(p.Name, name) })
 	if at < 0 {
@@ -70,7 +70,7 @@ func (m Manual) Find(name string) *Page {
 	return &m[at]
 }
 
-// Cited is [Manual.Find] that also takes the forms in which other texts cite a page: "docs/ci.md#anchor", its published address, "ADR 8".
+// Cited is [Manual.Find] that also accepts citations: "docs/ci.md#anchor", a published URL or "ADR 8".
 func (m Manual) Cited(text string) *Page {
 	if number := citedDecision.FindStringSubmatch(text); number != nil {
 		return m.Find(fmt.Sprintf("adr/%04s", number[1]))
@@ -85,7 +85,7 @@ func (m Manual) Cited(text string) *Page {
 
 var citedDecision = regexp.MustCompile(`(?i)^adr[ /-]?([0-9]{1,4})$`)
 
-// nameOf is what the page of a file is found by.
+// nameOf returns the page name for a file.
 func nameOf(file string) string {
 	for _, form := range []*regexp.Regexp{ruleFile, decision} {
 		if m := form.FindStringSubmatch(file); m != nil {
@@ -95,7 +95,7 @@ func nameOf(file string) string {
 	return strings.TrimSuffix(file, ".md")
 }
 
-// titleOf is the first heading of a page, or the first comment of a script, without the code or number that begins it.
+// titleOf returns a page's first heading, or a script's first comment, without a leading code or number.
 func titleOf(text, name string) string {
 	m := heading.FindStringSubmatch(text)
 	if m == nil {
@@ -104,10 +104,10 @@ func titleOf(text, name string) string {
 	return plain(strings.TrimLeft(strings.TrimPrefix(m[1], name), ": "))
 }
 
-// plain is a line of Markdown without its escapes.
+// plain removes Markdown escapes from a line.
 func plain(line string) string { return escape.ReplaceAllString(line, "$1") }
 
-// sections are the rules that a page has a section for each. The title of one is the sentence below its heading.
+// sections splits a page into one Page per rule. The line below a rule's heading becomes its title.
 func sections(p Page) Manual {
 	var out Manual
 	at := ruleSection.FindAllStringSubmatchIndex(p.text, -1)

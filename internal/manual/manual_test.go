@@ -25,7 +25,7 @@ func shipped(t *testing.T) manual.Manual {
 	return pages
 }
 
-// TestEveryRule: each thing that the audit or the doctor can find has its page in the command.
+// Every check of the audit and the doctor has a page in the command.
 func TestEveryRule(t *testing.T) {
 	t.Parallel()
 	pages := shipped(t)
@@ -52,10 +52,10 @@ func TestEveryRule(t *testing.T) {
 	}
 }
 
-// relative is a link that leads from one file to another.
+// relative matches a link to another file.
 var relative = regexp.MustCompile(`\]\([a-z./#][^):]*\)`)
 
-// TestLinksLead: no page leaves its reader with a path of the repository, and what is named below a page is there.
+// A rendered page contains no repository path, and every page that it lists below exists.
 func TestLinksLead(t *testing.T) {
 	t.Parallel()
 	pages := shipped(t)
@@ -121,7 +121,7 @@ func TestText(t *testing.T) {
 	}
 }
 
-// TestCited: a page is found as the README, another page or a report cites it.
+// A page is found by the forms in which the README, other pages and reports cite it.
 func TestCited(t *testing.T) {
 	t.Parallel()
 	pages := shipped(t)

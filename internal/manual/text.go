@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// Command is what prints a page by its name.
+// Command, followed by a page's name, prints that page.
 const Command = "cotalctl explain "
 
-// published is where the files of the repository can be read that are no page.
+// published is the URL prefix for repository files that are not pages.
 const published = "https://github.com/cotalctl/cotalctl/blob/main/"
 
 var (
@@ -19,8 +19,8 @@ var (
 	comment = regexp.MustCompile(`(?s)<!--.*?-->\n*`)
 )
 
-// Text is a page for people without a checkout. Of each link the words stay, and where it leads stands below the page, unless the words
-// are the name of a page themselves.
+// Text renders a page for readers without a checkout. Links are reduced to their words and their targets are listed below the page, except
+// for rule codes and anchors within the page.
 func (m Manual) Text(p *Page) string {
 	if path.Ext(p.file) != ".md" {
 		return p.text
@@ -41,7 +41,7 @@ func (m Manual) Text(p *Page) string {
 	text := comment.ReplaceAllString(p.text, "")
 	var out strings.Builder
 	done := 0
-	for _, code := range fence.FindAllStringIndex(text, -1) { // in code, brackets are no link
+	for _, code := range fence.FindAllStringIndex(text, -1) { // brackets in code are not links
 		out.WriteString(prose(text[done:code[0]]) + text[code[0]:code[1]])
 		done = code[1]
 	}
@@ -52,10 +52,10 @@ func (m Manual) Text(p *Page) string {
 	return strings.TrimRight(out.String(), "\n") + "\n\n## See also\n\n" + strings.Join(also, "")
 }
 
-// leads is the command or address that shows what a link of the page is to.
+// leads returns the command or URL that shows the target of a link on page p.
 func (m Manual) leads(p *Page, target string) string {
 	address, anchor, _ := strings.Cut(target, "#")
-	file, own := strings.CutPrefix(address, published+"docs/") // pages that are also written for other places
+	file, own := strings.CutPrefix(address, published+"docs/") // generated pages use absolute links
 	switch {
 	case own:
 	case strings.Contains(target, "://"):

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestCommittedPages: the pages under docs/ are what the embedded contract gives.
+// The pages under docs/ match those generated from the embedded contract.
 func TestCommittedPages(t *testing.T) {
 	t.Parallel()
 	c := embedded(t, "cotal-v0.5")

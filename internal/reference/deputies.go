@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Deputies writes where every profile can have the server place bytes on its behalf, in every topology of a contract.
+// Deputies returns the page that shows, for each topology and profile, where a holder can make the server store data.
 func Deputies(c *contract.Contract) (string, error) {
 	var d document
 	d.heading(1, title(c, "the confused deputy"))

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// invariants lists them on the page of the whole contract; [Invariants] says more of each.
+// invariants writes the summary table of invariants. [Invariants] has the details.
 func (p *matrixPage) invariants() {
 	p.line("What the audit holds every compiled set of this contract against; the kinds are in [the audit](https://github.com/cotalctl/cotalctl/blob/main/docs/audit.md).")
 	p.line("")
@@ -24,8 +24,7 @@ func (p *matrixPage) invariants() {
 	p.table([]string{"code", "kind", "severity", "about", "clause"}, rows)
 }
 
-// Invariants writes the invariants of a contract, each under its code, with who reaches what it is about and with an entry that would
-// violate it, as the audit finds it.
+// Invariants returns the page of a contract's invariants. Each has the profiles that reach its subjects and an example of a violation.
 func Invariants(c *contract.Contract) (string, error) {
 	studies, err := audit.Studies(audit.Config{Contract: c})
 	if err != nil {
@@ -52,7 +51,7 @@ func (d *document) invariant(s *audit.Study) {
 	if said := about(s.Invariant, plain); len(said) > 0 {
 		d.line("- About: %s.", strings.Join(said, "; "))
 	}
-	if s.Kind != audit.KindSetting { // a setting is of resources, and no profile holds it
+	if s.Kind != audit.KindSetting { // a setting applies to resources, not to profiles
 		d.line("- %s.", heldAgainst(s.Invariant))
 	}
 	if len(s.Holders) > 0 {
@@ -69,10 +68,10 @@ func (d *document) invariant(s *audit.Study) {
 	}
 }
 
-// exclusiveKinds are the kinds whose invariants name the only profiles that may.
+// exclusiveKinds are the kinds in which "by" lists the only allowed profiles.
 var exclusiveKinds = []string{audit.KindExclusiveRead, audit.KindExclusiveWrite, audit.KindLifetime, audit.KindVerbHolders}
 
-// heldAgainst says which profiles may do what an invariant is about, and which are held against it.
+// heldAgainst describes which profiles an invariant allows and which it checks.
 func heldAgainst(i *contract.Invariant) string {
 	may, against := strings.Join(i.By, ", "), strings.Join(i.Profiles, ", ")
 	switch {
@@ -84,7 +83,7 @@ func heldAgainst(i *contract.Invariant) string {
 	return "Held against: " + cmp.Or(against, "every profile")
 }
 
-// violation says what would violate an invariant: an entry as the audit finds it, else what violates its kind.
+// violation describes a violation of the invariant: the audit's example, or else the general text for its kind.
 func violation(s *audit.Study) string {
 	e := s.Example
 	switch {
@@ -96,7 +95,7 @@ func violation(s *audit.Study) string {
 	return fmt.Sprintf("%s with %s %s, for example %s: %s", e.Profile, e.Verb, code(e.Entry), code(e.Witness), escape(e.Message))
 }
 
-// violations say what violates the kinds that no single entry does.
+// violations has the general text for the kinds that no single permission can violate.
 var violations = map[string]string{
 	audit.KindDisjoint:  "one credential that holds entries of both sides",
 	audit.KindLifetime:  "a profile, or a credential of one, whose lifetime is not of the class and length that are named",

@@ -9,22 +9,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// naming writes names of a kind, such as "Profile": [links] on the page where they have headings, [plain] on any other.
+// naming formats names of one kind, such as "Profile". Use [links] on the page that has their headings, and [plain] elsewhere.
 type naming func(kind string, names []string) string
 
 func plain(_ string, names []string) string { return strings.Join(names, ", ") }
 
-// phrases are the parts of what is said of an invariant.
+// phrases collects the parts of an invariant's summary.
 type phrases []string
 
-// add puts text into a phrase; where there is no text, there is no phrase.
+// add appends a formatted phrase, unless text is empty.
 func (p *phrases) add(format, text string) {
 	if text != "" {
 		*p = append(*p, fmt.Sprintf(format, text))
 	}
 }
 
-// about says what an invariant is about, whoever holds it: the subjects, then what it holds them to.
+// about summarizes an invariant without its profiles: first the subjects, then the requirements.
 func about(i *contract.Invariant, names naming) []string {
 	var out phrases
 	out.add("%s", codes(templates(i.Families)))
@@ -49,7 +49,7 @@ func about(i *contract.Invariant, names naming) []string {
 	return out
 }
 
-// within says in what the subjects must lie.
+// within adds the bounds of a confined invariant.
 func (p *phrases) within(i *contract.Invariant, names naming) {
 	for _, b := range i.Within {
 		if len(b.Verbs) > 0 {
@@ -68,7 +68,7 @@ func (p *phrases) within(i *contract.Invariant, names naming) {
 	}
 }
 
-// between says which two authorities no credential may hold together.
+// between adds the two sides of a disjoint invariant.
 func (p *phrases) between(sides []contract.Side, names naming) {
 	for n, side := range sides {
 		if n == 1 {
@@ -85,7 +85,7 @@ func (p *phrases) between(sides []contract.Side, names naming) {
 	}
 }
 
-// limits says which settings, lifetimes, sizes and places an invariant admits, and what is excepted.
+// limits adds the required settings, lifetimes, sizes and accounts, and the exception.
 func (p *phrases) limits(i *contract.Invariant) {
 	for _, key := range contract.SortedKeys(i.Settings) {
 		value := i.Settings[key]

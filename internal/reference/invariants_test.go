@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestInvariantPages: the page names every invariant with what would violate it, and has the anchors that reports of the audit point to.
+// The page shows a violation for every invariant, and has the anchors that audit reports link to.
 func TestInvariantPages(t *testing.T) {
 	t.Parallel()
 	for _, name := range matrix.EmbeddedNames() {

@@ -6,15 +6,14 @@ import (
 	"time"
 )
 
-// document is a page in Markdown that is being written.
+// document builds a Markdown page.
 type document struct {
 	strings.Builder
 }
 
-// line writes one line.
 func (d *document) line(format string, args ...any) { fmt.Fprintf(d, format+"\n", args...) }
 
-// heading writes a heading of a level, 1 being the title, apart from what is above and below it.
+// heading writes a heading between blank lines. Level 1 is the title.
 func (d *document) heading(level int, text string) {
 	if d.Len() > 0 {
 		d.line("")
@@ -23,7 +22,7 @@ func (d *document) heading(level int, text string) {
 	d.line("")
 }
 
-// table writes rows under a head, or that there are none.
+// table writes a table, or "None." if it has no rows.
 func (d *document) table(head []string, rows [][]string) {
 	if len(rows) == 0 {
 		d.line("None.")
@@ -36,7 +35,7 @@ func (d *document) table(head []string, rows [][]string) {
 	}
 }
 
-// row writes one row. A bar ends a cell, even within code, so that one in the text is escaped.
+// row writes one table row. It escapes bars, which would end a cell even inside a code span.
 func (d *document) row(cells []string) {
 	d.WriteByte('|')
 	for _, cell := range cells {
@@ -52,12 +51,12 @@ func (d *document) row(cells []string) {
 
 var markup = strings.NewReplacer(`\`, `\\`, "<", "&lt;", "*", `\*`, "`", "\\`", "[", `\[`)
 
-// escape writes text of a contract on one line, so that nothing in it is read as Markdown.
+// escape joins a contract's text into one line and escapes its Markdown syntax.
 func escape(text string) string { return markup.Replace(strings.Join(strings.Fields(text), " ")) }
 
 var codeText = strings.NewReplacer("`", "'", "\n", " ", "\r", " ")
 
-// code writes text as a code span on one line, and nothing for "". A backtick would end the span and becomes an apostrophe.
+// code formats text as a one-line code span, and "" as nothing. A backtick would end the span, so it becomes an apostrophe.
 func code(text string) string {
 	if text == "" {
 		return ""
@@ -65,7 +64,6 @@ func code(text string) string {
 	return "`" + codeText.Replace(text) + "`"
 }
 
-// codes writes a list of code spans.
 func codes(texts []string) string {
 	out := make([]string, len(texts))
 	for i, t := range texts {
@@ -74,10 +72,10 @@ func codes(texts []string) string {
 	return strings.Join(out, ", ")
 }
 
-// anchor is the anchor that a heading gets.
+// anchor returns the link anchor of a heading.
 func anchor(heading string) string { return strings.ReplaceAll(strings.ToLower(heading), " ", "-") }
 
-// link names something that has a heading of its own on the same page, such as "Profile" and its name; "" stays "".
+// link links to the heading "<kind> <name>" on the same page. It returns "" for an empty name.
 func link(kind, name string) string {
 	if name == "" {
 		return ""
@@ -85,7 +83,6 @@ func link(kind, name string) string {
 	return fmt.Sprintf("[%s](#%s)", name, anchor(kind+" "+name))
 }
 
-// links writes a list of links.
 func links(kind string, names []string) string {
 	out := make([]string, len(names))
 	for i, n := range names {
@@ -94,7 +91,7 @@ func links(kind string, names []string) string {
 	return strings.Join(out, ", ")
 }
 
-// duration writes a duration as a contract does.
+// duration formats d in the syntax of a contract.
 func duration(d time.Duration) string {
 	switch day := 24 * time.Hour; {
 	case d == 0:

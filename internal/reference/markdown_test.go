@@ -7,7 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestDocument: no text of a contract ends a cell, a line or a code span, and headings stand apart.
+// A contract's text cannot end a cell, line or code span, and headings have blank lines around them.
 func TestDocument(t *testing.T) {
 	t.Parallel()
 	var d document

@@ -14,13 +14,12 @@ type matrixPage struct {
 	access *access
 }
 
-// section is a part of the page under a heading of its own.
 type section struct {
 	heading string
 	write   func()
 }
 
-// Matrix writes the ownership matrix of a contract: who may do what to which resource, with all that the contract declares.
+// Matrix returns the main page of a contract: who may do what to which resource, and all its declarations.
 func Matrix(c *contract.Contract) (string, error) {
 	access, err := accessOf(c)
 	if err != nil {
@@ -38,7 +37,7 @@ func Matrix(c *contract.Contract) (string, error) {
 	return p.String(), nil
 }
 
-// Profile writes what the matrix page says of one profile.
+// Profile returns one profile's section of the [Matrix] page.
 func Profile(c *contract.Contract, profile *contract.Profile) (string, error) {
 	access, err := accessOf(c)
 	if err != nil {
@@ -49,7 +48,7 @@ func Profile(c *contract.Contract, profile *contract.Profile) (string, error) {
 	return p.String(), nil
 }
 
-// head writes the title, what the contract holds, the links to the sections, and the broker that it is for.
+// head writes the title, the counts, the links to the sections and the broker requirements.
 func (p *matrixPage) head(sections []section) {
 	d := p.c.Document
 	p.heading(1, title(p.c, "the ownership matrix"))
@@ -76,10 +75,10 @@ func (p *matrixPage) head(sections []section) {
 	}
 }
 
-// title is the title of a page: the document that the contract implements, and what the page says of it.
+// title returns a page title: the contract's document, then what.
 func title(c *contract.Contract, what string) string {
 	return fmt.Sprintf("%s%s: %s", escape(c.Document.Title), textIf(c.Document.Version != "", " "+escape(c.Document.Version)), what)
 }
 
-// cited is the citation at the end of a sentence, if there is one.
+// cited formats a citation for the end of a sentence. It returns "" if there is none.
 func cited(cite string) string { return textIf(cite != "", "; "+escape(cite)) }

@@ -9,10 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// access is what the samples of every profile give it, over all topologies.
+// access records the grants of every profile's samples, across all topologies.
 type access struct {
 	accounts map[rowOf][]string // in which accounts a profile has a row, sorted
-	letters  map[cellOf][]byte  // what a profile does to a column of the matrix, with repeats
+	letters  map[cellOf][]byte  // a profile's operation letters in one column, with duplicates
 }
 
 type rowOf struct{ profile, row, topology string }
@@ -50,7 +50,7 @@ func accessOf(c *contract.Contract) (*access, error) {
 	return a, nil
 }
 
-// addRows notes the account in which a profile has the rows of a grant.
+// addRows records that the profile has the grant's rows in account.
 func (a *access) addRows(p *contract.Profile, t *contract.Topology, account string, g *compile.Grant) {
 	for _, row := range g.Rows {
 		key := rowOf{p.Name, row, t.Name}
@@ -61,7 +61,7 @@ func (a *access) addRows(p *contract.Profile, t *contract.Topology, account stri
 	}
 }
 
-// addOperations notes what a grant lets a profile do, unless every profile has its row.
+// addOperations records the letters of a grant. It skips denies and the rows that every profile has.
 func (a *access) addOperations(p *contract.Profile, stores *stores, g *compile.Grant) {
 	if g.Deny || slices.Contains(g.Row.Profiles, "*") {
 		return
@@ -72,7 +72,7 @@ func (a *access) addOperations(p *contract.Profile, stores *stores, g *compile.G
 	}
 }
 
-// cell writes what a profile does to a column: the letters of its mediated rows, then of its direct ones.
+// cell returns a profile's letters in one column: first those of mediated rows, then those of direct rows.
 func (a *access) cell(profile, column string) string {
 	var out []string
 	for _, class := range []string{contract.ClassMediated, contract.ClassDirect} {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// accounts says in which account every resource and profile stands, per topology, and what accounts export to each other.
+// accounts writes the account of every resource and profile in each topology, and the exports.
 func (p *matrixPage) accounts() {
 	var rows [][]string
 	for _, t := range p.c.Topologies {
@@ -55,7 +55,7 @@ func (p *matrixPage) profileAccounts() [][]string {
 	return rows
 }
 
-// withTopologies is the head of a table with these columns and one for each topology.
+// withTopologies returns a table header: the given columns, then one for each topology.
 func (p *matrixPage) withTopologies(columns ...string) []string {
 	head := slices.Clone(columns)
 	for _, t := range p.c.Topologies {
@@ -64,7 +64,6 @@ func (p *matrixPage) withTopologies(columns ...string) []string {
 	return head
 }
 
-// exports lists what accounts export to each other.
 func (p *matrixPage) exports() {
 	var rows [][]string
 	for _, row := range p.c.Rows {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// condition says for what a row is repeated, and when it stands.
+// condition describes a row's iterations, conditions and exceptions.
 func condition(row *contract.Row) string {
 	out := repeated(row.Each)
 	if when := conditions(row.When); when != "" {
@@ -23,7 +23,7 @@ func condition(row *contract.Row) string {
 	return strings.Join(out, "; ")
 }
 
-// repeated says over which lists something is repeated.
+// repeated describes each iteration.
 func repeated(items []contract.Each) []string {
 	var out []string
 	for _, e := range items {
@@ -63,7 +63,7 @@ func conditions(list []contract.Cond) string {
 	return strings.Join(out, " and ")
 }
 
-// forEachIf says over which lists something is repeated and when it stands, to follow a name; "" where it always stands once.
+// forEachIf formats iterations and conditions to follow a name. It returns "" if there are none.
 func forEachIf(each []contract.Each, when []contract.Cond) string {
 	text := ""
 	if over := repeated(each); len(over) > 0 {

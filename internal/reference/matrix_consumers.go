@@ -21,7 +21,7 @@ func (p *matrixPage) kinds() {
 	p.table([]string{"kind", "key", "halves", "callers may read", "never deleted", "clause"}, rows)
 }
 
-// textIf is a cell that is empty unless something holds.
+// textIf returns text if holds is true, and "" otherwise.
 func textIf(holds bool, text string) string {
 	if holds {
 		return text
@@ -29,7 +29,7 @@ func textIf(holds bool, text string) string {
 	return ""
 }
 
-// consumers lists the name grammars, each with the argument that no two tuples of values give one name.
+// consumers lists the consumer name templates, each with the reason why its names are unique.
 func (p *matrixPage) consumers() {
 	p.line("Every consumer pulls. The last column says why no two tuples of values give one name.")
 	p.line("")
@@ -52,7 +52,7 @@ func (p *matrixPage) consumers() {
 	p.table([]string{"id", "name", "of", "filter", "life", "starts", "settings", "unique because", "clause"}, rows)
 }
 
-// consumerSettings are the acknowledgement policy and what differs from the broker's default; the start has a column of its own.
+// consumerSettings returns the ack policy and the settings that differ from the server's defaults. The start has its own column.
 func consumerSettings(d *contract.Consumer) []string {
 	var out []string
 	if ack, given := d.Config["ack_policy"]; given {

@@ -6,7 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// grids writes who does what to which resource. Streams and buckets are apart, so that each table fits a screen.
+// grids writes who does what to which resource. Streams and buckets get separate tables, so that each fits a screen.
 func (p *matrixPage) grids() {
 	p.line("Who does what to which resource, over all topologies, from the rows as they resolve for a full holder. `m:` are the letters of")
 	p.line("mediated rows (one trusted writer per store, CAS and schema enforced there), `d:` those of direct rows (the broker confines the")
@@ -32,7 +32,7 @@ func (p *matrixPage) grids() {
 	p.grid("Core subjects and the broker", []string{coreColumn, brokerColumn})
 }
 
-// grid is one table: the profiles that do anything in these columns.
+// grid writes one table, without the profiles whose cells are all empty.
 func (p *matrixPage) grid(name string, columns []string) {
 	p.heading(3, name)
 	head := []string{"profile"}

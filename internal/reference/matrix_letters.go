@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Columns beside the resources: subjects that no stream stores, and what the broker itself answers.
+// The two columns that are not resources: subjects that no stream stores, and requests that the broker answers itself.
 const (
 	coreColumn   = "core"
 	brokerColumn = "broker"
 )
 
-// operations are the letters of the matrix with what they mean, in the order in which a cell has them.
+// operations lists the letters of the matrix and their meanings, in the order used in a cell.
 var operations = []struct {
 	letter byte
 	means  string
@@ -27,7 +27,7 @@ var operations = []struct {
 	{'r', "ask the broker: account state, flow control, the system account"},
 }
 
-// requests are the subjects on which the broker does something to a stream.
+// requests maps the API subjects that act on a stream to their letters.
 var requests = []struct {
 	subject subject.Pattern
 	stream  int // index of the token that names the stream
@@ -41,7 +41,7 @@ var requests = []struct {
 	{"$JS.API.CONSUMER.MSG.NEXT.*.>", 5, 'n'}, {"$JS.API.CONSUMER.DELETE.*.>", 4, 'x'}, {"$JS.ACK.*.>", 2, 'a'},
 }
 
-// stores are the streams and buckets of a contract in the space of its samples.
+// stores holds a contract's streams and buckets, with the names that they have in the sample space.
 type stores struct {
 	streams  map[string]string // stream name → resource id
 	captured []captured
@@ -81,7 +81,7 @@ func storesOf(c *contract.Contract) (*stores, error) {
 	return out, nil
 }
 
-// reachedBy says which columns a grant reaches, and in letters what it does there.
+// reachedBy maps each column that a grant reaches to the letters of its operations there.
 func (s *stores) reachedBy(g *compile.Grant) map[string]string {
 	out := map[string]string{}
 	letter := "w"
@@ -103,7 +103,7 @@ func (s *stores) reachedBy(g *compile.Grant) map[string]string {
 	return out
 }
 
-// requested adds what a publish lets a holder ask the broker to do to a stream.
+// requested adds the letters of the API requests that publishing on p allows.
 func (s *stores) requested(p subject.Pattern, out map[string]string) {
 	for _, r := range requests {
 		both, ok := subject.Intersect(p, r.subject)
@@ -118,7 +118,7 @@ func (s *stores) requested(p subject.Pattern, out map[string]string) {
 	}
 }
 
-// outside is the column and letter of a grant that reaches no resource.
+// outside returns the column and letter of a grant that reaches no resource.
 func outside(g *compile.Grant) (column, letter string) {
 	publish, broker := g.Dir == compile.Pub, strings.HasPrefix(string(g.Entry.Pattern), "$")
 	switch {

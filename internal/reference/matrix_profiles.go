@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/describe"
 )
 
-// lifetimes has one line per profile: what it is trusted with, and for how long.
+// lifetimes writes a table of each profile's trust, lifetime and gate.
 func (p *matrixPage) lifetimes() {
 	var rows [][]string
 	for _, profile := range contract.Sorted(p.c.Profiles) {
@@ -99,7 +99,7 @@ func (p *matrixPage) params(params []describe.Param) {
 	p.table([]string{"parameter", "shape", "default", "values"}, rows)
 }
 
-// rowColumns are the columns of a table of rows; a profile's own has one more for each topology.
+// rowColumns are the columns of a table of rows. A profile's table adds one per topology.
 var rowColumns = []string{"row", "operation", "target", "for each, if", "class", "clause", "residuals"}
 
 func rowCells(row *contract.Row) []string {
@@ -111,7 +111,7 @@ func rowCells(row *contract.Row) []string {
 		links("Residual", row.Residuals)}
 }
 
-// rowAccounts says for each topology in which accounts a profile has a row.
+// rowAccounts returns, for each topology, the accounts in which the profile has the row.
 func (p *matrixPage) rowAccounts(row *contract.Row, profile *contract.Profile) []string {
 	var out []string
 	for _, t := range p.c.Topologies {

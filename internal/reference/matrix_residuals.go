@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// residuals says what compromised holders can still do, and whose rows it is true of.
+// residuals writes what a compromised holder can still do, and which rows allow it.
 func (p *matrixPage) residuals() {
 	p.line("What a compromised holder of a row can do beyond it, and what bounds that.")
 	for _, r := range contract.Sorted(p.c.Residuals) {
@@ -35,7 +35,7 @@ func (p *matrixPage) residuals() {
 	}
 }
 
-// rowsWith are the rows that declare a residual, and the profiles that have them, sorted; "*" is every profile.
+// rowsWith returns the rows that declare a residual and their sorted profiles. "*" means every profile.
 func rowsWith(c *contract.Contract, r *contract.Residual) (rows, holders []string) {
 	for _, row := range c.Rows {
 		if slices.Contains(row.Residuals, r.ID) {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// streamsFirst are the resources by id, buckets after streams.
+// streamsFirst returns the streams, then the buckets, each sorted by id.
 func streamsFirst(c *contract.Contract) []*contract.Resource {
 	var streams, buckets []*contract.Resource
 	for _, r := range contract.Sorted(c.Resources) {
@@ -64,8 +64,8 @@ func (p *matrixPage) resource(r *contract.Resource) {
 	}
 }
 
-// settings are the protected settings of a resource, and the others that differ from the broker's default. A protected one without a
-// value, such as mirror, must not be there.
+// settings returns a resource's protected settings (floor), and the others that differ from the server's default (rest). A protected key
+// without a value, such as mirror, must stay unset.
 func settings(r *contract.Resource) (floor, rest []string) {
 	for _, k := range matrix.StreamKeys() {
 		v, given := r.Config[k.Name]
@@ -81,7 +81,6 @@ func settings(r *contract.Resource) (floor, rest []string) {
 	return floor, rest
 }
 
-// setting writes a key with its value.
 func setting(k matrix.ConfigKey, v any) string {
 	if n, ok := v.(int64); ok && k.Kind == matrix.KeyDuration {
 		v = duration(time.Duration(n))
@@ -89,7 +88,7 @@ func setting(k matrix.ConfigKey, v any) string {
 	return fmt.Sprintf("%s %v", k.Name, v)
 }
 
-// templates are texts with placeholders as the contract writes them.
+// templates returns the source text of each template.
 func templates(list []contract.Template) []string {
 	out := make([]string, len(list))
 	for i, t := range list {

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// contracts are those that the repository has: the embedded ones and a small one.
+// contracts returns the embedded contracts and a small one.
 func contracts(t *testing.T) []*contract.Contract {
 	t.Helper()
 	tiny, err := matrix.LoadDir("../../testdata/tiny")
@@ -32,8 +32,7 @@ func embedded(t *testing.T, name string) *contract.Contract {
 	return c
 }
 
-// TestMatrixIsComplete: every declaration of a contract is on its page, every link has its heading, every table its columns, and a
-// profile's own page is a part of it.
+// The page shows every declaration of a contract, has valid links and tables, and contains each profile's own page.
 func TestMatrixIsComplete(t *testing.T) {
 	t.Parallel()
 	for _, c := range contracts(t) {
@@ -69,7 +68,7 @@ func TestMatrixIsComplete(t *testing.T) {
 
 var linked = regexp.MustCompile(`\]\(#([a-z0-9_-]+)\)`)
 
-// checkLinks holds every link within a page to its headings and returns their anchors.
+// checkLinks checks that every link within a page has a heading, and returns the anchors.
 func checkLinks(t *testing.T, name, text string) map[string]bool {
 	t.Helper()
 	anchors := map[string]bool{}
@@ -92,7 +91,7 @@ func checkLinks(t *testing.T, name, text string) map[string]bool {
 
 var bar = regexp.MustCompile(`(^|[^\\])\|`)
 
-// checkTables holds every line of a table to the columns of its head.
+// checkTables checks that every table row has as many columns as its header.
 func checkTables(t *testing.T, name, text string) {
 	t.Helper()
 	want, tables := 0, 0
@@ -115,7 +114,7 @@ func checkTables(t *testing.T, name, text string) {
 	}
 }
 
-// TestMatrixCells holds cells of the matrix against the table of the specification (§13.9, §14).
+// Cells of the matrix match the table of the specification (§13.9, §14).
 func TestMatrixCells(t *testing.T) {
 	t.Parallel()
 	access, err := accessOf(embedded(t, "cotal-v0.5"))

@@ -15,7 +15,7 @@ import (
 //go:embed scoped_intro.txt
 var scopedIntro string
 
-// Scoped writes which profiles of a contract can be the scope of a signing key, in its default topology.
+// Scoped returns the page that shows which profiles can be the scope of a signing key, in the default topology.
 func Scoped(c *contract.Contract) (string, error) {
 	topology, ok := c.Topology("")
 	if !ok {
@@ -46,14 +46,14 @@ func Scoped(c *contract.Contract) (string, error) {
 	return d.String(), nil
 }
 
-// refusal is why a profile has no template that fixes as little as possible.
+// refusal explains why leastTemplate failed for a profile.
 type refusal struct {
-	row    string // that stands in the way; "" where it is the whole profile
+	row    string // the offending row; "" if the whole profile is refused
 	reason string
-	remedy string // what must be fixed for a template, or "none"
+	remedy string // which parameters need fixed values for a template to exist, or "none"
 }
 
-// leastTemplate compiles the template of a profile that fixes no more than it must.
+// leastTemplate compiles a profile's template with as few fixed parameters as possible.
 func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, account string) (*compile.Template, *refusal) {
 	switch {
 	case profile.Trust == contract.TrustSealed || profile.Lifetime.Class == contract.LifetimeNone:
@@ -82,7 +82,7 @@ func leastTemplate(c *contract.Contract, topology *contract.Topology, profile *c
 	return nil, why
 }
 
-// lists are the parameters of a profile that a holder gives as lists, by name.
+// lists returns the sorted names of the list parameters that holder sets.
 func lists(profile *contract.Profile, holder map[string]any) []string {
 	var out []string
 	for _, param := range profile.Params {
@@ -94,7 +94,7 @@ func lists(profile *contract.Profile, holder map[string]any) []string {
 	return out
 }
 
-// tags lists the tags that the users of a template carry: in bold those that each must have, with ⋯ those that may have several values.
+// tags lists a template's tags. Required tags are bold, and ⋯ marks those that may have several values.
 func tags(t *compile.Template) string {
 	names := make([]string, len(t.Tags))
 	for i, tag := range t.Tags {

@@ -11,8 +11,8 @@ import (
 // Object is a mapping for [Node.Build].
 type Object = map[string]any
 
-// Build makes a value that reads as if it were written at n. v is a string, bool, int, Node, Object, []Field, []string or []Node.
-// A Node keeps its own position. An Object leaves out empty lists and Nodes that were not given.
+// Build returns a node for v that has n's position. v is a string, bool, int, Node, Object, []Field, []string or []Node. A Node keeps its
+// own position. An Object omits empty lists and Nodes that were not given.
 func (n Node) Build(v any) Node {
 	if n.y != nil {
 		n.y = n.build(v)
@@ -72,5 +72,5 @@ func (n Node) OneOrMore() []Node {
 // IsNull reports whether a key was written without a value.
 func (n Node) IsNull() bool { return n.scalarOf("!!null") }
 
-// IsFolded reports whether the value is a block of text that a bare > starts.
+// IsFolded reports whether the value is a YAML folded block, which an unquoted > starts.
 func (n Node) IsFolded() bool { return n.y != nil && n.y.Style&yaml.FoldedStyle != 0 }

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// marks are the byte order marks. That of UTF-32 begins with that of UTF-16, and so stands first.
+// marks lists the byte order marks. UTF-32 comes before UTF-16, whose mark is a prefix of it.
 var marks = []struct {
 	mark, name string
 	encoding   encoding.Encoding // nil: UTF-8
@@ -28,10 +28,11 @@ var marks = []struct {
 
 const hintUTF8 = "save it as UTF-8"
 
-// Text returns the text of a file as UTF-8 without a byte order mark. The mark says how the file is encoded: PowerShell writes UTF-16 with
-// one. Without a mark the file is UTF-8: what Latin-1, Windows-1252 and others mean by a byte cannot be told apart, and a wrong guess
-// would change a name. What is not UTF-8 is an error with the place of the first such byte, and the text is returned as it is for who
-// can tell that the place does not matter; other errors come without a text.
+// Text converts a file's bytes to UTF-8 without a byte order mark. The mark selects the encoding; PowerShell, for example, writes UTF-16. A
+// file without one must be UTF-8, because legacy encodings cannot be told apart and a wrong guess would change a name.
+//
+// For invalid UTF-8, Text returns the position of the first bad byte as an error and also the text, so that the caller can decide whether
+// the byte matters. With other errors the text is nil.
 func Text(file string, data []byte) ([]byte, error) {
 	for _, m := range marks {
 		rest, marked := bytes.CutPrefix(data, []byte(m.mark))
@@ -45,7 +46,7 @@ func Text(file string, data []byte) ([]byte, error) {
 		if err != nil {
 			return nil, &contract.Problem{Pos: At(file, nil, 0), What: "file is not readable as " + m.name + ", which its byte order mark says: " + err.Error(), Hint: hintUTF8}
 		}
-		if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 { // what the decoder puts in the place of half a character
+		if at := bytes.IndexRune(text, utf8.RuneError); at >= 0 { // the decoder's replacement for an incomplete character
 			return nil, &contract.Problem{Pos: At(file, text, at), What: "half a character of " + m.name, Want: "a whole one", Hint: "the file is damaged: " + hintUTF8}
 		}
 		return notNil(text), nil
@@ -56,10 +57,10 @@ func Text(file string, data []byte) ([]byte, error) {
 	return notNil(data), validUTF8(file, data)
 }
 
-// Decoded is [Text] for a stream. It checks nothing: half a character becomes U+FFFD, and a mark of UTF-8 stays.
+// Decoded is [Text] for a stream, without validation. An incomplete character becomes U+FFFD, and a UTF-8 mark is kept.
 func Decoded(r io.Reader) io.Reader {
 	in := bufio.NewReader(r)
-	head, _ := in.Peek(4) // the next read has the error
+	head, _ := in.Peek(4) // the next read returns any error
 	for _, m := range marks {
 		if m.encoding != nil && bytes.HasPrefix(head, []byte(m.mark)) {
 			return m.encoding.NewDecoder().Reader(in)
@@ -68,7 +69,7 @@ func Decoded(r io.Reader) io.Reader {
 	return in
 }
 
-// notNil tells an empty text from none.
+// notNil turns nil into an empty slice, because a nil text signals an error.
 func notNil(text []byte) []byte {
 	if text == nil {
 		return []byte{}
@@ -97,7 +98,7 @@ func validUTF8(file string, data []byte) error {
 	return p
 }
 
-// At is the place of a byte of a text. A column counts characters, as editors and the YAML parser do, and a line ends where they say.
+// At returns the position of a byte offset in text. It counts lines and columns (in characters) as editors and the YAML parser do.
 func At(file string, text []byte, offset int) contract.Pos {
 	before := text[:max(0, min(offset, len(text)))]
 	p := contract.Pos{File: file, Line: 1, Col: 1}

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// utf16Text is a text as PowerShell's > and Notepad write it.
+// utf16Text encodes text as PowerShell's > and Notepad do.
 func utf16Text(text string, bigEndian, marked bool) []byte {
 	if marked {
 		text = "\uFEFF" + text
@@ -33,7 +33,7 @@ func utf32Text(text string) []byte {
 	return out
 }
 
-// TestText: what a byte order mark names is read, and what has none is UTF-8 or refused at its first bad byte.
+// A byte order mark selects the encoding. Text without one must be UTF-8 and is refused at its first bad byte.
 func TestText(t *testing.T) {
 	const text = "a: ä\r\nb: 👍\n"
 	for _, tt := range []struct {
@@ -67,8 +67,8 @@ func TestText(t *testing.T) {
 	}
 }
 
-// TestSyntaxPlaces: the parser gives a line at the most, and not always the right one. A later version of it that keeps its places
-// elsewhere fails here.
+// Syntax errors have exact positions, which stoppedAt reads from the parser's private fields. This fails if a new parser version moves
+// those fields.
 func TestSyntaxPlaces(t *testing.T) {
 	const copied = ", want a plain space, or none | type it anew: text that was copied from a page or a chat may have it\n"
 	for _, tt := range []struct{ in, want string }{
@@ -88,7 +88,7 @@ func TestSyntaxPlaces(t *testing.T) {
 		{"a: 5\u200B\n", "f:1:5: zero-width space (U+200B)" + copied},
 		{"a: b\n\uFEFFc: d\n", "f:2:1: byte order mark inside the text (U+FEFF)" + copied},
 		{"a: \"b\u00A0c\"\nd: as\u00A0prose has it\n# \u00A0\n", ""},
-		{"# caf\xe9\na: b\n", ""}, // nothing that is read has the byte
+		{"# caf\xe9\na: b\n", ""}, // the bad byte is only in a comment
 		{"# caf\xe9\na: b: c\n", "f:1:6: byte 0xE9 is not UTF-8, got what looks like Latin-1 (or Windows-1252), want UTF-8 | save it as UTF-8\n"},
 	} {
 		r := &Report{}
@@ -102,7 +102,7 @@ func TestSyntaxPlaces(t *testing.T) {
 	}
 }
 
-// FuzzText: whatever the bytes are, they give valid UTF-8 or an error with a place.
+// Any input gives valid UTF-8 or an error with a position.
 func FuzzText(f *testing.F) {
 	for _, text := range []string{"", "a: b", "\uFEFFa", "\xff\xfea\x00", "\xfe\xff\x00a", "\xff\xfe\x00\x00a\x00\x00\x00", "\xff\xfe\x00\xd8", "a\x00", "\xe9", "\xff\xfe"} {
 		f.Add([]byte(text))
@@ -127,7 +127,7 @@ func TestJunk(t *testing.T) {
 	}
 }
 
-// TestBlanksAtEdges: at the edge of an unquoted text, what looks like a space is read as one. Contracts that were loaded with one go on to be.
+// A space-like character at the edge of an unquoted string is read as a space, so existing contracts with one still load.
 func TestBlanksAtEdges(t *testing.T) {
 	for text, want := range map[string]string{"a: b c\u00a0\n": "b c", "a: \u00a0b\n": "b", "a: \"b\u00a0\"\n": "b\u00a0", "a: b\u00a0c\n": "b\u00a0c"} {
 		r := &Report{}

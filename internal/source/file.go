@@ -19,21 +19,21 @@ const StdinPath = "-"
 
 const stdinName = "standard input"
 
-// Files reads the files that a person names on a command line: regular ones, pipes, and standard input as [StdinPath]. The zero value
-// reads regular files and pipes, and takes "-" for a file's name.
+// Files reads the files named on a command line: regular files, pipes, and standard input as [StdinPath]. The zero value treats "-" as an
+// ordinary file name.
 type Files struct {
-	Context context.Context // its end ends the wait for a pipe; nil: only the pipe does
+	Context context.Context // cancels the wait for a pipe; may be nil
 	Stdin   io.Reader
-	// Waiting is told what a wait begins for, and returns what is called at its end. It may be nil.
+	// Waiting, if not nil, is called when a wait for a pipe begins. The function that it returns is called when the wait ends.
 	Waiting func(name string) (over func())
-	// Settle is called after a regular file was read, with the time of its last change. It may wait, so that a program that is still
-	// writing is noticed: a small file is read faster than a writer adds to it. It may be nil.
+	// Settle, if not nil, is called with the modification time after a regular file was read. It may sleep, so that a program still writing
+	// the file is noticed: a small file is read faster than a writer appends to it.
 	Settle func(changed time.Time)
 
-	read bool // of standard input
+	read bool // standard input has been consumed
 }
 
-// Read reads a whole file of at most so many bytes.
+// Read reads a whole file. It fails if the file is larger than most bytes.
 func (f *Files) Read(path string, most int64) ([]byte, error) {
 	if path == StdinPath && f.Stdin != nil {
 		if f.read {
@@ -54,7 +54,7 @@ func (f *Files) Read(path string, most int64) ([]byte, error) {
 	return nil, irregular(info.Mode()).of(path)
 }
 
-// Text is Read of a text that is no YAML, as UTF-8 without a byte order mark.
+// Text is Read for a text file other than YAML. It returns UTF-8 without a byte order mark.
 func (f *Files) Text(path string, most int64) ([]byte, error) {
 	data, err := f.Read(path, most)
 	if err != nil {
@@ -70,11 +70,11 @@ func (f *Files) Text(path string, most int64) ([]byte, error) {
 	return text, nil
 }
 
-// Streams reports whether a file of this mode can be read once, from its beginning to its end, and may have one be waited for.
+// Streams reports whether the mode is that of a pipe or character device, which can be read only once and may block.
 func Streams(mode fs.FileMode) bool { return mode&(fs.ModeNamedPipe|fs.ModeCharDevice) != 0 }
 
-// wait reads what may never end, until it does or the context ends. To open a pipe blocks too, until another program writes to it. What
-// goes on behind a context that ended ends with the process.
+// wait reads from a source that may block forever, until it ends or the context is done. Even opening a pipe blocks until a writer appears.
+// After a cancellation the goroutine lingers until the process exits.
 func (f *Files) wait(name string, open func() (io.ReadCloser, error), most int64) ([]byte, error) {
 	ctx := f.Context
 	if ctx == nil {
@@ -109,8 +109,8 @@ func (f *Files) wait(name string, open func() (io.ReadCloser, error), most int64
 	}
 }
 
-// ReadFile reads a credential or another text of at most MaxBytes bytes from a regular file, as UTF-8 without a byte order mark. A
-// device, a pipe or a directory is refused before it is opened for reading: it could block or never end, and the caller may read it again.
+// ReadFile reads a credential or other text of at most MaxBytes from a regular file, as UTF-8 without a byte order mark. It refuses a
+// device, pipe or directory without opening it: reading could block or never end, and the caller may need to read the file again.
 func ReadFile(path string) ([]byte, error) {
 	data, err := ReadFileUpTo(path, MaxBytes)
 	if err != nil {
@@ -120,10 +120,10 @@ func ReadFile(path string) ([]byte, error) {
 	if text == nil {
 		return nil, err
 	}
-	return text, nil // what is not UTF-8 can be no credential, only the prose around one
+	return text, nil // invalid UTF-8 can only be in the prose around a credential
 }
 
-// ReadFileUpTo reads the bytes of a regular file, with another bound.
+// ReadFileUpTo reads the raw bytes of a regular file, up to most.
 func ReadFileUpTo(path string, most int64) ([]byte, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -135,14 +135,14 @@ func ReadFileUpTo(path string, most int64) ([]byte, error) {
 	return readRegular(path, most, nil)
 }
 
-// ParseFile is [Parse] of a regular file that a directory holds. Its errors, and those of reading it, name it by label.
+// ParseFile reads a regular file from fsys and calls [Parse]. All errors show label as the file's name.
 func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 	fail := func(p *contract.Problem) Node {
 		p.Pos, p.What = At(label, nil, 0), "file "+p.What
 		r.Add(*p)
 		return Node{}
 	}
-	if !utf8.ValidString(name) { // an fs.FS opens no such file
+	if !utf8.ValidString(name) { // an fs.FS cannot open such a name
 		return fail(&contract.Problem{What: "name is not UTF-8", Hint: "rename it"})
 	}
 	info, err := fs.Stat(fsys, name)
@@ -164,7 +164,7 @@ func ParseFile(r *Report, fsys fs.FS, name, label string) Node {
 	return Parse(r, label, data)
 }
 
-// unreadable says why a file cannot be read, without the path, which a position names.
+// unreadable turns a read error into a problem. It drops the path, which the position shows.
 func unreadable(err error) *contract.Problem {
 	var at *fs.PathError
 	if errors.As(err, &at) {
@@ -173,7 +173,7 @@ func unreadable(err error) *contract.Problem {
 	return &contract.Problem{What: "cannot be read: " + err.Error()}
 }
 
-// fault is what is wrong with a file as a whole; What goes on from its name.
+// fault is a problem with a file as a whole. Its What is worded to follow the file's name.
 type fault struct{ contract.Problem }
 
 func (f *fault) of(path string) error {
@@ -206,7 +206,7 @@ func readRegular(path string, most int64, settle func(time.Time)) ([]byte, error
 	return data, nil
 }
 
-// readWhole reads a regular file. One that changes meanwhile is refused: half of what a program is writing could mean something else.
+// readWhole reads a regular file. It refuses a file that changes during the read, because a partial file could mean something else.
 func readWhole(file fs.File, most int64, settle func(time.Time)) ([]byte, *fault) {
 	before, err := file.Stat()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// TestFilesRead: files of every kind are read whole or refused by name, within the bound.
+// Each kind of file is either read whole within the size limit, or refused by name.
 func TestFilesRead(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "a.yaml")
@@ -51,7 +51,7 @@ func TestFilesRead(t *testing.T) {
 	}
 }
 
-// TestFilesWait: what never ends is waited for until the context ends, and no longer; the wait is told.
+// Reading an endless source calls Waiting, and stops when the context ends.
 func TestFilesWait(t *testing.T) {
 	silent, end := io.Pipe()
 	defer end.Close()
@@ -91,7 +91,7 @@ func TestGrowingFile(t *testing.T) {
 	}
 }
 
-// TestSlowWriter: a write after the read, while the file settles, is noticed.
+// A write that happens after the read, during Settle, is noticed.
 func TestSlowWriter(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	write := func(text string) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 )
 
-// CheckJSON makes sure that a text is one JSON value in which no object has a key twice: readers disagree on which of the two counts.
-// Keys are compared as encoding/json matches them, whatever their case.
+// CheckJSON checks that text is one JSON value without duplicate keys, on which parsers disagree. Keys are compared ignoring case, as
+// encoding/json matches them.
 func CheckJSON(text []byte) error {
 	dec := json.NewDecoder(bytes.NewReader(text))
 	if err := checkJSONValue(dec, 0); err != nil {
@@ -25,13 +25,13 @@ func CheckJSON(text []byte) error {
 }
 
 var (
-	// jsonKinds has the words for JSON values and for the Go kinds that take them. All others are numbers.
+	// jsonKinds maps JSON value types and Go kinds to the words used in messages. All other types are numbers.
 	jsonKinds = map[string]string{"object": "an object", "struct": "an object", "map": "an object", "array": "a list", "slice": "a list",
 		"string": "a string", "bool": "true or false"}
 	embeddedStruct = regexp.MustCompile(`\b[A-Z]\w*\.`)
 )
 
-// JSONReason words an error of encoding/json without the names of Go types.
+// JSONReason describes an error of encoding/json without the names of Go types.
 func JSONReason(err error) string {
 	e, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
@@ -44,7 +44,7 @@ func JSONReason(err error) string {
 // maxJSONDepth bounds how deep a JSON file nests.
 const maxJSONDepth = 64
 
-// DuplicateKeyError is a key that stands twice in one object.
+// DuplicateKeyError reports a key that occurs twice in one object.
 type DuplicateKeyError struct{ Offset int64 }
 
 func (e *DuplicateKeyError) Error() string {

@@ -6,9 +6,8 @@ import (
 	"strings"
 )
 
-// Junk reports whether a file or directory of this name is left beside a person's files by an editor or a file system, and holds nothing
-// that a person wrote: Emacs locks .#rows.yaml by a link that leads nowhere, and macOS keeps attributes of rows.yaml in ._rows.yaml.
-// Any other hidden file is taken for what it is called: to pass over .rows.yaml would drop its rows without a word.
+// Junk reports whether name is a leftover of an editor or file system, such as the Emacs lock .#rows.yaml or the macOS attribute file
+// ._rows.yaml. Other hidden files are not junk: skipping .rows.yaml would silently drop its rows.
 func Junk(name string) bool {
 	for _, prefix := range []string{".#", "._", ".~", "~$", ".nfs", ".fuse_hidden", ".Trash"} {
 		if strings.HasPrefix(name, prefix) {

@@ -14,7 +14,7 @@ type Map struct {
 	fields map[string]Node
 }
 
-// Field is one entry of a mapping whose keys are names of the contract's own.
+// Field is one entry of a mapping whose keys the author chooses.
 type Field struct {
 	Key   Node
 	Name  string
@@ -24,7 +24,7 @@ type Field struct {
 // Map reads a closed mapping: every key must be one of keys.
 func (n Node) Map(keys ...string) Map { return n.MapRefusing(nil, keys...) }
 
-// MapRefusing is Map for a mapping of which some keys are known and refused: why says for each what takes its place.
+// MapRefusing is Map with a specific error for each key of why. The value in why becomes the hint.
 func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 	m := Map{Node: n, fields: map[string]Node{}}
 	for _, f := range n.Entries() {
@@ -40,7 +40,7 @@ func (n Node) MapRefusing(why map[string]string, keys ...string) Map {
 	return m
 }
 
-// Known lists what could have been written, for the want part of a message; a list too long to read gives "".
+// Known formats words for the "want" part of a message. It returns "" if the list is empty or too long to read.
 func Known(words []string) string {
 	const most = 12
 	if len(words) > most || len(words) == 0 {
@@ -57,7 +57,7 @@ func (n Node) Fields() []Field {
 	return n.Entries()
 }
 
-// Has reports whether a mapping has a key, without reading anything.
+// Has reports whether a mapping has a key. It records no error.
 func (n Node) Has(key string) bool {
 	if !n.IsMap() {
 		return false
@@ -70,7 +70,7 @@ func (n Node) Has(key string) bool {
 	return false
 }
 
-// Peek returns the text of a key without reporting anything, or "".
+// Peek returns the string value of a key, or "". It records no error.
 func (n Node) Peek(key string) string {
 	if !n.IsMap() {
 		return ""
@@ -121,10 +121,10 @@ func (n Node) Entries() []Field {
 	return out
 }
 
-// Get returns the value of a key; the zero Node where it was not given.
+// Get returns the value of a key, or the zero Node if the key is missing.
 func (m Map) Get(key string) Node { return m.fields[key] }
 
-// Need returns the value of a required key and reports where it is missing.
+// Need returns the value of a required key, and reports an error if the key is missing.
 func (m Map) Need(key string) Node {
 	v, ok := m.fields[key]
 	if !ok && m.IsMap() {
@@ -147,7 +147,7 @@ func Suggest(got string, words []string) string {
 	return fmt.Sprintf("did you mean %q?", best)
 }
 
-// distance is the number of single-character edits between two words, and "many" for long ones.
+// distance returns the edit distance between two words, or 64 if either is longer than that.
 func distance(a, b string) int {
 	if len(a) > 64 || len(b) > 64 {
 		return 64

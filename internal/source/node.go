@@ -13,15 +13,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Node is one value of a strict document. The zero Node is a value that was not given: reading it yields a zero value and no
-// error, so an optional key is read as it stands. Reading a given value of the wrong type reports it and yields a zero value.
+// Node is one value of a strict document. The zero Node is a missing value: reading it yields a zero value and no error, so optional keys
+// need no check. Reading a value of the wrong type reports an error and yields a zero value.
 type Node struct {
 	y    *yaml.Node
 	file string
 	row  string
-	name string // of the key under which it stands, for messages
+	name string // the value's key, for messages
 	r    *Report
-	bare bool // the whole file is this one value, so it may be a secret that was named by mistake
+	bare bool // the whole file is this one scalar, so it may be a secret file passed by mistake
 }
 
 // Given reports whether the value was written.
@@ -35,10 +35,10 @@ func (n Node) Pos() contract.Pos {
 	return contract.Pos{File: n.file, Line: n.y.Line, Col: n.y.Column}
 }
 
-// Name is the key under which the value stands, or "".
+// Name returns the value's key, or "".
 func (n Node) Name() string { return n.name }
 
-// Reporting returns n with its errors going to another report. Reading changes no document, so several loads may share one.
+// Reporting returns n with its errors going to r. Reading never modifies a document, so several loads may share one.
 func (n Node) Reporting(r *Report) Node {
 	n.r = r
 	return n
@@ -50,14 +50,14 @@ func (n Node) InRow(id string) Node {
 	return n
 }
 
-// Fail reports an error at the value: what is wrong, as found, as required, what to do next; the last three may be empty.
+// Fail reports an error at the value's position. got, want and hint may be empty.
 func (n Node) Fail(what, got, want, hint string) {
 	if n.r != nil {
 		n.r.Add(Error{Pos: n.Pos(), Row: n.row, What: what, Got: got, Want: want, Hint: hint})
 	}
 }
 
-// IsMap, IsList and IsText report the shape of a value without reading it.
+// IsMap reports whether the value is a mapping.
 func (n Node) IsMap() bool { return n.y != nil && n.y.Kind == yaml.MappingNode }
 
 // IsList reports whether the value is a list.
@@ -78,7 +78,7 @@ func (n Node) scalarOf(tag string) bool {
 	return n.y != nil && n.y.Kind == yaml.ScalarNode && n.y.ShortTag() == tag
 }
 
-// Wrong reports a value of the wrong type; want says which is right. An alias is already reported.
+// Wrong reports a value of the wrong type; want describes the right one. It skips an alias, which Parse has reported.
 func (n Node) Wrong(want string) {
 	if n.y == nil || n.y.Kind == yaml.AliasNode {
 		return
@@ -118,7 +118,7 @@ func (n Node) Text() string {
 // Bool reads true or false.
 func (n Node) Bool() bool {
 	if n.y != nil && !n.IsBool() {
-		if n.y.Kind != yaml.AliasNode { // reported
+		if n.y.Kind != yaml.AliasNode { // Parse has reported an alias
 			n.Fail(n.label(), describe(n.y), "true or false", meantBool(n.y.Value))
 		}
 		return false
@@ -161,7 +161,7 @@ func (n Node) Duration() time.Duration {
 	return d
 }
 
-// ParseDuration reads a duration of Go, or whole days such as 30d.
+// ParseDuration parses a Go duration, or whole days such as 30d.
 func ParseDuration(s string) (time.Duration, bool) {
 	if days, ok := strings.CutSuffix(s, "d"); ok {
 		n, err := strconv.ParseUint(days, 10, 16)
@@ -171,7 +171,7 @@ func ParseDuration(s string) (time.Duration, bool) {
 	return d, err == nil && d >= 0 && !strings.HasPrefix(s, "+")
 }
 
-// Date reads a day such as 2026-01-31, quoted or not: YAML takes one that is not for a timestamp.
+// Date reads a day such as 2026-01-31. It accepts a string or a YAML timestamp, so quotes are optional.
 func (n Node) Date() time.Time {
 	const want = "a date such as 2026-01-31"
 	if n.y == nil {
@@ -222,7 +222,7 @@ func (n Node) Elements() []Node {
 	return out
 }
 
-// Strings reads a list of strings without repeats that is not empty.
+// Strings reads a non-empty list of distinct strings.
 func (n Node) Strings() []string {
 	var out []string
 	for _, item := range n.Items() {

@@ -8,12 +8,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// DecodeParams reads a strict YAML or JSON file of parameters: one map, whose values are string, bool, []any and
-// map[string]any, and [contract.Null] for a null, which no parameter admits: whoever knows their types says what was wanted. A
-// number or date is refused: parameters are tokens, and 0123 must stay "0123". The second result holds
-// the position of every value by dotted path ("capabilities.0.endpoint"), of the key where the value stands in a map. typeOf says which
-// type a path has, and is nil where nobody knows: what to write in the place of an unquoted yes depends on it. On error ([Errors])
-// nothing else is returned.
+// DecodeParams reads a strict YAML or JSON file that holds one map of parameters. Values are string, bool, []any, map[string]any or
+// [contract.Null]; the caller, which knows the wanted type, refuses a null. Numbers and dates are refused, because parameters are tokens
+// and 0123 must stay "0123".
+//
+// The second result maps each dotted path ("capabilities.0.endpoint") to the position of its key or list element. typeOf, which may be nil,
+// gives the type at a path and selects the hint for an unquoted yes. On error ([Errors]) both maps are nil.
 func DecodeParams(file string, data []byte, typeOf func(path string) *contract.Type) (map[string]any, map[string]contract.Pos, error) {
 	r := &Report{}
 	root := parse(r, file, data, true)
@@ -28,7 +28,7 @@ func DecodeParams(file string, data []byte, typeOf func(path string) *contract.T
 	return values, at, nil
 }
 
-// Params reads a map of parameters that stands in another file, as [DecodeParams] reads a file of them.
+// Params is [DecodeParams] for a map of parameters inside another file.
 func (n Node) Params() (map[string]any, map[string]contract.Pos) {
 	return n.params(nil)
 }
@@ -74,7 +74,7 @@ func (d *paramDecoder) value(n Node, path string) any {
 	case n.IsBool():
 		return n.Bool()
 	case n.y.Kind == yaml.ScalarNode && d.isBool(path):
-		return n.Bool() // reports what to write
+		return n.Bool() // reports the error, with a hint
 	case n.scalarOf("!!str") && n.y.Value == "":
 		return "" // the parameter's own grammar says whether it may be empty
 	}

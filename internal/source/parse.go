@@ -20,11 +20,11 @@ const (
 	MaxDepth = 64 // nested maps and lists
 )
 
-// Parse reads data as one strict YAML document and returns its root. What is wrong goes to r; a file that cannot be walked at
-// all gives the zero Node. Positions carry file as it is given.
+// Parse reads data as one strict YAML document and returns its root. Errors go to r, with file as the file name. It returns the zero Node
+// if the document is unusable.
 func Parse(r *Report, file string, data []byte) Node { return parse(r, file, data, false) }
 
-// parse is Parse; words says that no value is prose.
+// parse implements Parse. If words is set no value is prose, so invisible characters are refused anywhere in an unquoted value.
 func parse(r *Report, file string, data []byte, words bool) Node {
 	if len(data) > MaxBytes {
 		r.Add(Error{Pos: At(file, nil, 0), What: "file is too large", Got: fmt.Sprintf("%d bytes", len(data)), Want: fmt.Sprintf("at most %d", MaxBytes)})
@@ -35,7 +35,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 		r.AddErr(notUTF8)
 		return Node{}
 	}
-	if notUTF8 != nil { // where comments alone hold the bytes, nothing is misread
+	if notUTF8 != nil { // bad bytes are tolerated if they are only in comments
 		text = bytes.ToValidUTF8(text, []byte(string(utf8.RuneError)))
 		if doc, err := decode(text); err != nil || doc == nil || containsRune(doc, utf8.RuneError) {
 			r.AddErr(notUTF8)
@@ -53,7 +53,7 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	}
 	doc, err := decode(text)
 	switch {
-	case err != nil && tabbed: // a tab in the place of spaces is the cause
+	case err != nil && tabbed: // the tab, reported above, is the cause
 		return Node{}
 	case err != nil:
 		r.Add(hidden.cause(file, text, err))
@@ -69,18 +69,18 @@ func parse(r *Report, file string, data []byte, words bool) Node {
 	return Node{y: doc, file: file, r: r, bare: doc.Kind == yaml.ScalarNode && doc.ShortTag() != "!!null"}
 }
 
-// containsRune reports whether a character stands in any key or value.
+// containsRune reports whether any key or value contains r.
 func containsRune(n *yaml.Node, r rune) bool {
 	return strings.ContainsRune(n.Value, r) || slices.ContainsFunc(n.Content, func(n *yaml.Node) bool { return containsRune(n, r) })
 }
 
-// isJSON reports whether a text is written as JSON is, where tabs may indent.
+// isJSON reports whether text looks like JSON, where tabs are valid indentation.
 func isJSON(text []byte) bool {
 	text = bytes.TrimLeft(text, " \t\r\n")
 	return len(text) > 0 && (text[0] == '{' || text[0] == '[')
 }
 
-// tabs reports the first tab for all of them: a file that is indented with tabs has one in every line.
+// tabs returns one error for all tabs, because a file indented with tabs has one in every line.
 func (u invisibles) tabs(file string) Error {
 	e := Error{Pos: u.tab.pos(file), What: "tab character", Want: "spaces"}
 	if u.tabbed > 1 {
@@ -89,7 +89,7 @@ func (u invisibles) tabs(file string) Error {
 	return e
 }
 
-// decode returns the content of the only document, or nil where there is none. A parser fault on hostile input is an error.
+// decode returns the content of the only document, or nil if there is none. It turns a parser panic into an error.
 func decode(text []byte) (root *yaml.Node, err error) {
 	dec := yaml.NewDecoder(bytes.NewReader(text))
 	defer func() {
@@ -118,19 +118,19 @@ func decode(text []byte) (root *yaml.Node, err error) {
 	return doc.Content[0], nil
 }
 
-// checker refuses what YAML adds beyond plain data.
+// checker refuses the YAML features that go beyond plain data.
 type checker struct {
 	r      *Report
 	file   string
 	blanks []blank
-	words  bool // no value is prose
+	words  bool // see parse
 }
 
 func (c *checker) fail(n *yaml.Node, what, got, want string) {
 	c.r.Add(Error{Pos: contract.Pos{File: c.file, Line: n.Line, Col: n.Column}, What: what, Got: got, Want: want})
 }
 
-// tree reports whether n can be walked: false only where it nests too deep.
+// tree checks n and its children. It returns false only if they nest too deep.
 func (c *checker) tree(n *yaml.Node, depth int) bool {
 	if depth > MaxDepth {
 		c.fail(n, "nested too deep", fmt.Sprintf("more than %d levels", MaxDepth), "a flatter file")
@@ -149,7 +149,7 @@ func (c *checker) tree(n *yaml.Node, depth int) bool {
 		c.keys(n)
 	}
 	trimBlanks(n)
-	if edges := strings.TrimFunc(n.Value, isBlank); c.words || edges != n.Value { // inside of prose they do no harm
+	if edges := strings.TrimFunc(n.Value, isBlank); c.words || edges != n.Value { // blanks inside prose are harmless
 		c.word(n)
 	}
 	for _, child := range n.Content {

@@ -32,7 +32,7 @@ func (r *Report) Add(e Error) {
 	}
 }
 
-// AddErr records what another reader found: a problem with its place, or what the system says.
+// AddErr records an error from another reader. A [contract.Problem] keeps its position.
 func (r *Report) AddErr(err error) {
 	var p *contract.Problem
 	if !errors.As(err, &p) {
@@ -44,7 +44,7 @@ func (r *Report) AddErr(err error) {
 // Err returns all errors sorted by position as [Errors], or nil.
 func (r *Report) Err() error { return r.errs.Err() }
 
-// screenful is how many errors a reader takes in at once.
+// screenful is the number of errors that a person can read at a glance.
 const screenful = 10
 
 // CausesFirst orders a long list of errors for printing. A misspelt key drops everything that is declared below it, and each use of those

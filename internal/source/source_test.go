@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// lines are the errors of a report, one per line, with hints behind " | ".
+// lines prints the errors of a report, one per line, with hints after " | ".
 func lines(err error) string {
 	var list Errors
 	if !errors.As(err, &list) {
@@ -56,10 +56,10 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// Scalars have the type that is asked for, or the error says what stands there.
+// A scalar is read only as the requested type. Otherwise the error describes the value found.
 func TestScalars(t *testing.T) {
 	for _, tt := range []struct {
-		in, text, boolean, number, duration string // wanted error, without its position and name; "" is accepted
+		in, text, boolean, number, duration string // the wanted error without position and name; "" means no error
 	}{
 		{`abc`, "", "got \"abc\", want true or false", "got \"abc\", want a decimal integer", "got \"abc\", want a duration such as \"60s\", \"24h\" or \"30d\""},
 		{`"1"`, "", "got \"1\", want true or false | write true, without quotes", "got \"1\", want a decimal integer", "got \"1\", want a duration such as \"60s\", \"24h\" or \"30d\""},

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// mark is a place in a text, as the YAML parser counts: from 1, columns in characters.
+// mark is a position as the YAML parser counts it: from 1, with columns in characters.
 type mark struct{ line, col int }
 
 func (m mark) pos(file string) contract.Pos {
@@ -26,22 +26,21 @@ func (m mark) compare(o mark) int {
 	return cmp.Or(cmp.Compare(m.line, o.line), cmp.Compare(m.col, o.col))
 }
 
-// blank is a character that looks like a space or like nothing in an editor, and is part of a word to YAML.
+// blank is a character that is invisible or looks like a space, but that YAML treats as part of a word.
 type blank struct {
 	mark
 	char   rune
 	offset int
 }
 
-// invisibles are the characters of a text that no editor shows.
+// invisibles records the characters of a text that editors do not show.
 type invisibles struct {
-	control *blank // the first one that the YAML parser refuses, without saying where
-	tab     mark   // the first one
-	tabbed  int    // lines that hold a tab
+	control *blank // the first control character; the parser refuses it without a position
+	tab     mark   // the first tab
+	tabbed  int    // number of lines with a tab
 	blanks  []blank
 }
 
-// findInvisibles reads a text once.
 func findInvisibles(text string) invisibles {
 	var out invisibles
 	at, tabbed := mark{1, 1}, 0
@@ -69,14 +68,14 @@ func findInvisibles(text string) invisibles {
 	return out
 }
 
-// isBlank leaves out the two joiners, which belong to the words of several scripts.
+// isBlank reports whether r is a blank. The two zero-width joiners are not, because several scripts use them inside words.
 func isBlank(r rune) bool {
 	const nextLine = 0x85
 	return r > '~' && r != '\u200C' && r != '\u200D' && (r == nextLine || unicode.In(r, unicode.Zs, unicode.Zl, unicode.Zp, unicode.Cf))
 }
 
-// separates reports whether a blank stands where a space would separate: at the edge of a line, or beside what YAML is made of. It looks
-// no further than a line of usual length, so that a file of blanks alone is read in time.
+// separates reports whether the blank is where YAML expects a space: at the edge of a line, or next to punctuation. It looks at most 80
+// bytes each way, so that a file full of blanks is still checked quickly.
 func (b blank) separates(text []byte) bool {
 	const far = 80
 	skip := func(r rune) bool { return r == ' ' || isBlank(r) }
@@ -87,7 +86,7 @@ func (b blank) separates(text []byte) bool {
 		len(after) == 0 || strings.IndexByte("\r\n:#,]}", after[0]) >= 0
 }
 
-// syntaxError is a text that is not YAML, and where.
+// syntaxError is a YAML syntax error with its position.
 type syntaxError struct {
 	at   mark
 	what string
@@ -95,8 +94,8 @@ type syntaxError struct {
 
 func (e *syntaxError) Error() string { return e.what }
 
-// stoppedAt gives an error of the parser its place. The parser knows it and does not tell: its messages have a line at the most, which
-// may be that of the line before. The library is at its last version, and a test compares the places.
+// stoppedAt adds the exact position to a parser error. The parser's messages give at most a line, sometimes the previous one, so the
+// position is read from its private fields. The library no longer changes, and a test checks the positions.
 func stoppedAt(dec *yaml.Decoder, text []byte, err error) error {
 	if _, placed := err.(*syntaxError); placed {
 		return err
@@ -126,13 +125,13 @@ func stoppedAt(dec *yaml.Decoder, text []byte, err error) error {
 	reader := field(reflect.ValueOf(dec), "parser")
 	parser := field(reader, "parser")
 	at := field(parser, "problem_mark")
-	if problem := field(parser, "problem"); problem.IsValid() && problem.Len() == 0 { // it is about what was parsed, such as an alias to nothing
+	if problem := field(parser, "problem"); problem.IsValid() && problem.Len() == 0 { // not a syntax error but, for example, an unknown alias
 		at = field(reader, "event", "start_mark")
 	}
 	if m, ok := place(at); ok {
 		e.at = m
 	}
-	if last := At("", text, len(text)); e.at.line > last.Line { // the parser adds a line end
+	if last := At("", text, len(text)); e.at.line > last.Line { // the parser appends a newline
 		e.at = mark{last.Line, last.Col}
 	}
 	if context := field(parser, "context"); context.IsValid() && context.Kind() == reflect.String {
@@ -143,13 +142,14 @@ func stoppedAt(dec *yaml.Decoder, text []byte, err error) error {
 	return e
 }
 
-// within has the parser's words for what it was reading.
+// within maps the parser's context strings to the nouns used in messages.
 var within = map[string]string{
 	"while parsing a flow sequence": "list", "while parsing a block collection": "list", "while parsing a flow mapping": "map",
 	"while parsing a block mapping": "map", "while scanning a quoted scalar": "quoted text", "while scanning a simple key": "key",
 }
 
-// cause is what to mend where a text is not YAML: a blank in the place of a space comes before the place at which the parser stops.
+// cause picks the error to report for invalid YAML. A code fence, or an earlier blank in place of a space, is the likelier cause and wins
+// over the parser's error.
 func (u invisibles) cause(file string, text []byte, err error) Error {
 	e, ok := err.(*syntaxError)
 	if !ok {
@@ -164,7 +164,7 @@ func (u invisibles) cause(file string, text []byte, err error) Error {
 	return Error{Pos: e.at.pos(file), What: "not valid YAML: " + e.what}
 }
 
-// codeFence reports a text that was copied from Markdown with its fence.
+// codeFence returns an error if the text was copied from Markdown together with its fence.
 func codeFence(file string, text []byte) *Error {
 	if bytes.HasPrefix(bytes.TrimSpace(text), []byte("```")) {
 		return &Error{Pos: At(file, nil, 0), What: "a code fence (```) around the text", Want: "the text alone", Hint: "remove the lines that begin with ```"}
@@ -175,14 +175,14 @@ func codeFence(file string, text []byte) *Error {
 var blankNames = map[rune]string{0xA0: "no-break space", 0x202F: "narrow no-break space", 0x3000: "ideographic space", 0x200B: "zero-width space",
 	0xFEFF: "byte order mark inside the text", 0xAD: "soft hyphen", 0x2028: "line separator"}
 
-// wrong is a blank outside quotes, by its name.
+// wrong returns the error for a blank outside quotes.
 func (b blank) wrong(file string) Error {
 	return Error{Pos: b.pos(file), What: fmt.Sprintf("%s (%U)", cmp.Or(blankNames[b.char], "invisible character"), b.char), Want: "a plain space, or none",
 		Hint: "type it anew: text that was copied from a page or a chat may have it"}
 }
 
-// trimBlanks reads blanks at the edges of an unquoted text as the spaces that they look like. A number or a boolean beside one is refused: to
-// YAML it is another text.
+// trimBlanks strips blanks from the edges of an unquoted string, as YAML does with spaces. It leaves them on a number or boolean, whose
+// type would change; word then refuses that value.
 func trimBlanks(n *yaml.Node) {
 	edges := strings.TrimFunc(n.Value, isBlank)
 	if n.Kind == yaml.ScalarNode && n.Style == 0 && edges != "" && (&yaml.Node{Kind: yaml.ScalarNode, Value: edges}).ShortTag() == "!!str" {
@@ -190,7 +190,7 @@ func trimBlanks(n *yaml.Node) {
 	}
 }
 
-// word refuses blanks in an unquoted word, which they silently become part of.
+// word refuses blanks in an unquoted word, where they would silently become part of the value.
 func (c *checker) word(n *yaml.Node) {
 	if len(c.blanks) == 0 || n.Kind != yaml.ScalarNode || n.Style&^yaml.TaggedStyle != 0 || !strings.ContainsFunc(n.Value, isBlank) {
 		return

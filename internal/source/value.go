@@ -2,7 +2,7 @@ package source
 
 import "encoding/json"
 
-// Value returns any value as JSON has it: nil, bool, string, json.Number, []any or map[string]any.
+// Value converts the node to a JSON value: nil, bool, string, json.Number, []any or map[string]any.
 func (n Node) Value() any {
 	switch {
 	case n.y == nil || n.IsNull():

@@ -8,7 +8,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// meantBool says what to write in the place of another word for a boolean.
+// meantBool returns a hint for a word such as yes that was meant as a boolean.
 func meantBool(word string) string {
 	switch strings.ToLower(word) {
 	case "true", "yes", "on", "y", "1":
@@ -19,7 +19,7 @@ func meantBool(word string) string {
 	return ""
 }
 
-// looksBoolean reports an unquoted word that YAML 1.1 readers take for a boolean.
+// looksBoolean reports whether n is an unquoted word that YAML 1.1 parsers read as a boolean.
 func looksBoolean(n *yaml.Node) bool {
 	if n.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
 		return false
@@ -31,7 +31,7 @@ func looksBoolean(n *yaml.Node) bool {
 	return false
 }
 
-// describe says in words what a value is.
+// describe names a value and its type for a message.
 func describe(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -59,7 +59,7 @@ func describe(n *yaml.Node) string {
 	return "a value of type " + cut(n.ShortTag())
 }
 
-// quote shows a string in a message, cut so that a hostile one cannot flood it.
+// quote quotes s for a message. It truncates s, so that hostile input cannot flood the output.
 func quote(s string) string { return fmt.Sprintf("%q", cut(s)) }
 
 func cut(s string) string {
