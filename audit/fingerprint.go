@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -13,14 +12,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
 // userKey matches a user's public key, which changes each time a credential is minted.
-var userKey = regexp.MustCompile(`U[A-Z2-7]{55}`)
+var userKey = lazy.Regexp(`U[A-Z2-7]{55}`)
 
 // timestamp matches a time in a message.
-var moment = regexp.MustCompile(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
+var moment = lazy.Regexp(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
 
 // known identifies a finding from run to run, for baselines and SARIF fingerprints. It leaves out keys, nonces, times and the witness,
 // which may differ each time.
@@ -53,7 +53,7 @@ func (f *Finding) known(dir string) known {
 	if f.read {
 		k.File = contract.Redact(fileKey(dir, f.File))
 		k.Subject = lastingName(f.identity)
-		if f.identity == "" && userKey.FindString(f.Subject) != f.Subject {
+		if f.identity == "" && userKey().FindString(f.Subject) != f.Subject {
 			k.Subject = lastingName(f.Subject)
 		}
 	}
@@ -65,13 +65,13 @@ func (f *Finding) known(dir string) known {
 
 // stableName replaces keys and times in a name by placeholders.
 func lastingName(text string) string {
-	return moment.ReplaceAllString(userKey.ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
+	return moment().ReplaceAllString(userKey().ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
 }
 
 // stable replaces secrets, keys, times and the inbox nonce in a text by placeholders.
 func (f *Finding) lasting(text string) string {
-	text = userKey.ReplaceAllString(contract.Redact(text), "{user}")
-	if f.nonce != "" && !userKey.MatchString(f.nonce) {
+	text = userKey().ReplaceAllString(contract.Redact(text), "{user}")
+	if f.nonce != "" && !userKey().MatchString(f.nonce) {
 		tokens := strings.Split(text, ".")
 		for i, t := range tokens {
 			switch t {
@@ -84,7 +84,7 @@ func (f *Finding) lasting(text string) string {
 		text = strings.Join(tokens, ".")
 	}
 	text = strings.ReplaceAll(text, subject.Inbox+"_{user}", subject.Inbox+"_{inbox}")
-	return moment.ReplaceAllString(text, "{time}")
+	return moment().ReplaceAllString(text, "{time}")
 }
 
 // fingerprint returns a digest of the finding's key.
@@ -109,7 +109,7 @@ func fileKey(dir, file string) string {
 
 // stableIdentity identifies a user independently of its key. It uses the tags if the user has a profile or no name, and the name otherwise.
 func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
-	if u.JWT == nil || profile == nil && userKey.FindString(u.Name) != u.Name {
+	if u.JWT == nil || profile == nil && userKey().FindString(u.Name) != u.Name {
 		return u.Name
 	}
 	var tags []string

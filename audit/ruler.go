@@ -3,7 +3,6 @@ package audit
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/holder"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -64,8 +64,8 @@ type RuleFinding struct {
 const ruleBatch = 128
 
 var (
-	rulesCode   = regexp.MustCompile(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
-	genericCode = regexp.MustCompile(`^A[0-9]+$`)
+	rulesCode   = lazy.Regexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+	genericCode = lazy.Regexp(`^A[0-9]+$`)
 )
 
 // checkCodes returns an error if the code of a user's rule is malformed or already in use.
@@ -79,10 +79,10 @@ func checkCodes(cfg Config) error {
 		switch {
 		case r.Twin:
 			continue
-		case !rulesCode.MatchString(r.Code):
+		case !rulesCode().MatchString(r.Code):
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
 				Want: "upper case letters, digits and -, such as R001"})
-		case genericCode.MatchString(r.Code):
+		case genericCode().MatchString(r.Code):
 			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": A and digits are the generic checks'",
 				Hint: "take another letter, such as R001"})
 		case taken[r.Code] != "":

@@ -1,10 +1,10 @@
 package checks
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -46,7 +46,7 @@ var clientChecks = []*Check{{
 }}
 
 // inboxLike matches the usual names of inbox prefixes. A contract may choose any.
-var inboxLike = regexp.MustCompile(`(?i)^[_*>]|inbox|repl|resp|answer`)
+var inboxLike = lazy.Regexp(`(?i)^[_*>]|inbox|repl|resp|answer`)
 
 func uselessGrants(s *Set) (hits []Hit) {
 	hasInbox := s.Pub.Open()
@@ -60,7 +60,7 @@ func uselessGrants(s *Set) (hits []Hit) {
 		}
 		// Clients wait for answers on a subject that ends in a wildcard.
 		hasInbox = hasInbox || grants && g.Dir == subject.Sub && g.Queue == "" && strings.HasSuffix(string(g.Wide()), ">") &&
-			(s.Profile != nil || inboxLike.MatchString(string(g.Pattern)))
+			(s.Profile != nil || inboxLike().MatchString(string(g.Pattern)))
 	}
 	for g := range s.Allows(subject.Pub) {
 		if hasInbox || !begins(g, "$") {
@@ -119,7 +119,7 @@ func misspelt(s *Set) (hits []Hit) {
 	return hits
 }
 
-var lostDollar = regexp.MustCompile(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
+var lostDollar = lazy.Regexp(`^(JS\.(API|ACK|FC|EVENT)|SYS\.REQ|SRV\.(PING|INFO|STATS))(\.|$)`)
 
 // lacksDollar reports whether an entry looks like a server subject without its "$". KV.<bucket> and O.<store> count only if another entry
 // names that bucket.
@@ -128,7 +128,7 @@ func (s *Set) lacksDollar(g subject.Grant) bool {
 		stream := bucketStream("$" + g.Pattern)
 		return !s.Aliases && slices.ContainsFunc(s.requests, func(r request) bool { return slices.Contains(r.Pattern.Tokens(), stream) })
 	}
-	return !s.Aliases && lostDollar.MatchString(string(g.Pattern))
+	return !s.Aliases && lostDollar().MatchString(string(g.Pattern))
 }
 
 func (s *Set) misspelling(g subject.Grant) (says, fix string) {

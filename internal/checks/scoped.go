@@ -89,7 +89,7 @@ func badTemplates(_ *Context, a *inventory.Account) (hits []Hit) {
 }
 
 func templateFaults(list jwt.StringList, deny bool) (faults []string) {
-	if !slices.ContainsFunc(list, inventory.Mustache.MatchString) {
+	if !slices.ContainsFunc(list, inventory.Mustache().MatchString) {
 		return nil
 	}
 	lost := "the broker drops this entry, because another of its list holds a template: "
@@ -97,10 +97,10 @@ func templateFaults(list jwt.StringList, deny bool) (faults []string) {
 		lost = "the broker refuses every user of the key, because this entry is no plain subject and another of its list holds a template: "
 	}
 	for _, entry := range list {
-		if _, err := subject.Parse(inventory.Mustache.ReplaceAllString(entry, "x")); err != nil {
+		if _, err := subject.Parse(inventory.Mustache().ReplaceAllString(entry, "x")); err != nil {
 			faults = append(faults, lost+entry)
 		}
-		for _, op := range inventory.Mustache.FindAllString(entry, -1) {
+		for _, op := range inventory.Mustache().FindAllString(entry, -1) {
 			if err := inventory.CheckOp(entry, op); err != nil {
 				faults = append(faults, "the broker refuses every user of the key: "+err.Error())
 			}

@@ -3,11 +3,11 @@ package checks
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/describe"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -44,14 +44,14 @@ var secretChecks = []*Check{{
 }}
 
 var (
-	bcryptHash = regexp.MustCompile(`^\$2[abxy]\$\d{2}\$`)
+	bcryptHash = lazy.Regexp(`^\$2[abxy]\$\d{2}\$`)
 	// unexpanded matches a variable as shells, Kubernetes, Helm's nats chart and templates write it.
-	unexpanded = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]*|\$\{\w+(:?[-?=].*)?\}|\$\(\w+\)|<< *\$\w+ *>>|\{\{.+\}\})$`)
+	unexpanded = lazy.Regexp(`^(\$[A-Z_][A-Z0-9_]*|\$\{\w+(:?[-?=].*)?\}|\$\(\w+\)|<< *\$\w+ *>>|\{\{.+\}\})$`)
 )
 
 func inPlainText(n *natsconf.Node) bool {
 	return n != nil && !n.FromEnv &&
-		slices.ContainsFunc(n.Secrets(), func(s string) bool { return !bcryptHash.MatchString(s) && !unexpanded.MatchString(s) })
+		slices.ContainsFunc(n.Secrets(), func(s string) bool { return !bcryptHash().MatchString(s) && !unexpanded().MatchString(s) })
 }
 
 func plainLogins(_ *Context, s *inventory.Server) (hits []Hit) {
@@ -71,7 +71,7 @@ var serverBlocks = []string{"cluster", "gateway", "leafnodes", "jetstream", "res
 // quotedVariables never prints the value, because the value is the password.
 func quotedVariables(_ *Context, s *inventory.Server) (hits []Hit) {
 	check := func(name, what string, n *natsconf.Node) {
-		if n != nil && !n.Unset && slices.ContainsFunc(n.Secrets(), unexpanded.MatchString) {
+		if n != nil && !n.Unset && slices.ContainsFunc(n.Secrets(), unexpanded().MatchString) {
 			hits = append(hits, Hit{Subject: name, At: n.At, Headline: "A password is the name of a variable.",
 				Says: what + " is the name of a variable, not its value: the server expands nothing in quotes or inside a URL"})
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
@@ -112,40 +113,40 @@ func idleSettings(s *inventory.Server) (hits []Hit) {
 // refusalKeys maps the server's errors to the texts that identify them in released baselines. {key} is the name of the value, and {block}
 // the name of its block.
 var refusalKeys = []struct {
-	reason *regexp.Regexp
+	reason func() *regexp.Regexp
 	key    string
 }{
-	{regexp.MustCompile(`(?i)unknown field.*?(".*")`), "{block} has the unknown key $1"},
-	{regexp.MustCompile(`^subject (".*") is not a valid`), "the {list} entry $1 is no valid subject"},
-	{regexp.MustCompile(`^Duplicate (?:user|nkey) (".*")`), "the user $1 is there twice"},
-	{regexp.MustCompile(`^no_auth_user: (".*")`), "no_auth_user $1 is no user of this configuration"},
-	{regexp.MustCompile(`^invalid connection types \[(".*?")`), "allowed_connection_types holds the unknown type $1"},
-	{regexp.MustCompile(`, not a string$`), "{key} is no string"},
-	{regexp.MustCompile(`^max_control_line `), "max_control_line is no number that fits"},
-	{regexp.MustCompile(`^Expected users field`), "users is no list"},
-	{regexp.MustCompile(`^Expected map entries for accounts`), "account {written} is no block"},
-	{regexp.MustCompile(`^Expected permissions to be`), "permissions is no block"},
-	{regexp.MustCompile(`^User entry requires`), "a user has neither a name nor an nkey"},
-	{regexp.MustCompile(`^Not a valid public nkey for a user`), "the nkey of a user is no public user key"},
-	{regexp.MustCompile(`^Nkey users do not`), "an nkey user has a name or a password"},
-	{regexp.MustCompile(`^Cannot have a user/pass and token`), "authorization has a user and a token"},
-	{regexp.MustCompile(`^Can not have a`), "authorization has a single user or token and there are users as well"},
-	{regexp.MustCompile(`Reserved Account`), "$$G is a reserved account"},
-	{regexp.MustCompile(`^invalid account JWT`), "resolver_preload of {written} is no signed account JWT"},
-	{regexp.MustCompile(`require an issuer|^Expected callout user`), "auth_callout has no issuer that is a public account key"},
-	{regexp.MustCompile(`require authorized users`), "auth_callout has no auth_users"},
-	{regexp.MustCompile(`^Missing weight`), "a mapping's destination has no weight"},
-	{regexp.MustCompile(`^Detected both`), "an export is a stream and a service"},
-	{regexp.MustCompile(`^(\w+) authentication \w+ not compatible`), "$1 has a user or token of its own and there are users as well"},
-	{regexp.MustCompile(`^websocket requires TLS`), "websocket has neither tls nor no_tls"},
-	{regexp.MustCompile(`^Cluster authorization does not (allow|support tokens)`), "the cluster's authorization has users or a token"},
-	{regexp.MustCompile(`^operators do not allow (Accounts|users)`), "an operator, and users or accounts of the configuration"},
-	{regexp.MustCompile(`^server name cannot`), "server_name has a space"},
+	{lazy.Regexp(`(?i)unknown field.*?(".*")`), "{block} has the unknown key $1"},
+	{lazy.Regexp(`^subject (".*") is not a valid`), "the {list} entry $1 is no valid subject"},
+	{lazy.Regexp(`^Duplicate (?:user|nkey) (".*")`), "the user $1 is there twice"},
+	{lazy.Regexp(`^no_auth_user: (".*")`), "no_auth_user $1 is no user of this configuration"},
+	{lazy.Regexp(`^invalid connection types \[(".*?")`), "allowed_connection_types holds the unknown type $1"},
+	{lazy.Regexp(`, not a string$`), "{key} is no string"},
+	{lazy.Regexp(`^max_control_line `), "max_control_line is no number that fits"},
+	{lazy.Regexp(`^Expected users field`), "users is no list"},
+	{lazy.Regexp(`^Expected map entries for accounts`), "account {written} is no block"},
+	{lazy.Regexp(`^Expected permissions to be`), "permissions is no block"},
+	{lazy.Regexp(`^User entry requires`), "a user has neither a name nor an nkey"},
+	{lazy.Regexp(`^Not a valid public nkey for a user`), "the nkey of a user is no public user key"},
+	{lazy.Regexp(`^Nkey users do not`), "an nkey user has a name or a password"},
+	{lazy.Regexp(`^Cannot have a user/pass and token`), "authorization has a user and a token"},
+	{lazy.Regexp(`^Can not have a`), "authorization has a single user or token and there are users as well"},
+	{lazy.Regexp(`Reserved Account`), "$$G is a reserved account"},
+	{lazy.Regexp(`^invalid account JWT`), "resolver_preload of {written} is no signed account JWT"},
+	{lazy.Regexp(`require an issuer|^Expected callout user`), "auth_callout has no issuer that is a public account key"},
+	{lazy.Regexp(`require authorized users`), "auth_callout has no auth_users"},
+	{lazy.Regexp(`^Missing weight`), "a mapping's destination has no weight"},
+	{lazy.Regexp(`^Detected both`), "an export is a stream and a service"},
+	{lazy.Regexp(`^(\w+) authentication \w+ not compatible`), "$1 has a user or token of its own and there are users as well"},
+	{lazy.Regexp(`^websocket requires TLS`), "websocket has neither tls nor no_tls"},
+	{lazy.Regexp(`^Cluster authorization does not (allow|support tokens)`), "the cluster's authorization has users or a token"},
+	{lazy.Regexp(`^operators do not allow (Accounts|users)`), "an operator, and users or accounts of the configuration"},
+	{lazy.Regexp(`^server name cannot`), "server_name has a space"},
 }
 
 func refusalKey(r natsconf.Refusal) string {
 	for _, k := range refusalKeys {
-		if m := k.reason.FindStringSubmatchIndex(r.Reason); m != nil && r.Parent != nil {
+		if m := k.reason().FindStringSubmatchIndex(r.Reason); m != nil && r.Parent != nil {
 			list := r.Name
 			for n := r.Node; n != nil && (list == "allow" || list == "deny"); n = n.Parent {
 				if n.Name != r.Name {
@@ -153,7 +154,7 @@ func refusalKey(r natsconf.Refusal) string {
 				}
 			}
 			return strings.NewReplacer("{key}", r.Name, "{written}", r.Key, "{list}", list, "{block}", blockName(r.Parent)).
-				Replace(string(k.reason.ExpandString(nil, k.key, r.Reason, m)))
+				Replace(string(k.reason().ExpandString(nil, k.key, r.Reason, m)))
 		}
 	}
 	return r.Reason

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"reflect"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -28,7 +28,7 @@ type Class [sha256.Size]byte
 var standInLetters = "qxjzvkwpm"
 
 // natsWord matches the tokens that checks and witnesses use. The server's own tokens are short and in upper case, except those for MQTT.
-var natsWord = regexp.MustCompile(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
+var natsWord = lazy.Regexp(`^([A-Z]{1,16}|(any|rest)\d*|msgs|rmsgs|sess|out|qos2|sub|deliver)$`)
 
 // Mask returns the mask for a user's names and the class of the masked holder.
 func (h *Holder) Mask(u *inventory.User) (Mask, Class) {
@@ -117,7 +117,7 @@ func (h *Holder) meaningful(word string) bool {
 
 // ofNATS reports whether a word may have a meaning in any contract.
 func ofNATS(word string) bool {
-	return len(word) < 3 || strings.Contains(word, freshWord) || natsWord.MatchString(word)
+	return len(word) < 3 || strings.Contains(word, freshWord) || natsWord().MatchString(word)
 }
 
 func notLetter(c rune) bool {
@@ -169,7 +169,7 @@ func (m Mask) Undo(text string) string {
 
 // glued matches a template parameter next to a letter, a digit or another parameter. Such a template builds words that appear nowhere in
 // the contract.
-var glued = regexp.MustCompile(`[\pL\d}]\{|\}[\pL\d]`)
+var glued = lazy.Regexp(`[\pL\d}]\{|\}[\pL\d]`)
 
 // anyWord marks the word set of a contract that has a glued parameter. Such a contract gets no masks.
 const anyWord = "*"
@@ -208,7 +208,7 @@ func collectWords(words map[string]bool, v reflect.Value, seen map[uintptr]bool)
 	case reflect.Interface:
 		collectWords(words, v.Elem(), seen)
 	case reflect.Struct:
-		if v.Type() == reflect.TypeFor[contract.Template]() && glued.MatchString(v.FieldByName("Source").String()) {
+		if v.Type() == reflect.TypeFor[contract.Template]() && glued().MatchString(v.FieldByName("Source").String()) {
 			words[anyWord] = true
 		}
 		for i := range v.NumField() {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -14,6 +13,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
@@ -34,10 +34,10 @@ const natsKeys = "authorization|accounts|operator|no_auth_user|system_account|re
 	"max_control_line|max_payload"
 
 var (
-	natsKeyInText = regexp.MustCompile(`(?i)(?:^|[\n{;,])[ \t\r]*["']?(?:` + natsKeys + `)["']?[ \t]*[:={ ]`)
-	natsPort      = regexp.MustCompile(`(?m)^\s*(?:port|listen)\b.*\b4222["']?\s*$`)
-	natsKey       = regexp.MustCompile(`^(?:` + natsKeys + `|cluster|gateway|websocket)$`)
-	commonKey     = regexp.MustCompile(`^(?:port|host|listen|debug|trace|log_?file|pid_?file|syslog|server_name|max_connections)$`)
+	natsKeyInText = lazy.Regexp(`(?i)(?:^|[\n{;,])[ \t\r]*["']?(?:` + natsKeys + `)["']?[ \t]*[:={ ]`)
+	natsPort      = lazy.Regexp(`(?m)^\s*(?:port|listen)\b.*\b4222["']?\s*$`)
+	natsKey       = lazy.Regexp(`^(?:` + natsKeys + `|cluster|gateway|websocket)$`)
+	commonKey     = lazy.Regexp(`^(?:port|host|listen|debug|trace|log_?file|pid_?file|syslog|server_name|max_connections)$`)
 )
 
 // isConf reports whether a file is worth parsing as a nats-server configuration.
@@ -49,7 +49,7 @@ func isConf(f *file) bool {
 		return true
 	}
 	return !bytes.HasPrefix(bytes.TrimSpace(f.text), []byte(tokenStart)) && !bytes.Contains(f.text, []byte("-----BEGIN ")) &&
-		utf8.Valid(f.text) && natsKeyInText.Match(f.text) && !isCompiled(f)
+		utf8.Valid(f.text) && natsKeyInText().Match(f.text) && !isCompiled(f)
 }
 
 func readConf(r *reader, f *file) error {
@@ -68,15 +68,15 @@ func readConf(r *reader, f *file) error {
 // loadConf parses a file and decides by its name and its top-level keys whether it is for nats-server.
 func loadConf(o natsconf.Options, f *file) (*natsconf.Config, error) {
 	dotConf := filepath.Ext(f.name) == ".conf"
-	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats") || natsPort.Match(f.text))
+	expected := dotConf && (f.named || strings.Contains(strings.ToLower(filepath.Base(f.name)), "nats") || natsPort().Match(f.text))
 	c, err := natsconf.Load(o, f.name, f.text)
-	ours := expected || dotConf && natsKeyInText.Match(f.text)
+	ours := expected || dotConf && natsKeyInText().Match(f.text)
 	if err == nil {
 		var known, foreign, telling, uncommon bool
 		for _, n := range c.Root.Fields() {
 			ok := natsconf.KnownKey(n.Key)
 			known, foreign = known || ok, foreign || !ok && !n.Used
-			telling, uncommon = telling || natsKey.MatchString(n.Name), uncommon || ok && !commonKey.MatchString(n.Name)
+			telling, uncommon = telling || natsKey().MatchString(n.Name), uncommon || ok && !commonKey().MatchString(n.Name)
 		}
 		fragment := len(c.Root.Fields()) == 1 && c.Root.Get("default_sentinel") != nil // "cotalctl callout provision" writes such a file
 		ours = expected && known || telling && (dotConf || !foreign) || dotConf && uncommon && !foreign && !fragment

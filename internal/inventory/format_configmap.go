@@ -5,20 +5,20 @@ import (
 	"errors"
 	"io"
 	"path/filepath"
-	"regexp"
 	"slices"
 
 	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 )
 
-var configMapKind = regexp.MustCompile(`(?m)(?:^|[{,])[ \t-]*"?kind"?\s*:\s*["']?ConfigMap(?:List)?\b`)
+var configMapKind = lazy.Regexp(`(?m)(?:^|[{,])[ \t-]*"?kind"?\s*:\s*["']?ConfigMap(?:List)?\b`)
 
 // isConfigMap recognises Kubernetes manifests with a ConfigMap, in YAML or JSON.
 func isConfigMap(f *file) bool {
-	return bytes.Contains(f.text, []byte("ConfigMap")) && filepath.Ext(f.name) != ".conf" && configMapKind.Match(f.text)
+	return bytes.Contains(f.text, []byte("ConfigMap")) && filepath.Ext(f.name) != ".conf" && configMapKind().Match(f.text)
 }
 
 // configMap is a ConfigMap, a list of objects, or any other object.
@@ -34,7 +34,7 @@ type configMap struct {
 func readConfigMap(r *reader, f *file) error {
 	maps, err := decodeConfigMaps(f.text)
 	if err != nil {
-		if bytes.Contains(f.text, []byte("{{")) || !natsKeyInText.Match(f.text) { // a Helm template, or another program's ConfigMap
+		if bytes.Contains(f.text, []byte("{{")) || !natsKeyInText().Match(f.text) { // a Helm template, or another program's ConfigMap
 			return errors.Join(err, errForeign)
 		}
 		return err
@@ -55,7 +55,7 @@ func readConfigMap(r *reader, f *file) error {
 	return nil
 }
 
-var yamlLine = regexp.MustCompile(`line \d+`)
+var yamlLine = lazy.Regexp(`line \d+`)
 
 func decodeConfigMaps(text []byte) (out []configMap, err error) {
 	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
@@ -67,7 +67,7 @@ func decodeConfigMaps(text []byte) (out []configMap, err error) {
 		// Other kinds of object may have other types under these keys. The parser's error may quote a secret, so keep only its line number.
 		_, mistyped := errors.AsType[*yaml.TypeError](err)
 		if err != nil && (!mistyped || slices.Contains([]string{"", "ConfigMap", "ConfigMapList", "List"}, doc.Kind)) {
-			return nil, &contract.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine.FindString(err.Error()),
+			return nil, &contract.Problem{What: "is no valid Kubernetes manifest", Got: "an error in the YAML " + yamlLine().FindString(err.Error()),
 				Hint: "give rendered manifests, as helm template or kubectl get -o yaml prints them"}
 		}
 		for _, m := range append(doc.Items, doc) {

@@ -5,12 +5,12 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -18,7 +18,7 @@ import (
 const tokenStart = "eyJ"
 
 // armour is a JWT between BEGIN and END lines, as nsc prints one.
-var armour = regexp.MustCompile(`(?m)^-----BEGIN NATS ([A-Z_]+) JWT-----\r?\n([\w.=-]+)\r?\n-+END NATS [A-Z_]+ JWT-+`)
+var armour = lazy.Regexp(`(?m)^-----BEGIN NATS ([A-Z_]+) JWT-----\r?\n([\w.=-]+)\r?\n-+END NATS [A-Z_]+ JWT-+`)
 
 // otherJWT is the error for a validly signed JWT that is not of a user, account or operator. Its value is the claim type.
 type otherJWT string
@@ -31,7 +31,7 @@ func (e otherJWT) Unwrap() error { return errForeign }
 // isJWT recognises a file with one JWT and no seed.
 func isJWT(f *file) bool {
 	return bytes.HasPrefix(bytes.TrimSpace(f.text), []byte(tokenStart)) ||
-		isCreds(f) && !bytes.Contains(f.text, userArmour) && !bytes.Contains(f.text, []byte("NKEY SEED")) && armour.Match(f.text)
+		isCreds(f) && !bytes.Contains(f.text, userArmour) && !bytes.Contains(f.text, []byte("NKEY SEED")) && armour().Match(f.text)
 }
 
 func readJWT(r *reader, f *file) error {
@@ -55,7 +55,7 @@ func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
 	}
 	token = string(bytes.TrimSpace(text))
 	if !strings.HasPrefix(token, tokenStart) {
-		switch found := armour.FindAllSubmatchIndex(text, 2); len(found) {
+		switch found := armour().FindAllSubmatchIndex(text, 2); len(found) {
 		case 1:
 			token = string(text[found[0][4]:found[0][5]])
 		case 2:

@@ -1,7 +1,6 @@
 package inventory
 
 import (
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/natsconf"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -21,13 +21,13 @@ type Mapping struct {
 	To   string // with $1 and {{functions}} as written
 }
 
-var wildcardRef = regexp.MustCompile(`^(?:\$\d+|\{\{\s*[wW]ildcard\s*\(\s*\d+\s*\)\s*\}\})$`)
+var wildcardRef = lazy.Regexp(`^(?:\$\d+|\{\{\s*[wW]ildcard\s*\(\s*\d+\s*\)\s*\}\})$`)
 
 // Lands returns a pattern that covers every destination.
 func (m Mapping) Lands() subject.Pattern {
 	tokens := strings.Split(m.To, ".")
 	for i, token := range tokens {
-		if wildcardRef.MatchString(token) {
+		if wildcardRef().MatchString(token) {
 			tokens[i] = "*"
 		} else if strings.Contains(token, "{{") { // split and slice give several tokens
 			return Pattern(strings.Join(append(tokens[:i], ">"), "."))

@@ -2,12 +2,12 @@ package inventory
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/jwt/v2"
 
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
@@ -15,7 +15,7 @@ import (
 const MaxExpansions = 4096
 
 // Mustache finds an operation such as {{tag(team)}} in an entry, as nats-server does.
-var Mustache = regexp.MustCompile(`{{2}([^}]+)}{2}`)
+var Mustache = lazy.Regexp(`{{2}([^}]+)}{2}`)
 
 // ErrTooMany is wrapped by the errors for a list that exceeds MaxExpansions.
 var ErrTooMany = fmt.Errorf("more than %d subjects", MaxExpansions)
@@ -63,7 +63,7 @@ func (x *Expansion) direction(name string, p jwt.Permission) (out jwt.Permission
 
 // list expands one list. A list without an operation is left alone, and so keeps its queue entries.
 func (x *Expansion) list(list jwt.StringList, deny bool) (jwt.StringList, error) {
-	if !slices.ContainsFunc(list, Mustache.MatchString) {
+	if !slices.ContainsFunc(list, Mustache().MatchString) {
 		return list, nil
 	}
 	out := make(jwt.StringList, 0, len(list))
@@ -91,7 +91,7 @@ func (x *Expansion) list(list jwt.StringList, deny bool) (jwt.StringList, error)
 func (x *Expansion) entry(entry string, deny bool, room int) (texts []string, missing string, err error) {
 	texts = []string{entry}
 	tagged, several := false, map[string]bool{}
-	for _, op := range Mustache.FindAllString(entry, -1) {
+	for _, op := range Mustache().FindAllString(entry, -1) {
 		values, tag, err := x.values(entry, op)
 		switch {
 		case err != nil:

@@ -5,17 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 var (
 	// includeWord matches wherever the lexer may see an include, and includePath the path after it as the lexer reads it.
-	includeWord = regexp.MustCompile(`[iİI](?i:nclude)[\p{Z}\s\x{85}\v]`)
-	includePath = regexp.MustCompile(`^[ \t]+(?:'([^'\x00]*)'|"([^"\x00]*)"|([^-\p{Nd}\[{(\\"'\s\x00;}][^\r\n\x00;} \t']*)'?)`)
+	includeWord = lazy.Regexp(`[iİI](?i:nclude)[\p{Z}\s\x{85}\v]`)
+	includePath = lazy.Regexp(`^[ \t]+(?:'([^'\x00]*)'|"([^"\x00]*)"|([^-\p{Nd}\[{(\\"'\s\x00;}][^\r\n\x00;} \t']*)'?)`)
 	// probe is a file name that is too long for any file system.
 	probe = strings.Repeat("include", 60)
 )
@@ -26,7 +26,7 @@ var (
 func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 	var done strings.Builder
 	from := 0
-	for _, word := range includeWord.FindAllStringIndex(text, -1) {
+	for _, word := range includeWord().FindAllStringIndex(text, -1) {
 		if word[0] < from || u.bytesLeft < 0 { // the word is inside a path, or the parse budget is used up
 			continue
 		}
@@ -34,7 +34,7 @@ func (u *unit) replaceIncludes(text string) (string, *contract.Problem) {
 		if err == nil || !strings.HasPrefix(err.Error(), "error parsing include file '"+probe) {
 			continue
 		}
-		at, m := Position(u.path, text, word[0]), includePath.FindStringSubmatch(text[word[1]-1:])
+		at, m := Position(u.path, text, word[0]), includePath().FindStringSubmatch(text[word[1]-1:])
 		if m == nil {
 			return "", problem(at, "include", "no path that the server can read", "a path in quotes", "")
 		}
@@ -85,7 +85,7 @@ func Position(path, text string, offset int) contract.Pos {
 	return contract.Pos{File: path, Line: 1 + strings.Count(before, "\n"), Col: offset - strings.LastIndexByte(before, '\n')}
 }
 
-var blockKey = regexp.MustCompile(`^\s*"?(authorization|accounts|users|permissions|publish|subscribe|allow|deny|tls)"?\s*[:={\[]`)
+var blockKey = lazy.Regexp(`^\s*"?(authorization|accounts|users|permissions|publish|subscribe|allow|deny|tls)"?\s*[:={\[]`)
 
 // blockKeys finds the lines that start with a key that controls access. They are needed to detect duplicate keys, of which the parser
 // silently keeps the last.
@@ -93,7 +93,7 @@ func blockKeys(path, text string) (out []*Node) {
 	number := 0
 	for line := range strings.Lines(text) {
 		number++
-		if m := blockKey.FindStringSubmatchIndex(line); m != nil {
+		if m := blockKey().FindStringSubmatchIndex(line); m != nil {
 			out = append(out, &Node{Key: line[m[2]:m[3]], At: contract.Pos{File: path, Line: number, Col: m[2] + 1}})
 		}
 	}

@@ -4,13 +4,13 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nats-server/v2/conf"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -100,14 +100,14 @@ func (l *loader) file(path string, data []byte) (*Node, *contract.Problem) {
 	return l.text(path, string(data))
 }
 
-var envReference = regexp.MustCompile(`\$[A-Za-z_]\w*`)
+var envReference = lazy.Regexp(`\$[A-Za-z_]\w*`)
 
 func (l *loader) text(path, text string) (*Node, *contract.Problem) {
 	l.open = append(l.open, path)
 	defer func() { l.open = l.open[:len(l.open)-1] }()
 	u := &unit{loader: l, path: path, mark: fmt.Sprintf("%.12x", sha256.Sum256([]byte(text))), included: map[string]*Node{}}
 	var prelude strings.Builder
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(envReference.FindAllString(text, -1)))) {
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(envReference().FindAllString(text, -1)))) {
 		fmt.Fprintf(&prelude, "'%s':'%s%s',", name[1:], u.mark, name)
 	}
 	u.prelude = prelude.String() + "\n"

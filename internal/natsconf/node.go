@@ -5,6 +5,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -99,7 +100,7 @@ func (n *Node) within(outer *Node) bool { return n != nil && (n == outer || n.Pa
 
 // spellings lists, for each block, the keys that have several spellings, with the main spelling first. The block "/" is the top level, and
 // "accounts/" is an entry of accounts.
-var spellings = parseSpellings(map[string]string{
+var spellings = map[string]string{
 	"/": `host,net mappings,maps leafnodes,leaf websocket,ws trusted,trusted_keys http_port,monitor_port store_dir,storedir
 		operator,operators,roots,root,root_operators,root_operator resolver,account_resolver,accounts_resolver
 		no_system_account,no_system,no_sys_acc max_connections,max_conn max_subscriptions,max_subs`,
@@ -119,11 +120,12 @@ var spellings = parseSpellings(map[string]string{
 	"websocket mqtt":                  "host,net authorization,authentication",
 	"cluster gateway leafnodes":       "host,net",
 	"publish subscribe imports stream service tls": "",
-})
+}
 
-func parseSpellings(table map[string]string) map[string]map[string]string {
+// mainSpellings maps the name of a block and any spelling of a key to the key's main spelling.
+var mainSpellings = sync.OnceValue(func() map[string]map[string]string {
 	out := map[string]map[string]string{}
-	for blocks, keys := range table {
+	for blocks, keys := range spellings {
 		names := map[string]string{}
 		for key := range strings.FieldsSeq(keys) {
 			all := strings.Split(key, ",")
@@ -136,11 +138,11 @@ func parseSpellings(table map[string]string) map[string]map[string]string {
 		}
 	}
 	return out
-}
+})
 
 // link sets Parent, Name and Shadowed below n.
 func (n *Node) link() {
-	names, known := spellings[n.Name]
+	names, known := mainSpellings()[n.Name]
 	first := map[string]*Node{}
 	for _, c := range n.Children {
 		c.Parent = n

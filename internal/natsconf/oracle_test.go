@@ -94,7 +94,7 @@ func (m *confMaker) pick(list ...string) string { return list[m.IntN(len(list))]
 // key returns a random spelling of a key, in random case.
 func (m *confMaker) key(block, name string) string {
 	all := []string{name}
-	for spelling, of := range spellings[block] {
+	for spelling, of := range mainSpellings()[block] {
 		if of == name && spelling != name {
 			all = append(all, spelling)
 		}

@@ -7,32 +7,34 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 var (
-	placed       = regexp.MustCompile(`(?s)^:(\d+):-?\d+: (.*)`)
-	quoted       = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\B'[^']*'`)
-	unknownField = regexp.MustCompile(`(?i)unknown field`)
-	badSubject   = regexp.MustCompile(`^(subject|queue) .* is not a valid`)
+	placed       = lazy.Regexp(`(?s)^:(\d+):-?\d+: (.*)`)
+	quoted       = lazy.Regexp(`"(?:[^"\\]|\\.)*"|\B'[^']*'`)
+	unknownField = lazy.Regexp(`(?i)unknown field`)
+	badSubject   = lazy.Regexp(`^(subject|queue) .* is not a valid`)
 	// The server reports a blockReason at a random key of the block. It gives no useful position for a lateReason or a globalReason.
-	blockReason = regexp.MustCompile(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
+	blockReason = lazy.Regexp(`^(User entry requires|Not a valid public nkey for a user|Nkey users do not|Authorization callouts req` +
 		`|duplicate remote|Remote leafnode can not have both|Detected )`)
-	lateReason   = regexp.MustCompile(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
-	globalReason = regexp.MustCompile(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a|^runtime error`)
+	lateReason   = lazy.Regexp(`account not defined for|^Error (adding|setting) (stream|service|latency)|import forms a cycle`)
+	globalReason = lazy.Regexp(`^Duplicate (user|nkey|'store_dir')|^Can ?not have a|^runtime error`)
 	goTypes      = strings.NewReplacer("map[string]interface {}", "a block", "[]interface {}", "a list", "int64", "a number",
 		"float64", "a fraction", "time.Time", "a date", "string", "a string", "bool", "true or false")
 )
 
 // rewrites remove the parts of a server error that may be secret or that depend on map order.
 var rewrites = []struct {
-	from *regexp.Regexp
+	from func() *regexp.Regexp
 	to   string
 }{
-	{regexp.MustCompile(`(?s),? (but )?got .*|:? ?(map\[|&\{|\[0x|\[?%!).*`), ""},
-	{regexp.MustCompile(`(?s)(not a valid seed|error parsing \w+ url|invalid proxy URL|duplicate remote|for remote).*`), "$1"},
-	{regexp.MustCompile(`^(Can not have a (single user/pass|token)) and .*`), "$1 and a users array"},
-	{regexp.MustCompile(`(?s)^Detected .*but already saw a.*`), "Detected both a stream and a service"},
-	{regexp.MustCompile(`(?s).*import forms a cycle.*`), "accounts: an import forms a cycle"},
+	{lazy.Regexp(`(?s),? (but )?got .*|:? ?(map\[|&\{|\[0x|\[?%!).*`), ""},
+	{lazy.Regexp(`(?s)(not a valid seed|error parsing \w+ url|invalid proxy URL|duplicate remote|for remote).*`), "$1"},
+	{lazy.Regexp(`^(Can not have a (single user/pass|token)) and .*`), "$1 and a users array"},
+	{lazy.Regexp(`(?s)^Detected .*but already saw a.*`), "Detected both a stream and a service"},
+	{lazy.Regexp(`(?s).*import forms a cycle.*`), "accounts: an import forms a cycle"},
 }
 
 // topics maps words in a server error without a position to the top-level key that the error is about. The first match wins.
@@ -46,7 +48,7 @@ var topics = [][2]string{{"no_auth_user", "no_auth_user"}, {"mqtt", "mqtt"}, {"l
 // refusal converts a server error to a Refusal, with its position and final wording. w wrote the text that the server read.
 func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refusal {
 	var r Refusal
-	if m := placed.FindStringSubmatch(said); m != nil {
+	if m := placed().FindStringSubmatch(said); m != nil {
 		line, _ := strconv.Atoi(m[1])
 		r.Node, said = w.lines[min(line, len(w.lines))-1], m[2]
 	}
@@ -58,23 +60,23 @@ func (c *Config) refusal(said string, w *writer, index map[string][]*Node) Refus
 		}
 	}
 	for _, rw := range rewrites {
-		r.Reason = rw.from.ReplaceAllString(r.Reason, rw.to)
+		r.Reason = rw.from().ReplaceAllString(r.Reason, rw.to)
 	}
 	switch {
-	case badSubject.MatchString(said):
+	case badSubject().MatchString(said):
 		entry := findQuoted(said, index, func(n *Node) bool { return w.written[n] && isEntry(n) })
 		r.Node, r.relation = cmp.Or(entry, r.Node, c.Root), entry == nil
 		delete(w.written, entry) // so that a repeat of this error finds the next such entry
 	case strings.HasSuffix(said, "import forms a cycle"):
 		r.Node, r.relation = c.locate(r.Reason, index), true
-	case r.Node == nil || lateReason.MatchString(said) || globalReason.MatchString(said):
+	case r.Node == nil || lateReason().MatchString(said) || globalReason().MatchString(said):
 		r.Node, r.relation = c.locate(said, index), true
-	case blockReason.MatchString(said):
+	case blockReason().MatchString(said):
 		if r.relation = true; !r.Parent.List && r.Name != "auth_callout" {
 			r.Node = r.Parent
 		}
 	}
-	r.Reason = c.Hide(quoted.ReplaceAllStringFunc(r.Reason, func(q string) string { // unquote first: Hide would miss an escaped secret
+	r.Reason = c.Hide(quoted().ReplaceAllStringFunc(r.Reason, func(q string) string { // unquote first: Hide would miss an escaped secret
 		if text, err := strconv.Unquote(q); err == nil && q[0] == '"' {
 			return strconv.Quote(c.Hide(text))
 		}
@@ -98,7 +100,7 @@ func isEntry(n *Node) bool {
 
 // locate finds the value that a server error is about: a value that it quotes, or else the top-level key that it mentions.
 func (c *Config) locate(said string, index map[string][]*Node) *Node {
-	words, topic := strings.ToLower(quoted.ReplaceAllString(said, "")), c.Root
+	words, topic := strings.ToLower(quoted().ReplaceAllString(said, "")), c.Root
 	for _, t := range topics {
 		if n := c.Root.Get(t[1]); n != nil && strings.Contains(words, t[0]) {
 			topic = n
@@ -107,7 +109,7 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 	}
 	return cmp.Or(findQuoted(said, index, func(n *Node) bool {
 		for ; n != nil; n = n.Parent {
-			if n.Name == "exports" && strings.Contains(words, "import") || n.Name == "users" && lateReason.MatchString(said) {
+			if n.Name == "exports" && strings.Contains(words, "import") || n.Name == "users" && lateReason().MatchString(said) {
 				return false
 			}
 			if n == topic {
@@ -121,7 +123,7 @@ func (c *Config) locate(said string, index map[string][]*Node) *Node {
 // findQuoted returns the first accepted node whose value is quoted in a server error. If the error contains ", got ", only quotes after
 // that count.
 func findQuoted(said string, index map[string][]*Node, accept func(*Node) bool) *Node {
-	for _, q := range quoted.FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
+	for _, q := range quoted().FindAllString(said[max(0, strings.Index(said, ", got ")):], -1) {
 		text, err := strconv.Unquote(q)
 		if err != nil {
 			text = q[1 : len(q)-1]

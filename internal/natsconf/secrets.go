@@ -2,29 +2,29 @@ package natsconf
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 var (
 	secretKeys = strings.Fields("pass password token key prev_key seed nkey_seed encryption_password srk_password")
-	urlSecret  = regexp.MustCompile(`://(?:[^\s/@:]*:)?([^\s/]+)@`)
+	urlSecret  = lazy.Regexp(`://(?:[^\s/@:]*:)?([^\s/]+)@`)
 	// usualVariable matches the variables that may be shown. Any other may be a password that starts with $ and lacks its quotes.
-	usualVariable = regexp.MustCompile(`^\$[A-Z][A-Z0-9_]*$`)
+	usualVariable = lazy.Regexp(`^\$[A-Z][A-Z0-9_]*$`)
 )
 
 // Secrets returns the password, token or key that the value is, or those in its URLs.
 func (n *Node) Secrets() (out []string) {
 	switch {
-	case n.Text() == "" || n.Unset && usualVariable.MatchString(n.Text()):
+	case n.Text() == "" || n.Unset && usualVariable().MatchString(n.Text()):
 		return nil
 	case slices.Contains(secretKeys, n.Name) || n.Name == "nkey" && n.Parent.Name == "remotes":
 		out = append(out, n.Text())
 	}
-	for _, m := range urlSecret.FindAllStringSubmatch(n.Text(), -1) {
+	for _, m := range urlSecret().FindAllStringSubmatch(n.Text(), -1) {
 		out = append(out, m[1])
 	}
 	return out

@@ -86,12 +86,12 @@ func readOptions(o *server.Options, text string) (said []string) {
 // KnownKey reports whether the server reads a key at the top level.
 func KnownKey(key string) bool {
 	return slices.Contains(newerKeys, strings.ToLower(key)) ||
-		!slices.ContainsFunc(readOptions(&server.Options{}, quoteKey(key)+": 1"), unknownField.MatchString)
+		!slices.ContainsFunc(readOptions(&server.Options{}, quoteKey(key)+": 1"), unknownField().MatchString)
 }
 
 // isDefinition reports whether an error is about the definition of a variable, which the rewritten text no longer uses.
 func isDefinition(r Refusal) bool {
-	return r.Used && unknownField.MatchString(r.Reason) && r.Parent.Name != "tls"
+	return r.Used && unknownField().MatchString(r.Reason) && r.Parent.Name != "tls"
 }
 
 // fromUnknown reports whether the placeholder of an unset variable may have caused an error.
@@ -100,7 +100,7 @@ func fromUnknown(r Refusal) bool {
 	if r.vague || r.IsBlock() && r.Parent.Parent != nil {
 		suspects = slices.Collect(r.All())
 	}
-	return !unknownField.MatchString(r.Reason) && slices.ContainsFunc(suspects, (*Node).Unknown)
+	return !unknownField().MatchString(r.Reason) && slices.ContainsFunc(suspects, (*Node).Unknown)
 }
 
 // innermost drops the errors about a block or list that contains an invalid value. That value, or its removal, may have caused them.
@@ -117,7 +117,7 @@ func innermost(wrong []Refusal) []Refusal {
 // firstStage drops the errors about exports and imports if there are other errors. The server stops checking exports and imports after its
 // first error.
 func firstStage(all []Refusal) []Refusal {
-	if early := slices.DeleteFunc(slices.Clone(all), func(r Refusal) bool { return lateReason.MatchString(r.Reason) }); len(early) > 0 {
+	if early := slices.DeleteFunc(slices.Clone(all), func(r Refusal) bool { return lateReason().MatchString(r.Reason) }); len(early) > 0 {
 		return early
 	}
 	return all

@@ -122,12 +122,12 @@ func TestSpellings(t *testing.T) {
 		"allow_responses": "authorization { permissions { allow_responses {%s} } }", "auth_callout": "authorization { auth_callout {%s} }",
 		"mappings/": "mappings { a {%s} }", "limits": "accounts { A { limits {%s} } }", "exports": "accounts { A { exports: [{%s}] } }",
 		"remotes": "leaf { remotes: [{%s}] }", "gateways": "gateway { gateways: [{%s}] }"}
-	for block, keys := range spellings {
+	for block, keys := range mainSpellings() {
 		if places[block] == "" {
 			places[block] = block + " {%s}"
 		}
 		unknown := func(key string) bool {
-			return slices.ContainsFunc(readOptions(&server.Options{}, fmt.Sprintf(places[block], key+": 1")), unknownField.MatchString)
+			return slices.ContainsFunc(readOptions(&server.Options{}, fmt.Sprintf(places[block], key+": 1")), unknownField().MatchString)
 		}
 		for key := range keys {
 			if unknown(key) || !unknown("misspelt") {
@@ -136,7 +136,7 @@ func TestSpellings(t *testing.T) {
 		}
 	}
 	for _, key := range newerKeys {
-		if !slices.ContainsFunc(readOptions(&server.Options{}, key+": 1"), unknownField.MatchString) {
+		if !slices.ContainsFunc(readOptions(&server.Options{}, key+": 1"), unknownField().MatchString) {
 			t.Errorf("the linked server knows %s: remove it from newerKeys", key)
 		}
 	}

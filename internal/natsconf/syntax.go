@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"regexp"
 	"sort"
 	"strconv"
 	"strings"
@@ -12,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/lazy"
 )
 
 const (
@@ -21,31 +21,31 @@ const (
 )
 
 var (
-	errorLine     = regexp.MustCompile(`on line (\d+)|:(\d+):\d+\)$`)
-	lexerReason   = regexp.MustCompile(`(?s)^Parse error on line \d+: '(.+?)\.?'$`)
-	lexerRune     = regexp.MustCompile(`(?s)(got|character|separator) '(\\n|..?)'`)
-	errorVariable = regexp.MustCompile(`^variable reference for '([^']*)'`)
+	errorLine     = lazy.Regexp(`on line (\d+)|:(\d+):\d+\)$`)
+	lexerReason   = lazy.Regexp(`(?s)^Parse error on line \d+: '(.+?)\.?'$`)
+	lexerRune     = lazy.Regexp(`(?s)(got|character|separator) '(\\n|..?)'`)
+	errorVariable = lazy.Regexp(`^variable reference for '([^']*)'`)
 )
 
 // syntaxError rewrites a parser error. The parser quotes the text, which may be a password, so the result keeps at most one punctuation
 // character of the quote.
 func (u *unit) syntaxError(text string, err error) *contract.Problem {
 	at, said := contract.Pos{File: u.path}, err.Error()
-	if m := errorLine.FindStringSubmatch(said); m != nil {
+	if m := errorLine().FindStringSubmatch(said); m != nil {
 		line, _ := strconv.Atoi(cmp.Or(m[1:]...))
 		at.Line, at.Col = line-1, 1 // subtract the prelude's line
 	}
 	p := problem(at, "is not readable by the server", "", "a server configuration", "")
-	switch m := lexerReason.FindStringSubmatch(said); {
+	switch m := lexerReason().FindStringSubmatch(said); {
 	case errors.Is(err, errTooMuch):
 		return problem(at, said, fmt.Sprintf("more than %d bytes", maxParsed), "less", "")
-	case errorVariable.MatchString(said):
-		return badVariable(at, text, errorVariable.FindStringSubmatch(said)[1])
+	case errorVariable().MatchString(said):
+		return badVariable(at, text, errorVariable().FindStringSubmatch(said)[1])
 	case strings.Contains(said, "EOF") && !strings.Contains(said, "comment or EOF"):
 		p.Got, p.Hint = endOfText+" within a block, list or quote", hintClose
 		return p
 	case m != nil:
-		reason := lexerRune.ReplaceAllStringFunc(m[1], hideRune)
+		reason := lexerRune().ReplaceAllStringFunc(m[1], hideRune)
 		p.What += ": " + strings.ToLower(reason[:1]) + reason[1:]
 	case errors.Is(err, errUnbalanced):
 		p.What += ": " + said
@@ -87,7 +87,7 @@ func badVariable(at contract.Pos, text, name string) *contract.Problem {
 		at.Col = max(1, 1+strings.Index(lines[at.Line-1], "$"+name))
 	}
 	if inner, braces := strings.CutPrefix(name, "{"); braces {
-		if inner, _, _ = strings.Cut(inner, ":"); !usualVariable.MatchString("$" + inner) {
+		if inner, _, _ = strings.Cut(inner, ":"); !usualVariable().MatchString("$" + inner) {
 			inner = "NAME"
 		}
 		return problem(at, "a variable", "${"+inner+"}, which the server refuses", "$"+inner,

@@ -31,7 +31,7 @@ func (c *Config) Unknowns() (out []Unknown) {
 	for n := range c.Root.All() {
 		switch {
 		case n.Unset && c.isVariable(n): // listed where it is used
-		case n.Unset && usualVariable.MatchString(n.Text()):
+		case n.Unset && usualVariable().MatchString(n.Text()):
 			out = append(out, Unknown{n.At, n.Text(), slices.Contains(accessKeys, n.Name)})
 		case n.Unset:
 			out = append(out, Unknown{n.At, "the variable of " + strings.TrimSuffix(n.Name, "/"), slices.Contains(accessKeys, n.Name)})

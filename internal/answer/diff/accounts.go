@@ -65,7 +65,7 @@ func (p *party) template(t *jwt.UserPermissionLimits) {
 	p.setting("an entry of the template", may.Ignored)
 	for i, list := range []jwt.Permission{t.Pub, t.Sub} {
 		verb := subject.Dirs[i].Verb()
-		open := slices.ContainsFunc(slices.Concat(list.Allow, list.Deny), inventory.Mustache.MatchString)
+		open := slices.ContainsFunc(slices.Concat(list.Allow, list.Deny), inventory.Mustache().MatchString)
 		for _, deny := range list.Deny {
 			if open {
 				p.note(fact{kind: "deny", text: "denies " + verb + " " + deny, key: verb + deny, effect: closes})

@@ -152,6 +152,7 @@ var table = map[string]rule{
 		"internal/describe", "internal/learn/edit", "internal/learn/record", "internal/subject"}, mayNotName: offline},
 	"internal/learn/edit":    {may: []string{"internal/fileowner", yaml}},
 	"internal/fileowner":     {},
+	"internal/lazy":          {},
 	"internal/learn/record":  {mayNotName: pureIO},
 	"internal/learn/program": {},
 	"internal/learn/relay":   {may: []string{"internal/connect", "internal/exit", "internal/greeting", "internal/learn/record", jwt, nkeys}},
@@ -169,10 +170,12 @@ var table = map[string]rule{
 		never:      map[string]string{opa: whyNoOPA},
 		mayNotName: map[string]string{"os/exec": "the embedded broker runs in this process"},
 	},
-	"internal/natsconf": {may: []string{"internal/contract", "internal/source", jwt, nkeys, natsConf, natsServer}, never: noEngine, mayNotName: offline},
+	"internal/natsconf": {
+		may: []string{"internal/contract", "internal/lazy", "internal/source", jwt, nkeys, natsConf, natsServer}, never: noEngine, mayNotName: offline,
+	},
 	"internal/inventory": {
 		may: []string{"compile", "internal/contract", "internal/describe", "internal/mint", "internal/natsconf", "internal/source", "internal/subject",
-			jwt, nkeys, natsServer, yaml},
+			"internal/lazy", jwt, nkeys, natsServer, yaml},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/calls": {may: []string{"internal/answer", "internal/subject", yaml}, never: noEngine, mayNotName: offline},
@@ -184,12 +187,12 @@ var table = map[string]rule{
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/holder": {
-		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/subject", jwt},
+		may:   []string{"compile", "internal/contract", "internal/deputy", "internal/inventory", "internal/lazy", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/checks": {
 		may: []string{"compile", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/inventory", "internal/mint",
-			"internal/natsconf", "internal/subject", jwt},
+			"internal/natsconf", "internal/lazy", "internal/subject", jwt},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/border": {
@@ -204,7 +207,7 @@ var table = map[string]rule{
 	},
 	"audit": {
 		may: []string{"compile", "internal/checks", "internal/contract", "internal/deputy", "internal/describe", "internal/holder", "internal/invariants",
-			"internal/inventory", "internal/junit", "internal/source", "internal/subject", "matrix"},
+			"internal/inventory", "internal/junit", "internal/source", "internal/lazy", "internal/subject", "matrix"},
 		never: noEngine, mayNotName: offline,
 	},
 	"internal/answer/site": {
