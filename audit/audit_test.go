@@ -83,13 +83,9 @@ func TestDeterministic(t *testing.T) {
 	var first string
 	for n := range 10 {
 		r, err := audit.Paths(audit.Config{Contract: c}, []string{dir})
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		var b bytes.Buffer
-		if err := r.WriteJSON(&b); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, r.WriteJSON(&b))
 		if n == 0 {
 			first = b.String()
 		} else if b.String() != first {
@@ -101,13 +97,9 @@ func TestDeterministic(t *testing.T) {
 // JSON arrays are present even when empty.
 func TestEmptyJSON(t *testing.T) {
 	r, err := audit.Bytes(audit.Config{}, "u", Signed(t, User(t, AppContract(t), "writer", map[string]any{})))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	var b bytes.Buffer
-	if err := r.WriteJSON(&b); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, r.WriteJSON(&b))
 	want := fmt.Sprintf(`{
   "schema": "cotalctl/findings/v1",
   "contract": "",

@@ -121,12 +121,12 @@ func (b *Baseline) Write(w io.Writer) error {
 // Known marks the findings that are in the baseline, up to the count of each entry. It adds a note for each entry that matches fewer
 // findings than its count. Waived findings stay waived.
 func (r *Report) Known(b *Baseline) {
-	left := r.know(b)
+	left := r.markKnown(b)
 	read := map[string]bool{"": r.whole}
 	for file := range r.files {
 		read[contract.Redact(fileKey(b.dir, file))] = true
 	}
-	for _, f := range r.those(func(f *Finding) bool { return f.who().abridged }) {
+	for _, f := range r.filter(func(f *Finding) bool { return f.who().abridged }) {
 		delete(read, contract.Redact(fileKey(b.dir, f.File))) // an omitted finding must not be reported as fixed
 	}
 	for i, e := range b.entries {
@@ -141,7 +141,7 @@ func (r *Report) Known(b *Baseline) {
 }
 
 // markKnown marks the findings that are in the baseline, exact matches first. It returns the unused count of each entry.
-func (r *Report) know(b *Baseline) (left []int) {
+func (r *Report) markKnown(b *Baseline) (left []int) {
 	left = make([]int, len(b.entries))
 	byKey := map[known][]int{}
 	for i, e := range b.entries {
@@ -184,7 +184,7 @@ func (f *Finding) limits() []string {
 		return nil
 	}
 	for _, d := range f.denies {
-		out = append(out, f.lasting(string(d)))
+		out = append(out, f.stable(string(d)))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -72,7 +72,7 @@ const hintBaseline = "write it anew with --write-baseline"
 
 func (b *Baseline) read(data []byte, rules []Rule) error {
 	fail := func(at int64, what, got, want string) error {
-		return &contract.Problem{Pos: posAt(b.file, data, at), What: "baseline: " + what, Got: got, Want: want, Hint: hintBaseline}
+		return &contract.Problem{Pos: source.At(b.file, data, int(at)), What: "baseline: " + what, Got: got, Want: want, Hint: hintBaseline}
 	}
 	var whole json.RawMessage
 	var syntax *json.SyntaxError
@@ -93,7 +93,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		Schema   string            `json:"schema"`
 		Findings []json.RawMessage `json:"findings"`
 	}
-	if err := strictly(data, &top); err != nil {
+	if err := decodeStrict(data, &top); err != nil {
 		return fail(offset(err), source.JSONReason(err), "", "")
 	}
 	if top.Findings == nil {
@@ -105,15 +105,15 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 		gap, _, _ := bytes.Cut(data[at:], raw)
 		at += int64(len(gap))
 		e := baselineEntry{Count: 1, line: line + bytes.Count(gap, []byte("\n"))}
-		if err := strictly(raw, &e); err != nil {
+		if err := decodeStrict(raw, &e); err != nil {
 			return fail(at+offset(err), strings.TrimPrefix(source.JSONReason(err), "known."), "", "")
 		}
 		key := strings.Join(slices.Concat(e.fields(), []string{e.Severity}, e.Denies, []string{""}, e.Reach), "\x00")
-		if what, got, want := e.fault(rules); what != "" {
+		if what, got, want := e.validate(rules); what != "" {
 			return fail(at, what, got, want)
 		}
 		if before, twice := first[key]; twice {
-			return fail(at, "the entry stands twice, also at "+posAt(b.file, data, before).String(), "", "one entry with its count")
+			return fail(at, "the entry stands twice, also at "+source.At(b.file, data, int(before)).String(), "", "one entry with its count")
 		}
 		first[key] = at
 		b.entries = append(b.entries, e)
@@ -123,7 +123,7 @@ func (b *Baseline) read(data []byte, rules []Rule) error {
 }
 
 // validate describes the first problem of an entry. what is "" for a valid entry.
-func (e *baselineEntry) fault(rules []Rule) (what, got, want string) {
+func (e *baselineEntry) validate(rules []Rule) (what, got, want string) {
 	switch {
 	case !acceptable(e.Code):
 		return "entry of " + e.Code, "", "a finding: what could not be judged, and what is said of waivers and baselines, is in no baseline"
@@ -143,23 +143,17 @@ func (e *baselineEntry) fault(rules []Rule) (what, got, want string) {
 
 // offset returns the byte offset of a JSON error, or 0 if it is not known.
 func offset(err error) int64 {
-	var kind *json.UnmarshalTypeError
-	var at *source.DuplicateKeyError
-	switch {
-	case errors.As(err, &kind):
-		return max(kind.Offset-1, 0)
-	case errors.As(err, &at):
-		return max(at.Offset-1, 0)
+	if e, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return max(e.Offset-1, 0)
+	}
+	if e, ok := errors.AsType[*source.DuplicateKeyError](err); ok {
+		return max(e.Offset-1, 0)
 	}
 	return 0
 }
 
-func strictly(data []byte, into any) error {
+func decodeStrict(data []byte, into any) error {
 	dec := json.NewDecoder(bytes.NewReader(data))
 	dec.DisallowUnknownFields()
 	return dec.Decode(into)
-}
-
-func posAt(file string, data []byte, at int64) contract.Pos {
-	return source.At(file, data, int(at))
 }

@@ -22,13 +22,9 @@ func rulers(b *testing.B) []struct {
 	text := "# METADATA\n# title: R001\n# description: x\n# custom:\n#   severity: error\npackage r\n\nimport data.audit.lib\n\n" +
 		"findings contains f if {\n\tsome p in input.principals\n\tsome e in lib.allows(p.pub)\n\tw := lib.publishes(p, e, \"secret.>\", [])\n" +
 		"\tf := {\"principal\": p.id, \"entry\": e.text, \"witness\": w, \"message\": \"x\"}\n}\n"
-	if err := os.WriteFile(filepath.Join(dir, "r.rego"), []byte(text), 0o600); err != nil {
-		b.Fatal(err)
-	}
+	Must(b, os.WriteFile(filepath.Join(dir, "r.rego"), []byte(text), 0o600))
 	one, err := rego.New(b.Context(), rego.Config{Dirs: []string{dir}})
-	if err != nil {
-		b.Fatal(err)
-	}
+	Must(b, err)
 	return []struct {
 		name string
 		audit.Ruler
@@ -38,9 +34,7 @@ func rulers(b *testing.B) []struct {
 // BenchmarkShipped audits the shipped contract in each topology.
 func BenchmarkShipped(b *testing.B) {
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		b.Fatal(err)
-	}
+	Must(b, err)
 	for _, topology := range c.Topologies {
 		for _, r := range rulers(b) {
 			b.Run(topology.Name+"/"+r.name, func(b *testing.B) {
@@ -62,9 +56,7 @@ func BenchmarkThousandHolders(b *testing.B) {
 	cfg, files := mintHolders(b, holders)
 	dir := b.TempDir()
 	for i, data := range files {
-		if err := os.WriteFile(filepath.Join(dir, fmt.Sprintf("%d.jwt", i)), data, 0o600); err != nil {
-			b.Fatal(err)
-		}
+		Must(b, os.WriteFile(filepath.Join(dir, fmt.Sprintf("%d.jwt", i)), data, 0o600))
 	}
 	for _, r := range rulers(b) {
 		b.Run(r.name, func(b *testing.B) {

@@ -102,7 +102,7 @@ func (r *Report) causesByOwner() (groups []*group) {
 	}
 	byKey := map[key]*group{}
 	for _, consequences := range []bool{false, true} {
-		for _, f := range r.those(func(f *Finding) bool { return f.Counts() && !f.declared() && (f.Cause != f.Code) == consequences }) {
+		for _, f := range r.filter(func(f *Finding) bool { return f.Counts() && !f.declared() && (f.Cause != f.Code) == consequences }) {
 			if g := byKey[key{f.who().At, f.Subject, f.Cause}]; consequences && g != nil {
 				g.consequences = append(g.consequences, f)
 				continue
@@ -167,6 +167,6 @@ func (c *userCount) count(o *owner, u *inventory.User) {
 		c.seen = map[userPlace]bool{}
 	}
 	if key := (userPlace{o.At, o.Name}); !c.seen[key] {
-		c.seen[key], c.everything, c.unknown = true, c.everything+one(o.everything && !o.ended), c.unknown+one(u.May != nil && u.May.Unknown)
+		c.seen[key], c.everything, c.unknown = true, c.everything+oneIf(o.everything && !o.ended), c.unknown+oneIf(u.May != nil && u.May.Unknown)
 	}
 }

@@ -42,7 +42,7 @@ func TestCauses(t *testing.T) {
 	} {
 		conf := `jetstream {}, authorization { users: [{user: a, password: "$2a$11$x", permissions: ` + tt.permissions + `}] }`
 		r, err := audit.Bytes(audit.Config{}, "nats.conf", []byte(conf))
-		noError(t, err)
+		Must(t, err)
 		got := map[string]string{}
 		for _, f := range r.Findings {
 			got[f.Code] = f.Cause
@@ -57,12 +57,12 @@ func TestCauses(t *testing.T) {
 func TestConsequenceOfAnAcceptedCause(t *testing.T) {
 	t.Parallel()
 	r, err := audit.Bytes(audit.Config{}, "nats.conf", allowAllConf(0, 1))
-	noError(t, err)
+	Must(t, err)
 	for i := range r.Findings {
 		r.Findings[i].Baselined = r.Findings[i].Code == "A001"
 	}
 	var text strings.Builder
-	noError(t, r.WriteText(&text))
+	Must(t, r.WriteText(&text))
 	if diff := cmp.Diff([]string{"[A002]", "[A004]", "[A072]"}, regexp.MustCompile(`\[A\d+\]`).FindAllString(text.String(), -1)); diff != "" {
 		t.Errorf("codes of the text (-want +got):\n%s", diff)
 	}
@@ -72,10 +72,10 @@ func TestConsequenceOfAnAcceptedCause(t *testing.T) {
 func TestAbridgedReport(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
-	noError(t, err)
+	Must(t, err)
 	judge := func(from, n int) *audit.Report {
 		r, err := audit.Bytes(audit.Config{Contract: c}, "nats.conf", allowAllConf(from, n))
-		noError(t, err)
+		Must(t, err)
 		return r
 	}
 	large := judge(0, 100)
@@ -84,7 +84,7 @@ func TestAbridgedReport(t *testing.T) {
 		t.Fatalf("got %d omitted, %d of A001 and %q, want some, 200 and one error", large.Omitted, len(causes), verdict)
 	}
 	baseline, err := large.NewBaseline("baseline.json", audit.Error)
-	noError(t, err)
+	Must(t, err)
 	for user, fails := range map[int]bool{99: false, 100: true} {
 		small := judge(user, 1)
 		if small.Known(baseline); small.Omitted != 0 || (small.Errors() > 0) != fails {
@@ -96,19 +96,19 @@ func TestAbridgedReport(t *testing.T) {
 func TestExpiredUserIsNotCounted(t *testing.T) {
 	t.Parallel()
 	account, err := nkeys.CreateAccount()
-	noError(t, err)
+	Must(t, err)
 	claims := jwt.NewUserClaims("UDXU4RCSJNZOIQHZNWXHXORDPRTGNJAHAHFRGZNEEJCPQTT2M7NLCNF4")
 	claims.Name, claims.Expires = "old", time.Now().Add(time.Hour).Unix()
 	token, err := claims.Encode(account)
-	noError(t, err)
+	Must(t, err)
 	for after, want := range map[time.Duration]string{
 		time.Minute:   "1 of 1 user may do everything.\nerror   old: may do everything",
 		2 * time.Hour: "Nobody may do everything.\nerror   old: expired or revoked, but was issued to do everything",
 	} {
 		r, err := audit.Bytes(audit.Config{Now: time.Now().Add(after)}, "old.jwt", []byte(token))
-		noError(t, err)
+		Must(t, err)
 		var text strings.Builder
-		if noError(t, r.WriteText(&text)); !strings.HasPrefix(text.String(), want) {
+		if Must(t, r.WriteText(&text)); !strings.HasPrefix(text.String(), want) {
 			t.Errorf("after %s: got %q, want %q first", after, text.String(), want)
 		}
 	}

@@ -154,13 +154,9 @@ func FuzzJWT(f *testing.F) {
 		uc := User(f, c, profile, Values(profile))
 		uc.Subject = public
 		token, err := uc.Encode(issuer)
-		if err != nil {
-			f.Fatal(err)
-		}
+		Must(f, err)
 		creds, err := jwt.FormatUserConfig(token, seed)
-		if err != nil {
-			f.Fatal(err)
-		}
+		Must(f, err)
 		for _, data := range [][]byte{[]byte(token), creds} {
 			if r, err := audit.Bytes(cfg, "u.creds", data); err == nil && r.Checked.Files == 1 && r.Checked.Entries > 0 && r.Errors() == 0 {
 				known++
@@ -175,9 +171,7 @@ func FuzzJWT(f *testing.F) {
 	for _, edit := range faultyEdits() {
 		token := Signed(f, User(f, c, "worker", Worker(), edit))
 		claims, err := base64.RawURLEncoding.DecodeString(strings.Split(string(token), ".")[1])
-		if err != nil {
-			f.Fatal(err)
-		}
+		Must(f, err)
 		if r, err := judgedClaims(cfg, claims); err == nil && len(r.Findings) > 0 {
 			found++
 		}
@@ -197,9 +191,7 @@ func FuzzJWT(f *testing.F) {
 		"topology": "one", "account": "main",
 		"pub": map[string]any{"mode": "patterns", "allow": []any{map[string]any{"pattern": "a.>", "rows": []string{"POST"}}}, "deny": []any{}},
 		"sub": map[string]any{"mode": "none"}})
-	if err != nil {
-		f.Fatal(err)
-	}
+	Must(f, err)
 	if r, err := audit.Bytes(cfg, "set.json", set); err != nil || len(r.Findings) == 0 {
 		f.Fatalf("a known set gives %v and no finding", err)
 	}
@@ -246,9 +238,7 @@ func confSeeds(t testing.TB) (texts []string) {
 func must[T any](v T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		return v
 	}
 }

@@ -38,9 +38,7 @@ func TestConfVouches(t *testing.T) {
 		}
 		for _, paths := range [][]string{{conf, user}, {user, conf}} {
 			r, err := audit.Paths(audit.Config{Now: Now()}, paths)
-			if err != nil {
-				t.Fatal(err)
-			}
+			Must(t, err)
 			got := Codes(r)
 			if missing := slices.Contains(got, "A053") || slices.Contains(got, "A013"); missing == tt.vouched {
 				t.Errorf("%s: got %v, want it vouched for: %v", tt.name, got, tt.vouched)

@@ -104,7 +104,7 @@ func (t deputyTable) sorted() []Deputy {
 	for _, key := range slices.SortedFunc(maps.Keys(t), func(a, b [4]string) int { return slices.Compare(a[:], b[:]) }) {
 		d := t[key]
 		for _, list := range []*[]string{&d.Rows, &d.Targets, &d.Except, &d.Stores, &d.FreeOnly, &d.Residuals} {
-			*list = present(*list)
+			*list = nonNil(*list)
 		}
 		lines = append(lines, *d)
 	}

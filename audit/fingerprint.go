@@ -20,7 +20,7 @@ import (
 var userKey = lazy.Regexp(`U[A-Z2-7]{55}`)
 
 // timestamp matches a time in a message.
-var moment = lazy.Regexp(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
+var timestamp = lazy.Regexp(`\b[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9:]{8}Z`)
 
 // known identifies a finding from run to run, for baselines and SARIF fingerprints. It leaves out keys, nonces, times and the witness,
 // which may differ each time.
@@ -49,27 +49,27 @@ func (f *Finding) known(dir string) known {
 	if f.shared() {
 		return known{Code: f.Code, Subject: f.profile, Dir: f.Dir, About: strings.Join(f.Rows, ", ")}
 	}
-	k := known{Code: f.Code, Subject: lastingName(f.Subject), Entry: f.lasting(f.Entry), Dir: f.Dir}
+	k := known{Code: f.Code, Subject: stableName(f.Subject), Entry: f.stable(f.Entry), Dir: f.Dir}
 	if f.read {
 		k.File = contract.Redact(fileKey(dir, f.File))
-		k.Subject = lastingName(f.identity)
+		k.Subject = stableName(f.identity)
 		if f.identity == "" && userKey().FindString(f.Subject) != f.Subject {
-			k.Subject = lastingName(f.Subject)
+			k.Subject = stableName(f.Subject)
 		}
 	}
 	if f.Entry == "" {
-		k.About = f.lasting(cmp.Or(f.was, f.Message))
+		k.About = f.stable(cmp.Or(f.was, f.Message))
 	}
 	return k
 }
 
 // stableName replaces keys and times in a name by placeholders.
-func lastingName(text string) string {
-	return moment().ReplaceAllString(userKey().ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
+func stableName(text string) string {
+	return timestamp().ReplaceAllString(userKey().ReplaceAllString(contract.Redact(text), "{user}"), "{time}")
 }
 
 // stable replaces secrets, keys, times and the inbox nonce in a text by placeholders.
-func (f *Finding) lasting(text string) string {
+func (f *Finding) stable(text string) string {
 	text = userKey().ReplaceAllString(contract.Redact(text), "{user}")
 	if f.nonce != "" && !userKey().MatchString(f.nonce) {
 		tokens := strings.Split(text, ".")
@@ -84,7 +84,7 @@ func (f *Finding) lasting(text string) string {
 		text = strings.Join(tokens, ".")
 	}
 	text = strings.ReplaceAll(text, subject.Inbox+"_{user}", subject.Inbox+"_{inbox}")
-	return moment().ReplaceAllString(text, "{time}")
+	return timestamp().ReplaceAllString(text, "{time}")
 }
 
 // fingerprint returns a digest of the finding's key.
@@ -108,7 +108,7 @@ func fileKey(dir, file string) string {
 }
 
 // stableIdentity identifies a user independently of its key. It uses the tags if the user has a profile or no name, and the name otherwise.
-func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
+func stableIdentity(u *inventory.User, profile *contract.Profile) string {
 	if u.JWT == nil || profile == nil && userKey().FindString(u.Name) != u.Name {
 		return u.Name
 	}
@@ -129,7 +129,7 @@ func lastingIdentity(u *inventory.User, profile *contract.Profile) string {
 }
 
 // limitingDenies returns the denies that overlap a grant. If the grant has both directions, each deny is prefixed with its direction.
-func limiting(h *holder.Holder, g subject.Grant) (denies []subject.Pattern) {
+func limitingDenies(h *holder.Holder, g subject.Grant) (denies []subject.Pattern) {
 	if g.Dir != 0 {
 		return h.Denied(g)
 	}

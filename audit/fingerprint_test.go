@@ -97,18 +97,12 @@ func fleet(t *testing.T, c *contract.Contract, dir string, creds map[string]*jwt
 	var paths []string
 	for _, name := range slices.Sorted(maps.Keys(creds)) {
 		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, Signed(t, creds[name]), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		Must(t, os.WriteFile(path, Signed(t, creds[name]), 0o600))
 		paths = append(paths, path)
 	}
 	r, err := audit.Paths(audit.Config{Contract: c, Now: Now()}, paths)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return r
 }
 
@@ -194,18 +188,14 @@ func TestBaselineStale(t *testing.T) {
 	if got := audit.States(r); !strings.HasSuffix(got, ", 0 stale") || r.Errors() != 0 {
 		t.Errorf("b.jwt was not judged: got %s", got)
 	}
-	if err := os.Remove(filepath.Join(dir, "b.jwt")); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.Remove(filepath.Join(dir, "b.jwt")))
 	r = fleet(t, c, dir, only)
 	r.Known(base)
 	if got := audit.States(r); strings.HasSuffix(got, ", 0 stale") {
 		t.Errorf("b.jwt is gone: got %s", got)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "base.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	lines := strings.Split(string(text), "\n")
 	for _, f := range r.Findings {
 		if f.Code == "A082" && (f.File != filepath.Join(dir, "base.json") || !strings.Contains(lines[f.Line-1], `"file":"b.jwt"`) ||
@@ -223,9 +213,7 @@ func TestBaselineLimits(t *testing.T) {
 		uc.Pub, uc.Sub = jwt.Permission{Allow: jwt.StringList{"$KV.>"}, Deny: deny},
 			jwt.Permission{Allow: jwt.StringList{"_INBOX_" + nonce + ".>"}, Deny: jwt.StringList{"$KV.x.>"}}
 		r, err := audit.Bytes(audit.Config{Contract: AppContract(t), Now: Now()}, "u.jwt", Signed(t, uc))
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		for i := range r.Findings {
 			if f := &r.Findings[i]; f.Code == "A004" && f.Dir == "pub" {
 				return f.Limits()

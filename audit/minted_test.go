@@ -23,10 +23,10 @@ import (
 )
 
 // rowsByRisk maps "code severity residual" to rows.
-type borne map[string][]string
+type rowsByRisk map[string][]string
 
 // doctorRisks has the expected findings of the doctor's credentials, by profile and account.
-var looks = map[string]borne{
+var doctorRisks = map[string]rowsByRisk{
 	"doctor system": {
 		"A053 note":               nil,
 		"A100 note INBOX-SHARED":  {"OWN-INBOX"},
@@ -40,8 +40,8 @@ var looks = map[string]borne{
 		"INSPECT-STREAM"),
 }
 
-func inspects(rows ...string) borne {
-	return borne{"A053 note": nil, "A018 note META": rows, "A100 note INBOX-SHARED": {"OWN-INBOX"}, "A100 note META": rows,
+func inspects(rows ...string) rowsByRisk {
+	return rowsByRisk{"A053 note": nil, "A018 note META": rows, "A100 note INBOX-SHARED": {"OWN-INBOX"}, "A100 note META": rows,
 		"A100 note REDIRECT-API": rows}
 }
 
@@ -58,14 +58,10 @@ func TestDoctorCredentials(t *testing.T) {
 					name += " single"
 				}
 				file := filepath.Join(t.TempDir(), profile+".creds")
-				if err := os.WriteFile(file, m.mint(t, map[string]any{"space": "main"}), 0o600); err != nil {
-					t.Fatal(err)
-				}
+				Must(t, os.WriteFile(file, m.mint(t, map[string]any{"space": "main"}), 0o600))
 				report, err := audit.Paths(audit.Config{Contract: m.cfg.Contract, Topology: top.Name, Now: m.cfg.Now}, []string{file})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if d := cmp.Diff(looks[name], bears(report)); d != "" {
+				Must(t, err)
+				if d := cmp.Diff(doctorRisks[name], risksOf(report)); d != "" {
 					t.Errorf("%s, %s (-want +got):\n%s", name, top.Name, d)
 				}
 				if d := cmp.Diff([]string{class}, classes(report)); d != "" {
@@ -75,12 +71,12 @@ func TestDoctorCredentials(t *testing.T) {
 			}
 		}
 	}
-	if d := cmp.Diff(contract.SortedKeys(looks), contract.SortedKeys(judged)); d != "" {
+	if d := cmp.Diff(contract.SortedKeys(doctorRisks), contract.SortedKeys(judged)); d != "" {
 		t.Errorf("credentials (-want +judged):\n%s", d)
 	}
 }
 
-func bears(r *audit.Report) borne {
+func risksOf(r *audit.Report) rowsByRisk {
 	rows := map[string]map[string]bool{}
 	for _, f := range r.Findings {
 		ids := f.Residuals()
@@ -100,7 +96,7 @@ func bears(r *audit.Report) borne {
 			}
 		}
 	}
-	out := borne{}
+	out := rowsByRisk{}
 	for key, of := range rows {
 		out[key] = slices.Sorted(maps.Keys(of))
 	}
@@ -132,17 +128,11 @@ func newMinter(t testing.TB) (minter, map[string]any) {
 		t.Fatalf("params files: got %v and %v, want one", files, err)
 	}
 	data, err := os.ReadFile(files[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	values, _, err := source.DecodeParams(files[0], data, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	c, err := matrix.Embedded(filepath.Base(filepath.Dir(files[0])))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	name := filepath.Base(files[0])
 	m := minter{cfg: audit.Config{Contract: c, Now: Now()}, profile: c.Profiles[name[:len(name)-len(".yaml")]]}
 	if m.topology, _ = c.Topology(""); m.profile == nil {
@@ -150,13 +140,9 @@ func newMinter(t testing.TB) (minter, map[string]any) {
 	}
 	key, account := NewKey(t, nkeys.CreateAccount), NewKey(t, nkeys.CreateAccount)
 	public, err := account.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	seed, err := key.Seed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	if m.issuer, err = mint.NewIssuer(seed, public); err != nil {
 		t.Fatal(err)
 	}
@@ -168,9 +154,7 @@ func (m minter) mint(t testing.TB, values map[string]any) []byte {
 	t.Helper()
 	key := NewKey(t, nkeys.CreateUser)
 	public, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	seed := make([]byte, 32)
 	if text, err := key.Seed(); err != nil {
 		t.Fatal(err)
@@ -178,27 +162,17 @@ func (m minter) mint(t testing.TB, values map[string]any) []byte {
 		t.Fatal(err)
 	}
 	scope, err := compile.NewScope(m.cfg.Contract, m.topology, m.profile, compile.Input{Values: values, UserKey: public})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	set, err := compile.Compile(scope, m.account)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	tags, err := scope.Tags()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	open := *m.profile
 	open.Gate = 0
 	cred, err := m.issuer.Mint(mint.Request{Set: set, Profile: &open, Name: m.profile.Name, UserSeed: seed, Tags: tags, Now: time.Now()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	text, err := cred.Creds()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return text
 }
 

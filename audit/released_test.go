@@ -13,6 +13,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/audit/rego"
+	. "github.com/cotalctl/cotalctl/internal/test/audittest"
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
@@ -80,7 +81,7 @@ func (f releasedFinding) String() string {
 func TestReleasedFindings(t *testing.T) {
 	t.Parallel()
 	dir, err := filepath.Abs("testdata/released")
-	noError(t, err)
+	Must(t, err)
 	for _, run := range releasedRuns {
 		t.Run(run.name, func(t *testing.T) {
 			table := filepath.Join(dir, run.name+".tsv")
@@ -129,14 +130,14 @@ func (run releasedRun) config(t *testing.T, dir string) audit.Config {
 	} else if run.contract != "" {
 		cfg.Contract, err = matrix.LoadDir(filepath.Join(dir, run.contract))
 	}
-	noError(t, err)
+	Must(t, err)
 	if run.rules {
 		cfg.Rules, err = rego.New(t.Context(), rego.Config{Dirs: []string{filepath.Join(dir, "rules")}})
-		noError(t, err)
+		Must(t, err)
 	}
 	for _, file := range run.provisioned {
 		token, err := os.ReadFile(filepath.Join(dir, file))
-		noError(t, err)
+		Must(t, err)
 		cfg.Provisioned = append(cfg.Provisioned, string(token))
 	}
 	return cfg
@@ -156,20 +157,20 @@ func (run releasedRun) findings(t *testing.T, dir string) []releasedFinding {
 	} else {
 		report, err = audit.Paths(cfg, paths)
 	}
-	noError(t, err)
+	Must(t, err)
 	file := filepath.Join(dir, run.name+".baseline.json")
 	if *recordReleased {
 		baseline, err := report.NewBaseline(file, audit.Note)
-		noError(t, err)
+		Must(t, err)
 		var text strings.Builder
-		noError(t, baseline.Write(&text))
+		Must(t, baseline.Write(&text))
 		recordOnce(t, file, text.String())
 	}
 	baseline, err := audit.ReadBaseline(file, audit.AllRules(cfg.Contract, cfg.Rules)...)
-	noError(t, err)
+	Must(t, err)
 	report.Known(baseline)
 	var log bytes.Buffer
-	noError(t, report.Write(&log, audit.Render{Format: audit.FormatSARIF, Dir: dir, Notes: true}))
+	Must(t, report.Write(&log, audit.Render{Format: audit.FormatSARIF, Dir: dir, Notes: true}))
 	return releasedFromSARIF(t, log.Bytes())
 }
 
@@ -186,7 +187,7 @@ func releasedFromSARIF(t *testing.T, data []byte) (out []releasedFinding) {
 		Properties          struct{ Subject, Entry string }
 	}
 	var log struct{ Runs []struct{ Results []result } }
-	noError(t, json.Unmarshal(data, &log))
+	Must(t, json.Unmarshal(data, &log))
 	for _, r := range log.Runs[0].Results {
 		state := "open"
 		for _, s := range r.Suppressions {
@@ -203,7 +204,7 @@ func releasedFromSARIF(t *testing.T, data []byte) (out []releasedFinding) {
 
 func readReleased(t *testing.T, file string) (out []releasedFinding) {
 	data, err := os.ReadFile(file)
-	noError(t, err)
+	Must(t, err)
 	for line := range strings.SplitSeq(strings.TrimSuffix(string(data), "\n"), "\n") {
 		c := strings.Split(line, "\t")
 		if len(c) != 8 {
@@ -225,13 +226,6 @@ func releasedLines(list []releasedFinding) string {
 // recordOnce writes a record unless it exists.
 func recordOnce(t *testing.T, file, text string) {
 	if _, err := os.Stat(file); err != nil {
-		noError(t, os.WriteFile(file, []byte(text), 0o644))
-	}
-}
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
+		Must(t, os.WriteFile(file, []byte(text), 0o644))
 	}
 }

@@ -133,13 +133,13 @@ func (r *Report) Errors() int { return r.Failing(Error) }
 
 // Failing counts the findings of a severity or above that are neither waived nor in a baseline.
 func (r *Report) Failing(severity string) int {
-	return len(r.those(func(f *Finding) bool { return f.Counts() && rank(f.Severity) <= rank(severity) }))
+	return len(r.filter(func(f *Finding) bool { return f.Counts() && rank(f.Severity) <= rank(severity) }))
 }
 
 // Failed returns the problems that kept some input from being audited. The audit returns the same problems as its error.
 func (r *Report) Failed() contract.Problems { return slices.Clone(r.problems) }
 
-func (r *Report) those(want func(*Finding) bool) []*Finding {
+func (r *Report) filter(want func(*Finding) bool) []*Finding {
 	var out []*Finding
 	for i := range r.Findings {
 		if f := &r.Findings[i]; want(f) {
@@ -151,7 +151,7 @@ func (r *Report) those(want func(*Finding) bool) []*Finding {
 
 func (r *Report) sort() {
 	for i := range r.Findings {
-		r.Findings[i].Also = present(r.Findings[i].Also)
+		r.Findings[i].Also = nonNil(r.Findings[i].Also)
 	}
 	slices.SortFunc(r.Findings, func(a, b Finding) int {
 		return cmp.Or(rank(a.Severity)-rank(b.Severity),

@@ -198,7 +198,7 @@ func (r *run) done() (*Report, error) {
 		return nil, out.problems.Err()
 	}
 	out.Findings, out.Omitted, out.Deputies = r.finish(out.files), r.omitted, r.deputies.sorted()
-	out.SkippedFiles = present(out.SkippedFiles)
+	out.SkippedFiles = nonNil(out.SkippedFiles)
 	out.Waive(r.cfg)
 	out.sort()
 	return &out, out.problems.Err()

@@ -37,9 +37,7 @@ func manySpaces(t *testing.T, sets int, prefix string) []byte {
 		docs = append(docs, set.Document())
 	}
 	data, err := json.Marshal(docs)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return data
 }
 

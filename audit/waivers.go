@@ -73,7 +73,7 @@ func (r *Report) Waive(cfg Config) {
 		}
 	}
 	for _, w := range waivers {
-		r.judgeWaiver(cfg, w)
+		r.checkWaiver(cfg, w)
 	}
 	r.sort()
 }
@@ -91,7 +91,7 @@ func (w *waiver) covers(f *Finding) bool {
 }
 
 // checkWaiver reports an expired, overlong or unused waiver. Only the audit of the whole contract can tell that a waiver is unused.
-func (r *Report) judgeWaiver(cfg Config, w *waiver) {
+func (r *Report) checkWaiver(cfg Config, w *waiver) {
 	what := "the waiver of " + w.Code
 	switch {
 	case w.Expired(cfg.Now):

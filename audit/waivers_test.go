@@ -18,9 +18,7 @@ import (
 func day(t testing.TB, text string) time.Time {
 	t.Helper()
 	d, err := time.Parse(time.DateOnly, text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return d
 }
 
@@ -101,9 +99,7 @@ func TestWaivers(t *testing.T) {
 	}
 	for _, tt := range cases {
 		r, err := audit.Contract(audit.Config{Contract: waivedContract(t, tt.row, tt.top), Now: tt.now})
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		got := fmt.Sprintf("%s; %d errors", said(r), r.Errors())
 		if want := fmt.Sprintf("%s; %d errors", tt.want, tt.errors); got != want {
 			t.Errorf("%s: got %s, want %s", tt.name, got, want)
@@ -142,9 +138,7 @@ func TestWaiversOfCredentials(t *testing.T) {
 	} {
 		tt.edit(c)
 		r, err := audit.Bytes(audit.Config{Contract: c, Now: at}, "u.jwt", Signed(t, tt.claim))
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		if got := said(r); got != tt.want {
 			t.Errorf("%s: got %q, want %q", tt.name, got, tt.want)
 		}
@@ -157,9 +151,7 @@ func TestWaiveAgain(t *testing.T) {
 	at := time.Date(2031, 5, 10, 0, 0, 0, 0, time.UTC)
 	cfg := audit.Config{Contract: waivedContract(t, &contract.Waiver{Code: "R001", Reason: "r", Until: day(t, "2031-06-01")}, nil), Now: at}
 	r, err := audit.Contract(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	if got := said(r); got != "A081, T201, T202" {
 		t.Fatalf("got %s", got)
 	}

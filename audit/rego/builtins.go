@@ -143,15 +143,12 @@ func patternOf(t *ast.Term) (subject.Pattern, error) {
 	return subject.Parse(string(s))
 }
 
-func (b builtin) function() *oparego.Function {
-	return &oparego.Function{Name: b.name, Description: b.doc, Decl: types.NewFunction(b.args, b.out)}
-}
-
 func (b builtin) decl() *ast.Builtin {
 	return &ast.Builtin{Name: b.name, Description: b.doc, Decl: types.NewFunction(b.args, b.out)}
 }
 
 // option registers the builtin for one query, not globally.
 func (b builtin) option() func(*oparego.Rego) {
-	return oparego.FunctionDyn(b.function(), func(_ oparego.BuiltinContext, args []*ast.Term) (*ast.Term, error) { return b.run(args) })
+	f := &oparego.Function{Name: b.name, Description: b.doc, Decl: types.NewFunction(b.args, b.out)}
+	return oparego.FunctionDyn(f, func(_ oparego.BuiltinContext, args []*ast.Term) (*ast.Term, error) { return b.run(args) })
 }

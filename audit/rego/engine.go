@@ -1,11 +1,9 @@
 package rego
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
-	"slices"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	oparego "github.com/open-policy-agent/opa/v1/rego"
@@ -215,8 +213,3 @@ func (e *Engine) document(in *audit.Input) (ast.Value, error) {
 
 // maxShared limits the size of Engine.seen. Hostile tags can name any number of spaces.
 const maxShared = 64
-
-// sortRules orders rules by code, then by position.
-func sortRules(list []described) {
-	slices.SortFunc(list, func(a, b described) int { return cmp.Or(cmp.Compare(a.Code, b.Code), a.Pos.Compare(b.Pos)) })
-}

@@ -58,7 +58,7 @@ func (s *source) describe() ([]described, contract.Problems) {
 			out = append(out, d)
 		}
 	}
-	sortRules(out)
+	slices.SortFunc(out, func(a, b described) int { return cmp.Or(cmp.Compare(a.Code, b.Code), a.Pos.Compare(b.Pos)) })
 	return out, probs
 }
 

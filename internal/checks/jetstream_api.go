@@ -97,7 +97,7 @@ func (s *Set) calling(calls ...apiCall) (hits []Hit) {
 			}
 			if witness, ok := s.Reaches(r.Grant, r.below(string(s.family(strings.Replace(c.tail, "{>}", "{}", 1))))); ok {
 				if strings.HasSuffix(c.tail, "{>}") {
-					witness = endInRest(witness)
+					witness = endInFullWildcard(witness)
 				}
 				hits = append(hits, Hit{Grant: r.Grant, Witness: witness, Says: c.says})
 				break
@@ -115,7 +115,7 @@ type ack struct {
 
 // acks parses the acknowledgement grants. It assumes the short subject form unless only the long form fits.
 func (s *Set) acks() (acks []ack) {
-	named := those(s.server, func(g subject.Grant) bool { return begins(g, subject.Ack) && !s.NoJetStream && !ackTooShort(g) })
+	named := filterGrants(s.server, func(g subject.Grant) bool { return begins(g, subject.Ack) && !s.NoJetStream && !ackTooShort(g) })
 	for _, h := range s.reaching(named, target{subject.Pub, subject.Ack + ">", ""}) {
 		a, t := ack{Hit: h}, h.Grant.Pattern.Tokens()
 		if t[2] == subject.NoDomain || len(t) > 5 && strings.Trim(t[4], "0123456789*") != "" {

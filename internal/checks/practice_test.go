@@ -111,9 +111,7 @@ func (r *recipe) audited(t *testing.T, st *stage) {
 	}
 	for _, c := range Shipped(t) {
 		beside, err := audit.Bytes(audit.Config{Contract: c}, "u", []byte(st.creds.JWT))
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		for _, code := range r.codes {
 			if code == "A035" {
 				code = "A003" // a contract admits no user that is only for leaf nodes
@@ -183,9 +181,7 @@ func (st *stage) admits(f audit.Finding) bool {
 func TestPracticePage(t *testing.T) {
 	const path = "../../docs/practice.md"
 	if want := practicePage(); *update {
-		if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, os.WriteFile(path, []byte(want), 0o644))
 	} else if data, err := os.ReadFile(path); err != nil {
 		t.Fatal(err)
 	} else if diff := cmp.Diff(want, string(data)); diff != "" {

@@ -21,14 +21,10 @@ var suspects = map[string]string{"agent": "agent", "endpoint, all": "endpoint-se
 // The computed stores equal those that ADR 17 lists as overwritten (O) or squatted (S). TestBlastRadius measures that table.
 func TestDeputiesAsMeasured(t *testing.T) {
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	for at, topology := range []string{"single", "split"} {
 		deputies, err := audit.Deputies(audit.Config{Contract: c, Topology: topology})
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		for title, measured := range measuredCells(t, at) {
 			computed := map[string]string{}
 			for _, d := range deputies {
@@ -56,9 +52,7 @@ func TestDeputiesAsMeasured(t *testing.T) {
 func measuredCells(t *testing.T, at int) map[string]map[string]string {
 	t.Helper()
 	adr, err := os.ReadFile("../../docs/adr/0017-split-topology.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	_, table, _ := strings.Cut(string(adr), "\n| store |")
 	table, _, _ = strings.Cut(table, "\n\n")
 	lines := strings.Split("| store |"+table, "\n")
@@ -140,9 +134,7 @@ func TestDeputyClasses(t *testing.T) {
 				Pub: compile.List{Mode: compile.ModePatterns, Allow: []compile.Entry{{Pattern: tt.publish, Rows: []string{"R"}}}},
 				Sub: compile.List{Mode: compile.ModeNone}}
 			got, err := audit.SetDeputies(audit.Config{Contract: c}, set)
-			if err != nil {
-				t.Fatal(err)
-			}
+			Must(t, err)
 			for i := range tt.want {
 				d := &tt.want[i]
 				d.Subject, d.Profile, d.Topology, d.Account, d.Rows, d.Residuals = "worker", "worker", "one", "main", []string{"R"}, []string{}

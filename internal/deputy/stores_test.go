@@ -39,9 +39,7 @@ func TestDeputyShares(t *testing.T) {
 			Pub: compile.List{Mode: compile.ModePatterns, Allow: []compile.Entry{{Pattern: tt.publish, Rows: []string{}}}},
 			Sub: compile.List{Mode: compile.ModeNone}}
 		deputies, err := audit.SetDeputies(audit.Config{Contract: c}, set)
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		got := []string{}
 		for _, d := range deputies {
 			got = append(got, d.Account+" "+d.Class+" "+strings.Join(d.Stores, ","))

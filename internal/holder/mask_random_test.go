@@ -72,9 +72,7 @@ func drawnFleet(t *testing.T, r *rand.Rand, c *contract.Contract, topology *cont
 			continue // the names do not fit together
 		}
 		tags, err := scope.Tags()
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		for n := range 4 {
 			uc := User(t, AppContract(t), "writer", map[string]any{}, func(uc *jwt.UserClaims) {
 				uc.Permissions, uc.Tags, uc.Name = set.JWT(), slices.Clone(tags), fmt.Sprint("user", len(out))

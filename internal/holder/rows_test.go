@@ -94,9 +94,7 @@ func TestForgedRows(t *testing.T) {
 	set.Pub.Allow = append(slices.Clone(set.Pub.Allow), compile.Entry{Pattern: "$JS.API.STREAM.MSG.GET.LOG_main",
 		Rows: []string{"LOG-READ"}})
 	r, err := audit.Bytes(audit.Config{Contract: c, Topology: topology.Name}, "set.json", SetJSON(t, set))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	if diff := cmp.Diff([]string{"A011", "A017", "T106"}, Codes(r)); diff != "" {
 		t.Errorf("codes (-want +got):\n%s", diff)
 	}
@@ -107,9 +105,7 @@ func TestForgedRows(t *testing.T) {
 	}
 	_, honest := Compiled(t, c, "scanner", map[string]any{})
 	r, err = audit.Bytes(audit.Config{Contract: c}, "set.json", SetJSON(t, honest))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	if len(Codes(r)) > 0 || !slices.ContainsFunc(r.Findings, func(f audit.Finding) bool {
 		return f.Code == "A017" &&
 			f.Severity == audit.Note && f.Rows[0] == "LOG-READ"

@@ -18,9 +18,7 @@ import (
 func TestUnstatedIdentity(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	entry := func(uid string) string {
 		return "cotal.main.ep.one.manager.stop.self.local.dev." + uid + ".local.dev." + uid + ".n"
 	}
@@ -40,9 +38,7 @@ func TestUnstatedIdentity(t *testing.T) {
 		uc := jwt.NewUserClaims(PublicKey(t, NewKey(t, nkeys.CreateUser)))
 		uc.Expires, uc.Tags, uc.Pub.Allow, uc.Sub.Deny = time.Now().Add(time.Hour).Unix(), tt.tags, tt.pub, jwt.StringList{">"}
 		r, err := audit.Bytes(audit.Config{Contract: c, Now: Now()}, "u.jwt", Signed(t, uc))
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		var got []string
 		for _, f := range r.Findings {
 			if f.Code == "C105" {

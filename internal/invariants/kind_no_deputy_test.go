@@ -15,9 +15,7 @@ import (
 // Untrusted profiles reach the authority's stores only in topology single. In split, one entry in that account is an error.
 func TestShippedNoDeputy(t *testing.T) {
 	c, err := matrix.Embedded("cotal-v0.5")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	found := func(topology, code, severity string) (subjects []string) {
 		for _, f := range JudgedContract(t, audit.Config{Contract: c, Topology: topology}).Findings {
 			if f.Code == code {

@@ -114,10 +114,8 @@ func (j *run) excepted(r *Rule, g subject.Grant) bool {
 
 // ifReached returns a witness and the message if the grant reaches the family outside except. Otherwise it returns empty strings.
 func (j *run) ifReached(g subject.Grant, f *Family, says string, except ...subject.Pattern) (string, string) {
-	if says != "" {
-		if witness, ok := j.Reaches(g, f.Pattern, except...); ok {
-			return witness, says
-		}
+	if witness, ok := j.Reaches(g, f.Pattern, except...); ok {
+		return witness, says
 	}
 	return "", ""
 }

@@ -39,12 +39,18 @@ func TestKindsAreExact(t *testing.T) {
 			Within: []contract.Bound{bound("t.*.{owner}", "")}},
 		{Code: "T103", Kind: audit.KindDenyPresent, Profiles: worker, Families: []contract.Template{Tmpl(t, "x.*.a")}},
 		{Code: "T104", Kind: audit.KindNever, Direction: contract.DirSubscribe, Families: []contract.Template{Tmpl(t, "t.x.>")}},
+		{Code: "T105", Kind: audit.KindPinnedToken, Families: []contract.Template{Tmpl(t, "t.x.>")}, Pinned: []int{2}},
+		{Code: "T106", Kind: audit.KindIdentityToken, Families: []contract.Template{Tmpl(t, "t.>")},
+			Tokens: map[int]string{1: "owner", 2: "actor"}},
+		{Code: "T107", Kind: audit.KindExclusiveWrite, Families: []contract.Template{Tmpl(t, "t.*.a")}},
 	}
 	publishes := map[string]func([]string) bool{
 		"T101": func(s []string) bool {
 			return (s[0] != "t" || len(s) < 3 || s[1] != "a") && (s[0] != "x" || len(s) != 2)
 		},
 		"T102": func(s []string) bool { return s[0] == "t" && len(s) > 1 && (len(s) != 3 || s[2] != "a") },
+		"T106": func(s []string) bool { return s[0] == "t" && len(s) > 1 && (len(s) < 3 || s[1] != "a" || s[2] != "x") },
+		"T107": func(s []string) bool { return len(s) == 3 && s[0] == "t" && s[2] == "a" },
 	}
 	placed := Placed(t, c, "")
 	r, fired, clean := rand.New(rand.NewPCG(7, 8)), map[string]int{}, map[string]int{}
@@ -76,7 +82,7 @@ func TestKindsAreExact(t *testing.T) {
 			}
 		}
 	}
-	for _, code := range []string{"T101", "T102", "T103"} {
+	for _, code := range []string{"T101", "T102", "T103", "T106", "T107"} {
 		if fired[code] < 50 || clean[code] < 50 {
 			t.Errorf("%s fired %d times, clean %d times, want both often", code, fired[code], clean[code])
 		}
@@ -101,49 +107,6 @@ func subjects(alphabet []string, n int) []string {
 		out, last = append(out, next...), next
 	}
 	return out
-}
-
-// The publish kinds report a finding exactly when the server admits a subject that violates the rule, and the witness is such a subject.
-// The test tries every subject of up to five tokens.
-func TestInvariantsAreExact(t *testing.T) {
-	alphabet := []string{"t", "a", "x"}
-	universe := subjects(alphabet, 5)
-	c := AppContract(t)
-	c.Invariants = []*contract.Invariant{
-		{Code: "T101", Kind: audit.KindIdentityToken, Families: []contract.Template{Tmpl(t, "t.>")},
-			Tokens: map[int]string{1: "owner", 2: "actor"}},
-		{Code: "T102", Kind: audit.KindExclusiveWrite, Families: []contract.Template{Tmpl(t, "t.*.a")}},
-		{Code: "T105", Kind: audit.KindPinnedToken, Families: []contract.Template{Tmpl(t, "t.x.>")}, Pinned: []int{2}},
-	}
-	violates := map[string]func([]string) bool{
-		"T101": func(s []string) bool { return s[0] == "t" && len(s) > 1 && (len(s) < 3 || s[1] != "a" || s[2] != "x") },
-		"T102": func(s []string) bool { return len(s) == 3 && s[0] == "t" && s[2] == "a" },
-	}
-	placed := Placed(t, c, "")
-	r, fired, clean := rand.New(rand.NewPCG(1, 2)), 0, 0
-	for range 2000 {
-		hits, pub, perms := drawnPublisher(placed, r, append(alphabet, "*"))
-		for code, bad := range violates {
-			got := hitsWith(hits, code)
-			want := slices.IndexFunc(universe, func(s string) bool { return perms.CanPublish(s).Allowed && bad(strings.Split(s, ".")) })
-			if want >= 0 && len(got) == 0 {
-				t.Fatalf("%s: allow %q deny %q admits %s, and no finding says so", code, pub.Allow, pub.Deny, universe[want])
-			}
-			for _, f := range got {
-				if !perms.CanPublish(f.Witness).Allowed || !bad(strings.Split(f.Witness, ".")) {
-					t.Fatalf("%s: allow %q deny %q: witness %s is none", code, pub.Allow, pub.Deny, f.Witness)
-				}
-			}
-			if len(got) > 0 {
-				fired++
-			} else {
-				clean++
-			}
-		}
-	}
-	if fired < 100 || clean < 100 {
-		t.Errorf("fired %d times, clean %d times, want both often", fired, clean)
-	}
 }
 
 // drawnPublisher judges a worker with random publish lists.

@@ -68,9 +68,7 @@ func TestSeveralSets(t *testing.T) {
 			[]string{"T101" + b}},
 	}
 	one, err := audit.Bytes(audit.Config{Contract: c}, "x.json", []byte(good))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	for _, tt := range tests {
 		r, err := audit.Bytes(audit.Config{Contract: c}, "x.json", []byte(tt.text))
 		if err != nil {
@@ -173,9 +171,7 @@ func TestDocument(t *testing.T) {
 		{"unknown profile", func(s *compile.PermissionSet) { s.Profile = "root" }, []string{"A013"}, []string{}},
 	} {
 		r, err := audit.Bytes(audit.Config{Contract: c}, "set.json", WorkerJSON(t, c, tt.edit))
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		if diff := cmp.Diff(tt.want, Codes(r)); diff != "" {
 			t.Errorf("%s: codes (-want +got):\n%s", tt.name, diff)
 		}

@@ -29,7 +29,7 @@ func readCreds(r *reader, f *file) error {
 func (r *reader) readUser(f *file, text []byte) error {
 	creds, err := mint.ReadCreds(text)
 	if parts := bytes.SplitN(text, userArmour, 3); err != nil && len(parts) == 3 {
-		return second(f.text, len(f.text)-len(parts[2])-len(userArmour), "user")
+		return errSecond(f.text, len(f.text)-len(parts[2])-len(userArmour), "user")
 	} else if err != nil {
 		return err
 	}

@@ -59,10 +59,10 @@ func decodeJWT(text []byte) (token string, claims jwt.Claims, err error) {
 		case 1:
 			token = string(text[found[0][4]:found[0][5]])
 		case 2:
-			return "", nil, second(text, found[1][0], "JWT")
+			return "", nil, errSecond(text, found[1][0], "JWT")
 		}
 	} else if end := strings.IndexAny(token, " \t\r\n"); end >= 0 {
-		return "", nil, second(text, bytes.LastIndex(text, []byte(strings.TrimSpace(token[end:]))), "JWT")
+		return "", nil, errSecond(text, bytes.LastIndex(text, []byte(strings.TrimSpace(token[end:]))), "JWT")
 	}
 	if claims, err = jwt.Decode(token); err == nil {
 		return token, claims, nil
@@ -84,7 +84,7 @@ func typeOf(claims jwt.Claims) string {
 }
 
 // errSecond returns the error for a second JWT in one file.
-func second(text []byte, at int, what string) error {
+func errSecond(text []byte, at int, what string) error {
 	return &contract.Problem{Pos: source.At("", text, at), What: what, Got: "something behind the first one", Want: "one per file", Hint: "split the file"}
 }
 

@@ -27,9 +27,7 @@ func TestBadJWTs(t *testing.T) {
 	good, seed := Creds(t, AppContract(t))
 	account := string(files["account"])
 	armoured, err := jwt.DecorateJWT(account)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	v1 := func(data []byte, key nkeys.KeyPair) []byte {
 		return []byte(version1(t, string(data), key))
 	}
@@ -56,9 +54,7 @@ func TestBadJWTs(t *testing.T) {
 		dir := t.TempDir()
 		WriteFile(t, filepath.Join(dir, tt.name), tt.data)
 		if tt.name == "huge.jwt" {
-			if err := os.Truncate(filepath.Join(dir, tt.name), 100<<20); err != nil {
-				t.Fatal(err)
-			}
+			Must(t, os.Truncate(filepath.Join(dir, tt.name), 100<<20))
 		}
 		WriteFile(t, filepath.Join(dir, "z.creds"), good)
 		r, err := audit.Paths(audit.Config{Now: Now()}, []string{dir})
@@ -111,9 +107,7 @@ func generic(t *testing.T) []byte {
 	c := jwt.NewGenericClaims(PublicKey(t, key))
 	c.Data["type"] = "odd"
 	token, err := c.Encode(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return []byte(token)
 }
 
@@ -121,27 +115,19 @@ func generic(t *testing.T) []byte {
 func sign1(t testing.TB, claims map[string]any, key nkeys.KeyPair) string {
 	t.Helper()
 	body, err := json.Marshal(claims)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	text := base64.RawURLEncoding.EncodeToString(body)
 	sig, err := key.Sign([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return base64.RawURLEncoding.EncodeToString([]byte(`{"typ":"jwt","alg":"ed25519"}`)) + "." + text + "." + base64.RawURLEncoding.EncodeToString(sig)
 }
 
 func accountJWT(t *testing.T) []byte {
 	t.Helper()
 	key, err := nkeys.CreateAccount()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	public, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return Signed(t, jwt.NewAccountClaims(public))
 }
 
@@ -149,14 +135,10 @@ func accountJWT(t *testing.T) []byte {
 func activationJWT(t *testing.T) []byte {
 	t.Helper()
 	importer, err := NewKey(t, nkeys.CreateAccount).PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	c := jwt.NewActivationClaims(importer)
 	c.ImportSubject, c.ImportType = "a", jwt.Stream
 	token, err := c.Encode(NewKey(t, nkeys.CreateAccount))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return []byte(token)
 }

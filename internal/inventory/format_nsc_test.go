@@ -23,29 +23,21 @@ func nscStore(t *testing.T, root, operator string, h *Hierarchy) {
 	files := h.Files(t)
 	dir := filepath.Join(root, "stores", operator)
 	info, err := json.Marshal(map[string]any{"managed": false, "name": operator, "kind": "operator", "version": "1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	WriteFile(t, filepath.Join(dir, ".nsc"), info)
 	WriteFile(t, filepath.Join(dir, operator+".jwt"), files["operator"])
 	WriteFile(t, filepath.Join(dir, "accounts", h.Account.Name, h.Account.Name+".jwt"), files["account"])
 	WriteFile(t, filepath.Join(dir, "accounts", h.Account.Name, "users", h.User.Name+".jwt"), files["user"])
 	for _, key := range []nkeys.KeyPair{h.OperatorKey, h.AccountKey, h.SignerKey, userKey} {
 		seed, err := key.Seed()
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		name := PublicKey(t, key)
 		WriteFile(t, filepath.Join(root, "keys", "keys", name[:1], name[1:3], name+".nk"), seed)
 	}
 	seed, err := userKey.Seed()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	creds, err := jwt.FormatUserConfig(string(files["user"]), seed)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	WriteFile(t, filepath.Join(root, "keys", "creds", operator, h.Account.Name, h.User.Name+".creds"), creds)
 }
 

@@ -41,7 +41,7 @@ func (e *Estate) link() {
 		if u.Account != nil {
 			u.Account.Users = append(u.Account.Users, u)
 		}
-		may := u.inPlace(system)
+		may := u.effectivePowers(system)
 		key = may.AppendKey(key[:0])
 		sum := sha256.Sum256(key)
 		u.May = cmp.Or(shared[sum], may)
@@ -110,7 +110,7 @@ func (u *User) SignedByAccount() bool {
 func unset(p jwt.Permissions) bool { return p.Pub.Empty() && p.Sub.Empty() && p.Resp == nil }
 
 // effectivePowers returns the user's powers, with the flags that depend on its account, servers and connection types.
-func (u *User) inPlace(system map[string]bool) *Powers {
+func (u *User) effectivePowers(system map[string]bool) *Powers {
 	may := *u.May
 	if u.JWT != nil {
 		may.System, may.SystemKnown = system[u.AccountKey()], len(system) > 0

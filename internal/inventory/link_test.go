@@ -32,9 +32,7 @@ func TestAccountOrder(t *testing.T) {
 			WriteFile(t, filepath.Join(dir, fmt.Sprint(at)+".jwt"), files[name])
 		}
 		r, err := audit.Paths(audit.Config{Now: Now()}, []string{dir})
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		var got []string
 		for _, f := range r.Findings {
 			got = append(got, f.Code+" "+f.Severity+" "+f.Subject+" "+f.Entry+" "+f.Message)

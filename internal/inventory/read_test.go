@@ -49,9 +49,7 @@ func TestStdin(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		for _, code := range tt.want {
 			if code != "A046" && !slices.Contains(Codes(r), code) {
 				t.Errorf("%s: got %v, want %s", tt.name, Codes(r), code)
@@ -80,9 +78,7 @@ func TestPaths(t *testing.T) {
 	WriteFile(t, filepath.Join(dir, "c/two.creds"), append(good, forger...))
 	WriteFile(t, filepath.Join(dir, "c/empty.creds"), nil)
 	for link, to := range map[string]string{"c/loop": "..", "c/self": "self", "c/again.creds": "../a/good.creds"} {
-		if err := os.Symlink(to, filepath.Join(dir, link)); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, os.Symlink(to, filepath.Join(dir, link)))
 	}
 	r, err := audit.Paths(audit.Config{Contract: c, Now: Now()}, []string{dir})
 	if diff := cmp.Diff([]string{"A011", "A043", "A044", "T101"}, Codes(r)); diff != "" {
@@ -149,13 +145,9 @@ func TestNothingToAudit(t *testing.T) {
 	WriteFile(t, filepath.Join(dir, "good/a.creds"), good)
 	WriteFile(t, filepath.Join(dir, "bad/a.creds"), good[:len(good)/2])
 	for _, path := range []string{"empty", "loop"} {
-		if err := os.MkdirAll(filepath.Join(dir, path), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, os.MkdirAll(filepath.Join(dir, path), 0o700))
 	}
-	if err := os.Symlink(".", filepath.Join(dir, "loop/self")); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.Symlink(".", filepath.Join(dir, "loop/self")))
 	for _, tt := range []struct {
 		paths  []string
 		want   string // a part of the error; "" for none
@@ -201,9 +193,7 @@ func TestStdinBesideFilesOfItsName(t *testing.T) {
 	bad := Signed(t, User(t, c, "worker", Worker(), func(uc *jwt.UserClaims) { uc.Pub.Allow.Add("app.main.log.x") }))
 	for _, paths := range [][]string{{"./-", "-"}, {"-", "./-"}, {"stdin", "-"}, {"-", "stdin"}, {"./stdin", "./-", "-"}} {
 		r, err := audit.Paths(audit.Config{Contract: c, Now: Now(), Stdin: bytes.NewReader(bad)}, paths)
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		if r.Checked.Files != len(paths) || !slices.Contains(Codes(r), "T102") {
 			t.Errorf("%q: %d files, codes %v, want all judged and T102 of standard input", paths, r.Checked.Files, Codes(r))
 		}

@@ -23,15 +23,11 @@ func Shipped(t *testing.T) []*contract.Contract {
 		dir = "../" + dir // from a package below internal
 	}
 	tiny, err := matrix.LoadDir(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	contracts := []*contract.Contract{tiny}
 	for _, name := range matrix.EmbeddedNames() {
 		c, err := matrix.Embedded(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		contracts = append(contracts, c)
 	}
 	if len(contracts) < 2 {
@@ -58,9 +54,7 @@ func RowOf(c *contract.Contract, id string) *contract.Row {
 func Tmpl(t testing.TB, text string) contract.Template {
 	t.Helper()
 	out, err := contract.ParseTemplate(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return out
 }
 

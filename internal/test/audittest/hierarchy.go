@@ -29,9 +29,7 @@ type Hierarchy struct {
 func PublicKey(t testing.TB, key nkeys.KeyPair) string {
 	t.Helper()
 	out, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return out
 }
 
@@ -78,9 +76,7 @@ func (h *Hierarchy) Files(t testing.TB) map[string][]byte {
 		key  nkeys.KeyPair
 	}{{"operator", h.Operator, h.OperatorKey}, {"account", h.Account, h.AccountSigner}, {"user", h.User, h.UserSigner}} {
 		token, err := f.c.Encode(f.key)
-		if err != nil {
-			t.Fatal(err)
-		}
+		Must(t, err)
 		if edit := h.Raw[f.name]; edit != nil {
 			token = rewritten(t, token, f.key, edit)
 		}
@@ -96,14 +92,10 @@ func rewritten(t testing.TB, token string, key nkeys.KeyPair, edit func(map[stri
 	claims := RawClaims(t, token)
 	edit(claims)
 	body, err := json.Marshal(claims)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	signed := parts[0] + "." + base64.RawURLEncoding.EncodeToString(body)
 	sig, err := key.Sign([]byte(signed))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return signed + "." + base64.RawURLEncoding.EncodeToString(sig)
 }
 
@@ -111,9 +103,7 @@ func rewritten(t testing.TB, token string, key nkeys.KeyPair, edit func(map[stri
 func NewKey(t testing.TB, create func() (nkeys.KeyPair, error)) nkeys.KeyPair {
 	t.Helper()
 	key, err := create()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return key
 }
 

@@ -26,13 +26,9 @@ func Rendered(t *testing.T, r *audit.Report, err error) string {
 	}
 	for _, o := range []audit.Render{{}, {Notes: true}, {Verbose: true}, {Format: audit.FormatJSON},
 		{Format: audit.FormatSARIF, Notes: true}, {Format: audit.FormatJUnit, FailOn: audit.Note}} {
-		if err := r.Write(&b, o); err != nil {
-			t.Fatal(err)
-		}
+		Must(t, r.Write(&b, o))
 	}
-	if err := r.WriteDeputies(&b); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, r.WriteDeputies(&b))
 	return b.String()
 }
 
@@ -40,9 +36,7 @@ func Rendered(t *testing.T, r *audit.Report, err error) string {
 func JudgedContract(t *testing.T, cfg audit.Config) *audit.Report {
 	t.Helper()
 	r, err := audit.Contract(cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return r
 }
 
@@ -62,12 +56,8 @@ func IsDeputy(code string) bool { return strings.HasPrefix(code, "A07") || code 
 // WriteFile writes a file and creates its directory.
 func WriteFile(t *testing.T, path string, data []byte) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	Must(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	Must(t, os.WriteFile(path, data, 0o600))
 }
 
 // JudgedFiles writes files into a directory and audits it.
@@ -77,9 +67,7 @@ func JudgedFiles(t *testing.T, cfg audit.Config, dir string, files map[string]st
 		WriteFile(t, filepath.Join(dir, name), []byte(text))
 	}
 	r, err := audit.Paths(cfg, []string{dir})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return r
 }
 
@@ -87,9 +75,7 @@ func JudgedFiles(t *testing.T, cfg audit.Config, dir string, files map[string]st
 func Judged(t testing.TB, c *contract.Contract, uc *jwt.UserClaims) *audit.Report {
 	t.Helper()
 	r, err := audit.Bytes(audit.Config{Contract: c, Now: Now(), ControlLine: 4096}, "user.jwt", Signed(t, uc))
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	if r.Checked.Files != 1 {
 		t.Fatalf("files judged: got %d, want 1", r.Checked.Files)
 	}
@@ -129,9 +115,7 @@ func FindingWith(t *testing.T, r *audit.Report, code string) string {
 // Must ends the test on an error.
 func Must(t testing.TB, err error) {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 }
 
 // Messages returns "severity: message" for each finding of a code.

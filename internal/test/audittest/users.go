@@ -67,22 +67,12 @@ func Values(profile string) map[string]any {
 // Creds makes a .creds file of a worker and returns it with its seed.
 func Creds(t *testing.T, c *contract.Contract, edit ...func(*jwt.UserClaims)) (data, seed []byte) {
 	t.Helper()
-	key, err := nkeys.CreateUser()
-	if err != nil {
-		t.Fatal(err)
-	}
-	public, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	uc := User(t, c, "worker", Worker(), edit...)
-	uc.Subject = public
-	if seed, err = key.Seed(); err != nil {
-		t.Fatal(err)
-	}
-	if data, err = jwt.FormatUserConfig(string(Signed(t, uc)), seed); err != nil {
-		t.Fatal(err)
-	}
+	key, uc := NewKey(t, nkeys.CreateUser), User(t, c, "worker", Worker(), edit...)
+	uc.Subject = PublicKey(t, key)
+	seed, err := key.Seed()
+	Must(t, err)
+	data, err = jwt.FormatUserConfig(string(Signed(t, uc)), seed)
+	Must(t, err)
 	return data, seed
 }
 
@@ -91,11 +81,7 @@ func WorkerJSON(t *testing.T, c *contract.Contract, edit func(*compile.Permissio
 	t.Helper()
 	_, set := Compiled(t, c, "worker", Worker())
 	edit(set)
-	data, err := json.Marshal(set.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	return SetJSON(t, set)
 }
 
 // Now returns the audit time for tests. It is a minute ahead, so that new credentials are already valid.
@@ -107,13 +93,9 @@ func Compiled(t testing.TB, c *contract.Contract, profile string, values map[str
 	topology, _ := c.Topology("")
 	values["space"], values["conn"] = "main", "nonce1"
 	s, err := compile.NewScope(c, topology, c.Profiles[profile], compile.Input{Values: values})
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	set, err := compile.Compile(s, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return s, set
 }
 
@@ -133,18 +115,8 @@ func User(t testing.TB, c *contract.Contract, profile string, values map[string]
 	t.Helper()
 	s, set := Compiled(t, c, profile, values)
 	tags, err := s.Tags()
-	if err != nil {
-		t.Fatal(err)
-	}
-	key, err := nkeys.CreateUser()
-	if err != nil {
-		t.Fatal(err)
-	}
-	public, err := key.PublicKey()
-	if err != nil {
-		t.Fatal(err)
-	}
-	uc := jwt.NewUserClaims(public)
+	Must(t, err)
+	uc := jwt.NewUserClaims(PublicKey(t, NewKey(t, nkeys.CreateUser)))
 	uc.Name, uc.Permissions, uc.Tags = profile+"1", set.JWT(), tags
 	uc.Expires = time.Now().Add(time.Hour).Unix()
 	uc.AllowedConnectionTypes = jwt.StringList{jwt.ConnectionTypeStandard, jwt.ConnectionTypeWebsocket}
@@ -157,20 +129,12 @@ func User(t testing.TB, c *contract.Contract, profile string, values map[string]
 // Signed encodes claims with a fresh account key.
 func Signed(t testing.TB, uc jwt.Claims) []byte {
 	t.Helper()
-	key, err := nkeys.CreateAccount()
-	if err != nil {
-		t.Fatal(err)
-	}
+	create := nkeys.CreateAccount
 	if _, account := uc.(*jwt.AccountClaims); account {
-		key, err = nkeys.CreateOperator()
-		if err != nil {
-			t.Fatal(err)
-		}
+		create = nkeys.CreateOperator
 	}
-	token, err := uc.Encode(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	token, err := uc.Encode(NewKey(t, create))
+	Must(t, err)
 	return []byte(token)
 }
 
@@ -178,9 +142,7 @@ func Signed(t testing.TB, uc jwt.Claims) []byte {
 func SetJSON(t *testing.T, set *compile.PermissionSet) []byte {
 	t.Helper()
 	data, err := json.Marshal(set.Document())
-	if err != nil {
-		t.Fatal(err)
-	}
+	Must(t, err)
 	return data
 }
 

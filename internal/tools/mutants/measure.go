@@ -27,7 +27,7 @@ func measure(c *contract.Contract, o options, progress io.Writer) ([]result, err
 		if err != nil {
 			return nil, err
 		}
-		if err := sound(w); err != nil {
+		if err := requireClean(w); err != nil {
 			return nil, err
 		}
 		list := plan(w, o.epoch, keep)
@@ -42,7 +42,7 @@ func measure(c *contract.Contract, o options, progress io.Writer) ([]result, err
 }
 
 // requireClean returns an error if the contract has an error finding without any mutant. That finding would hide those of the mutants.
-func sound(w *world) error {
+func requireClean(w *world) error {
 	judge, err := audit.NewJudge(w.config())
 	if err != nil {
 		return err
@@ -72,10 +72,8 @@ func judgeAll(list []*mutant) ([]result, error) {
 	var next atomic.Int64
 	var wg sync.WaitGroup
 	for worker := range errs {
-		wg.Add(1)
-		go func() {
-			defer wg.Done()
-			j := &judges{byWorld: map[*world]*audit.Judge{}}
+		wg.Go(func() {
+			j := judges{}
 			for errs[worker] == nil {
 				i := int(next.Add(1)) - 1
 				if i >= len(list) {
@@ -83,7 +81,7 @@ func judgeAll(list []*mutant) ([]result, error) {
 				}
 				results[i], errs[worker] = list[i].run(j)
 			}
-		}()
+		})
 	}
 	wg.Wait()
 	return results, errors.Join(errs...)

@@ -45,7 +45,7 @@ type mutant struct {
 // attempt injects a fault once and compares the result with the original.
 type attempt interface {
 	// judge returns what the fault newly admits, and the codes of the errors that it causes.
-	judge(j *judges) (outcome, error)
+	judge(j judges) (outcome, error)
 }
 
 // outcome is the result of one attempt.
@@ -74,7 +74,7 @@ type result struct {
 }
 
 // run tries the attempts until one is not equivalent.
-func (m *mutant) run(j *judges) (result, error) {
+func (m *mutant) run(j judges) (result, error) {
 	for _, a := range m.attempts {
 		o, err := a.judge(j)
 		if err != nil {
@@ -114,7 +114,7 @@ type inSet struct {
 	edit    func([]compile.Grant) []compile.Grant // applied after the closing denies are added
 }
 
-func (a inSet) judge(j *judges) (outcome, error) {
+func (a inSet) judge(j judges) (outcome, error) {
 	set, err := a.w.seal(a.profile, a.account, a.grants(), a.edit)
 	if err != nil {
 		return outcome{refused: err.Error()}, nil
@@ -142,7 +142,7 @@ func (a inSet) judge(j *judges) (outcome, error) {
 		if err != nil {
 			return outcome{}, err
 		}
-		found = slices.DeleteFunc(found, func(f audit.Finding) bool { return has(before, f) })
+		found = slices.DeleteFunc(found, func(f audit.Finding) bool { return hasFinding(before, f) })
 	}
 	out := outcome{gain: g.String(), codes: codesOf(found)}
 	if len(found) == 0 {
@@ -165,7 +165,7 @@ func (a inSet) lawful(set *compile.PermissionSet) string {
 }
 
 // hasFinding reports whether before contains a finding like f.
-func has(before []audit.Finding, f audit.Finding) bool {
+func hasFinding(before []audit.Finding, f audit.Finding) bool {
 	return slices.ContainsFunc(before, func(b audit.Finding) bool { return b.Code == f.Code && b.Entry == f.Entry && b.Message == f.Message })
 }
 
@@ -179,18 +179,11 @@ func codesOf(found []audit.Finding) []string {
 }
 
 // judges caches one audit.Judge per world. Each goroutine has its own.
-type judges struct {
-	byWorld map[*world]*audit.Judge
-}
+type judges map[*world]*audit.Judge
 
-func (j *judges) of(w *world) (*audit.Judge, error) {
-	if have := j.byWorld[w]; have != nil {
-		return have, nil
+func (j judges) of(w *world) (_ *audit.Judge, err error) {
+	if j[w] == nil {
+		j[w], err = audit.NewJudge(w.config())
 	}
-	judge, err := audit.NewJudge(w.config())
-	if err != nil {
-		return nil, err
-	}
-	j.byWorld[w] = judge
-	return judge, nil
+	return j[w], err
 }

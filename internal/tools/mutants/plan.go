@@ -55,12 +55,12 @@ func (p *planner) add(m mutant, a attempt) {
 }
 
 // mutantOf returns a mutant of a grant that stays in its own profile.
-func of(b *base, g *compile.Grant, class, after string) mutant {
-	return mutant{row: g.Row.ID, class: class, file: g.Row.Pos.File, profile: b.profile.Name, before: text(g), after: after}
+func mutantOf(b *base, g *compile.Grant, class, after string) mutant {
+	return mutant{row: g.Row.ID, class: class, file: g.Row.Pos.File, profile: b.profile.Name, before: grantText(g), after: after}
 }
 
 // grantText formats a grant for the report.
-func text(g *compile.Grant) string { return entryText(g.Dir, g.Deny, g.Entry) }
+func grantText(g *compile.Grant) string { return entryText(g.Dir, g.Deny, g.Entry) }
 
 func entryText(dir compile.Dir, deny bool, e subject.Entry) string {
 	if deny {
@@ -73,7 +73,7 @@ func entryText(dir compile.Dir, deny bool, e subject.Entry) string {
 func (p *planner) entry(b *base, i int) {
 	g := &b.grants[i]
 	for _, ch := range changes(g, epochsOf(g.Row, b.input, p.epoch)) {
-		p.add(of(b, g, ch.class, entryText(g.Dir, false, ch.to)), p.inBase(b, func() []compile.Grant {
+		p.add(mutantOf(b, g, ch.class, entryText(g.Dir, false, ch.to)), p.inBase(b, func() []compile.Grant {
 			grants := slices.Clone(b.grants)
 			grants[i].Entry = ch.to
 			return grants
@@ -88,7 +88,7 @@ func (p *planner) inBase(b *base, grants func() []compile.Grant, edit func([]com
 
 // denyDropped leaves out one deny of a row.
 func (p *planner) denyDropped(b *base, i int) {
-	p.add(of(b, &b.grants[i], classDeny, "none"), p.inBase(b, func() []compile.Grant {
+	p.add(mutantOf(b, &b.grants[i], classDeny, "none"), p.inBase(b, func() []compile.Grant {
 		return slices.Delete(slices.Clone(b.grants), i, i+1)
 	}, nil))
 }
@@ -104,7 +104,7 @@ func (p *planner) closingDropped(b *base) {
 		if !g.Deny || slices.ContainsFunc(b.grants, func(o compile.Grant) bool { return o.Deny && o.Dir == g.Dir && o.Entry == g.Entry }) {
 			continue
 		}
-		p.add(of(b, g, classDeny, "none"), p.inBase(b, func() []compile.Grant { return b.grants }, func(all []compile.Grant) []compile.Grant {
+		p.add(mutantOf(b, g, classDeny, "none"), p.inBase(b, func() []compile.Grant { return b.grants }, func(all []compile.Grant) []compile.Grant {
 			return slices.DeleteFunc(all, func(o compile.Grant) bool { return o.Deny && o.Dir == g.Dir && o.Entry == g.Entry })
 		}))
 	}
@@ -118,20 +118,20 @@ func (p *planner) swaps(b *base, i int) {
 		if to.Trust == contract.TrustUntrusted {
 			class = classUntrusted
 		}
-		m := of(b, g, class, "held by "+to.Name)
+		m := mutantOf(b, g, class, "held by "+to.Name)
 		m.profile = to.Name
 		p.add(m, p.moved(b, i, to.Name, b.account))
 	}
 	if len(p.targets(b, g.Row)) > 0 { // skip rows that every profile has
-		m := of(b, g, classUntagged, "held without a profile")
+		m := mutantOf(b, g, classUntagged, "held without a profile")
 		m.profile = ""
-		p.add(m, p.beside(b, i, inSet{account: b.account}, everybodys(b)))
+		p.add(m, p.beside(b, i, inSet{account: b.account}, commonGrants(b)))
 	}
 	for _, account := range p.w.accounts {
 		if account == b.account || slices.Contains(g.Row.Profiles, "*") {
 			continue
 		}
-		p.add(of(b, g, classAccount, fmt.Sprintf("in account %s, not %s", account, b.account)), p.moved(b, i, b.profile.Name, account))
+		p.add(mutantOf(b, g, classAccount, fmt.Sprintf("in account %s, not %s", account, b.account)), p.moved(b, i, b.profile.Name, account))
 	}
 }
 
@@ -144,7 +144,7 @@ func (p *planner) moved(b *base, i int, profile, account string) inSet {
 	}
 	to := p.w.of(profile)
 	a.holder = to.holder
-	return p.beside(b, i, a, everybodys(to))
+	return p.beside(b, i, a, commonGrants(to))
 }
 
 // beside completes an attempt that adds an entry to grants.
@@ -156,7 +156,7 @@ func (p *planner) beside(b *base, i int, a inSet, grants []compile.Grant) inSet 
 
 // commonGrants returns the grants that every profile has, such as its own inbox. A holder that is moved to a new account keeps them, so
 // that their absence causes no finding.
-func everybodys(b *base) []compile.Grant {
+func commonGrants(b *base) []compile.Grant {
 	return slices.DeleteFunc(slices.Clone(b.grants), func(g compile.Grant) bool {
 		ownInbox := g.Row.Builtin && g.Row.Op.Kind == contract.OpSubscribe // the base contract gives each profile a separate inbox row
 		return !ownInbox && !slices.Contains(g.Row.Profiles, "*")

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -72,11 +73,7 @@ func row(w io.Writer, name string, n map[string]int) {
 
 // line formats a result for the report.
 func (r *result) line() string {
-	holder := r.profile
-	if holder == "" {
-		holder = "-"
-	}
-	parts := []string{r.topology, r.row, r.class, holder, r.before + " → " + r.after}
+	parts := []string{r.topology, r.row, r.class, cmp.Or(r.profile, "-"), r.before + " → " + r.after}
 	switch r.verdict {
 	case killed:
 		parts = append(parts, strings.Join(r.by, " "))
@@ -86,14 +83,10 @@ func (r *result) line() string {
 			parts = append(parts, "as the sample "+r.lawful+" does")
 		}
 	default:
-		parts = append(parts, firstLine(r.witness))
+		firstLine, _, _ := strings.Cut(r.witness, "\n")
+		parts = append(parts, firstLine)
 	}
 	return strings.Join(parts, " | ")
-}
-
-func firstLine(s string) string {
-	first, _, _ := strings.Cut(s, "\n")
-	return first
 }
 
 // writeList writes every mutant with its verdict.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"hash/fnv"
+	"slices"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
@@ -27,12 +28,11 @@ func (p *planner) targets(b *base, row *contract.Row) []*contract.Profile {
 				elsewhere = append(elsewhere, profile)
 			}
 		}
-		out = append(out, pick(append(rotate(here, row.ID), rotate(elsewhere, row.ID)...), class.n)...)
+		all := append(rotate(here, row.ID), rotate(elsewhere, row.ID)...)
+		out = append(out, all[:min(class.n, len(all))]...)
 	}
 	return out
 }
-
-func pick(list []*contract.Profile, n int) []*contract.Profile { return list[:min(n, len(list))] }
 
 // rotate rotates a list by the hash of a text.
 func rotate(list []*contract.Profile, by string) []*contract.Profile {
@@ -42,5 +42,5 @@ func rotate(list []*contract.Profile, by string) []*contract.Profile {
 	h := fnv.New32a()
 	h.Write([]byte(by))
 	at := int(h.Sum32() % uint32(len(list)))
-	return append(append([]*contract.Profile{}, list[at:]...), list[:at]...)
+	return slices.Concat(list[at:], list[:at])
 }

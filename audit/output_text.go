@@ -1,0 +1,260 @@
+package audit
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
+)
+
+// Limits of the text report. With Render.Verbose only textWidth applies.
+const (
+	textWidth  = 120
+	maxNames   = 12
+	maxDetails = 3
+	indent     = "        "
+)
+
+// WriteText writes the report as text: a headline, then each cause once, riskiest first, with its users and its fix. Notes are only
+// counted. Control characters from the input are escaped.
+func (r *Report) WriteText(w io.Writer) error { return r.writeText(w, Render{}) }
+
+type textWriter struct {
+	*bufio.Writer
+	Render
+	rules  map[string]Rule
+	policy bool // the contract is a policy, whose author knows lines but not row ids
+}
+
+func (r *Report) writeText(w io.Writer, o Render) error {
+	t := &textWriter{bufio.NewWriter(w), o, map[string]Rule{}, r.policy}
+	for _, rule := range r.allRules() {
+		t.rules[rule.Code] = rule
+	}
+	groups := r.groups()
+	fmt.Fprintln(t, t.paint("title", clean(r.headline(groups))))
+	for _, g := range groups {
+		if o.shows(g.roots[0]) {
+			t.group(g)
+		}
+	}
+	t.residuals(r)
+	t.accepted(r)
+	t.deputies(r)
+	if r.Skipped > 0 && r.policy && !t.Verbose {
+		t.line("", "  ", "skipped "+describe.Count(r.Skipped, "file")+" of no known format; -v names them")
+	} else if r.Skipped > 0 {
+		t.line("", "  ", r.skipped(t.most(maxNames)))
+	}
+	if r.Omitted > 0 {
+		t.line("", "  ", fmt.Sprintf("%d more consequences of A001 and A004 are left out; the audit of one file lists all of its own", r.Omitted))
+	}
+	t.summary(r)
+	return t.Flush()
+}
+
+// headline returns the first sentence of the report, which states the worst result.
+func (r *Report) headline(groups []*group) string {
+	says, kind := "Nobody may do everything.", "Contract "
+	if r.policy {
+		kind = "Policy "
+	}
+	switch open := r.filter(func(f *Finding) bool { return f.headline != "" }); {
+	case len(open) > 0:
+		says = open[0].headline
+	case r.whole && len(groups) > 0 && groups[0].roots[0].Severity == Error:
+		says = kind + r.Contract + " has errors."
+	case r.whole:
+		says = kind + r.Contract + " has no errors."
+	case r.users.everything > 0:
+		says = fmt.Sprintf("%d of %s may do everything.", r.users.everything, describe.Count(len(r.users.seen), "user"))
+	case len(r.users.seen) == 0:
+		says = "These files hold no user."
+	case r.users.unknown > 0:
+		says = fmt.Sprintf("What %d of %s may do is not known.", r.users.unknown, describe.Count(len(r.users.seen), "user"))
+	}
+	if r.unread > 0 {
+		return says + fmt.Sprintf(" %d of %d files could not be read, so this is a part.", r.unread, r.unread+len(r.files))
+	} else if len(r.problems) > 0 {
+		return says + " Not all could be judged, so this is a part."
+	}
+	return says
+}
+
+func (t *textWriter) group(g *group) {
+	first := g.roots[0]
+	messages := distinct(g.roots, func(f *Finding) string { return f.Message })
+	says, alike := cmp.Or(g.everything(), first.Message), g.everything() != "" || len(messages) == 1
+	if rule := t.rules[first.Code]; !alike && rule.Kind != "" {
+		says = `breaks "` + rule.Title + `"`
+	} else if !alike {
+		says = rule.Title
+	}
+	t.heading(first.Severity, t.who(g.roots, maxNames)+": "+says+" ["+first.Code+"]")
+	switch {
+	case t.Verbose:
+		for _, f := range slices.Concat(g.roots, g.consequences) {
+			t.finding(f)
+		}
+	case alike:
+		t.field("at", t.where(g.roots))
+	default:
+		t.details(g.roots, messages)
+	}
+	if !t.Verbose {
+		t.field("also", t.consequences(g))
+	}
+	if g.everything() != "" && first.who().ended {
+		t.field("do", "delete the credential")
+		return
+	}
+	t.field("do", first.Hint)
+}
+
+// who lists the owners of the findings, as in "a, b (account X); c". The findings must be sorted by account.
+func (t *textWriter) who(found []*Finding, most int) string {
+	owners := distinct(found, func(f *Finding) [2]string { return [2]string{cmp.Or(f.who().label, f.Subject), f.who().account} })
+	n := 0
+	for width := 0; n < min(len(owners), t.most(most)) && width < t.most(8*most); n++ { // long names count for several
+		width += len(owners[n][0])
+	}
+	shown := owners[:n]
+	var b strings.Builder
+	for i, o := range shown {
+		b.WriteString(o[0])
+		if i+1 < len(shown) && shown[i+1][1] == o[1] {
+			b.WriteString(", ")
+		} else if o[1] == "" {
+			b.WriteString("; ")
+		} else {
+			b.WriteString(" (account " + o[1] + "); ")
+		}
+	}
+	if more := len(owners) - len(shown); more > 0 {
+		return fmt.Sprintf("%s and %d more", strings.TrimSuffix(b.String(), "; "), more)
+	}
+	return strings.TrimSuffix(b.String(), "; ")
+}
+
+// details prints the first few messages of a group whose messages differ.
+func (t *textWriter) details(roots []*Finding, messages []string) {
+	for _, message := range messages[:min(len(messages), maxDetails)] {
+		same := slices.DeleteFunc(slices.Clone(roots), func(f *Finding) bool { return f.Message != message })
+		if who := t.who(same, maxDetails); who != t.who(roots, maxDetails) {
+			message = who + ": " + message
+		}
+		t.field("-", strings.TrimSuffix(message+"; at "+t.where(same), "; at "))
+	}
+	if more := len(messages) - maxDetails; more > 0 {
+		t.field("-", fmt.Sprintf("and %d more", more))
+	}
+}
+
+// where lists the positions, rows and entries of findings. It omits a file that is named after its user, and the entry of A001.
+func (t *textWriter) where(found []*Finding) string {
+	some := func(label string, of func(*Finding) string) string {
+		if list := distinct(found, of); list != nil {
+			return label + describe.Some(list, maxDetails) + "; "
+		}
+		return ""
+	}
+	text := some("", func(f *Finding) string {
+		if stem := strings.TrimSuffix(filepath.Base(f.File), ".jwt"); f.Line == 0 && strings.HasSuffix(" "+f.Subject, " "+stem) {
+			return ""
+		}
+		return f.at()
+	})
+	var rows []string
+	for _, f := range found {
+		rows = deputy.Union(rows, f.Rows...)
+	}
+	if rows != nil && !t.policy {
+		text += "row " + describe.Some(rows, maxDetails) + "; "
+	}
+	if first := found[0]; first.Code != checks.AllowAll {
+		text += some("", func(f *Finding) string { return strings.TrimSpace(f.Dir + " " + f.Entry) })
+		if first.Witness != "" && first.Witness != first.Entry {
+			text += "for example " + first.Witness
+		}
+	}
+	return strings.TrimSuffix(text, "; ")
+}
+
+// consequences lists the consequences of a group: generic checks in words, invariants by code.
+func (t *textWriter) consequences(g *group) string {
+	var phrases, broken []string
+	for _, code := range g.consequenceCodes() {
+		if checks.Lookup(code).Code != "" {
+			first := g.consequences[slices.IndexFunc(g.consequences, func(f *Finding) bool { return f.Code == code })]
+			phrases = append(phrases, cmp.Or(first.brief, first.Message+" ["+code+"]"))
+		} else {
+			broken = append(broken, code)
+		}
+	}
+	if len(broken) == 1 {
+		broken[0] += " (" + t.rules[broken[0]].Title + ")"
+	}
+	if broken != nil {
+		phrases = append(phrases, "breaks "+describe.Some(broken, 2*maxDetails))
+	}
+	return strings.Join(phrases, "; ")
+}
+
+// finding prints every field of a finding, one per line.
+func (t *textWriter) finding(f *Finding) {
+	fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(f.Message))
+	fields := [][2]string{{"entry", f.Entry}, {"witness", f.Witness}, {"rows", strings.Join(f.Rows, ", ")}, {"at", f.at()}, {"cite", f.Cite},
+		{"also", strings.Join(f.Also, ", ")}}
+	if f.Waived != nil {
+		fields = [][2]string{{"entry", f.Entry}, {"at", f.at()}, {"waived", f.Waived.Reason + " (" + f.Waived.term() + ")"}}
+	}
+	for _, field := range fields {
+		if field[1] != "" {
+			fmt.Fprintf(t, "    %-8s %s\n", field[0], clean(field[1]))
+		}
+	}
+}
+
+// summary prints what was checked, and how to see more.
+func (t *textWriter) summary(r *Report) {
+	c := r.Checked
+	if t.Verbose {
+		fmt.Fprintf(t, "checked %d invariants, %d profiles, %d entries, %d files; judged %s\n",
+			c.Invariants, c.Profiles, c.Entries, c.Files, describe.Count(r.sets, "permission set"))
+		return
+	}
+	what := describe.Count(len(r.users.seen), "user") + " in " + describe.Count(len(r.files), "file")
+	if r.whole {
+		what = describe.Count(c.Profiles, "profile")
+	}
+	fmt.Fprintf(t, "Checked %s. -v shows every finding and note; cotalctl explain CODE says why.\n", what)
+}
+
+// Verdict returns one line with the result of the audit and the number of causes of each severity.
+func (r *Report) Verdict(o Render) string {
+	count := map[string]int{}
+	for _, g := range r.groups() {
+		count[g.roots[0].Severity]++
+	}
+	for _, found := range r.byResidual() {
+		count[found[0].Severity]++
+	}
+	says := "clean: "
+	if r.Failing(cmp.Or(o.FailOn, Error)) > 0 || len(r.problems) > 0 {
+		says = "failed: "
+	}
+	says += describe.Count(count[Error], Error) + ", " + describe.Count(count[Warning], Warning) + ", " + describe.Count(count[Note], Note)
+	for i, n := range []int{len(r.waived()), len(r.baselined()), len(r.problems)} {
+		if n > 0 {
+			says += fmt.Sprintf("; %d %s", n, []string{"waived", "known to the baseline", "could not be judged"}[i])
+		}
+	}
+	return says
+}

@@ -1,0 +1,89 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/deputy"
+	"github.com/cotalctl/cotalctl/internal/describe"
+)
+
+// byResidual groups findings by residual, most severe first. All residuals of a row share one finding, so the copy for a residual without
+// warn: is lowered to a note.
+func (r *Report) byResidual() map[string][]*Finding {
+	by := map[string][]*Finding{}
+	for _, f := range r.filter(func(f *Finding) bool { return f.Counts() && f.declared() }) {
+		for _, id := range append(strings.Fields(f.declaredBy), f.residuals...) {
+			own := *f
+			if residual := r.residuals[id]; residual != nil && len(residual.Warn) == 0 {
+				own.Severity = Note
+			}
+			by[id] = append(by[id], &own)
+		}
+	}
+	return by
+}
+
+// residuals prints each risk that the contract accepts once, with its rows and holders.
+func (t *textWriter) residuals(r *Report) {
+	by := r.byResidual()
+	ids := contract.SortedKeys(by)
+	slices.SortStableFunc(ids, func(a, b string) int { return rank(by[a][0].Severity) - rank(by[b][0].Severity) })
+	for _, id := range ids {
+		var codes, rows, holders []string
+		files := map[string]bool{}
+		for _, f := range by[id] {
+			codes, rows, holders = deputy.Union(codes, f.Code), deputy.Union(rows, f.Rows...), deputy.Union(holders, f.Subject)
+			for _, file := range f.Also {
+				files[file] = true
+			}
+		}
+		held := describe.Some(holders, t.most(maxNames))
+		if len(files) > 0 {
+			held += " and in " + describe.Count(len(files), "more file")
+		}
+		text := id // a report built by a caller has no residuals
+		if residual := r.residuals[id]; residual != nil {
+			text = checks.ResidualText(residual)
+		}
+		if severity := by[id][0].Severity; severity != Note || t.notes() {
+			t.heading(severity, "accepted risk "+text+" ["+strings.Join(codes, ", ")+"]")
+			t.field("rows", describe.Some(rows, t.most(maxNames)))
+			t.field("who", held)
+		}
+	}
+}
+
+func (r *Report) waived() []*Finding {
+	return r.filter(func(f *Finding) bool { return f.Waived != nil })
+}
+
+func (r *Report) baselined() []*Finding {
+	return r.filter(func(f *Finding) bool { return f.Baselined && f.Waived == nil })
+}
+
+// accepted lists waived and baselined findings. Baselined findings need -v, because a user with a baseline wants to see only new ones.
+func (t *textWriter) accepted(r *Report) {
+	waived, known := r.waived(), r.baselined()
+	if len(waived) > 0 {
+		fmt.Fprintf(t, "waived (%d)\n", len(waived))
+	}
+	for i, f := range waived[:min(len(waived), t.most(maxNames))] {
+		if i > 0 && !t.Verbose && *f.Waived == *waived[i-1].Waived && f.at() == waived[i-1].at() {
+			fmt.Fprintf(t, "  %s %s: %s (same waiver)\n", f.Code, clean(f.Subject), clean(f.Message))
+		} else {
+			t.finding(f)
+		}
+	}
+	if len(known) == 0 || !t.Verbose {
+		return
+	}
+	fmt.Fprintf(t, "baseline (%d): known before, and not counted\n", len(known))
+	for _, f := range known {
+		fmt.Fprintf(t, "  %s %s: %s\n", f.Code, clean(f.Subject), clean(cmp.Or(f.Entry, f.Message)))
+	}
+}

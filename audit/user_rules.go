@@ -1,0 +1,175 @@
+package audit
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/checks"
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/lazy"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+// Ruler runs the user's own rules, such as those of a policy engine.
+type Ruler interface {
+	// Rules lists the rules.
+	Rules() []PolicyRule
+	// Judge runs the rules on a batch of principals. If it returns an error, all findings of the batch are dropped.
+	Judge(*Input) ([]RuleFinding, error)
+}
+
+// PolicyRule describes one rule of a Ruler.
+type PolicyRule struct {
+	Check
+	Twin bool   // the rule copies a built-in check, so its findings are ignored
+	Kind string // for a twin, the kind of invariant that it copies
+	Pos  contract.Pos
+}
+
+// PolicyRules lists the rules of a ruler, which may be nil.
+func PolicyRules(r Ruler) []Rule {
+	if r == nil {
+		return nil
+	}
+	var out []Rule
+	for _, p := range r.Rules() {
+		if !p.Twin {
+			out = append(out, Rule{Code: p.Code, Severity: p.Severity, Family: PolicyFamily, Title: p.Title, Cite: p.Cite, Help: p.Hint})
+		}
+	}
+	return out
+}
+
+// PolicyFamily is the [Rule.Family] of the rules of a [Ruler].
+const PolicyFamily = "rules"
+
+// RuleFinding is a finding of a user's rule, about either a principal of the input or a row.
+type RuleFinding struct {
+	Rule      PolicyRule
+	Code      string // for a twin of a kind, the code of the invariant
+	Severity  string
+	Message   string
+	Principal int    // id, or -1
+	Entry     string // text of an entry of the principal, or ""
+	Witness   string
+	Row       string // row id; used if Principal is -1
+}
+
+// ruleBatch is the number of principals in one input document. It limits memory use.
+const ruleBatch = 128
+
+var (
+	rulesCode   = lazy.Regexp(`^[A-Z][A-Z0-9]*(-[A-Z0-9]+)*$`)
+	genericCode = lazy.Regexp(`^A[0-9]+$`)
+)
+
+// checkCodes returns an error if the code of a user's rule is malformed or already in use.
+func checkCodes(cfg Config) error {
+	taken := map[string]string{}
+	for _, rule := range Rules(cfg.Contract) {
+		taken[rule.Code] = "an invariant of the contract has it"
+	}
+	var probs contract.Problems
+	for _, r := range cfg.Rules.Rules() {
+		switch {
+		case r.Twin:
+			continue
+		case !rulesCode().MatchString(r.Code):
+			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code of the rule", Got: strconv.Quote(r.Code),
+				Want: "upper case letters, digits and -, such as R001"})
+		case genericCode().MatchString(r.Code):
+			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + ": A and digits are the generic checks'",
+				Hint: "take another letter, such as R001"})
+		case taken[r.Code] != "":
+			probs = append(probs, &contract.Problem{Pos: r.Pos, What: "code " + r.Code + " is taken: " + taken[r.Code], Hint: "a code is never reused"})
+		}
+		taken[r.Code] = "another rule has it"
+	}
+	return probs.Err()
+}
+
+// ruleRun passes users to the user's own rules, a batch at a time.
+type ruleRun struct {
+	*run
+	input *Input
+	batch []*owner
+}
+
+func (r *ruleRun) queue(o *owner, u *inventory.User) {
+	if r.input == nil {
+		r.input = r.newInput()
+	}
+	joined := *o // a copy, so that the rows are freed with the batch
+	joined.holder = new(*o.holder)
+	joined.holder.Join()
+	r.describe(&joined, u)
+	if r.batch = append(r.batch, &joined); len(r.batch) == ruleBatch || len(r.input.Spaces) >= holder.MaxCachedSpaces {
+		r.flush()
+	}
+}
+
+func (r *ruleRun) flush() {
+	if len(r.batch) == 0 {
+		return
+	}
+	found, err := r.cfg.Rules.Judge(r.input)
+	if err != nil {
+		found, r.report.problems = nil, append(r.report.problems, holder.Problems(err)...)
+	}
+	for _, f := range found {
+		if fault := r.addFinding(f); fault != "" {
+			r.report.problems = append(r.report.problems,
+				&contract.Problem{Pos: f.Rule.Pos, What: "rule " + cmp.Or(f.Code, f.Rule.Code) + ": finding: " + fault})
+		}
+	}
+	for _, o := range r.batch {
+		o.holder = nil
+	}
+	r.input, r.batch = nil, nil
+}
+
+// addFinding adds the finding of a rule to the report. If the finding is invalid, it returns the reason instead.
+func (r *ruleRun) addFinding(f RuleFinding) (fault string) {
+	hit := checks.Hit{Code: f.Code, Severity: f.Severity, Cite: f.Rule.Cite, Fix: f.Rule.Hint, Witness: f.Witness, Says: f.Message}
+	switch {
+	case f.Rule.Twin:
+	case f.Principal >= len(r.batch):
+		return fmt.Sprintf("principal, got %d, want the id of one in the input", f.Principal)
+	case f.Principal >= 0:
+		o := r.batch[f.Principal]
+		if fault := locate(o, f, &hit); fault != "" {
+			return o.show(fault)
+		}
+		r.add(o, newFinding(o.holder, hit))
+	case r.Contract == nil || r.Contract.Row[f.Row] == nil:
+		return fmt.Sprintf("row, got %q, want one of the contract", f.Row)
+	default:
+		hit.Subject, hit.Rows = strings.Join(r.Contract.Row[f.Row].Profiles, ", "), []string{f.Row}
+		r.add(noOwner, newFinding(nil, hit))
+	}
+	return ""
+}
+
+// locate sets the hit's grant to the entry that a rule's finding names. The entry must admit the finding's witness.
+func locate(o *owner, f RuleFinding, hit *checks.Hit) (fault string) {
+	if f.Entry == "" {
+		return ""
+	}
+	grants := slices.AppendSeq(slices.Collect(o.holder.Allows(subject.Pub, subject.Sub)), o.holder.Written())
+	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return g.String() != f.Entry }); len(grants) == 0 {
+		return fmt.Sprintf("entry, got %q, want the text of one that principal %d holds", f.Entry, f.Principal)
+	}
+	if grants = slices.DeleteFunc(grants, func(g subject.Grant) bool { return f.Witness != "" && !g.Wide().Matches(f.Witness) }); len(grants) == 0 {
+		return fmt.Sprintf("witness, got %q, want a subject that the entry %q admits", f.Witness, f.Entry)
+	}
+	hit.Grant, hit.Rows, hit.At = grants[0], o.holder.Rows[grants[0]], o.places[grants[0]]
+	if slices.ContainsFunc(grants, func(g subject.Grant) bool { return g.Dir != hit.Grant.Dir }) {
+		hit.Grant.Dir = 0 // both directions have the entry, and the rule does not name one
+	}
+	return ""
+}

@@ -1,0 +1,150 @@
+package audit
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/holder"
+	"github.com/cotalctl/cotalctl/internal/invariants"
+	"github.com/cotalctl/cotalctl/internal/inventory"
+	"github.com/cotalctl/cotalctl/internal/subject"
+)
+
+func (r *ruleRun) newInput() *Input {
+	in := &Input{Schema: InputSchema, Contract: describeContract(r.Contract), Spaces: []*InputSpace{}, Principals: []InputPrincipal{}}
+	for _, v := range contract.APIVerbs() {
+		in.APIVerbs = append(in.APIVerbs, v.API)
+	}
+	if !r.Now.IsZero() {
+		in.Now = r.Now.Unix()
+	}
+	return in
+}
+
+func describeContract(c *holder.Contract) *InputContract {
+	out := &InputContract{Accounts: []string{}, Profiles: []InputProfile{}, Rows: []InputRow{}, Residuals: []InputResidual{}}
+	if c == nil {
+		return out
+	}
+	out.Name, out.Topology, out.Accounts = c.Name, c.Placed.Name, nonNil(c.Placed.Accounts)
+	for _, p := range contract.Sorted(c.Profiles) {
+		out.Profiles = append(out.Profiles, InputProfile{Name: p.Name, Account: c.Placed.Account(p.Name, p.Home), Trust: p.Trust,
+			Lifetime: p.Lifetime.Class, Default: int64(p.Lifetime.Default.Seconds()), Max: int64(p.Lifetime.Max.Seconds()), Cite: p.Cite})
+	}
+	for _, r := range c.Rows {
+		if !r.In(c.Placed.Name) {
+			continue
+		}
+		row := InputRow{ID: r.ID, Profiles: []string{}, Op: string(r.Op.Kind), Verbs: nonNil(r.Op.Verbs), Resource: r.Op.Resource, Class: r.Class,
+			Deny: r.Deny, Cite: r.Cite, Residuals: nonNil(r.Residuals), File: r.Pos.File, Line: r.Pos.Line}
+		for _, name := range contract.SortedKeys(c.Profiles) {
+			if r.Holds(name) {
+				row.Profiles = append(row.Profiles, name)
+			}
+		}
+		out.Rows = append(out.Rows, row)
+	}
+	for _, r := range contract.Sorted(c.Residuals) {
+		out.Residuals = append(out.Residuals, InputResidual{ID: r.ID, Who: r.Who, Can: r.Can, Bound: r.Bound})
+	}
+	return out
+}
+
+func describeSpace(c *holder.Contract, rules *invariants.Rules) *InputSpace {
+	out := &InputSpace{Name: rules.Name, Resources: []InputResource{}, Invariants: []InputInvariant{}}
+	for _, r := range rules.All {
+		out.Invariants = append(out.Invariants, describeRule(r))
+	}
+	for _, s := range rules.Stores.All {
+		res := InputResource{ID: s.ID, Stream: s.Stream, Bucket: s.Bucket, Account: s.Account, Subjects: []string{}, Config: map[string]any{},
+			Protect: nonNil(s.Protect)}
+		maps.Copy(res.Config, s.Config)
+		subjects, err := rules.Patterns(s.Subjects)
+		c.Fail(err)
+		for _, p := range subjects {
+			res.Subjects = append(res.Subjects, string(p))
+		}
+		out.Resources = append(out.Resources, res)
+	}
+	return out
+}
+
+func describeRule(r *invariants.Rule) InputInvariant {
+	inv := InputInvariant{Code: r.Code, Title: r.Title, Kind: r.Kind, Severity: cmp.Or(r.Severity, Error), Cite: r.Cite, Families: []string{},
+		By: nonNil(r.By), Profiles: nonNil(r.Profiles), Tokens: []InputToken{}, Token: r.Token, Pinned: append([]int{}, r.Pinned...),
+		Verbs: nonNil(r.AllVerbs()), Restated: restated(r.Invariant), Queue: r.QueueName, Class: r.Class, Trust: r.Trust}
+	publishes := slices.ContainsFunc(r.Subjects, func(f *invariants.Family) bool { return f.Dir == subject.Pub })
+	for _, f := range r.Subjects {
+		if f.Dir == subject.Pub || !publishes {
+			inv.Families = append(inv.Families, string(f.Pattern))
+		}
+	}
+	for _, at := range slices.Sorted(maps.Keys(r.Tokens)) {
+		inv.Tokens = append(inv.Tokens, InputToken{at, r.Tokens[at]})
+	}
+	return inv
+}
+
+// describe adds a user to the input, with the spaces that it is judged in.
+func (r *ruleRun) describe(o *owner, u *inventory.User) {
+	h := o.holder
+	p := InputPrincipal{shown: o.Server.Hide, ID: len(r.batch), Name: o.Name, File: o.At.File, Profile: o.profile, Trust: h.Trust(),
+		Spaces: []InputMember{}, Unnamed: h.Fresh(), Pub: describeDirection(h, subject.Pub), Sub: describeDirection(h, subject.Sub)}
+	if nonce := h.Nonce(); nonce != "" {
+		p.Inbox = holder.OwnInbox + nonce
+	}
+	switch {
+	case u.JWT != nil:
+		p.Token = &InputClaims{Issued: u.JWT.IssuedAt, Expires: u.JWT.Expires, ConnTypes: nonNil(u.Types), Responses: h.Responses, Scoped: h.Unknown}
+	case u.Set != nil:
+		p.Account = u.Set.Account
+	default:
+		p.File = u.Server.At.File
+	}
+	for _, space := range h.Spaces {
+		if rules := r.rulesOf(space); !h.Unknown {
+			p.Spaces = append(p.Spaces, InputMember{space, rules.Identity(h)})
+			r.input.addSpace(space, func() *InputSpace { return describeSpace(r.Contract, rules) })
+		}
+	}
+	r.input.Principals = append(r.input.Principals, p)
+}
+
+func describeDirection(h *holder.Holder, dir subject.Dir) InputDirection {
+	out := InputDirection{h.List(dir).Open(), []InputEntry{}, []InputEntry{}}
+	for g := range h.Written() {
+		if e := (InputEntry{string(g.Pattern), g.Queue, g.String(), nonNil(h.Rows[g])}); g.Dir == dir && g.Deny {
+			out.Deny = append(out.Deny, e)
+		} else if g.Dir == dir {
+			out.Allow = append(out.Allow, e)
+		}
+	}
+	return out
+}
+
+// restated reports whether the input document has all keys of an invariant.
+func restated(inv *contract.Invariant) bool {
+	if inv.Exception != "" || len(inv.Why) > 0 {
+		return false
+	}
+	switch inv.Kind {
+	case KindIdentityToken, KindPinnedToken:
+		return inv.Direction == "" || inv.Direction == contract.DirPublish
+	case KindNever:
+		return inv.Direction == "" || inv.Direction == contract.DirBoth
+	case KindLifetime:
+		return inv.Max == 0
+	}
+	return true
+}
+
+// addSpace keeps the spaces distinct and sorted.
+func (in *Input) addSpace(name string, describe func() *InputSpace) {
+	at, known := slices.BinarySearchFunc(in.Spaces, name, func(s *InputSpace, name string) int { return strings.Compare(s.Name, name) })
+	if !known {
+		in.Spaces = slices.Insert(in.Spaces, at, describe())
+	}
+}
