@@ -1,13 +1,11 @@
 package space
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -63,34 +61,6 @@ func (s *Space) Issue(profile string, in compile.Input) (*mint.Credential, error
 	}
 	cred, _, err := s.env.IssueIn(s.dir, s.name, s.topology.Account(p.Name, p.Home), issue.Order{Contract: s.contract, Topology: s.topology, Profile: p, Input: in})
 	return cred, err
-}
-
-// MintSystem mints every profile of the contract that stands in the system account. It is called when a directory is made, and
-// when its system account is rotated: afterwards that key is gone.
-func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space string) func(trust.SystemIssuer) (map[string][]byte, error) {
-	return func(sys trust.SystemIssuer) (map[string][]byte, error) {
-		issuer, err := issue.IssuerFrom(sys.Key, sys.Account)
-		if err != nil {
-			return nil, err
-		}
-		out := map[string][]byte{}
-		for _, p := range contract.Sorted(c.Profiles) {
-			if !mintedWithDirectory(c, t, p) {
-				continue
-			}
-			in := compile.Input{Values: map[string]any{compile.SpaceParam: space}}
-			cred, err := e.Minter().Issue(issue.Order{Contract: c, Topology: t, Profile: p, Input: in}, issuer)
-			if err != nil {
-				return nil, fmt.Errorf("profile %s: %w", p.Name, err)
-			}
-			text, err := cred.Creds()
-			if err != nil {
-				return nil, err
-			}
-			out[p.Name] = text
-		}
-		return out, nil
-	}
 }
 
 // Minter has the clock and the randomness of the environment.

@@ -2,6 +2,8 @@ package space
 
 import (
 	"cmp"
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nats-io/nats.go"
@@ -12,8 +14,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-type systemMinter = func(trust.SystemIssuer) (map[string][]byte, error)
-
 // RotateSystem replaces the signing key of the system account and every system credential.
 func (s *Space) RotateSystem() (*Change, error) {
 	if s.unproven != nil {
@@ -22,29 +22,62 @@ func (s *Space) RotateSystem() (*Change, error) {
 	if err := s.duty(contract.RolePushClaims); err != nil {
 		return nil, err
 	}
-	mintAll := s.env.MintSystem(s.contract, s.topology, s.name)
-	plan, err := s.systemPlan()
-	if err != nil {
-		return nil, err
-	}
-	return s.newChange(plan, func() error { return s.rotateSystem(mintAll) }), nil
-}
-
-// systemPlan names what changes: nothing can be left as it is.
-func (s *Space) systemPlan() (*provision.Plan, error) {
-	begun, err := s.dir.SystemNext()
-	if err != nil {
-		return nil, err
-	}
 	old, err := s.dir.ListCreds("")
 	if err != nil {
 		return nil, err
 	}
-	next := map[string]bool{}
-	for _, p := range contract.Sorted(s.contract.Profiles) {
-		if mintedWithDirectory(s.contract, s.topology, p) {
-			next[p.Name] = true
+	next, err := s.nextSystemProfiles(old)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := s.systemPlan(old, next)
+	if err != nil {
+		return nil, err
+	}
+	return s.newChange(plan, func() error { return s.rotateSystem(s.env.mintSystem(next)) }), nil
+}
+
+// nextSystemProfiles returns the profiles that a rotation mints: all of this space's contract, and each old credential that only the
+// contract of another space declares. All spaces share creds/, and the other space's plane would stop without its credentials.
+func (s *Space) nextSystemProfiles(old []string) (map[string]issue.Order, error) {
+	next := systemProfiles(s.contract, s.topology, s.name)
+	missing := func(name string) bool { return next[name].Profile == nil }
+	spaces, err := s.dir.Spaces()
+	for _, other := range spaces {
+		if other == s.name || !slices.ContainsFunc(old, missing) {
+			continue
 		}
+		theirs, err := systemProfilesOf(s.req.Dir, other)
+		if err != nil { // a broken contract must not block the replacement of a leaked key
+			reason, _, _ := strings.Cut(err.Error(), "\n")
+			fmt.Fprintf(s.env.Notes, "cotalctl: warning: the system credentials of space %s are not renewed: %s\n", other, reason)
+		}
+		for name, p := range theirs {
+			if missing(name) && slices.Contains(old, name) {
+				next[name] = p
+			}
+		}
+	}
+	return next, err
+}
+
+func systemProfilesOf(dir, space string) (map[string]issue.Order, error) {
+	rec, err := Recorded(dir, space)
+	if err != nil || rec.Contract == "" {
+		return nil, err
+	}
+	c, t, err := Choice{}.Load(rec)
+	if err != nil {
+		return nil, err
+	}
+	return systemProfiles(c, t, space), nil
+}
+
+// systemPlan names what changes: nothing can be left as it is.
+func (s *Space) systemPlan(old []string, next map[string]issue.Order) (*provision.Plan, error) {
+	begun, err := s.dir.SystemNext()
+	if err != nil {
+		return nil, err
 	}
 	key := provision.Action{Kind: provision.KindKey, Name: "system signing key", Account: contract.SystemAccount, Action: provision.Create,
 		Diff: []string{strings.Join(s.dir.SystemSigners(), ", ") + " → a new one, whose seed is dropped"}}
@@ -55,14 +88,15 @@ func (s *Space) systemPlan() (*provision.Plan, error) {
 		Diff: []string{"signing_keys: the new key only; users of the old one are disconnected"}}}
 	for _, name := range old {
 		act := provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Update}
-		if !next[name] {
+		if next[name].Profile == nil {
 			act.Action, act.Diff = provision.Delete, []string{"contract " + s.contract.Name + " has no such profile in the system account"}
 		}
-		delete(next, name)
 		actions = append(actions, act)
 	}
 	for _, name := range contract.SortedKeys(next) {
-		actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
+		if !slices.Contains(old, name) {
+			actions = append(actions, provision.Action{Kind: provision.KindCredential, Name: name, Account: contract.SystemAccount, Action: provision.Create})
+		}
 	}
 	for _, role := range contract.SortedKeys(trust.ScopesByRole(s.dir.SystemClaims(), "")) {
 		actions = append(actions, systemKeyAction(role, provision.Delete, "its users are disconnected: apply the policy and mint them again"))

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
+	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/source"
@@ -76,4 +78,42 @@ func whoPublishes(d *trust.Dir, subjects []string) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+type systemMinter = func(trust.SystemIssuer) (map[string][]byte, error)
+
+// systemProfiles returns an order for each credential that a contract has in creds/, by profile name.
+func systemProfiles(c *contract.Contract, t *contract.Topology, space string) map[string]issue.Order {
+	out := map[string]issue.Order{}
+	for _, p := range c.Profiles {
+		if mintedWithDirectory(c, t, p) {
+			out[p.Name] = issue.Order{Contract: c, Topology: t, Profile: p, Input: compile.Input{Values: map[string]any{compile.SpaceParam: space}}}
+		}
+	}
+	return out
+}
+
+// MintSystem returns the callback that mints the files of creds/ for a new directory. The seed of their signing key is then discarded.
+func (e *Env) MintSystem(c *contract.Contract, t *contract.Topology, space string) systemMinter {
+	return e.mintSystem(systemProfiles(c, t, space))
+}
+
+func (e *Env) mintSystem(orders map[string]issue.Order) systemMinter {
+	return func(sys trust.SystemIssuer) (map[string][]byte, error) {
+		issuer, err := issue.IssuerFrom(sys.Key, sys.Account)
+		if err != nil {
+			return nil, err
+		}
+		out := map[string][]byte{}
+		for _, name := range contract.SortedKeys(orders) {
+			cred, err := e.Minter().Issue(orders[name], issuer)
+			if err != nil {
+				return nil, fmt.Errorf("profile %s: %w", name, err)
+			}
+			if out[name], err = cred.Creds(); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
 }
