@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
@@ -40,11 +41,15 @@ func listing(t *testing.T, dir string) string {
 	return out.String()
 }
 
-func spaceLog(t *testing.T, d *trust.Dir, space string) []trust.LogEntry {
+func spaceLog(t *testing.T, d *trust.Dir, space string) (entries []trust.LogEntry) {
 	t.Helper()
-	entries, broken, err := d.Log(space)
-	if err != nil || broken > 0 {
-		t.Fatalf("log of %s: %d broken lines, %v", space, broken, err)
+	text, _ := os.ReadFile(filepath.Join(d.Path(), "spaces", space, "log.jsonl")) // no file: no entries
+	for line := range strings.Lines(string(text)) {
+		var e trust.LogEntry
+		if err := json.Unmarshal([]byte(line), &e); err != nil {
+			t.Fatalf("log of %s: %v", space, err)
+		}
+		entries = append(entries, e)
 	}
 	return entries
 }

@@ -39,7 +39,7 @@ func TestStockServerHoldsDirectory(t *testing.T) {
 	for _, tidy := range []bool{false, true} { // kill -9, then SIGTERM
 		s := natstest.StartStock(t, config)
 		found(t, d, s)
-		_, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Silent: true})
+		_, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1}})
 		var running *embedded.RunningError
 		if !errors.As(err, &running) || running.Running.URL != s.URL() {
 			t.Errorf("embedded: got %v, want the server at %s", err, s.URL())

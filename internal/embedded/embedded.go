@@ -23,11 +23,7 @@ type Options struct {
 	Config trust.ServerOptions // port -1: any free port
 	// Announce records the broker in the directory, so that other commands connect to it while it runs.
 	Announce bool
-	// Silent opens no listener: only connections from inside the process reach the broker. It cannot be announced.
-	Silent bool
-	// Wait is how long to wait for another process to leave the stores.
-	Wait   time.Duration
-	Logger server.Logger // nil: nothing is logged
+	Logger   server.Logger // nil: nothing is logged
 	// Stopping hears that Shutdown begins, and how many consumers there are to close. It may be nil.
 	Stopping func(consumers int)
 }
@@ -62,10 +58,7 @@ type Server struct {
 // Start runs the broker of a directory until Shutdown. It returns once clients can connect. ctx bounds the start only. A
 // broker that is announced elsewhere is a *RunningError; stores that another process holds are trust.ErrLocked.
 func Start(ctx context.Context, o Options) (*Server, error) {
-	if o.Announce && o.Silent {
-		return nil, errors.New("broker, got announce and silent, want one: without a listener there is no URL")
-	}
-	lock, running, err := o.Dir.AcquireBroker(ctx, o.Wait)
+	lock, running, err := o.Dir.AcquireBroker(ctx, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -94,7 +87,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		}
 		return fmt.Errorf("server configuration: %w", err)
 	}
-	opts.NoSigs, opts.DontListen = true, o.Silent
+	opts.NoSigs = true
 	opts.PidFile, opts.PortsFileDir = "", "" // they say that a server without the lock runs
 	if s.srv, err = server.NewServer(opts); err != nil {
 		opts.AccountResolver.Close()
@@ -155,9 +148,6 @@ func (s *Server) ClientURL() string {
 	}
 	return localURL("nats", addr.IP.String(), addr.Port)
 }
-
-// InProcessConn makes a client connection without a socket; it lets a Server serve as nats.InProcessServer's argument.
-func (s *Server) InProcessConn() (net.Conn, error) { return s.srv.InProcessConn() }
 
 // Shutdown closes connections and stores, waits until that is done, and leaves the directory to others. Later calls return
 // what the first did.

@@ -23,9 +23,6 @@ func TestStartServesAndKeeps(t *testing.T) {
 	if n := store(t, connect(t, s.ClientURL(), me)); n != 1 {
 		t.Errorf("%d messages, want 1", n)
 	}
-	if n := store(t, connect(t, "", me, nats.InProcessServer(s))); n != 2 {
-		t.Errorf("in process: %d messages, want 2", n)
-	}
 	if _, err := nats.Connect(s.ClientURL()); !errors.Is(err, nats.ErrAuthorization) {
 		t.Errorf("without credentials: got %v, want %v", err, nats.ErrAuthorization)
 	}
@@ -35,12 +32,9 @@ func TestStartServesAndKeeps(t *testing.T) {
 	if err := errors.Join(s.Shutdown(), s.Shutdown()); err != nil {
 		t.Fatal(err)
 	}
-	again := start(t, embedded.Options{Dir: d, Silent: true})
-	if n := store(t, connect(t, "", me, nats.InProcessServer(again))); n != 3 {
-		t.Errorf("after a restart: %d messages, want 3", n)
-	}
-	if url := again.ClientURL(); url != "" {
-		t.Errorf("silent broker listens at %s", url)
+	again := start(t, embedded.Options{Dir: d})
+	if n := store(t, connect(t, again.ClientURL(), me)); n != 2 {
+		t.Errorf("after a restart: %d messages, want 2", n)
 	}
 }
 
@@ -91,9 +85,6 @@ func TestFailedStart(t *testing.T) {
 	}
 	if _, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1}}); err == nil {
 		t.Error("a broker without stores started")
-	}
-	if _, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Announce: true, Silent: true}); err == nil {
-		t.Error("a silent broker was announced")
 	}
 	if err := os.Remove(filepath.Join(d.Path(), "jetstream")); err != nil {
 		t.Fatal(err)

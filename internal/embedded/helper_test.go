@@ -95,9 +95,7 @@ func user(t *testing.T, d *trust.Dir, space string) nats.Option {
 
 func start(t *testing.T, o embedded.Options) *embedded.Server {
 	t.Helper()
-	if !o.Silent {
-		o.Config.Port = -1
-	}
+	o.Config.Port = -1
 	s, err := embedded.Start(bounded(t), o)
 	if err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/retry"
 	"github.com/cotalctl/cotalctl/internal/show"
 	"github.com/cotalctl/cotalctl/internal/space"
 )
@@ -195,38 +196,24 @@ func (m *Move) note(format string, args ...any) {
 	fmt.Fprintf(m.env.Notes, "cotalctl: "+format+"\n", args...)
 }
 
-// poll is the pause between two looks at what the move waits for.
-const poll = 50 * time.Millisecond
-
 // await repeats try until it succeeds, and returns its last error when the time is over.
 func (m *Move) await(wait time.Duration, try func() error) error {
-	const quiet = 2 * time.Second
-	for began, said := time.Now(), false; ; {
+	const quiet, maxPause = 2 * time.Second, 100 * time.Millisecond
+	began, noted := time.Now(), false
+	return retry.For(m.env.Context, wait, maxPause, func() (bool, error) {
 		err := try()
-		if err == nil || time.Since(began) >= wait {
-			return err
+		if waited := time.Since(began); err != nil && !noted && waited > quiet && waited < wait {
+			m.note("waiting up to %s: %s", wait, err)
+			noted = true
 		}
-		pause := poll
-		if time.Since(began) > quiet {
-			if pause = 5 * poll; !said {
-				m.note("waiting up to %s: %s", wait, err)
-			}
-			said = true
-		}
-		select {
-		case <-m.env.Context.Done():
-			return m.env.Context.Err()
-		case <-time.After(pause):
-		}
-	}
+		return true, err
+	})
 }
 
 // on works on the space at one of the two brokers. Only one directory is locked at a time, so opposite moves do not block each other.
 func (m *Move) on(req space.Request, work func(*space.Space) error) error {
-	servers := 0
-	if req.Fit != nil {
-		servers, req.Fit = req.Fit.Servers, nil
-	}
+	servers := req.StatedServers()
+	req.Fit = nil
 	s, err := space.OpenRunning(m.env, req, servers)
 	if err != nil {
 		return err

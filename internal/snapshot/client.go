@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/retry"
 )
 
 // The subjects that a client works with.
@@ -35,6 +37,9 @@ func Deleting() []string { return append(Reading(), "$JS.API.STREAM.DELETE.*") }
 func Restoring() []string {
 	return append(Deleting(), "$JS.API.STREAM.RESTORE.*", "$JS.API.STREAM.CREATE.*", "$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*", Chunks)
 }
+
+// maxPause is the longest pause between two attempts at a request.
+const maxPause = 500 * time.Millisecond
 
 // Client works on the streams of one account. It is safe for concurrent use.
 type Client struct {
@@ -92,7 +97,7 @@ func (c *Client) request(ctx context.Context, api string, body, into any, wait t
 			return err
 		}
 	}
-	return retry(ctx, c.Timeout, func() (bool, error) {
+	return retry.For(ctx, c.Timeout, maxPause, func() (bool, error) {
 		answer, err := c.send(ctx, "$JS.API."+api, data, wait)
 		if err == nil {
 			err = decode(answer, into)
@@ -100,22 +105,6 @@ func (c *Client) request(ctx context.Context, api string, body, into any, wait t
 		var refusal *apiError
 		return errors.Is(err, nats.ErrNoResponders) || errors.As(err, &refusal) && refusal.Status == 503, err
 	})
-}
-
-// retry calls try until it succeeds or says that waiting does not help. After the time it returns the last error.
-func retry(ctx context.Context, most time.Duration, try func() (again bool, err error)) error {
-	deadline := time.Now().Add(most)
-	for pause := 10 * time.Millisecond; ; pause = min(2*pause, 500*time.Millisecond) {
-		again, err := try()
-		if err == nil || !again || time.Now().After(deadline) {
-			return err
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(pause):
-		}
-	}
 }
 
 // Names lists the streams and buckets of the account, sorted.

@@ -12,6 +12,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/retry"
 )
 
 // Restore makes a stream from its snapshot, and returns once every replica holds what was taken. A restore that fails may leave a part
@@ -33,7 +35,7 @@ func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rew
 
 // prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
 func (c *Client) prove(ctx context.Context, s Stream) error {
-	return retry(ctx, c.patience(s), func() (bool, error) {
+	return retry.For(ctx, c.patience(s), maxPause, func() (bool, error) {
 		got, err := c.Inspect(ctx, s.Name)
 		switch {
 		case err != nil:
@@ -66,7 +68,7 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 		return err
 	}
 	return inChunks(snapshot, s, int(c.Conn.MaxPayload()), func(chunk []byte) error {
-		return retry(ctx, c.Timeout, func() (bool, error) {
+		return retry.For(ctx, c.Timeout, maxPause, func() (bool, error) {
 			if err := c.Conn.PublishRequest(begun.Subject, answers.Subject, chunk); err != nil {
 				return false, err
 			}
@@ -141,7 +143,7 @@ func inChunks(snapshot io.Reader, s Stream, maxPayload int, send func([]byte) er
 func (c *Client) complete(ctx context.Context, s Stream) (rewound []string, err error) {
 	var got Stream
 	count := -1
-	_ = retry(ctx, c.patience(s), func() (bool, error) { // a cluster takes up those of the snapshot one by one
+	_ = retry.For(ctx, c.patience(s), maxPause, func() (bool, error) { // a cluster takes up those of the snapshot one by one
 		before := count
 		got, err = c.Inspect(ctx, s.Name)
 		if count = len(got.Durables); err != nil || count >= len(s.Durables) || count == before {
@@ -200,7 +202,7 @@ func (c *Client) Settle(ctx context.Context, cutOff []string) {
 	if c.Conn.ConnectedClusterName() == "" {
 		return
 	}
-	_ = retry(ctx, stallTime, func() (bool, error) {
+	_ = retry.For(ctx, stallTime, maxPause, func() (bool, error) {
 		names, err := c.Names(ctx)
 		if err == nil && slices.ContainsFunc(cutOff, func(name string) bool { return slices.Contains(names, name) }) {
 			return true, errSilent

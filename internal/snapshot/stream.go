@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/cotalctl/cotalctl/internal/retry"
 )
 
 // Stream is a stream or bucket at one time. Configurations are kept as the server wrote them, with what this release does not know.
@@ -133,7 +135,7 @@ func (c *Client) Inspect(ctx context.Context, name string) (Stream, error) {
 	if err != nil {
 		return s, err
 	}
-	err = retry(ctx, c.Timeout, func() (again bool, err error) {
+	err = retry.For(ctx, c.Timeout, maxPause, func() (again bool, err error) {
 		s.Durables, err = c.durables(ctx, name)
 		return errors.Is(err, errSilent), err
 	})

@@ -115,7 +115,7 @@ func (s *Space) inspect(acc *accountState) error {
 			return err
 		}
 	}
-	plan, err := s.dir.PlanMerge(acc.spec)
+	plan, err := s.dir.PlanAccount(acc.spec)
 	if err := errors.Join(err, s.shareErr); err != nil {
 		return err
 	}
@@ -231,4 +231,36 @@ func (s *Space) accountUpdates() []provision.Action {
 		out = append(out, a)
 	}
 	return out
+}
+
+// account reads an account of the topology once for all users of a revocation.
+func (s *Space) account(name string) (*trust.Account, error) {
+	return s.read.get(name, func() (*trust.Account, error) {
+		return s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
+	})
+}
+
+// ensureAccounts writes the JWT of each inspected account, and reports whether any changed. It makes two passes, because an import
+// needs a token from the exporting account, which the first pass may only just create or give a new key.
+func (s *Space) ensureAccounts() (changed bool, err error) {
+	for range 2 {
+		for _, acc := range s.accounts {
+			change, err := s.ensureAccount(acc.spec)
+			if err != nil {
+				return false, err
+			}
+			changed = changed || change != trust.None
+		}
+	}
+	return changed, nil
+}
+
+// freshAccounts names the accounts that no server knows yet.
+func (s *Space) freshAccounts() (names []string) {
+	for _, acc := range s.accounts {
+		if acc.fresh {
+			names = append(names, acc.name)
+		}
+	}
+	return names
 }

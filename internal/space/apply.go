@@ -160,12 +160,7 @@ func (r *Rollout) planStores() (err error) {
 			return err
 		}
 	}
-	var fresh []string
-	for _, acc := range s.accounts {
-		if acc.fresh {
-			fresh = append(fresh, acc.name)
-		}
-	}
+	fresh := s.freshAccounts()
 	if err = r.stores.Compare(s.env.Context, fresh); err == nil && !r.stores.Exist() {
 		s.info.Replicas = sp.Replicas
 	}
@@ -191,12 +186,11 @@ func (r *Rollout) planRecord() error {
 // policy is replaced, and a key is on record, where mint finds it, only after its account and seed are written.
 func (r *Rollout) Apply() error {
 	s := r.s
-	log := func() error { return s.fitness.record("") }
 	begin := func() error { return r.state.Begin(r.req) }
 	policy := func() error { return r.state.Record(r.req) }
 	stores := func() error { return r.stores.Apply(s.env.Context) }
 	system := func() error { return s.applySystem(r.system) }
-	err := target.InTurn(r.planner.PrepareOut, log, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
+	err := target.InTurn(r.planner.PrepareOut, s.fitness.record, begin, r.writeRoster, r.writeAccounts, r.writeKeys, policy, s.writeRecord,
 		s.writeConfig, s.recordServers, r.push, r.issueUsers, system, stores)
 	r.plan.Applied = err == nil
 	return err
@@ -211,12 +205,8 @@ func (r *Rollout) writeAccounts() error {
 	if err := s.dir.RecordRevoked(s.name, users, nil, s.env.Now()); err != nil {
 		return err
 	}
-	for range 2 { // the second pass adds the imports from accounts that the first one made
-		for _, acc := range s.accounts {
-			if _, err := s.ensureAccount(acc.spec); err != nil {
-				return err
-			}
-		}
+	if _, err := s.ensureAccounts(); err != nil {
+		return err
 	}
 	if s.known {
 		return nil

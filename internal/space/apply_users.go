@@ -45,7 +45,7 @@ func (r *Rollout) readAccounts() error {
 	p.Issued = slices.DeleteFunc(slices.Clone(records), func(i trust.Issued) bool { return !s.signedBySystemKey(i) })
 	p.System = s.dir.SystemAccount()
 	for _, name := range s.topology.Accounts {
-		acc, err := s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
+		acc, err := s.account(name)
 		if errors.Is(err, trust.ErrNotFound) {
 			continue
 		} else if err != nil {

@@ -82,7 +82,7 @@ func (r *calloutRollout) planKeys() (err error) {
 		return err
 	}
 	for _, name := range r.topology.Accounts {
-		a, err := r.dir.Account(r.name, trust.AccountID(r.topology.Accounts, name))
+		a, err := r.account(name)
 		if err != nil {
 			return err
 		}

@@ -125,7 +125,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 	if plan.Pending() == 0 || s.logged {
 		return nil
 	}
-	err := s.fitness.record("")
+	err := s.fitness.record()
 	s.logged = err == nil
 	return err
 }
@@ -260,11 +260,11 @@ func (f *Fitness) takes(cred *mint.Credential) error {
 }
 
 // record writes the line of the log, before what it is about: what is not in the log is not done.
-func (f *Fitness) record(user string) error {
+func (f *Fitness) record() error {
 	if f == nil {
 		return nil
 	}
-	return f.dialer.dir.AppendLogs(f.dialer.space, f.entries(user), f.dialer.env.Now())
+	return f.dialer.dir.AppendLog(f.dialer.space, f.dialer.env.Now(), f.entries("")...)
 }
 
 func (f *Fitness) entries(user string) []trust.LogEntry {
@@ -273,4 +273,12 @@ func (f *Fitness) entries(user string) []trust.LogEntry {
 	}
 	f.entry.User = user
 	return []trust.LogEntry{f.entry}
+}
+
+// StatedServers returns the number of servers that the user stated, or 0.
+func (r Request) StatedServers() int {
+	if r.Fit == nil {
+		return 0
+	}
+	return r.Fit.Servers
 }

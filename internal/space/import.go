@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/backup"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -42,12 +43,10 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
 	s.req.Away = true // the mark is judged with the note
 	i := &importer{Space: s, want: req, backup: r}
-	for _, step := range []func() error{i.read, i.loadContract, i.setReplicas, i.trustable, s.openDir, i.checkDirectory, i.connect,
-		i.checkAccounts, i.checkServers} {
-		if err := step(); err != nil {
-			s.Close()
-			return nil, nil, err
-		}
+	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.trustable, s.openDir, i.checkDirectory, i.connect,
+		i.checkAccounts, i.checkServers); err != nil {
+		s.Close()
+		return nil, nil, err
 	}
 	plan := i.plan()
 	return s.newChange(plan, func() error {
@@ -164,19 +163,13 @@ func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil
 	}
-	for _, step := range []func() error{i.start, i.checkEmbedded, i.beFit, i.present, i.greet} {
-		if err := step(); err != nil {
-			return err
-		}
+	if err := target.InTurn(i.start, i.checkEmbedded, i.beFit, i.present, i.greet); err != nil {
+		return err
 	}
 	if len(i.servers) > 0 {
 		return nil
 	}
-	stated := 0
-	if i.req.Fit != nil {
-		stated = i.req.Fit.Servers
-	}
-	if err := i.everyServer(stated); err != nil {
+	if err := i.everyServer(i.req.StatedServers()); err != nil {
 		return err
 	}
 	return i.unproven

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/snapshot"
@@ -25,12 +26,7 @@ func (i *importer) apply() error {
 	if !i.want.StayShut {
 		steps = append(steps, i.Reopen)
 	}
-	for _, step := range steps {
-		if err := step(); err != nil {
-			return err
-		}
-	}
-	return nil
+	return target.InTurn(steps...)
 }
 
 func (i *importer) reach(stage int) error {
@@ -205,10 +201,7 @@ func GiveUpImport(env *Env, req Request) error {
 	if rec, err := Recorded(req.Dir, req.Name); err != nil || rec.Away == "" {
 		return cmp.Or(err, none)
 	}
-	stated := 0
-	if req.Fit != nil {
-		stated = req.Fit.Servers
-	}
+	stated := req.StatedServers()
 	req.Away, req.Unread, req.Fit = true, true, nil
 	s, err := OpenTrust(env, req, stated)
 	if err != nil {

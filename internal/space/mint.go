@@ -91,7 +91,7 @@ func Mint(env *Env, r MintRequest) (*Minted, error) {
 }
 
 func openMinting(env *Env, dir, space string) (m *minting, err error) {
-	m = &minting{env: env}
+	m = &minting{MintRequest: MintRequest{Dir: dir}, env: env}
 	if m.dir, m.record, err = OpenRecorded(dir, space); err != nil {
 		return nil, err
 	}
@@ -129,10 +129,15 @@ func (m minting) mint(r MintRequest) (_ *Minted, err error) {
 	if err := m.keepIdentity(); err != nil {
 		return nil, err
 	}
-	if r.Scoped != "" {
+	return m.sign()
+}
+
+// sign chooses the key: the scoped key that the request names, the key of a policy's profile, or the account's signing key.
+func (m *minting) sign() (*Minted, error) {
+	switch {
+	case m.Scoped != "":
 		return m.scoped()
-	}
-	if m.contract.Policy && !m.profile.Builtin {
+	case m.contract.Policy && !m.profile.Builtin:
 		return m.ofPolicy()
 	}
 	return m.plain()
@@ -301,8 +306,8 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	for _, one := range all {
 		logged, records = append(logged, one.logged...), append(records, one.record)
 	}
-	if err := m.dir.AppendLogs(m.record.Space, logged, m.env.Now()); err != nil {
+	if err := m.dir.AppendLog(m.record.Space, m.env.Now(), logged...); err != nil {
 		return err
 	}
-	return m.dir.RecordAllIssued(m.record.Space, records, m.env.Now())
+	return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
 }

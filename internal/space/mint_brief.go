@@ -17,18 +17,14 @@ const briefLifetime = 5 * time.Minute
 type BriefMinter struct{ base minting }
 
 // NewBriefMinter opens a space of a directory; name "" is its only one.
-func NewBriefMinter(env *Env, dir, name string) (_ *BriefMinter, err error) {
+func NewBriefMinter(env *Env, dir, name string) (*BriefMinter, error) {
 	quiet := *env
 	quiet.Notes = io.Discard // notes are about credentials that are handed out
-	m := minting{MintRequest: MintRequest{Dir: dir}, env: &quiet}
-	if m.dir, m.record, err = OpenRecorded(dir, name); err != nil {
+	m, err := openMinting(&quiet, dir, name)
+	if err != nil {
 		return nil, err
 	}
-	if err := m.record.Here(); err != nil {
-		return nil, err
-	}
-	m.contract, m.topology, err = Choice{}.Load(m.record)
-	return &BriefMinter{m}, err
+	return &BriefMinter{*m}, nil
 }
 
 // Servers returns the URL of the broker that runs on the directory, else those of its recorded servers. WebSocket URLs are left out.
@@ -48,11 +44,7 @@ func (b *BriefMinter) Mint(profile, account string, in compile.Input, seed []byt
 	in.Values = maps.Clone(in.Values)
 	gate := m.contract.Broker.MostGate() // samples are larger than the profile's real users
 	m.Account, m.given, m.briefSeed, m.Gate, m.TTL = account, &in, seed, &gate, min(briefLifetime, m.profile.Lifetime.Default)
-	sign := m.plain
-	if m.contract.Policy && !m.profile.Builtin {
-		sign = m.ofPolicy
-	}
-	minted, err := sign()
+	minted, err := m.sign()
 	if err != nil {
 		return nil, err
 	}

@@ -1,9 +1,9 @@
 package space
 
 import (
-	"errors"
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
@@ -31,11 +31,10 @@ func checkRunning(env *Env, req Request) error {
 	if err != nil {
 		return err
 	}
-	lock, _, err := d.AcquireBroker(env.Context, 0)
-	if lock == nil {
+	if running, err := d.RunningBroker(env.Context); running != nil || err != nil {
 		return err
 	}
-	return errors.Join(exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers"), lock.Release())
+	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
 }
 
 // Servers are the names of the servers that were counted, by their ids.
@@ -66,10 +65,8 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 		i.note.Before = &rec.SpaceInfo // its streams hold the reservations
 	}
 	accounts := func() error { _, err := i.compareAccounts(); return err }
-	for _, step := range []func() error{i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers} {
-		if err := step(); err != nil {
-			return nil, err
-		}
+	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {
+		return nil, err
 	}
 	return there.Servers(), nil
 }

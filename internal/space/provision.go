@@ -3,6 +3,7 @@ package space
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -29,12 +30,7 @@ func (s *Space) Provision() (*Change, error) {
 	if err := s.catchUp(); err != nil {
 		return nil, err
 	}
-	var fresh []string
-	for _, acc := range s.accounts {
-		if acc.fresh {
-			fresh = append(fresh, acc.name)
-		}
-	}
+	fresh := s.freshAccounts()
 	if s.known {
 		if err := s.restoreMemory(fresh...); err != nil {
 			return nil, err
@@ -65,16 +61,9 @@ func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 	if err := s.begin(plan); err != nil {
 		return err
 	}
-	changed := false
-	for range 2 { // the second pass adds the imports from accounts that the first one made
-		for i := range s.accounts {
-			acc := &s.accounts[i]
-			change, err := s.ensureAccount(acc.spec)
-			if err != nil {
-				return err
-			}
-			changed = changed || change != trust.None || acc.stale || acc.fresh
-		}
+	changed, err := s.ensureAccounts()
+	if err != nil {
+		return err
 	}
 	if !s.known { // the records of credentials are complete only if they begin before the first one
 		if err := s.dir.BeginIssued(s.name); err != nil {
@@ -94,7 +83,7 @@ func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 			return err
 		}
 	}
-	if changed {
+	if changed || slices.ContainsFunc(s.accounts, func(acc accountState) bool { return acc.stale || acc.fresh }) {
 		if err := s.push(); err != nil {
 			return err
 		}

@@ -115,12 +115,8 @@ func (s *Space) pushHere(account, accountJWT string) error {
 
 // settle brings every account of the space to its spec, and every server to that.
 func (s *Space) settle() error {
-	for range 2 { // the second pass has tokens of the keys that the first one left
-		for _, acc := range s.accounts {
-			if _, err := s.ensureAccount(acc.spec); err != nil {
-				return err
-			}
-		}
+	if _, err := s.ensureAccounts(); err != nil {
+		return err
 	}
 	if err := s.writeConfig(); err != nil {
 		return err

@@ -161,6 +161,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 // findTargets resolves each revocation, and returns the users and credentials of all that could be.
 func (s *Space) findTargets(all []*Revocation, accounts []string, records []trust.Issued, roster *trust.Roster, stop bool) (t revokeTarget) {
 	s.read = &memo[string, *trust.Account]{}
+	defer func() { s.read = nil }()
 	named := slices.DeleteFunc(slices.Clone(records), func(i trust.Issued) bool { return i.Name == "" && i.Alias == "" })
 	failed := false
 	for _, r := range all {
@@ -188,13 +189,6 @@ func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
 	for _, r := range all {
 		r.Needed = len(system.actions) > 0 || slices.ContainsFunc(r.target.users, func(user string) bool { return needed[user] })
 	}
-}
-
-// account reads an account of the topology once for all users of a revocation.
-func (s *Space) account(name string) (*trust.Account, error) {
-	return s.read.get(name, func() (*trust.Account, error) {
-		return s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
-	})
 }
 
 // recordRevoked notes until when each revocation is needed, and which listed users apply must no longer renew.
@@ -274,7 +268,7 @@ func (s *Space) revocations(users []string, known []trust.Issued, names []string
 		of[i.User] = append(of[i.User], i)
 	}
 	for _, name := range names {
-		acc, err := s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))
+		acc, err := s.account(name)
 		if err != nil {
 			return nil, err
 		}

@@ -26,10 +26,7 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 	if err := s.lock(); err != nil {
 		return nil, nil, err
 	}
-	lock, running, err := d.AcquireBroker(env.Context, 0)
-	if lock != nil {
-		err = errors.Join(err, lock.Release())
-	}
+	running, err := d.RunningBroker(env.Context)
 	if err == nil && running != nil {
 		err = exit.Refused(fmt.Errorf("a broker runs on %s: %s", show.Path(req.Dir), connect.Redacted(running.URL)),
 			"stop it first: it would go on trusting the old operator, and refuse every account that the new one signs")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
+	"github.com/cotalctl/cotalctl/internal/apply/target"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
@@ -137,12 +138,7 @@ func (s *Space) editScoped(k trust.ScopedKey, made string, seed func() error) (*
 		if err := s.begin(plan); err != nil {
 			return err
 		}
-		for _, step := range steps {
-			if err := step(); err != nil {
-				return err
-			}
-		}
-		return nil
+		return target.InTurn(steps...)
 	}), nil
 }
 

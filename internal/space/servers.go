@@ -71,10 +71,7 @@ func (s *Space) recordServers() error {
 	if len(fresh) == 0 {
 		return nil
 	}
-	lock, running, err := s.dir.AcquireBroker(s.env.Context, 0)
-	if lock != nil {
-		err = errors.Join(err, lock.Release())
-	}
+	running, err := s.dir.RunningBroker(s.env.Context)
 	if running != nil && len(s.told()) < 2 && s.dialer.reached[running.ServerID] != "" {
 		return nil
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/retry"
 	"github.com/cotalctl/cotalctl/internal/snapshot"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
@@ -84,20 +85,18 @@ func (s *Space) shut(accountJWT string, held []string, visitor nkeys.KeyPair) er
 
 // awaitEmpty waits until the servers have closed the connections, which they do after they have taken the JWT.
 func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*trust.Account) error {
-	for deadline := time.Now().Add(s.req.Timeout); len(accounts) > 0; {
-		left, err := provision.Connections(s.env.Context, nc, accounts[0].Public, max(1, len(s.servers)), false)
-		switch {
-		case err != nil:
-			return connect.Explained("connections of account "+accounts[0].Name, err)
-		case len(left) == 0:
-			accounts = accounts[1:]
-		case time.Now().After(deadline):
-			return exit.Failed(fmt.Errorf("account %s is shut, and still has %d connections", accounts[0].Name, len(left)), "run it again")
-		default:
-			time.Sleep(20 * time.Millisecond)
+	return retry.For(s.env.Context, s.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
+		for ; len(accounts) > 0; accounts = accounts[1:] {
+			left, err := provision.Connections(s.env.Context, nc, accounts[0].Public, max(1, len(s.servers)), false)
+			if err != nil {
+				return false, connect.Explained("connections of account "+accounts[0].Name, err)
+			}
+			if len(left) > 0 {
+				return true, exit.Failed(fmt.Errorf("account %s is shut, and still has %d connections", accounts[0].Name, len(left)), "run it again")
+			}
 		}
-	}
-	return nil
+		return false, nil
+	})
 }
 
 // Reopen lets clients in again, ends a proven import and takes the mark Away off. It may be repeated, and refuses an import that is not proven.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -262,9 +263,7 @@ func (s *Space) space() *provision.Space {
 	settings := map[string]string{}
 	for name, value := range s.info.Settings {
 		if choice := s.contract.Settings[name]; choice != nil {
-			for k, v := range choice.Values[value] {
-				settings[k] = v
-			}
+			maps.Copy(settings, choice.Values[value])
 		}
 	}
 	sp := &provision.Space{Contract: Limited(s.contract, s.info.Limits), Topology: s.topology, Name: s.name, Settings: settings,

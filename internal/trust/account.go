@@ -6,6 +6,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -164,4 +165,78 @@ func (d *Dir) SigningKey(space, account string) (nkeys.KeyPair, *Account, error)
 		return nil, nil, fmt.Errorf("signing key of account %s: %w", a.Name, err)
 	}
 	return key, a, nil
+}
+
+// eachAccount calls fn for every account of every space, ordered by space and then by file name.
+func (d *Dir) eachAccount(fn func(space, id string) error) error {
+	spaces, err := d.Spaces()
+	if err != nil {
+		return err
+	}
+	for _, space := range spaces {
+		ids, err := d.AccountIDs(space)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if err := fn(space, id); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Accounts returns every account of every space.
+func (d *Dir) Accounts() ([]*Account, error) {
+	all := []*Account{}
+	err := d.eachAccount(func(space, id string) error {
+		a, err := d.Account(space, id)
+		all = append(all, a)
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// JWTs returns the JWTs of the operator, the system account and all other accounts. The caller must verify them.
+func (d *Dir) JWTs() ([]string, error) {
+	files := []string{operatorFile, systemFile}
+	err := d.eachAccount(func(space, id string) error {
+		files = append(files, accountRel(space, id))
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	out := make([]string, len(files))
+	for i, rel := range files {
+		text, err := d.readFile(rel)
+		if err != nil {
+			return nil, err
+		}
+		out[i] = string(text)
+	}
+	return out, nil
+}
+
+// AccountIDs are the names of a space's accounts; see [AccountID].
+func (d *Dir) AccountIDs(space string) ([]string, error) {
+	files, err := d.list(filepath.Join("spaces", space))
+	if err != nil {
+		return nil, err
+	}
+	var out []string
+	for _, f := range files {
+		name, isAccount := strings.CutPrefix(strings.TrimSuffix(f, jwtSuffix), accountPrefix)
+		switch {
+		case f == accountFile:
+			out = append(out, "")
+		case isAccount && strings.HasSuffix(f, jwtSuffix):
+			out = append(out, name)
+		}
+	}
+	return out, nil
 }

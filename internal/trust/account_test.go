@@ -81,15 +81,15 @@ func TestAccountUpdates(t *testing.T) {
 			c.Exports.Add(&jwt.Export{Name: string(subject), Subject: subject, Type: jwt.Stream, TokenReq: true})
 		}
 	}
-	change, lines, err := d.PlanAccount(s)
+	plan, err := d.PlanAccount(s)
 	wantLines := []string{
 		`exports[stream a.*].name: absent → "a.*"`, `exports[stream a.*].subject: absent → "a.*"`,
 		`exports[stream a.*].token_req: absent → true`, `exports[stream a.*].type: absent → "stream"`,
 		`exports[stream b.>].name: absent → "b.>"`, `exports[stream b.>].subject: absent → "b.>"`,
 		`exports[stream b.>].token_req: absent → true`, `exports[stream b.>].type: absent → "stream"`,
 	}
-	if diff := cmp.Diff(wantLines, lines); err != nil || change != trust.Update || diff != "" {
-		t.Errorf("plan: %s, %v\n%s", change, err, diff)
+	if diff := cmp.Diff(wantLines, plan.Diff); err != nil || plan.Change != trust.Update || diff != "" {
+		t.Errorf("plan: %s, %v\n%s", plan.Change, err, diff)
 	}
 	next, change, err := d.EnsureAccount(s)
 	if err != nil || change != trust.Update {
@@ -102,15 +102,15 @@ func TestAccountUpdates(t *testing.T) {
 	if next.Public != a.Public || next.Signing != a.Signing {
 		t.Error("an update changed keys")
 	}
-	if change, lines, err = d.PlanAccount(s); err != nil || change != trust.None || len(lines) != 0 {
-		t.Errorf("plan after: %s %v, %v; want none", change, lines, err)
+	if plan, err = d.PlanAccount(s); err != nil || plan.Change != trust.None || len(plan.Diff) != 0 {
+		t.Errorf("plan after: %+v, %v; want none", plan, err)
 	}
 	s.Claims = func(c *jwt.AccountClaims) { c.Exports.Add(&jwt.Export{Subject: "a b", Type: jwt.Stream}) }
 	if _, _, err := d.EnsureAccount(s); err == nil {
 		t.Error("invalid claims were signed")
 	}
-	if change, _, err = d.PlanAccount(spec("fresh", "")); err != nil || change != trust.Create {
-		t.Errorf("plan of a new account: %s, %v; want create", change, err)
+	if plan, err = d.PlanAccount(spec("fresh", "")); err != nil || plan.Change != trust.Create {
+		t.Errorf("plan of a new account: %s, %v; want create", plan.Change, err)
 	}
 }
 
@@ -137,7 +137,8 @@ func TestPlanTellsSetsByEntry(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.Claims = claims(plain, "b.>", "c.>")
-	_, lines, err := d.PlanAccount(s)
+	plan, err := d.PlanAccount(s)
+	lines := plan.Diff
 	want := []string{"signing_keys." + plain + ": absent → present", "signing_keys." + scoped + ".template.pub.allow.a.>: present → absent"}
 	slices.Sort(want)
 	slices.Sort(lines)

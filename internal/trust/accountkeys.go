@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"time"
@@ -58,11 +57,7 @@ func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.Key
 		return err
 	}
 	for _, key := range fresh {
-		public, err := key.PublicKey()
-		if err == nil {
-			err = d.keepKey(key, public)
-		}
-		if err != nil {
+		if err := d.KeepSigningKey(key); err != nil {
 			return err
 		}
 	}
@@ -72,26 +67,15 @@ func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.Key
 // pendingKeys are the noted keys of a killed run whose seeds were kept; the others are "".
 func (d *Dir) pendingKeys(s AccountSpec) (accountKeys, error) {
 	var noted accountKeys
-	text, err := d.readFile(pendingRel(s))
-	if errors.Is(err, ErrNotFound) {
-		return noted, nil
-	}
-	if err != nil {
+	if there, err := d.readNote(pendingRel(s), &noted); !there {
 		return noted, err
 	}
-	if err := json.Unmarshal(text, &noted); err != nil {
-		return noted, fmt.Errorf("%s: %w", d.join(pendingRel(s)), err)
-	}
 	for _, public := range []*string{&noted.Identity, &noted.Signing} {
-		key, err := d.key(*public)
-		if errors.Is(err, ErrNotFound) {
-			*public = ""
-			continue
-		}
-		if err != nil {
+		if kept, err := d.HasSeed(*public); err != nil {
 			return noted, err
+		} else if !kept {
+			*public = ""
 		}
-		key.Wipe()
 	}
 	return noted, nil
 }

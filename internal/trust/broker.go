@@ -155,3 +155,12 @@ func hello(ctx context.Context, address string) (greeting.Info, error) {
 	defer cancel()
 	return greeting.Way{}.Ask(ctx, address)
 }
+
+// RunningBroker returns the broker that runs on the directory, or nil if none does. It fails like [Dir.AcquireBroker], and keeps no lock.
+func (d *Dir) RunningBroker(ctx context.Context) (*Running, error) {
+	lock, running, err := d.tryBroker(ctx)
+	if lock != nil {
+		err = lock.Release()
+	}
+	return running, err
+}

@@ -1,6 +1,7 @@
 package trust
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -10,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
@@ -183,22 +183,16 @@ func (d *Dir) writeTree(rel string, files map[string][]byte) error {
 	if !d.held.Load() {
 		return ErrNotLocked
 	}
-	const atOnce = 16
-	names, errs := slices.Sorted(maps.Keys(files)), make([]error, atOnce)
-	var wait sync.WaitGroup
-	for worker := range atOnce {
-		wait.Go(func() {
-			for i := worker; i < len(names) && errs[worker] == nil; i += atOnce {
-				to := filepath.Join(rel, filepath.FromSlash(names[i]))
-				if errs[worker] = d.mkdir(filepath.Dir(to)); errs[worker] == nil {
-					errs[worker] = ReplaceFile(d.join(to), files[names[i]])
-				}
-			}
-		})
+	var all []File
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		to := filepath.Join(rel, filepath.FromSlash(name))
+		if err := d.mkdir(filepath.Dir(to)); err != nil {
+			return err
+		}
+		all = append(all, File{Path: d.join(to), Data: files[name]})
 	}
-	wait.Wait()
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		return errs[i]
+	if err := cmp.Or(ReplaceFiles(all)...); err != nil {
+		return err
 	}
 	return d.wrote(rel)
 }

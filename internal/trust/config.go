@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/nats-io/jwt/v2"
 )
 
 // What a server configuration says where the caller says nothing.
@@ -178,4 +180,25 @@ func (d *Dir) address() (listen, name string) {
 		}
 	}
 	return listen, name
+}
+
+// preload is an account that a server's configuration brings along.
+type preload struct{ name, public, jwt string }
+
+// preloads returns the accounts of all spaces. It leaves their signatures to the server, which verifies them when it starts. With a
+// hundred spaces, verifying them here would take most of a command's time.
+func (d *Dir) preloads() (all []preload, err error) {
+	err = d.eachAccount(func(space, id string) error {
+		text, err := d.readFile(accountRel(space, id))
+		if err != nil {
+			return err
+		}
+		var claims jwt.ClaimsData
+		if err := Payload(string(text), &claims); err != nil {
+			return fmt.Errorf("%s: %w", d.join(accountRel(space, id)), err)
+		}
+		all = append(all, preload{accountName(space, id), claims.Subject, string(text)})
+		return nil
+	})
+	return all, err
 }

@@ -1,7 +1,6 @@
 package trust
 
 import (
-	"errors"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -28,28 +27,6 @@ func (d *Dir) Creds(space, name string) (string, error) {
 		return "", err
 	}
 	return d.join(rel), checkKeyFile(d.join(rel))
-}
-
-// WriteCreds keeps a credential with a space.
-func (d *Dir) WriteCreds(space, name string, data []byte) error {
-	rel, err := credsRel(space, name)
-	if err = errors.Join(err, checkName("space", space)); err != nil {
-		return err
-	}
-	_, err = d.write(rel, data)
-	return err
-}
-
-// RemoveCreds drops a credential of a space; an absent one is fine.
-func (d *Dir) RemoveCreds(space, name string) error {
-	rel, err := credsRel(space, name)
-	if err = errors.Join(err, checkName("space", space)); err != nil {
-		return err
-	}
-	if !d.held.Load() {
-		return ErrNotLocked
-	}
-	return d.remove(rel)
 }
 
 // ListCreds is the names of the credentials of a space, or of the system account for "", sorted.

@@ -58,13 +58,13 @@ func TestFailedWriteLeavesNothing(t *testing.T) {
 	dir := fresh(t)
 	d := ensure(t, dir)
 	lock(t, d)
-	if err := d.WriteCreds("main", "alice", []byte(strings.Repeat("old ", 50))); err != nil {
+	if err := d.Write("spaces/main/creds/alice.creds", strings.Repeat("old ", 50)); err != nil {
 		t.Fatal(err)
 	}
 	before := tree(t, dir)
 	restore := limitFiles(t, 100)
-	err := d.WriteCreds("main", "alice", []byte(strings.Repeat("new ", 50)))
-	small := d.WriteCreds("main", "bob", []byte("fits"))
+	err := d.Write("spaces/main/creds/alice.creds", strings.Repeat("new ", 50))
+	small := d.Write("spaces/main/creds/bob.creds", "fits")
 	restore()
 	if !errors.Is(err, syscall.EFBIG) || trust.HintOf(err) == "" {
 		t.Errorf("got %v, want %v with a hint", err, syscall.EFBIG)

@@ -74,7 +74,7 @@ func TestKeepsEarlier(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			plan, err := d.PlanMerge(s)
+			plan, err := d.PlanAccount(s)
 			want := trust.AccountPlan{Change: trust.None, Diff: []string{}, Kept: []string{"exports[service theirs]: not of this directory",
 				"limits.conn: not of this directory", "mappings.orders: not of this directory", "signing_keys." + key + ": not of this directory",
 				"revocations: 1 not of this directory"}}
@@ -169,7 +169,7 @@ func TestOldNotes(t *testing.T) {
 			key := public(t)
 			s := declared()
 			s.Held = []string{rewritten(t, d, a, -time.Minute, put(key))}
-			plan, err := d.PlanMerge(s)
+			plan, err := d.PlanAccount(s)
 			want := trust.AccountPlan{Change: trust.Update, Diff: []string{"signing_keys." + key + ": present → absent"}, Kept: []string{
 				"exports[service theirs]: not of this directory", "limits.conn: not of this directory", "mappings.orders: not of this directory",
 				"revocations: 1 not of this directory"}}

@@ -2,7 +2,6 @@ package trust
 
 import (
 	"errors"
-	"fmt"
 )
 
 // EnsureAccount makes an account, or brings its JWT to what the spec says, and keeps what other writers put there. A JWT that
@@ -83,15 +82,10 @@ func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, er
 }
 
 // writeAccount signs a draft and puts it into its place.
-func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) error {
+func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
 	token := next.text
 	if !next.Adopt {
-		operator, err := d.key(d.operator.Subject)
-		if err != nil {
-			return fmt.Errorf("operator key: %w", err)
-		}
-		defer operator.Wipe()
-		if token, err = seal(token, operator); err != nil {
+		if token, err = d.sealAsOperator(token); err != nil {
 			return err
 		}
 	}
@@ -101,14 +95,8 @@ func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) error {
 	return d.remove(pendingRel(s))
 }
 
-// PlanAccount says what EnsureAccount would do, value by value; it writes nothing and needs no lock.
-func (d *Dir) PlanAccount(s AccountSpec) (Change, []string, error) {
-	plan, err := d.PlanMerge(s)
-	return plan.Change, plan.Diff, err
-}
-
-// PlanMerge is PlanAccount with what is kept of other writers.
-func (d *Dir) PlanMerge(s AccountSpec) (AccountPlan, error) {
+// PlanAccount reports what EnsureAccount would do. It writes nothing and needs no lock.
+func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 	old, err := d.Account(s.Space, s.Account)
 	if errors.Is(err, ErrNotFound) {
 		return AccountPlan{Change: Create, Diff: []string{}, Kept: []string{}}, nil

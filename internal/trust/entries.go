@@ -67,10 +67,6 @@ func claimsEntries(c *jwt.AccountClaims) (entries, error) {
 	if err != nil {
 		return nil, fmt.Errorf("account %s: claims: %w", c.Name, err)
 	}
-	return readEntries(text)
-}
-
-func readEntries(text []byte) (entries, error) {
 	var doc Document
 	dec := json.NewDecoder(bytes.NewReader(text))
 	dec.UseNumber()

@@ -11,3 +11,9 @@ import (
 func SignAccount(c *jwt.AccountClaims, operator nkeys.KeyPair, now time.Time) (string, error) {
 	return encode(c, &c.ClaimsData, operator, now)
 }
+
+// Write replaces a file of the directory.
+func (d *Dir) Write(rel, text string) error {
+	_, err := d.write(rel, []byte(text))
+	return err
+}

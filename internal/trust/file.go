@@ -76,7 +76,7 @@ func CreateFile(path string, data []byte) error {
 	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
 	_ = os.Remove(tmp) // of a killed process with the same id
 	defer os.Remove(tmp)
-	err := writeSynced(tmp, data)
+	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
 	if err == nil {
 		err = os.Link(tmp, path) // a rename would replace
 	}
@@ -96,10 +96,6 @@ func bare(err error) error {
 		return pe.Err
 	}
 	return err
-}
-
-func writeSynced(path string, data []byte) error {
-	return writeTo(path, os.O_CREATE|os.O_EXCL, data, true)
 }
 
 // SyncDir makes a rename durable where the system can sync directories.

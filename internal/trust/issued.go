@@ -54,14 +54,9 @@ func (d *Dir) IssuedComplete(space string) (bool, error) {
 
 func issuedRel(space string) string { return filepath.Join("issued", space) }
 
-// RecordIssued keeps the record of a credential until it expires, and drops those that have. It needs no lock, for every record
-// has a name of its own: minting waits for no other command.
-func (d *Dir) RecordIssued(space string, i Issued, now time.Time) error {
-	return d.RecordAllIssued(space, []Issued{i}, now)
-}
-
-// RecordAllIssued is RecordIssued for several credentials, whose syncs it groups.
-func (d *Dir) RecordAllIssued(space string, all []Issued, now time.Time) error {
+// RecordIssued stores a record of each credential and deletes the expired records. It needs no lock, because each record has its own
+// file. Minting therefore never waits for another command.
+func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	if err := checkName("space", space); err != nil {
 		return err
 	}

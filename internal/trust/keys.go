@@ -100,3 +100,22 @@ func (d *Dir) checkKeys() error {
 		return nil
 	})
 }
+
+// OperatorSigner returns the operator's key, which signs accounts and backup manifests. The caller wipes it.
+func (d *Dir) OperatorSigner() (nkeys.KeyPair, error) {
+	key, err := d.key(d.operator.Subject)
+	if err != nil {
+		return nil, fmt.Errorf("operator key: %w", err)
+	}
+	return key, nil
+}
+
+// sealAsOperator appends the operator's signature to the text of a JWT.
+func (d *Dir) sealAsOperator(text string) (string, error) {
+	operator, err := d.OperatorSigner()
+	if err != nil {
+		return "", err
+	}
+	defer operator.Wipe()
+	return seal(text, operator)
+}

@@ -1,12 +1,10 @@
 package trust
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -51,15 +49,9 @@ type LogFloors struct {
 
 func logRel(space string) string { return filepath.Join("spaces", space, logFile) }
 
-// AppendLog adds a line to the log of a space, whose directory need not be there yet, and returns once it is on the disk. It needs no
-// lock: a line is one write at the end of the file, and minting waits for no other command. What a killed process left of its line
-// stays, on a line of its own.
-func (d *Dir) AppendLog(space string, e LogEntry, now time.Time) error {
-	return d.AppendLogs(space, []LogEntry{e}, now)
-}
-
-// AppendLogs is AppendLog for any number of lines, with one write.
-func (d *Dir) AppendLogs(space string, entries []LogEntry, now time.Time) error {
+// AppendLog adds lines to the log of a space and syncs them, creating the space's folder if needed. It needs no lock, because it
+// appends with a single write. A partial line from a killed process is kept and ended with a newline.
+func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error {
 	if err := checkName("space", space); err != nil || len(entries) == 0 {
 		return err
 	}
@@ -127,61 +119,4 @@ func endsWithin(f *os.File) (bool, error) {
 	last := make([]byte, 1)
 	_, err = f.ReadAt(last, info.Size()-1)
 	return last[0] != '\n', err
-}
-
-// Log reads the log of a space, oldest line first; a space without one has no lines. Lines that are none of a log, such as one that a
-// killed process did not end, are counted and passed over.
-func (d *Dir) Log(space string) (entries []LogEntry, broken int, err error) {
-	if err := checkName("space", space); err != nil {
-		return nil, 0, err
-	}
-	path := d.join(logRel(space))
-	if err := regular(path); err != nil {
-		return nil, 0, err
-	}
-	f, err := os.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return []LogEntry{}, 0, nil
-	}
-	if err != nil {
-		return nil, 0, fmt.Errorf("log: %w", err)
-	}
-	defer f.Close()
-	entries = []LogEntry{}
-	for r := bufio.NewReaderSize(f, 2*maxLogLine); ; { // the rest of a line may stand before a whole one
-		line, err := logLine(r)
-		if e, ok := parseLog(line); ok {
-			entries = append(entries, e)
-		} else if len(bytes.TrimSpace(line)) > 0 {
-			broken++
-		}
-		if errors.Is(err, io.EOF) {
-			return entries, broken, nil
-		}
-		if err != nil {
-			return nil, 0, fmt.Errorf("log: %w", err)
-		}
-	}
-}
-
-// logLine reads one line; of one that is too long it keeps the beginning.
-func logLine(r *bufio.Reader) ([]byte, error) {
-	part, err := r.ReadSlice('\n')
-	line := bytes.Clone(part)
-	for errors.Is(err, bufio.ErrBufferFull) {
-		_, err = r.ReadSlice('\n')
-	}
-	return line, err
-}
-
-// logStart begins every line, and stands nowhere within one: a quote inside a JSON text is escaped.
-var logStart = []byte(`{"schema":"` + LogSchema + `"`)
-
-// parseLog reads the last entry of a line: two processes that append to a line which a third did not end may both end it, or neither.
-func parseLog(line []byte) (e LogEntry, ok bool) {
-	at := bytes.LastIndex(line, logStart)
-	if at < 0 {
-		return e, false
-	}
-	return e, json.Unmarshal(line[at:], &e) == nil
 }

@@ -72,9 +72,9 @@ func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string
 			return key, public, err
 		}
 	}
-	old, err := d.key(d.operator.Subject)
+	old, err := d.OperatorSigner()
 	if err != nil {
-		return nil, "", fmt.Errorf("operator key: %w", err)
+		return nil, "", err
 	}
 	defer old.Wipe()
 	key, public, err := newKey(nkeys.PrefixByteOperator, rand)
@@ -110,6 +110,3 @@ func (d *Dir) signAll(key nkeys.KeyPair, now time.Time) error {
 	}
 	return nil
 }
-
-// OperatorSigner is the key of the operator, which signs the manifest of a backup. The caller wipes it.
-func (d *Dir) OperatorSigner() (nkeys.KeyPair, error) { return d.key(d.operator.Subject) }

@@ -100,7 +100,7 @@ func TestKeepsOthers(t *testing.T) {
 		was(c)
 		c.RevokeAt("UNEW", time.Unix(300, 0))
 	}
-	plan, err := d.PlanMerge(s)
+	plan, err := d.PlanAccount(s)
 	want := trust.AccountPlan{Change: trust.Update, Diff: []string{"revocations.UNEW: absent → 1970-01-01T00:05:00Z"}, Kept: []string{
 		"authorization.auth_users: not of this directory", "description: not of this directory", "exports[service theirs]: not of this directory",
 		"exports[stream ours.>].revocations: not of this directory", "limits.conn: not of this directory", "mappings.orders: not of this directory",
@@ -190,7 +190,7 @@ func TestMerge(t *testing.T) {
 			if tt.others != nil {
 				s.Held = []string{rewritten(t, d, a, time.Second, tt.others)}
 			}
-			plan, err := d.PlanMerge(s)
+			plan, err := d.PlanAccount(s)
 			var conflict *trust.ConflictError
 			if errors.As(err, &conflict) {
 				if diff := cmp.Diff(tt.conflict, conflict.Conflicts); diff != "" || trust.HintOf(err) == "" {
@@ -229,7 +229,7 @@ func TestAdopts(t *testing.T) {
 	}
 	s := declared()
 	s.Held = []string{body + "." + base64.RawURLEncoding.EncodeToString(sig)}
-	plan, err := d.PlanMerge(s)
+	plan, err := d.PlanAccount(s)
 	want := trust.AccountPlan{Change: trust.None, Diff: []string{}, Adopt: true,
 		Kept: []string{"flag: not of this directory", "limits.conn: not of this directory", "zones.a: not of this directory"}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
@@ -274,7 +274,7 @@ func TestHeldIsChecked(t *testing.T) {
 	} {
 		s := declared()
 		s.Held = []string{held}
-		_, err := d.PlanMerge(s)
+		_, err := d.PlanAccount(s)
 		if err == nil || !strings.Contains(err.Error(), want) || trust.HintOf(err) == "" || strings.Contains(err.Error(), held) {
 			t.Errorf("got %v, want %q and a hint", err, want)
 		}
@@ -303,7 +303,7 @@ func TestOldDirectory(t *testing.T) {
 	}
 	s := declared()
 	s.Held = []string{rewritten(t, d, was, time.Second, func(c *jwt.AccountClaims) { c.Limits.Consumer, c.Limits.Conn = 5000, 7 })}
-	plan, err := d.PlanMerge(s)
+	plan, err := d.PlanAccount(s)
 	want := trust.AccountPlan{Change: trust.Update, Kept: []string{"limits.conn: not of this directory"},
 		Diff: []string{"limits.consumer: 5000 → 100000", `mappings.orders.0.subject: "shop.orders" → absent`}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
@@ -347,7 +347,7 @@ func TestMergeConverges(t *testing.T) {
 		if _, _, err = d.EnsureAccount(s); err != nil {
 			t.Fatal(err)
 		}
-		plan, err := d.PlanMerge(s)
+		plan, err := d.PlanAccount(s)
 		want := trust.AccountPlan{Change: trust.None, Diff: []string{},
 			Kept: []string{"exports[service theirs]: not of this directory", "signing_keys." + key + ": not of this directory"}}
 		if diff := cmp.Diff(want, plan); err != nil || diff != "" {
@@ -381,7 +381,7 @@ func TestTooLarge(t *testing.T) {
 		c.Exports[0].Name = "ROW"
 	}
 	s.MaxJWT = len(a.JWT) - 1
-	if _, err := d.PlanMerge(s); !errors.Is(err, trust.ErrTooLarge) {
+	if _, err := d.PlanAccount(s); !errors.Is(err, trust.ErrTooLarge) {
 		t.Errorf("one byte too many: got %v", err)
 	}
 	s.MaxJWT = len(a.JWT)
@@ -459,7 +459,7 @@ func TestOffline(t *testing.T) {
 		t.Error("an earlier JWT of the directory changed it")
 	}
 	s.Held = []string{a.JWT, theirs}
-	plan, err := d.PlanMerge(s)
+	plan, err := d.PlanAccount(s)
 	want := trust.AccountPlan{Change: trust.Update, Diff: []string{`exports[stream ours.>].name: "row" → "row 2"`}, Kept: []string{"limits.conn: not of this directory"}}
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("plan: %v\n%s", err, diff)

@@ -70,7 +70,7 @@ func TestRevocationsGo(t *testing.T) {
 			}
 			if i > 0 { // the last ones are at hand, the first is on record
 				known = append(known, issued)
-			} else if err := d.RecordIssued("main", issued, at); err != nil {
+			} else if err := d.RecordIssued("main", at, issued); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -105,7 +105,7 @@ func TestRevocationsGo(t *testing.T) {
 		if i > 0 {
 			limit = int64(i)
 		}
-		if plan, err := d.PlanMerge(s); err != nil || plan.Change != trust.None {
+		if plan, err := d.PlanAccount(s); err != nil || plan.Change != trust.None {
 			t.Errorf("after %s: %v, %v; want no change by an expiry alone", step.after, plan, err)
 		}
 		limit = int64(i + 1)

@@ -78,7 +78,7 @@ func TestRotation(t *testing.T) {
 		{"dropped again", rotated(r, true), trust.None, []string{r.New}, r.New},
 		{"added late", rotated(r, false), trust.None, []string{r.New}, r.New},
 	} {
-		planned, _, err := d.PlanAccount(step.spec)
+		plan, err := d.PlanAccount(step.spec)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -86,9 +86,9 @@ func TestRotation(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", step.name, err)
 		}
-		if change != step.change || planned != step.change || a.Signing != step.signing || cmp.Diff(step.signers, signers(a)) != "" {
+		if change != step.change || plan.Change != step.change || a.Signing != step.signing || cmp.Diff(step.signers, signers(a)) != "" {
 			t.Errorf("%s: planned %s, %s, signers %v, signing %s; want %s, %v, %s",
-				step.name, planned, change, signers(a), a.Signing, step.change, step.signers, step.signing)
+				step.name, plan.Change, change, signers(a), a.Signing, step.change, step.signers, step.signing)
 		}
 		if a.Public != was.Public || a.Claims.IssuedAt < was.Claims.IssuedAt {
 			t.Errorf("%s: account %s of %d, want %s, newer", step.name, a.Public, a.Claims.IssuedAt, was.Public)
@@ -350,7 +350,7 @@ func TestIssued(t *testing.T) {
 	long := brief
 	long.Expires = start().Add(time.Hour).Unix()
 	for _, i := range []trust.Issued{long, brief} {
-		if err := d.RecordIssued("main", i, start()); err != nil {
+		if err := d.RecordIssued("main", start(), i); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -373,14 +373,14 @@ func TestIssued(t *testing.T) {
 	}
 	later := long
 	later.Expires = start().Add(3 * time.Hour).Unix()
-	if err := d.RecordIssued("main", later, start().Add(30*time.Minute)); err != nil {
+	if err := d.RecordIssued("main", start().Add(30*time.Minute), later); err != nil {
 		t.Fatal(err)
 	}
 	files, err := filepath.Glob(filepath.Join(d.Path(), "issued", "main", "*.json"))
 	if err != nil || len(files) != 2 {
 		t.Errorf("got %v (%v), want the records of what has not expired", files, err)
 	}
-	if err := d.RecordIssued("main", trust.Issued{User: "../x"}, start()); err == nil {
+	if err := d.RecordIssued("main", start(), trust.Issued{User: "../x"}); err == nil {
 		t.Error("a record of no user was kept")
 	}
 	if err := os.WriteFile(files[0], []byte(`{"user":"U"}`), 0o600); err != nil {
@@ -397,7 +397,7 @@ func TestIssuedKeepsEachCredentialOfOneKey(t *testing.T) {
 	public := userOf(t, filepath.Join(d.Path(), "creds", "doctor.creds")).Subject
 	for _, account := range []string{"A", "B"} {
 		i := trust.Issued{User: public, Account: account, Expires: start().Add(time.Hour).Unix(), KeyReused: true}
-		if err := d.RecordIssued("main", i, start()); err != nil {
+		if err := d.RecordIssued("main", start(), i); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -3,7 +3,6 @@ package trust
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"strconv"
 	"time"
@@ -64,16 +63,15 @@ func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair
 }
 
 func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
-	operator, err := d.key(d.operator.Subject)
-	if err != nil {
-		return "", fmt.Errorf("operator key: %w", err)
-	}
-	defer operator.Wipe()
 	c.Type, c.Version = jwt.AccountClaim, claimsVersion
 	if err := validClaims(c); err != nil {
 		return "", err
 	}
-	return encode(c, &c.ClaimsData, operator, now)
+	text, err := unsigned(c, &c.ClaimsData, d.operator.Subject, now)
+	if err != nil {
+		return "", err
+	}
+	return d.sealAsOperator(text)
 }
 
 // Visitor makes an account that imports the passage of a shut one, its services under a prefix. It is kept nowhere, and servers drop it
@@ -144,10 +142,5 @@ func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) 
 	if err != nil {
 		return "", err
 	}
-	operator, err := d.key(d.operator.Subject)
-	if err != nil {
-		return "", fmt.Errorf("operator key: %w", err)
-	}
-	defer operator.Wipe()
-	return seal(text, operator)
+	return d.sealAsOperator(text)
 }

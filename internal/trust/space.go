@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"gopkg.in/yaml.v3"
@@ -113,76 +112,6 @@ func (d *Dir) Spaces() ([]string, error) {
 			return nil, err
 		}
 		if recorded || len(accounts) > 0 {
-			out = append(out, name)
-		}
-	}
-	return out, nil
-}
-
-// JWTs are the texts of the directory's operator, system account and accounts of spaces, as they stand there: whoever reads them
-// verifies them.
-func (d *Dir) JWTs() ([]string, error) {
-	files := []string{operatorFile, systemFile}
-	spaces, err := d.Spaces()
-	if err != nil {
-		return nil, err
-	}
-	for _, space := range spaces {
-		ids, err := d.AccountIDs(space)
-		if err != nil {
-			return nil, err
-		}
-		for _, id := range ids {
-			files = append(files, accountRel(space, id))
-		}
-	}
-	out := make([]string, len(files))
-	for i, rel := range files {
-		text, err := d.readFile(rel)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = string(text)
-	}
-	return out, nil
-}
-
-// Accounts lists every account of every space, by space and account name.
-func (d *Dir) Accounts() ([]*Account, error) {
-	spaces, err := d.Spaces()
-	if err != nil {
-		return nil, err
-	}
-	out := []*Account{}
-	for _, space := range spaces {
-		ids, err := d.AccountIDs(space)
-		if err != nil {
-			return nil, err
-		}
-		for _, id := range ids {
-			a, err := d.Account(space, id)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, a)
-		}
-	}
-	return out, nil
-}
-
-// AccountIDs are the names of a space's accounts; see [AccountID].
-func (d *Dir) AccountIDs(space string) ([]string, error) {
-	files, err := d.list(filepath.Join("spaces", space))
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, f := range files {
-		name, isAccount := strings.CutPrefix(strings.TrimSuffix(f, jwtSuffix), accountPrefix)
-		switch {
-		case f == accountFile:
-			out = append(out, "")
-		case isAccount && strings.HasSuffix(f, jwtSuffix):
 			out = append(out, name)
 		}
 	}

@@ -76,19 +76,16 @@ func TestSpaceIsStrict(t *testing.T) {
 func TestCreds(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))
-	if err := d.WriteCreds("main", "alice", []byte("x")); !errors.Is(err, trust.ErrNotLocked) {
+	if err := d.Write("spaces/main/creds/alice.creds", "x"); !errors.Is(err, trust.ErrNotLocked) {
 		t.Errorf("without the lock: %v", err)
 	}
 	lock(t, d)
-	if err := d.WriteCreds("main", "alice", []byte("x")); err != nil {
+	if err := d.Write("spaces/main/creds/alice.creds", "x"); err != nil {
 		t.Fatal(err)
 	}
 	path, err := d.Creds("main", "alice")
 	if want := filepath.Join(d.Path(), "spaces", "main", "creds", "alice.creds"); err != nil || path != want {
 		t.Errorf("got %s, %v; want %s", path, err, want)
-	}
-	if err := d.WriteCreds("", "doctor", []byte("x")); err == nil {
-		t.Error("a system credential was replaced")
 	}
 	for space, want := range map[string][]string{"": {"doctor", "pusher"}, "main": {"alice"}, "none": {}} {
 		got, err := d.ListCreds(space)
@@ -102,10 +99,7 @@ func TestCreds(t *testing.T) {
 	if _, err := d.Creds("main", "alice"); err == nil || !strings.HasPrefix(trust.HintOf(err), "chmod 600 ") {
 		t.Errorf("readable credential: got %v", err)
 	}
-	if err := d.RemoveCreds("main", "alice"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := d.Creds("main", "alice"); !errors.Is(err, trust.ErrNotFound) {
-		t.Errorf("after removal: got %v, want %v", err, trust.ErrNotFound)
+	if _, err := d.Creds("main", "bob"); !errors.Is(err, trust.ErrNotFound) {
+		t.Errorf("absent: got %v, want %v", err, trust.ErrNotFound)
 	}
 }

@@ -33,9 +33,9 @@ func (d *Dir) ReloadSystem() error { return d.load() }
 
 // WriteSystem signs the claims as the next JWT of the system account, and removes the seeds of the scoped keys that it loses.
 func (d *Dir) WriteSystem(c *jwt.AccountClaims, now time.Time) error {
-	operator, err := d.key(d.operator.Subject)
+	operator, err := d.OperatorSigner()
 	if err != nil {
-		return fmt.Errorf("operator key: %w", err)
+		return err
 	}
 	defer operator.Wipe()
 	if err := d.sign(systemFile, c, operator, later(now, d.system.IssuedAt)); err != nil {

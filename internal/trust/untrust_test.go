@@ -62,7 +62,7 @@ func TestUntrust(t *testing.T) {
 
 func wantPlan(t *testing.T, d *trust.Dir, s trust.AccountSpec, want trust.AccountPlan) {
 	t.Helper()
-	plan, err := d.PlanMerge(s)
+	plan, err := d.PlanAccount(s)
 	if diff := cmp.Diff(want, plan); err != nil || diff != "" {
 		t.Errorf("plan: %v\n%s", err, diff)
 	}
