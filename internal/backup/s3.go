@@ -154,7 +154,7 @@ func (d *download) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		d.body.Close()
-		if d.failures++; d.failures >= tries {
+		if d.failures++; d.failures >= maxAttempts {
 			return 0, d.bucket.explain(err)
 		}
 		if err := d.request(); err != nil {

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	tries     = 4                // of each request
-	stallTime = 20 * time.Second // without a byte in either direction, after which a try has failed
+	maxAttempts = 4                // of each request
+	stallTime   = 20 * time.Second // without a byte in either direction, after which a try has failed
 )
 
 // openBucket takes the endpoint, region and key from the variables and files of AWS. It never asks an instance metadata service.
@@ -51,7 +51,7 @@ func openBucket(location string, stall time.Duration) (*bucket, error) {
 	if err != nil {
 		return nil, err
 	}
-	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: transport, MaxRetries: tries,
+	core, err := minio.NewCore(endpoint.Host, &minio.Options{Creds: key, Secure: endpoint.Scheme == "https", Transport: transport, MaxRetries: maxAttempts,
 		Region: cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile["region"])})
 	return &bucket{core, name, prefix}, err
 }

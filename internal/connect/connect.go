@@ -11,6 +11,7 @@ import (
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
+	"golang.org/x/mod/semver"
 
 	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/exit"
@@ -138,4 +139,13 @@ func Cause(err error) error {
 func Unreachable(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
+}
+
+// CheckVersion refuses a server below the contract's floor.
+func CheckVersion(got, floor string) error {
+	if floor != "" && semver.Compare("v"+got, "v"+floor) < 0 {
+		return exit.Refused(fmt.Errorf("server version, got %s, want at least %s", got, floor),
+			"upgrade nats-server before a space is provisioned on it")
+	}
+	return nil
 }

@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/greeting"
 )
 
-// mostFirstLine bounds the INFO line of a server, in bytes: the client library would read one that does not end for as long as it waits.
-const mostFirstLine = 1 << 20
+// maxFirstLine bounds the INFO line of a server, in bytes: the client library would read one that does not end for as long as it waits.
+const maxFirstLine = 1 << 20
 
 // Reach has a connection find out whether a server wants the TLS handshake before it sends INFO, and hang up on what listens at an address
 // and does not end its first line. It is the last option that says how servers are reached.
@@ -134,7 +134,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 		d.secured.Store(true)
 		return conn, nil
 	}
-	return &firstLineConn{Conn: conn, left: mostFirstLine}, nil
+	return &firstLineConn{Conn: conn, left: maxFirstLine}, nil
 }
 
 func webSocket(o *nats.Options) bool {
@@ -158,24 +158,9 @@ func (c *firstLineConn) Read(p []byte) (int, error) {
 	case bytes.IndexByte(p[:n], '\n') >= 0:
 		c.left = 0
 	case n >= c.left:
-		return 0, fmt.Errorf("what listens there sends no INFO of a nats-server: its first line has more than %d bytes", mostFirstLine)
+		return 0, fmt.Errorf("what listens there sends no INFO of a nats-server: its first line has more than %d bytes", maxFirstLine)
 	default:
 		c.left -= n
 	}
 	return n, err
-}
-
-// Way reaches a server with these settings, without a client library.
-func (f TLS) Way() (greeting.Way, error) {
-	opts, err := f.Options()
-	if err != nil {
-		return greeting.Way{}, err
-	}
-	var o nats.Options
-	for _, set := range opts {
-		if err := set(&o); err != nil {
-			return greeting.Way{}, err
-		}
-	}
-	return WayOf(&o)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/greeting"
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
@@ -37,4 +38,19 @@ func (f TLS) Options() ([]nats.Option, error) {
 		opts = append(opts, nats.TLSHandshakeFirst())
 	}
 	return opts, nil
+}
+
+// Way reaches a server with these settings, without a client library.
+func (f TLS) Way() (greeting.Way, error) {
+	opts, err := f.Options()
+	if err != nil {
+		return greeting.Way{}, err
+	}
+	var o nats.Options
+	for _, set := range opts {
+		if err := set(&o); err != nil {
+			return greeting.Way{}, err
+		}
+	}
+	return WayOf(&o)
 }

@@ -80,7 +80,7 @@ func (c *Cluster) Start(ctx context.Context, i int) error {
 		return err
 	}
 	c.nodes[i] = node
-	log := &fatal{failed: make(chan error, 1)}
+	log := &serverLog{failed: make(chan error, 1)}
 	node.SetLogger(log, false, false)
 	if err := (&Server{srv: node}).ready(ctx, log.failed); err != nil {
 		return err

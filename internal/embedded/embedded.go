@@ -93,7 +93,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		opts.AccountResolver.Close()
 		return fmt.Errorf("server: %w", err)
 	}
-	log := &fatal{Logger: o.Logger, failed: make(chan error, 1), broken: s.broken}
+	log := &serverLog{Logger: o.Logger, failed: make(chan error, 1), broken: s.broken}
 	s.srv.SetLogger(log, false, false)
 	if err := s.ready(ctx, log.failed); err != nil {
 		return err
@@ -154,7 +154,7 @@ func (s *Server) ClientURL() string {
 func (s *Server) Shutdown() error {
 	s.once.Do(func() {
 		if s.srv != nil {
-			s.sayStop()
+			s.notifyStopping()
 			s.srv.Shutdown()
 			s.srv.WaitForShutdown()
 			s.srv.AccountResolver().Close()
@@ -164,7 +164,7 @@ func (s *Server) Shutdown() error {
 	return s.err
 }
 
-func (s *Server) sayStop() {
+func (s *Server) notifyStopping() {
 	if s.stopping == nil {
 		return
 	}
@@ -175,8 +175,8 @@ func (s *Server) sayStop() {
 	s.stopping(consumers)
 }
 
-// fatal passes log lines on and keeps the first fatal one: the server's own habit is to end the process.
-type fatal struct {
+// serverLog passes log lines on and keeps the first fatal one: the server's own habit is to end the process.
+type serverLog struct {
 	server.Logger
 	failed chan error
 	broken chan error // may be nil
@@ -185,7 +185,7 @@ type fatal struct {
 // brokenStore matches the server's log lines about a store that it has given up. It has no other way to tell.
 var brokenStore = regexp.MustCompile(`^(?:Filestore|JetStream) .*?(?:[Cc]ritical write error: |will be DISABLED)`)
 
-func (f *fatal) Fatalf(format string, v ...any) {
+func (f *serverLog) Fatalf(format string, v ...any) {
 	err := fmt.Errorf("server: "+format, v...)
 	select {
 	case f.failed <- err:
@@ -194,19 +194,19 @@ func (f *fatal) Fatalf(format string, v ...any) {
 	f.Errorf("%s", err)
 }
 
-func (f *fatal) Noticef(format string, v ...any) {
+func (f *serverLog) Noticef(format string, v ...any) {
 	if f.Logger != nil {
 		f.Logger.Noticef(format, v...)
 	}
 }
 
-func (f *fatal) Warnf(format string, v ...any) {
+func (f *serverLog) Warnf(format string, v ...any) {
 	if f.Logger != nil {
 		f.Logger.Warnf(format, v...)
 	}
 }
 
-func (f *fatal) Errorf(format string, v ...any) {
+func (f *serverLog) Errorf(format string, v ...any) {
 	if line := fmt.Sprintf(format, v...); brokenStore.MatchString(line) {
 		select {
 		case f.broken <- errors.New(line):
@@ -219,7 +219,7 @@ func (f *fatal) Errorf(format string, v ...any) {
 }
 
 // Debugf and Tracef are off: a trace shows messages.
-func (f *fatal) Debugf(string, ...any) {}
+func (f *serverLog) Debugf(string, ...any) {}
 
 // Tracef does nothing.
-func (f *fatal) Tracef(string, ...any) {}
+func (f *serverLog) Tracef(string, ...any) {}

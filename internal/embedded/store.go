@@ -96,7 +96,7 @@ func sweepStream(dir, name string) error {
 			return err
 		}
 	}
-	if err := (asset{dir: dir, key: name, data: "msgs", ending: ".blk", summed: true}).mend(); err != nil {
+	if err := (asset{dir: dir, key: name, data: "msgs", ending: ".blk", summed: true}).repair(); err != nil {
 		return err
 	}
 	consumers, err := list(filepath.Join(dir, "obs"))
@@ -108,7 +108,7 @@ func sweepStream(dir, name string) error {
 		if _, err := list(at); err != nil {
 			return err
 		}
-		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", ending: ".dat"}).mend(); err != nil {
+		if err := (asset{dir: at, key: name + "/" + consumer, data: ".", ending: ".dat"}).repair(); err != nil {
 			return err
 		}
 	}
@@ -122,9 +122,9 @@ type asset struct {
 	summed       bool   // nats-server compares the checksum; else it must only be there
 }
 
-// mend writes a checksum that is missing, or of the configuration before, where the configuration itself is whole. Where it is not, a
+// repair writes a checksum that is missing, or of the configuration before, where the configuration itself is whole. Where it is not, a
 // directory without data is removed, and one with data is refused.
-func (a asset) mend() error {
+func (a asset) repair() error {
 	if _, err := os.Lstat(filepath.Join(a.dir, "meta.key")); err == nil {
 		return &StoreError{Path: a.dir, Encrypted: true}
 	}
@@ -147,7 +147,7 @@ func (a asset) mend() error {
 		}
 		return trust.ReplaceFile(filepath.Join(a.dir, "meta.sum"), []byte(want))
 	}
-	held, err := holds(filepath.Join(a.dir, a.data), a.ending)
+	held, err := hasData(filepath.Join(a.dir, a.data), a.ending)
 	if err == nil && held {
 		err = &StoreError{Path: a.dir}
 	}
@@ -177,8 +177,8 @@ func readMeta(dir, name string) ([]byte, error) {
 	return data, nil
 }
 
-// holds reports whether a file with the ending has any content.
-func holds(dir, ending string) (bool, error) {
+// hasData reports whether a file with the ending has any content.
+func hasData(dir, ending string) (bool, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

@@ -22,8 +22,8 @@ import (
 // 50 ms with tls { handshake_first: auto }.
 const quiet = 100 * time.Millisecond
 
-// mostInfo bounds an INFO line, in bytes: what listens at an address may send anything.
-const mostInfo = 1 << 20
+// maxInfo bounds an INFO line, in bytes: what listens at an address may send anything.
+const maxInfo = 1 << 20
 
 // Way is how an address is reached.
 type Way struct {
@@ -42,8 +42,8 @@ func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 	}
 	stop := context.AfterFunc(ctx, func() { _ = plain.SetReadDeadline(time.Unix(1, 0)) })
 	defer stop()
-	greeted := make(chan *heard, 1)
-	go func() { greeted <- listen(plain) }()
+	greeted := make(chan *peekedConn, 1)
+	go func() { greeted <- peek(plain) }()
 	silence := time.NewTimer(quiet)
 	defer silence.Stop()
 	select {
@@ -175,21 +175,21 @@ func HostName(urls []string) string {
 	return ""
 }
 
-// heard is a connection of which the beginning was read.
-type heard struct {
+// peekedConn is a connection of which the beginning was read.
+type peekedConn struct {
 	net.Conn
 	text []byte
 	err  error // that followed the text
 }
 
-func listen(conn net.Conn) *heard {
+func peek(conn net.Conn) *peekedConn {
 	text := make([]byte, 4096)
 	n, err := conn.Read(text)
-	return &heard{Conn: conn, text: text[:n], err: err}
+	return &peekedConn{Conn: conn, text: text[:n], err: err}
 }
 
 // Read is that of net.Conn.
-func (c *heard) Read(p []byte) (int, error) {
+func (c *peekedConn) Read(p []byte) (int, error) {
 	if len(c.text) > 0 {
 		n := copy(p, c.text)
 		c.text = c.text[n:]
@@ -202,7 +202,7 @@ func (c *heard) Read(p []byte) (int, error) {
 }
 
 // CloseWrite ends the sending half of a TCP connection.
-func (c *heard) CloseWrite() error {
+func (c *peekedConn) CloseWrite() error {
 	if tcp, ok := c.Conn.(*net.TCPConn); ok {
 		return tcp.CloseWrite()
 	}
@@ -221,9 +221,9 @@ type Info struct {
 // Read reads an INFO line.
 func Read(r io.Reader) (Info, error) {
 	var i Info
-	line, err := bufio.NewReader(io.LimitReader(r, mostInfo)).ReadBytes('\n')
-	if len(line) == mostInfo {
-		return i, fmt.Errorf("an INFO line, got more than %d bytes", mostInfo)
+	line, err := bufio.NewReader(io.LimitReader(r, maxInfo)).ReadBytes('\n')
+	if len(line) == maxInfo {
+		return i, fmt.Errorf("an INFO line, got more than %d bytes", maxInfo)
 	}
 	text, ok := bytes.CutPrefix(line, []byte("INFO "))
 	switch {

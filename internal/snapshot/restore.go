@@ -35,7 +35,7 @@ func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rew
 
 // prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
 func (c *Client) prove(ctx context.Context, s Stream) error {
-	return retry.For(ctx, c.patience(s), maxPause, func() (bool, error) {
+	return retry.For(ctx, c.stepTimeout(s), maxPause, func() (bool, error) {
 		got, err := c.Inspect(ctx, s.Name)
 		switch {
 		case err != nil:
@@ -64,7 +64,7 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 	var begun struct {
 		Subject string `json:"deliver_subject"`
 	}
-	if err := c.request(ctx, "STREAM.RESTORE."+s.Name, map[string]any{"config": s.Config, "state": s.State}, &begun, c.patience(s)); err != nil {
+	if err := c.request(ctx, "STREAM.RESTORE."+s.Name, map[string]any{"config": s.Config, "state": s.State}, &begun, c.stepTimeout(s)); err != nil {
 		return err
 	}
 	return inChunks(snapshot, s, int(c.Conn.MaxPayload()), func(chunk []byte) error {
@@ -72,7 +72,7 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 			if err := c.Conn.PublishRequest(begun.Subject, answers.Subject, chunk); err != nil {
 				return false, err
 			}
-			answer, err := next(ctx, answers, c.patience(s))
+			answer, err := next(ctx, answers, c.stepTimeout(s))
 			if err == nil && len(answer.Data) > 0 {
 				err = decode(answer.Data, nil)
 			}
@@ -126,7 +126,7 @@ func inChunks(snapshot io.Reader, s Stream, maxPayload int, send func([]byte) er
 	c := &chunker{send: send, small: len(s.Durables) * durableSize / durableChunk, size: min(messageChunk, maxPayload/2)}
 	c.packer = s2.NewWriter(&c.chunk, s2.WriterConcurrency(1))
 	if plain := s2.NewReader(snapshot); newFormat(s.Server) {
-		err = mend(c, plain, s)
+		err = fixSnapshot(c, plain, s)
 	} else {
 		_, err = io.Copy(c, plain)
 	}
@@ -143,7 +143,7 @@ func inChunks(snapshot io.Reader, s Stream, maxPayload int, send func([]byte) er
 func (c *Client) complete(ctx context.Context, s Stream) (rewound []string, err error) {
 	var got Stream
 	count := -1
-	_ = retry.For(ctx, c.patience(s), maxPause, func() (bool, error) { // a cluster takes up those of the snapshot one by one
+	_ = retry.For(ctx, c.stepTimeout(s), maxPause, func() (bool, error) { // a cluster takes up those of the snapshot one by one
 		before := count
 		got, err = c.Inspect(ctx, s.Name)
 		if count = len(got.Durables); err != nil || count >= len(s.Durables) || count == before {

@@ -82,7 +82,7 @@ func (c *Client) receive(ctx context.Context, s *Stream, out *buffer) error {
 		return err
 	}
 	for {
-		msg, err := next(ctx, sub, c.patience(*s))
+		msg, err := next(ctx, sub, c.stepTimeout(*s))
 		if err != nil {
 			return err
 		}
@@ -123,5 +123,5 @@ func (s Stream) Work() time.Duration {
 	return time.Duration(s.State.Bytes>>20+uint64(len(s.Durables)/10)) * time.Second
 }
 
-// patience is the longest wait for a step that may go over the whole stream.
-func (c *Client) patience(s Stream) time.Duration { return 3*c.Timeout + s.Work() }
+// stepTimeout is the longest wait for a step that may go over the whole stream.
+func (c *Client) stepTimeout(s Stream) time.Duration { return 3*c.Timeout + s.Work() }

@@ -79,7 +79,7 @@ func (s *Space) catchUp() error {
 		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, and let nobody in who could look at the rest", s.name),
 			"without --plan they are told first")
 	}
-	if err := s.settle(); err != nil {
+	if err := s.syncAccounts(); err != nil {
 		return err
 	}
 	return s.inspectAccounts()
@@ -122,7 +122,7 @@ func (s *Space) inspect(acc *accountState) error {
 	acc.change, acc.diff = plan.Change, plan.Diff
 	switch {
 	case plan.Change == trust.Create:
-		return s.neverMade(acc.name)
+		return s.checkNeverCreated(acc.name)
 	case plan.Adopt: // the servers need nothing
 		acc.stale = len(acc.spec.Held) > 1
 	}
@@ -148,9 +148,9 @@ func (s *Space) lookUp(acc *accountState, held *trust.Account) error {
 	return nil
 }
 
-// neverMade refuses to make an account anew for a space that was provisioned: its record is written after its accounts, so the
+// checkNeverCreated refuses to make an account anew for a space that was provisioned: its record is written after its accounts, so the
 // JWT was lost, and another account would orphan the data while old credentials went on working.
-func (s *Space) neverMade(account string) error {
+func (s *Space) checkNeverCreated(account string) error {
 	if !s.known || slices.Contains(s.edit.added, account) {
 		return nil
 	}

@@ -52,7 +52,7 @@ func (t Target) Plan(req target.Request) (target.Rollout, error) {
 		where += " (new, with an operator of its own)"
 	}
 	r := &Rollout{plan: apply.NewPlan(s.name, where), s: s, req: req, state: target.State{Home: t.Home(), Policy: s.name}}
-	if err := errors.Join(CheckName(s.contract, s.name), s.trustable()); err != nil {
+	if err := errors.Join(CheckName(s.contract, s.name), s.checkDirMade()); err != nil {
 		return nil, err
 	}
 	if err := target.InTurn(s.openDir, r.readRecord, r.noteOthers, r.connect, r.planProfiles, r.planUsers, r.planAccounts, r.planSystem,
@@ -147,7 +147,7 @@ func (r *Rollout) connect() error {
 		return exit.Refused(fmt.Errorf("the directory was moved or copied from %s, where its broker still runs", show.Path(from)),
 			"stop that broker and start it here, or name it with --server")
 	}
-	return target.InTurn(r.s.start, r.s.heard, r.s.beFit, r.s.greet)
+	return target.InTurn(r.s.start, r.s.checkTrustReachesServers, r.s.checkFitness, r.s.checkAccess)
 }
 
 func (r *Rollout) planStores() (err error) {
@@ -246,12 +246,12 @@ func (r *Rollout) Conclude() error {
 	}
 	r.plan.Servers = append(r.plan.Servers, s.told()...)
 	if len(s.servers) > 0 {
-		others, err := s.untold()
+		others, err := s.missedServers()
 		if err != nil {
 			return err
 		}
 		if len(others) > 0 {
-			return s.notTold(others)
+			return s.errMissedServers(others)
 		}
 		r.plan.Counted = true
 	}

@@ -38,8 +38,8 @@ func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
 	}
 	s.applying = true
 	r := &calloutRollout{Space: s, want: req, plan: setup.NewPlan(s.name, show.Path(t.Dir))}
-	servers := func() error { return s.everyServer(req.Servers) }
-	if err := target.InTurn(r.check, s.heard, s.greet, servers, r.planKeys, r.planAccounts, r.planConfig); err != nil {
+	servers := func() error { return s.findServers(req.Servers) }
+	if err := target.InTurn(r.check, s.checkTrustReachesServers, s.checkAccess, servers, r.planKeys, r.planAccounts, r.planConfig); err != nil {
 		s.Close()
 		return nil, err
 	}
@@ -158,7 +158,7 @@ func (r *calloutRollout) Apply() error {
 	}
 	defer key.Wipe()
 	record := func(c trust.Callout) error { return r.dir.WriteCallout(r.name, c) }
-	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.settle, r.recordServers) })
+	return r.callout.Commit(account.Public, key, record, func() error { return target.InTurn(r.writeRecord, r.syncAccounts, r.recordServers) })
 }
 
 // Conclude implements setup.Rollout.

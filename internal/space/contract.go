@@ -1,6 +1,7 @@
 package space
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -81,4 +82,42 @@ func CheckName(c *contract.Contract, name string) error {
 		return exit.Usage(fmt.Errorf("space name cannot name a directory, got %q, want a letter or digit first", name), "")
 	}
 	return nil
+}
+
+// Load returns the contract and topology that the flags, the space's record, or the default name. Where the flags name a contract,
+// the recorded one is not looked at: it may have moved.
+func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
+	var c *contract.Contract
+	var err error
+	if f.Contract == "" && rec.Contract != "" {
+		c, err = rec.contract()
+	} else {
+		c, err = LoadContract(cmp.Or(f.Contract, f.Default))
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	t, err := f.topology(c, rec)
+	return c, t, err
+}
+
+func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, error) {
+	topology, ok := c.Topology(cmp.Or(f.Topology, rec.Topology))
+	if !ok && f.Topology == "" && f.Contract != "" && f.Contract != rec.Contract {
+		topology, ok = c.Topology("") // the record is of another contract, which provisioning refuses
+	}
+	switch {
+	case ok:
+		return topology, nil
+	case f.Topology == "":
+		return nil, exit.Failed(fmt.Errorf("topology of the space's record is not declared by %s, got %q", c.Name, rec.Topology),
+			"restore its space.yaml, or the contract that it names")
+	}
+	var names []string
+	for _, t := range c.Topologies {
+		names = append(names, t.Name)
+	}
+	want := strings.Join(names, ", ")
+	return nil, exit.Usage(fmt.Errorf("topology is not declared by %s, got %q, want one of %s", c.Name, f.Topology, want),
+		source.Suggest(f.Topology, names))
 }

@@ -54,7 +54,7 @@ func (s *Space) cutRefusals() ([]provision.Action, error) {
 
 // DeleteOld deletes the durables that are in the way of a cut. The space must be opened with the old contract.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
-	if err := s.present(); err != nil {
+	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	actions, err := s.oldDurables(cut)
@@ -106,7 +106,7 @@ type Enforced struct {
 func (s *Space) Enforced(account string) (*Enforced, error) {
 	e := &Enforced{Census: provision.Census{Names: map[string]string{}}, JWTs: map[string]string{}}
 	if s.broker != nil {
-		return e, s.present()
+		return e, s.checkStreamsAreLocal()
 	}
 	err := s.connectSystem()
 	if err != nil {
@@ -121,7 +121,7 @@ func (s *Space) Enforced(account string) (*Enforced, error) {
 	for _, id := range contract.SortedKeys(e.Names) {
 		s.servers = append(s.servers, doctor.ReportServer{ID: id, Name: e.Names[id]})
 	}
-	e.Unasked, err = s.untold()
+	e.Unasked, err = s.missedServers()
 	return e, err
 }
 

@@ -57,7 +57,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	if err != nil {
 		return nil, d.unreachable(err, cred.ConnectBytes(clientName))
 	}
-	if err := errors.Join(d.checkLooked(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
+	if err := errors.Join(d.checkExamined(conn.NATS()), connect.CheckVersion(conn.NATS().ConnectedServerVersion(), d.contract.Broker.Floor)); err != nil {
 		conn.Close()
 		return nil, err
 	}
@@ -87,16 +87,16 @@ func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 	if err != nil {
 		return nil, d.unreachable(err, line+len(clientName))
 	}
-	if err := d.checkLooked(nc); err != nil {
+	if err := d.checkExamined(nc); err != nil {
 		nc.Close()
 		return nil, err
 	}
 	return nc, nil
 }
 
-// checkLooked refuses a server that the doctor has not looked at: one of several URLs may lead elsewhere, and a server that was started
+// checkExamined refuses a server that the doctor has not looked at: one of several URLs may lead elsewhere, and a server that was started
 // anew may have other settings.
-func (d *dialer) checkLooked(nc *nats.Conn) error {
+func (d *dialer) checkExamined(nc *nats.Conn) error {
 	id := nc.ConnectedServerId()
 	if d.reached == nil {
 		d.reached = map[string]string{}

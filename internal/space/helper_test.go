@@ -16,3 +16,20 @@ func codeOf(t *testing.T, err error) int {
 	}
 	return coded.Code
 }
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func provisionSpace(t *testing.T, env *Env, req Request) {
+	t.Helper()
+	prepared, err := Prepare(env, req)
+	must(t, err)
+	defer prepared.Close()
+	change, err := prepared.Provision()
+	must(t, err)
+	must(t, change.Apply())
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
 // Lifecycles of a contract that have commands.
@@ -63,22 +62,9 @@ func (s *Space) KeepsRecords(lifecycle string) bool {
 	return len(s.contract.Lifecycles[lifecycle].Records) > 0
 }
 
-// change is the change of a plan that is all there is to do.
-func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
-	if err != nil {
-		return nil, err
-	}
-	return s.newChange(plan, func() error {
-		if err := s.begin(plan); err != nil {
-			return err
-		}
-		return plan.Apply(s.env.Context, s.env.applied)
-	}), nil
-}
-
 // holder reads and checks the parameters of a lifecycle's holder.
 func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
-	if err := s.present(); err != nil {
+	if err := s.checkStreamsAreLocal(); err != nil {
 		return compile.Input{}, err
 	}
 	decl, ok := s.contract.Lifecycles[lifecycle]

@@ -12,7 +12,6 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
@@ -207,54 +206,6 @@ func (m *minting) fit() (*Fitness, error) {
 	return d.fit(r)
 }
 
-// connectionID is the user's key, or the value that was given for a parameter that defaults to the key.
-func connectionID(p *contract.Profile, in compile.Input, key string) string {
-	for _, param := range p.Params {
-		if given, _ := in.Values[param.Name].(string); given != "" && param.Default == contract.DefaultUserKey {
-			return given
-		}
-	}
-	return key
-}
-
-// inbox is the prefix that the profile states, else the one that its permissions suggest; "" is the default of every client.
-func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Input) (string, error) {
-	if len(m.profile.Inbox.Parts) == 0 {
-		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
-	}
-	prefix, err := statedInbox(m.contract, m.topology, m.profile, in, claims.Subject)
-	if prefix == connect.SharedInbox {
-		prefix = ""
-	}
-	return prefix, err
-}
-
-// statedInbox is the prefix that the profile's "inbox:" gives the user with a public key.
-func statedInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input, key string) (string, error) {
-	in.UserKey = key
-	bound, err := issue.NewScope(c, t, p, in)
-	if err != nil {
-		return "", err
-	}
-	return bound.Text(p.Inbox)
-}
-
-// inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.
-func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
-	sub := claims.Sub
-	if scope != nil {
-		sub = scope.Template.Sub
-		sub.Allow = slices.Clone(sub.Allow)
-		for i, entry := range sub.Allow {
-			sub.Allow[i] = strings.ReplaceAll(entry, "{{subject()}}", claims.Subject)
-		}
-	}
-	if inbox := connect.Inbox(sub, id, connect.SharedInbox, connect.OwnInbox(claims.Subject)); inbox != connect.SharedInbox {
-		return inbox
-	}
-	return ""
-}
-
 // finish puts a credential on record before it is handed out: what is not on record can neither be revoked by its key nor be missed
 // when the signing key goes. scope is what a scoped key gives its user; nil: the JWT says it.
 func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *Fitness) (*Minted, error) {
@@ -268,7 +219,7 @@ func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.
 	if m.briefSeed != nil {
 		return &Minted{Credential: cred, Text: text}, nil
 	}
-	if err := fitness.takes(cred); err != nil {
+	if err := fitness.checkConnectSize(cred); err != nil {
 		return nil, err
 	}
 	claims, err := cred.Claims()
@@ -310,4 +261,26 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 		return err
 	}
 	return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
+}
+
+// input reads the parameters once, since standard input cannot be read again. For a policy it names all that are missing in one line.
+func (m *minting) input() (compile.Input, error) {
+	if m.given != nil {
+		return *m.given, nil
+	}
+	in, err := m.Input(m.profile, m.record.Space)
+	if err != nil || !m.contract.Policy || m.Scoped != "" {
+		return in, err
+	}
+	m.given = &in
+	var names, flags []string
+	for _, p := range m.profile.Params {
+		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
+			names, flags = append(names, "{"+p.Name+"}"), append(flags, "--set "+p.Name+"=VALUE")
+		}
+	}
+	if len(names) > 0 {
+		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")), "add "+strings.Join(flags, " "))
+	}
+	return in, nil
 }

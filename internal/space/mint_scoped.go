@@ -2,6 +2,7 @@ package space
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -99,7 +100,7 @@ func joinFixed(in, shape compile.Input, t *compile.Template, name string) error 
 	}
 	for _, p := range contract.SortedKeys(shape.Values) {
 		if v, given := in.Values[p]; given && !reflect.DeepEqual(v, shape.Values[p]) {
-			return exit.Usage(fmt.Errorf("parameter %s, got %s, want %s, which the scoped key %s fixes", p, brief(v), brief(shape.Values[p]), name),
+			return exit.Usage(fmt.Errorf("parameter %s, got %s, want %s, which the scoped key %s fixes", p, shortJSON(v), shortJSON(shape.Values[p]), name),
 				"leave it out, mint with another key, or without --scoped")
 		}
 	}
@@ -108,8 +109,8 @@ func joinFixed(in, shape compile.Input, t *compile.Template, name string) error 
 	return nil
 }
 
-// brief is the value of a parameter in an error: as JSON, and of a long one its beginning.
-func brief(v any) string {
+// shortJSON is the value of a parameter in an error: as JSON, and of a long one its beginning.
+func shortJSON(v any) string {
 	const most = 60
 	if v == (contract.Null{}) {
 		return "null"
@@ -122,4 +123,28 @@ func brief(v any) string {
 		return string(r[:most]) + "…"
 	}
 	return string(text)
+}
+
+// ofPolicy mints with the profile's scoped key. Without one, or where it cannot express this user's values, it mints a full credential.
+func (m *minting) ofPolicy() (*Minted, error) {
+	account, err := AccountOf(m.contract, m.topology, m.profile, m.Account)
+	if err != nil {
+		return nil, err
+	}
+	if account == contract.SystemAccount {
+		return m.withKey(trust.ScopedKey{Name: m.profile.Name, Profile: m.profile.Name, Account: account})
+	}
+	k, ok := m.record.ScopedKey(m.profile.Name)
+	if !ok || k.Profile != m.profile.Name || k.Account != account {
+		return m.plain()
+	}
+	out, err := m.withKey(k)
+	if !errors.As(err, &issue.UnfitError{}) {
+		return out, err
+	}
+	if out, err = m.plain(); err == nil {
+		fmt.Fprintf(m.env.Notes, "cotalctl: note: the key of profile %s cannot express these values, so the credential carries its own "+
+			"permissions: mint it again when the profile changes\n", m.profile.Name)
+	}
+	return out, err
 }

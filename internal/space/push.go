@@ -48,7 +48,7 @@ func (s *Space) heldByServers(account string) ([]string, error) {
 
 // asDoctor has something asked of the servers by the role that reads their state.
 func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
-	if err := s.duty(contract.RoleDoctor); err != nil {
+	if err := s.requireRole(contract.RoleDoctor); err != nil {
 		return err
 	}
 	nc, err := s.dialer.system(contract.RoleDoctor)
@@ -113,8 +113,8 @@ func (s *Space) pushHere(account, accountJWT string) error {
 	return err
 }
 
-// settle brings every account of the space to its spec, and every server to that.
-func (s *Space) settle() error {
+// syncAccounts brings every account of the space to its spec, and every server to that.
+func (s *Space) syncAccounts() error {
 	if _, err := s.ensureAccounts(); err != nil {
 		return err
 	}

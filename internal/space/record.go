@@ -15,7 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/show"
-	"github.com/cotalctl/cotalctl/internal/source"
 	"github.com/cotalctl/cotalctl/internal/trust"
 	"github.com/cotalctl/cotalctl/matrix"
 )
@@ -24,44 +23,6 @@ import (
 type Record struct {
 	trust.SpaceInfo
 	Dir, Space string
-}
-
-// Load returns the contract and topology that the flags, the space's record, or the default name. Where the flags name a contract,
-// the recorded one is not looked at: it may have moved.
-func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
-	var c *contract.Contract
-	var err error
-	if f.Contract == "" && rec.Contract != "" {
-		c, err = rec.contract()
-	} else {
-		c, err = LoadContract(cmp.Or(f.Contract, f.Default))
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	t, err := f.topology(c, rec)
-	return c, t, err
-}
-
-func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, error) {
-	topology, ok := c.Topology(cmp.Or(f.Topology, rec.Topology))
-	if !ok && f.Topology == "" && f.Contract != "" && f.Contract != rec.Contract {
-		topology, ok = c.Topology("") // the record is of another contract, which provisioning refuses
-	}
-	switch {
-	case ok:
-		return topology, nil
-	case f.Topology == "":
-		return nil, exit.Failed(fmt.Errorf("topology of the space's record is not declared by %s, got %q", c.Name, rec.Topology),
-			"restore its space.yaml, or the contract that it names")
-	}
-	var names []string
-	for _, t := range c.Topologies {
-		names = append(names, t.Name)
-	}
-	want := strings.Join(names, ", ")
-	return nil, exit.Usage(fmt.Errorf("topology is not declared by %s, got %q, want one of %s", c.Name, f.Topology, want),
-		source.Suggest(f.Topology, names))
 }
 
 // contract loads the contract that the record names: a directory or policy by its path, which must still hold the contract of that name.
@@ -119,146 +80,6 @@ func (r Record) named() string {
 		return r.Contract
 	}
 	return r.Name
-}
-
-// Absence says what a space that is named and not there means to a command.
-type Absence int
-
-// What the absence of a space means.
-const (
-	MustExist Absence = iota // its record was asked for
-	MayBeFree                // it is a name to compile for, where there is no directory of spaces
-)
-
-// LoadFor is Load for a space that may have been provisioned in a directory, and returns its name. An unnamed space is the only
-// one that the directory has; among several the caller must choose where their contracts differ, and then "" is returned. With
-// --contract any space may be named.
-func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.Topology, string, error) {
-	if err := p.check(); err != nil {
-		return nil, nil, "", err
-	}
-	dir, space := p.Dir, p.Space
-	switch {
-	case f.Contract != "":
-		return f.loadNamed(dir, space)
-	case space == "":
-		only, rec, err := f.onlySpace(dir)
-		if err != nil {
-			return nil, nil, "", err
-		}
-		c, t, err := f.Load(rec)
-		return c, t, only, err
-	}
-	names, err := SpacesIn(dir)
-	if err != nil {
-		return nil, nil, "", err
-	}
-	rec, err := Recorded(dir, space)
-	if err == nil && rec.Contract == "" && (absent == MustExist || len(names) > 0) {
-		err = noSpace(dir, space, names)
-	}
-	if err != nil {
-		return nil, nil, "", err
-	}
-	c, t, err := f.Load(rec)
-	return c, t, space, err
-}
-
-// loadNamed is LoadFor with --contract. An unnamed space is the only one of the directory where that is of the same contract.
-func (f Choice) loadNamed(dir, space string) (*contract.Contract, *contract.Topology, string, error) {
-	c, err := LoadContract(f.Contract)
-	if err != nil {
-		return nil, nil, "", err
-	}
-	if space == "" {
-		if names, err := SpacesIn(dir); err != nil {
-			return nil, nil, "", err
-		} else if len(names) == 1 {
-			rec, err := Recorded(dir, names[0])
-			if err != nil {
-				return nil, nil, "", err
-			}
-			if rec.named() == c.Name {
-				space = names[0]
-			}
-		}
-	}
-	rec, err := Recorded(dir, space)
-	if err != nil {
-		return nil, nil, "", err
-	}
-	t, err := f.topology(c, rec)
-	return c, t, space, err
-}
-
-// Place is where a command looks for a space.
-type Place struct {
-	Dir   string
-	Named bool   // the user named the directory, so that it must be there
-	Space string // "" is the only one
-}
-
-// check refuses a directory that was named and holds no spaces: what is not there names no contract.
-func (p Place) check() error {
-	if !p.Named {
-		return nil
-	}
-	d, err := OpenIfMade(p.Dir)
-	if err == nil && d == nil {
-		return NoDir(p.Dir, trust.ErrNotMade)
-	}
-	return err
-}
-
-// NoDir refuses a path that is no space directory.
-func NoDir(dir string, err error) error {
-	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err),
-		"make it with cotalctl provision space NAME --dir "+show.Arg(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Arg(dir))
-}
-
-// noSpace refuses the name of a space that the directory does not have.
-func noSpace(dir, space string, names []string) error {
-	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
-	switch {
-	case slices.Contains(names, space): // an account without a record: provisioning was killed, and will go on
-		return exit.Usage(fmt.Errorf("space has no record in %s, got %q: its provisioning did not end", show.Path(dir), space), remedy)
-	case len(names) == 0:
-		return exit.Usage(fmt.Errorf("space is not in %s, which has none, got %q", show.Path(dir), space), remedy+"; or name its directory with --dir")
-	}
-	return exit.Usage(fmt.Errorf("space is not in %s, got %q, want one of %s", show.Path(dir), space, strings.Join(names, ", ")),
-		cmp.Or(source.Suggest(space, names), remedy))
-}
-
-// onlySpace returns the one space of a directory, or none, and the record of a space whose contract and topology are that of all.
-func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
-	names, err := SpacesIn(dir)
-	if err != nil || len(names) == 0 {
-		return "", rec, err
-	}
-	for i, name := range names {
-		other, err := Recorded(dir, name)
-		differ := ""
-		switch {
-		case err != nil:
-			return "", rec, err
-		case other.Contract == "":
-			return "", rec, noSpace(dir, name, names)
-		case i == 0:
-			rec = other
-		case other.Contract != rec.Contract:
-			differ = "contracts"
-		case other.Topology != rec.Topology && f.Topology == "":
-			differ = "topologies"
-		}
-		if differ != "" {
-			return "", rec, exit.Usage(fmt.Errorf("--space is missing, got %d spaces of several %s in %s", len(names), differ, show.Path(dir)),
-				"name one of: "+strings.Join(names, ", ")+"; or --"+map[string]string{"contracts": "contract", "topologies": "topology"}[differ])
-		}
-	}
-	if len(names) == 1 {
-		only = names[0]
-	}
-	return only, rec, nil
 }
 
 // SpacesIn lists the spaces of a directory; one that was not made has none.
@@ -331,4 +152,89 @@ func Recorded(dir, name string) (Record, error) {
 		return none, nil
 	}
 	return Record{info, dir, name}, err
+}
+
+// record joins what was recorded of the space with what is asked for now. A choice once made is not silently made anew.
+func (s *Space) record(old Record) (trust.SpaceInfo, error) {
+	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
+		Callout: old.Callout, Plane: old.Plane, Away: old.Away}
+	var err error
+	if old.applied() {
+		info.Contract = old.Contract
+	} else if info.Contract, err = lastingName(cmp.Or(s.req.Contract, old.Contract, s.req.Default)); err != nil {
+		return info, err
+	}
+	if info.Contract != s.contract.Name {
+		info.Name = s.contract.Name // the path alone does not tell what stands there later
+	}
+	if s.req.Replicas != 0 {
+		info.Replicas = s.req.Replicas
+	}
+	if info.Limits, err = s.limits(old); err != nil {
+		return info, err
+	}
+	if info.CutAt, err = s.cutAt(old); err != nil {
+		return info, err
+	}
+	if old.Topology != "" && old.Topology != s.topology.Name {
+		return info, exit.Refused(fmt.Errorf("topology of space %s, got %q, want %q as provisioned", s.name, s.topology.Name, old.Topology),
+			"a space keeps its topology: provision another space")
+	}
+	for name := range s.req.Settings {
+		if s.contract.Settings[name] == nil {
+			return info, exit.Usage(fmt.Errorf("contract %s has no setting %q", s.contract.Name, name), "")
+		}
+	}
+	for _, choice := range contract.Sorted(s.contract.Settings) {
+		given, was := s.req.Settings[choice.Name], old.Settings[choice.Name]
+		if given != "" && was != "" && given != was {
+			return info, exit.Refused(fmt.Errorf("setting %s of space %s, got %q, want %q as provisioned", choice.Name, s.name, given, was),
+				"first records are written once: change the row itself")
+		}
+		value := cmp.Or(given, was, choice.Default)
+		if _, ok := choice.Values[value]; !ok {
+			return info, exit.Usage(fmt.Errorf("--%s, got %q, want one of %s", choice.Name, value, strings.Join(contract.SortedKeys(choice.Values), ", ")), "")
+		}
+		info.Settings[choice.Name] = value
+	}
+	return info, nil
+}
+
+func (s *Space) writeRecord() error {
+	_, err := s.dir.WriteSpace(s.name, s.info)
+	return err
+}
+
+// sameContract refuses a contract of another name than the one that the space was provisioned with: its profiles could no
+// longer be minted, and what it owns would stay behind. Another edition of the same contract is what an upgrade is, and so is an
+// overlay of it; another place of it is recorded. The place where it was is not looked at, for it may be gone.
+func (s *Space) sameContract(old Record) error {
+	if old.Contract == "" || s.req.Contract == "" {
+		return nil
+	}
+	was := old.named()
+	if was == "" { // recorded without a name, by an older release
+		c, err := old.contract()
+		if err != nil {
+			return exit.Failed(err, "its record has no name of it: put it back at that path once, or write the new path into the record")
+		}
+		was = c.Name
+	}
+	extended := s.contract.Base != nil && s.contract.Base.Name == was // what the space has is all still there
+	if was != s.contract.Name && !extended {
+		hint := "a space keeps its contract: provision another space"
+		if cut := s.contract.Cutover; cut != nil && cut.From == was {
+			hint = "cotalctl cutover plan lists the steps of this change"
+		}
+		return exit.Refused(fmt.Errorf("contract of space %s, got %q, want %q as provisioned", s.name, s.contract.Name, was), hint)
+	}
+	return nil
+}
+
+// lastingName is a contract's name as other commands will find it, from wherever they are run.
+func lastingName(name string) (string, error) {
+	if slices.Contains(matrix.EmbeddedNames(), name) {
+		return name, nil
+	}
+	return filepath.Abs(name)
 }

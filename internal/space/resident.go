@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/compile"
+	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/issue"
@@ -250,7 +251,7 @@ func (r *Resident) Revoke(ctx context.Context, records []trust.Issued) error {
 	if err := s.dir.RecordRevoked(s.name, users, records, s.env.Now()); err != nil {
 		return err
 	}
-	return errors.Join(s.settle(), s.unproven)
+	return errors.Join(s.syncAccounts(), s.unproven)
 }
 
 // Edit runs change with the directory locked, and stores what it does to the space's record.
@@ -271,4 +272,29 @@ func (r *Resident) Edit(ctx context.Context, change func(*trust.SpaceInfo) error
 	}
 	_, err = r.Dir.WriteSpace(r.Name, info)
 	return err
+}
+
+// Unledgered returns the credentials that were minted before the space had a plane, still work, and would now come from the plane.
+// The plane tags its own with their key.
+func (r *Resident) Unledgered() (found []trust.Issued, err error) {
+	issued, err := r.Dir.Issued(r.Name, r.env.Now())
+	issued = slices.DeleteFunc(issued, func(i trust.Issued) bool {
+		p := r.Contract.Profiles[i.Profile]
+		return p == nil || !Ledgered(p) || slices.Contains(i.Tags, "credential:"+i.User)
+	})
+	if err != nil || len(issued) == 0 {
+		return nil, err
+	}
+	for _, name := range r.Topology.Accounts {
+		account, err := r.Dir.Account(r.Name, trust.AccountID(r.Topology.Accounts, name))
+		if err != nil {
+			return nil, err
+		}
+		for _, i := range issued {
+			if account.Claims.SigningKeys.Contains(i.Issuer) && !jwtplan.IsRevoked(account.Claims.Revocations, i) {
+				found = append(found, i)
+			}
+		}
+	}
+	return found, nil
 }

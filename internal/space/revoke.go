@@ -4,21 +4,18 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/internal/apply"
 	"github.com/cotalctl/cotalctl/internal/apply/jwtplan"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
-	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
@@ -26,62 +23,6 @@ import (
 type revocation struct {
 	user, account string // public keys
 	at            time.Time
-}
-
-// revokeTarget is what the argument of Revoke stands for.
-type revokeTarget struct {
-	users []string       // public keys, or "*"
-	file  string         // of the credential, if one was named
-	given []trust.Issued // that credential
-}
-
-// recordsNamed finds the credentials of a policy's user, whether apply or mint made them. Those of a listed user count even when expired,
-// because apply would renew them. A key that has moved to another listed user does not.
-func recordsNamed(name string, records []trust.Issued, roster *trust.Roster) []trust.Issued {
-	all, alias := append(roster.Records(), records...), name
-	for _, i := range all {
-		if i.Name == name {
-			alias = cmp.Or(i.Alias, alias)
-		}
-	}
-	return slices.DeleteFunc(all, func(i trust.Issued) bool {
-		return name == "" || i.Name != name && i.Name != alias && i.Alias != name || cmp.Or(roster.NameOf(i.User), i.Name) != i.Name
-	})
-}
-
-// findTarget resolves the argument of Revoke. A file wins over a user of the same name.
-func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) (revokeTarget, error) {
-	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
-		return revokeTarget{users: []string{arg}}, nil
-	}
-	const hint = "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
-	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
-		"or the name of a policy's user", arg), hint)
-	if strings.ContainsAny(arg, "./") {
-		creds, err := issue.Credentials(arg)
-		if err == nil {
-			t := revokeTarget{nil, arg, creds}
-			for _, cred := range creds {
-				t.users, err = append(t.users, cred.User), cmp.Or(err, s.ownsCredential(cred, accounts))
-			}
-			return t, err
-		} else if !errors.Is(err, fs.ErrNotExist) {
-			return revokeTarget{}, err
-		}
-		unknown = exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
-	}
-	var t revokeTarget
-	for _, i := range named {
-		if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
-			return t, err
-		}
-		t.users = append(t.users, i.User)
-	}
-	if t.users == nil {
-		return t, unknown
-	}
-	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
-	return t, nil
 }
 
 // Revoke takes back what a user was issued: a public key, a .creds or .jwt file, the name of a policy's user, or "*" for every user; in
@@ -146,36 +87,16 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		if err := s.recordRevoked(t, roster); err != nil {
 			return err
 		}
-		if err := errors.Join(s.settle(), s.applySystem(system)); err != nil {
+		if err := errors.Join(s.syncAccounts(), s.applySystem(system)); err != nil {
 			return err
 		}
 		for _, r := range all {
 			if r.Err == nil && r.target.file != "" {
-				r.Err = s.keptOut(r.target.file)
+				r.Err = s.checkKeptOut(r.target.file)
 			}
 		}
 		return nil
 	}), nil
-}
-
-// findTargets resolves each revocation, and returns the users and credentials of all that could be.
-func (s *Space) findTargets(all []*Revocation, accounts []string, records []trust.Issued, roster *trust.Roster, stop bool) (t revokeTarget) {
-	s.read = &memo[string, *trust.Account]{}
-	defer func() { s.read = nil }()
-	named := slices.DeleteFunc(slices.Clone(records), func(i trust.Issued) bool { return i.Name == "" && i.Alias == "" })
-	failed := false
-	for _, r := range all {
-		if r.Err = ErrStopped; failed && stop {
-			continue
-		}
-		if r.target, r.Err = s.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
-			failed = true
-			continue
-		}
-		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
-	}
-	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
-	return t
 }
 
 // ErrStopped is the error of a revocation that was left out because an earlier one failed.
@@ -219,7 +140,7 @@ func (s *Space) noteOthers(t revokeTarget, records []trust.Issued) {
 	}
 	var others []string
 	for _, i := range records {
-		if _, revoked := slices.BinarySearch(t.users, i.User); !revoked && holders[holderOf(i)] && !s.takenBack(i) {
+		if _, revoked := slices.BinarySearch(t.users, i.User); !revoked && holders[holderOf(i)] && !s.alreadyRevoked(i) {
 			others = append(others, i.User)
 		}
 	}
@@ -229,8 +150,8 @@ func (s *Space) noteOthers(t revokeTarget, records []trust.Issued) {
 	}
 }
 
-// takenBack reports whether a credential was revoked before.
-func (s *Space) takenBack(i trust.Issued) bool {
+// alreadyRevoked reports whether a credential was revoked before.
+func (s *Space) alreadyRevoked(i trust.Issued) bool {
 	return slices.ContainsFunc(s.accounts, func(acc accountState) bool {
 		return acc.had != nil && acc.had.Public == i.Account && jwtplan.IsRevoked(acc.had.Claims.Revocations, i)
 	})
@@ -258,7 +179,7 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 	if err := s.inspectAccounts(); err != nil {
 		return nil, err
 	}
-	return s.newChange(newPlan(s.name, s.accountUpdates()...), s.settle), nil
+	return s.newChange(newPlan(s.name, s.accountUpdates()...), s.syncAccounts), nil
 }
 
 // revocations is what to take back in each account.
@@ -298,33 +219,8 @@ func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issu
 	return revocation{user: user, account: acc.Public, at: time.Unix(at, 0)}, needed
 }
 
-// ownsCredential refuses a credential of another account than those of the space.
-func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
-	for _, name := range names {
-		acc, err := s.account(name)
-		if err != nil {
-			return err
-		}
-		if acc.Public == cred.Account {
-			return nil
-		}
-	}
-	if s.signedBySystemKey(cred) {
-		return nil
-	}
-	if len(names) < len(s.topology.Accounts) && s.ownsCredential(cred, s.topology.Accounts) == nil {
-		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
-	}
-	if cred.Account == s.dir.SystemAccount() {
-		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),
-			"cotalctl rotate system makes every system credential anew")
-	}
-	return exit.Refused(fmt.Errorf("user %s is of account %s, which is none of space %s", cred.User, cred.Account, s.name),
-		"name its space with --space, or its directory with --dir")
-}
-
-// keptOut makes sure that no server lets a revoked credential in.
-func (s *Space) keptOut(file string) error {
+// checkKeptOut makes sure that no server lets a revoked credential in.
+func (s *Space) checkKeptOut(file string) error {
 	opts, _, err := connect.File(file)
 	if err != nil {
 		return nil //nolint:nilerr // a bare JWT cannot connect

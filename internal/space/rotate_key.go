@@ -132,11 +132,11 @@ func (s *Space) applyNew(keys []*keyRotation) error {
 	if err := s.edits(keys, false); err != nil {
 		return err
 	}
-	if err := s.settle(); err != nil {
+	if err := s.syncAccounts(); err != nil {
 		return err
 	}
 	for _, k := range keys {
-		if err := s.letsIn(k, k.rotation.New); err != nil {
+		if err := s.checkAdmits(k, k.rotation.New); err != nil {
 			return err
 		}
 	}
@@ -184,11 +184,11 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 	if k.dropped {
 		return act, nil // decided by the run that took it out of the account
 	}
-	return act, s.ends(k, &act, abandon)
+	return act, s.addEndedCredentials(k, &act, abandon)
 }
 
-// ends adds the credentials that end with the old key, and refuses where a holder has no other.
-func (s *Space) ends(k *keyRotation, act *provision.Action, abandon bool) error {
+// addEndedCredentials adds the credentials that end with the old key, and refuses where a holder has no other.
+func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, abandon bool) error {
 	records, err := s.issued(k.account, !abandon)
 	if err != nil {
 		return err
@@ -199,17 +199,17 @@ func (s *Space) ends(k *keyRotation, act *provision.Action, abandon bool) error 
 	}
 	h := holders(records, k.account.Claims.Revocations, k.rotation)
 	for _, i := range h.replaced {
-		act.Diff = append(act.Diff, "ends: "+who(i)+" who has one of the new key")
+		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has one of the new key")
 	}
 	for _, i := range h.left {
-		act.Diff = append(act.Diff, "ends: "+who(i)+" who has no other")
+		act.Diff = append(act.Diff, "ends: "+describeCredential(i)+" who has no other")
 	}
 	switch {
 	case abandon:
 	case len(h.left) > 0:
 		act.Action = provision.Refuse
 		act.Reason = fmt.Sprintf("%s is of the old key and the only way in of its holder (%d such): mint it anew, revoke it, "+
-			"wait until it expires, or give it up with --abandon", who(h.left[0]), len(h.left))
+			"wait until it expires, or give it up with --abandon", describeCredential(h.left[0]), len(h.left))
 	case h.fresh == 0 && !complete:
 		act.Action = provision.Refuse
 		act.Reason = "no credential is known to be minted with the new key, and older ones may not be on record: " +
@@ -218,8 +218,8 @@ func (s *Space) ends(k *keyRotation, act *provision.Action, abandon bool) error 
 	return nil
 }
 
-// who names a recorded credential.
-func who(i trust.Issued) string {
+// describeCredential names a recorded credential.
+func describeCredential(i trust.Issued) string {
 	tags := tagsWithout(i, "profile:", "space:", "principal:") // these are said elsewhere in the line
 	until := "without an end,"
 	if i.Expires != issue.Never {
@@ -238,7 +238,7 @@ func (s *Space) applyRemoval(keys []*keyRotation) error {
 	}()
 	for _, k := range keys {
 		if k.overlap { // what a killed run left dropped may not be pushed yet, and then its new key may not be known either
-			if err := s.letsIn(k, k.rotation.New); err != nil {
+			if err := s.checkAdmits(k, k.rotation.New); err != nil {
 				return err
 			}
 		}
@@ -248,14 +248,14 @@ func (s *Space) applyRemoval(keys []*keyRotation) error {
 		}
 		old = append(old, p)
 	}
-	if err := s.settle(); err != nil {
+	if err := s.syncAccounts(); err != nil {
 		return err
 	}
 	for i, k := range keys {
-		if err := old[i].gone(); err != nil {
+		if err := old[i].awaitDistrusted(); err != nil {
 			return err
 		}
-		if err := s.letsIn(k, k.rotation.New); err != nil {
+		if err := s.checkAdmits(k, k.rotation.New); err != nil {
 			return err
 		}
 		if err := s.dir.EndRotation(s.name, trust.AccountID(s.topology.Accounts, k.name)); err != nil {

@@ -32,7 +32,7 @@ func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 			"stop it first: it would go on trusting the old operator, and refuse every account that the new one signs")
 	}
 	if err == nil {
-		err = errors.Join(s.unheard(""), allHere(d))
+		err = errors.Join(s.checkNoRemoteServers(""), allHere(d))
 	}
 	if err != nil {
 		s.unlock()

@@ -19,7 +19,7 @@ func (s *Space) RotateSystem() (*Change, error) {
 	if s.unproven != nil {
 		return nil, s.unproven
 	}
-	if err := s.duty(contract.RolePushClaims); err != nil {
+	if err := s.requireRole(contract.RolePushClaims); err != nil {
 		return nil, err
 	}
 	old, err := s.dir.ListCreds("")

@@ -89,8 +89,8 @@ func address(url string) string {
 // greetTime bounds how long a server of the list may take to say who it is.
 const greetTime = time.Second
 
-// untold are the servers of the directory's list that run, and are none of those that this run tells.
-func (s *Space) untold() ([]string, error) {
+// missedServers are the servers of the directory's list that run, and are none of those that this run tells.
+func (s *Space) missedServers() ([]string, error) {
 	known, err := s.dir.Servers()
 	if err != nil {
 		return nil, err
@@ -125,13 +125,13 @@ func (s *Space) untold() ([]string, error) {
 	return out, nil
 }
 
-func (s *Space) notTold(others []string) error {
+func (s *Space) errMissedServers(others []string) error {
 	return exit.Refused(fmt.Errorf("these servers run and are not told: %s", strings.Join(others, ", ")),
 		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
 }
 
-// heard refuses a change of trust of which no server would hear, where the directory has servers.
-func (s *Space) heard() error {
+// checkTrustReachesServers refuses a change of trust of which no server would hear, where the directory has servers.
+func (s *Space) checkTrustReachesServers() error {
 	if s.broker == nil {
 		if s.req.Offline {
 			return exit.Usage(fmt.Errorf("--offline, and a broker runs on %s: %s", show.Path(s.req.Dir), connect.Redacted(s.dialer.url)),
@@ -139,20 +139,20 @@ func (s *Space) heard() error {
 		}
 		return nil
 	}
-	return s.unheard("")
+	return s.checkNoRemoteServers("")
 }
 
-// present refuses to work on the stores of the directory where commands have worked with servers elsewhere: nothing of it would reach them.
-func (s *Space) present() error {
+// checkStreamsAreLocal refuses to work on the stores of the directory where commands have worked with servers elsewhere: nothing of it would reach them.
+func (s *Space) checkStreamsAreLocal() error {
 	if s.broker == nil {
 		return nil
 	}
-	return s.unheard(contacted)
+	return s.checkNoRemoteServers(contacted)
 }
 
-// unheard refuses a change that no server hears of, where the directory has servers and the change is not meant for it alone. by is how
+// checkNoRemoteServers refuses a change that no server hears of, where the directory has servers and the change is not meant for it alone. by is how
 // they came to be known; "" is any way.
-func (s *Space) unheard(by string) error {
+func (s *Space) checkNoRemoteServers(by string) error {
 	known, err := s.dir.Servers()
 	if err != nil || s.req.Offline {
 		return err
@@ -203,10 +203,10 @@ const recordWait = 2 * time.Second
 // Unproven is why the servers that answer may not be all that must take a change of trust; nil: they are all.
 func (s *Space) Unproven() error { return s.unproven }
 
-// everyServer finds the servers that must take what is pushed, none where the broker runs in this process. A set that nothing proves
+// findServers finds the servers that must take what is pushed, none where the broker runs in this process. A set that nothing proves
 // complete leaves the reason in unproven: a server that was missed goes on trusting what is taken back. As many as the operator
 // states are complete, also where others are known: they take it from these when they are back.
-func (s *Space) everyServer(stated int) error {
+func (s *Space) findServers(stated int) error {
 	if s.broker != nil {
 		return nil
 	}
@@ -229,9 +229,9 @@ func (s *Space) everyServer(stated int) error {
 		return exit.Failed(errors.New("no server answers the directory's "+s.contract.Roles[contract.RoleDoctor]+" credential"), "see what cotalctl doctor says")
 	}
 	if report.Complete || stated > 0 && stated == len(s.servers) {
-		others, err := s.untold()
+		others, err := s.missedServers()
 		if err == nil && len(others) > 0 {
-			s.unproven = s.notTold(others)
+			s.unproven = s.errMissedServers(others)
 		}
 		return err
 	}

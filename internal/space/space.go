@@ -119,14 +119,14 @@ func Prepare(env *Env, req Request) (*Space, error) {
 	if s.contract, s.topology, err = env.load(req.Choice, recorded); err != nil {
 		return nil, err
 	}
-	if err := errors.Join(CheckName(s.contract, req.Name), s.duty(contract.RoleProvision)); err != nil {
+	if err := errors.Join(CheckName(s.contract, req.Name), s.requireRole(contract.RoleProvision)); err != nil {
 		return nil, err
 	}
 	s.known, s.was = recorded.Contract != "", recorded.Contract
 	if s.info, err = s.record(recorded); err != nil {
 		return nil, err
 	}
-	if err := s.trustable(); err != nil {
+	if err := s.checkDirMade(); err != nil {
 		return nil, err
 	}
 	if err := s.prepare(); err != nil {
@@ -147,10 +147,10 @@ func (s *Space) prepare() error {
 	if err := s.start(); err != nil {
 		return err
 	}
-	if err := s.beFit(); err != nil {
+	if err := s.checkFitness(); err != nil {
 		return err
 	}
-	return s.greet()
+	return s.checkAccess()
 }
 
 // Open opens a space that was provisioned before. The caller closes it.
@@ -162,7 +162,7 @@ func Open(env *Env, req Request) (*Space, error) {
 	s := &Space{env: env, req: req, name: rec.Space, dir: d, info: rec.SpaceInfo}
 	s.contract, s.topology, err = env.load(req.Choice, rec)
 	if err != nil && req.Unread {
-		err = s.workUnread(err)
+		err = s.useWithoutContract(err)
 	}
 	if err != nil {
 		return nil, err
@@ -171,7 +171,7 @@ func Open(env *Env, req Request) (*Space, error) {
 		return nil, err
 	}
 	if err = s.start(); err == nil {
-		err = s.beFit()
+		err = s.checkFitness()
 	}
 	if err != nil {
 		s.Close()
@@ -281,11 +281,11 @@ func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = s.heard(); err == nil {
-		err = s.greet()
+	if err = s.checkTrustReachesServers(); err == nil {
+		err = s.checkAccess()
 	}
 	if err == nil {
-		err = s.everyServer(servers)
+		err = s.findServers(servers)
 	}
 	if err != nil {
 		s.Close()

@@ -13,6 +13,14 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
+const (
+	accountFile   = "account.jwt"
+	accountPrefix = "account-"
+	jwtSuffix     = ".jwt"
+	credsSuffix   = ".creds"
+	pendingSuffix = ".making"
+)
+
 // Change says what an edit did, or would do, in the words of a plan.
 type Change string
 

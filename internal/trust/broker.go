@@ -67,15 +67,15 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
-		if r, err := d.foreign(ctx); err == nil && r != nil { // the holder is only looking
+		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the holder is only looking
 			return nil, r, nil
 		}
 		return nil, nil, withHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
 			"wait for that command to end, or use the --server that it serves")
 	}
-	running, err := d.foreign(ctx)
+	running, err := d.findStockServer(ctx)
 	if err == nil && running == nil {
-		err = d.bar()
+		err = d.blockStockServer()
 	}
 	if err != nil || running != nil {
 		return nil, running, errors.Join(err, l.Unlock())
@@ -125,7 +125,7 @@ func (l *BrokerLock) Release() error {
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return errors.Join(err, l.dir.unbar(), l.lock.Unlock())
+	return errors.Join(err, l.dir.unblockStockServer(), l.lock.Unlock())
 }
 
 // Announced is the recorded broker if it answers as itself, else nil: a record may be stale.
@@ -142,15 +142,15 @@ func (d *Dir) Announced(ctx context.Context) *Running {
 	if err != nil {
 		return nil
 	}
-	info, err := hello(ctx, u.Host)
+	info, err := askServer(ctx, u.Host)
 	if err != nil || info.ID != r.ServerID {
 		return nil
 	}
 	return &r
 }
 
-// hello asks which server listens at HOST:PORT. It shows no credential.
-func hello(ctx context.Context, address string) (greeting.Info, error) {
+// askServer asks which server listens at HOST:PORT. It shows no credential.
+func askServer(ctx context.Context, address string) (greeting.Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	return greeting.Way{}.Ask(ctx, address)

@@ -7,10 +7,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"time"
-
-	"github.com/nats-io/jwt/v2"
-	"github.com/nats-io/nkeys"
 )
 
 // Names of what a space stores for its auth callout.
@@ -73,17 +69,4 @@ func (d *Dir) DefaultSentinel() (token, space string, err error) {
 // SignsForCallout reports whether a key is the one that the callout service now has for this account.
 func (a *Account) SignsForCallout(key string) bool {
 	return slices.Contains(a.callout.Keys(), key) && !slices.Contains(a.callout.Retired, key)
-}
-
-// SignUser signs a user that no profile describes.
-func SignUser(c *jwt.UserClaims, key nkeys.KeyPair, now time.Time) (string, error) {
-	c.Type, c.Version = jwt.UserClaim, claimsVersion
-	return encode(c, &c.ClaimsData, key, now)
-}
-
-// SignNewAccount signs an account whose users have no permissions by default.
-func SignNewAccount(c *jwt.AccountClaims, key nkeys.KeyPair, now time.Time) (string, error) {
-	harden(c)
-	c.Type, c.Version = jwt.AccountClaim, claimsVersion
-	return encode(c, &c.ClaimsData, key, now)
 }

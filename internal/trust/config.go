@@ -20,8 +20,8 @@ const (
 	DefaultMaxPayload     = 1 << 20 // bytes
 )
 
-// mostPayload is the largest message for which a server's own max_pending, 64 MiB, will do: one client must be able to have two under way.
-const mostPayload = 32 << 20
+// maxPayloadForDefaultPending is the largest message for which a server's own max_pending, 64 MiB, will do: one client must be able to have two under way.
+const maxPayloadForDefaultPending = 32 << 20
 
 const pidKey = "pid_file" // of the server's configuration
 
@@ -94,7 +94,7 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 	fmt.Fprintf(&b, "listen: %s\n", quote(net.JoinHostPort(o.Host, strconv.Itoa(o.Port))))
 	o.writeListeners(&b)
 	fmt.Fprintf(&b, "max_control_line: %d\nmax_payload: %d\n", o.MaxControlLine, o.MaxPayload)
-	if o.MaxPayload > mostPayload {
+	if o.MaxPayload > maxPayloadForDefaultPending {
 		fmt.Fprintf(&b, "max_pending: %d\n", 2*o.MaxPayload)
 	}
 	fmt.Fprintf(&b, "\n%s: %s\nsystem_account: %s\n", operatorKey, quote(d.join(operatorFile)), quote(d.SystemAccount()))
@@ -158,28 +158,6 @@ func quote(s string) string {
 	}
 	b.WriteByte('"')
 	return b.String()
-}
-
-// address is the listener and server name that a written server.conf says, "" where there is none. What one of another directory says is
-// of the server there.
-func (d *Dir) address() (listen, name string) {
-	if d.CopiedFrom() != "" {
-		return "", ""
-	}
-	text, err := d.readFile(serverFile)
-	if err != nil {
-		return "", ""
-	}
-	for line := range strings.Lines(string(text)) {
-		key, value, _ := strings.Cut(strings.TrimSpace(line), ": ")
-		switch key {
-		case "listen":
-			listen = strings.Trim(value, `"`)
-		case "server_name":
-			name = strings.Trim(value, `"`)
-		}
-	}
-	return listen, name
 }
 
 // preload is an account that a server's configuration brings along.

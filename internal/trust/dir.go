@@ -150,3 +150,46 @@ func checkName(what, name string) error {
 func badName(what, name string) error {
 	return fmt.Errorf("%s, got %q, want at most %d letters, digits, \"-\" and \"_\", the first a letter or digit", what, name, maxName)
 }
+
+// load reads and checks operator.jwt and system.jwt.
+func (d *Dir) load() error {
+	text, err := d.readFile(operatorFile)
+	if errors.Is(err, ErrNotFound) {
+		return notMade(d.path)
+	}
+	if err != nil {
+		return err
+	}
+	op, err := jwt.DecodeOperatorClaims(string(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.join(operatorFile), err)
+	}
+	if !op.IsSelfSigned() {
+		return fmt.Errorf("%s: issuer, got %s, want %s", d.join(operatorFile), op.Issuer, op.Subject)
+	}
+	d.operator = op
+	if text, err = d.readFile(systemFile); err != nil {
+		return err
+	}
+	sys, err := d.decodeAccount(string(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.join(systemFile), err)
+	}
+	if sys.Subject != op.SystemAccount {
+		return fmt.Errorf("%s: account, got %s, want %s as %s says", d.join(systemFile), sys.Subject, op.SystemAccount, operatorFile)
+	}
+	d.system = sys
+	return nil
+}
+
+// decodeAccount reads an account JWT that the operator signed.
+func (d *Dir) decodeAccount(token string) (*jwt.AccountClaims, error) {
+	c, err := jwt.DecodeAccountClaims(token)
+	if err != nil {
+		return nil, err
+	}
+	if !d.operator.DidSign(c) {
+		return nil, fmt.Errorf("issuer, got %s, want the operator %s", c.Issuer, d.operator.Subject)
+	}
+	return c, nil
+}

@@ -2,14 +2,16 @@ package trust
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 const (
@@ -56,57 +58,6 @@ func (e *stoppedError) Unwrap() error { return e.error }
 func (d *Dir) mkdir(rel string) error {
 	if err := os.MkdirAll(d.join(rel), dirMode); err != nil {
 		return fmt.Errorf("directory: %w", err)
-	}
-	return nil
-}
-
-// ReplaceFile writes data to path, private to this user, by a temporary file in the same directory, a sync and a rename; on any
-// failure path is as it was and the temporary file is gone. The temporary file has one name, so that what a killed run left
-// there, a seed included, is removed by the next.
-func ReplaceFile(path string, data []byte) error {
-	if err := (File{Path: path, Data: data}).replace(); err != nil {
-		return err
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// CreateFile is ReplaceFile for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
-// that create one path, one succeeds.
-func CreateFile(path string, data []byte) error {
-	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
-	_ = os.Remove(tmp) // of a killed process with the same id
-	defer os.Remove(tmp)
-	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
-	if err == nil {
-		err = os.Link(tmp, path) // a rename would replace
-	}
-	switch {
-	case errors.Is(err, fs.ErrExist):
-		return fmt.Errorf("%s: %w", path, fs.ErrExist)
-	case err != nil:
-		return withHint(fmt.Errorf("write %s: %w", path, bare(err)), "check the folder, its permissions and its free space")
-	}
-	return SyncDir(filepath.Dir(path))
-}
-
-// bare drops the path of the temporary file from an error about it.
-func bare(err error) error {
-	var pe *fs.PathError
-	if errors.As(err, &pe) {
-		return pe.Err
-	}
-	return err
-}
-
-// SyncDir makes a rename durable where the system can sync directories.
-func SyncDir(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return fmt.Errorf("sync: %w", err)
-	}
-	defer f.Close()
-	if err := f.Sync(); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrInvalid) {
-		return fmt.Errorf("sync: %w", err)
 	}
 	return nil
 }
@@ -185,4 +136,80 @@ func (d *Dir) exists(rel string) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
+}
+
+// readNote reads a note; an absent one is false.
+func (d *Dir) readNote(rel string, into any) (bool, error) {
+	text, err := d.readFile(rel)
+	if err == nil {
+		text, err = source.Text(d.join(rel), text) // people edit servers.json
+	}
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	if err := json.Unmarshal(text, into); err != nil {
+		return false, fmt.Errorf("%s: %w", d.join(rel), err)
+	}
+	return true, nil
+}
+
+func (d *Dir) writeNote(rel string, note any) error {
+	text, err := json.Marshal(note)
+	if len(text) > maxFile { // it could not be read again
+		err = fmt.Errorf("got %d bytes, want at most %d", len(text), maxFile)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", rel, err)
+	}
+	_, err = d.write(rel, text)
+	return err
+}
+
+// removeFile deletes a file durably, so that what is done after it cannot reach the disk before it.
+func (d *Dir) removeFile(rel string) error {
+	err := os.Remove(d.join(rel))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("remove: %w", err)
+	}
+	if err := SyncDir(filepath.Dir(d.join(rel))); err != nil {
+		return err
+	}
+	return d.wrote(rel)
+}
+
+// remove deletes what this package wrote; an absent path is fine.
+func (d *Dir) remove(rels ...string) error {
+	for _, rel := range rels {
+		if err := os.RemoveAll(d.join(rel)); err != nil {
+			return fmt.Errorf("remove: %w", err)
+		}
+	}
+	return nil
+}
+
+// removeLocked removes leftovers where this process may edit, and leaves them to the next edit where it may not.
+func (d *Dir) removeLocked(rel string) error {
+	if !d.held.Load() {
+		return nil
+	}
+	return d.remove(rel)
+}
+
+// list is the entries of a directory by name, none where it does not exist.
+func (d *Dir) list(rel string) ([]string, error) {
+	entries, err := source.ReadDir(d.join(rel))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("list: %w", err)
+	}
+	out := make([]string, 0, len(entries))
+	for _, e := range entries {
+		out = append(out, e.Name())
+	}
+	return out, nil
 }

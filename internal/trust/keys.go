@@ -119,3 +119,38 @@ func (d *Dir) sealAsOperator(text string) (string, error) {
 	defer operator.Wipe()
 	return seal(text, operator)
 }
+
+// HasSeed reports whether the seed of a public key is kept; one that cannot be used is an error.
+func (d *Dir) HasSeed(public string) (bool, error) {
+	key, err := d.key(public)
+	if errors.Is(err, ErrNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	key.Wipe()
+	return true, nil
+}
+
+// NewSigningKey draws a signing key of an account and keeps nothing. The caller wipes it.
+func NewSigningKey(rand io.Reader) (nkeys.KeyPair, string, error) {
+	return newKey(nkeys.PrefixByteAccount, rand)
+}
+
+// KeepSigningKey writes the seed of a key that [NewSigningKey] drew.
+func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
+	public, err := key.PublicKey()
+	if err != nil {
+		return fmt.Errorf("signing key: %w", err)
+	}
+	return d.keepKey(key, public)
+}
+
+// DropSigningKey removes the seed of a key; an absent one is fine.
+func (d *Dir) DropSigningKey(public string) error {
+	if !nkeys.IsValidPublicAccountKey(public) {
+		return fmt.Errorf("signing key, got %q, want a public account key", public)
+	}
+	return d.remove(keyPath(public))
+}

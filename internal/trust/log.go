@@ -73,7 +73,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 		return err
 	}
 	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
-		return withHint(fmt.Errorf("log %s: %w", d.join(rel), bare(err)),
+		return withHint(fmt.Errorf("log %s: %w", d.join(rel), withoutPath(err)),
 			"check free space and permissions, then run it again: what is not in the log is not done")
 	}
 	return d.wrote(rel)

@@ -3,7 +3,6 @@ package trust
 import (
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 
@@ -54,28 +53,6 @@ func checkScoped(keys []ScopedKey) error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// NewSigningKey draws a signing key of an account and keeps nothing. The caller wipes it.
-func NewSigningKey(rand io.Reader) (nkeys.KeyPair, string, error) {
-	return newKey(nkeys.PrefixByteAccount, rand)
-}
-
-// KeepSigningKey writes the seed of a key that [NewSigningKey] drew.
-func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
-	public, err := key.PublicKey()
-	if err != nil {
-		return fmt.Errorf("signing key: %w", err)
-	}
-	return d.keepKey(key, public)
-}
-
-// DropSigningKey removes the seed of a key; an absent one is fine.
-func (d *Dir) DropSigningKey(public string) error {
-	if !nkeys.IsValidPublicAccountKey(public) {
-		return fmt.Errorf("signing key, got %q, want a public account key", public)
-	}
-	return d.remove(keyPath(public))
 }
 
 // ScopedSigner is a scoped signing key with its account, and the scope that the account gives it. The caller wipes the key.

@@ -5,13 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path/filepath"
 	"time"
 
 	"gopkg.in/yaml.v3"
-
-	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 const (
@@ -118,15 +115,5 @@ func (d *Dir) Spaces() ([]string, error) {
 	return out, nil
 }
 
-// list is the entries of a directory by name, none where it does not exist.
-func (d *Dir) list(rel string) ([]string, error) {
-	entries, err := source.ReadDir(d.join(rel))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("list: %w", err)
-	}
-	out := make([]string, 0, len(entries))
-	for _, e := range entries {
-		out = append(out, e.Name())
-	}
-	return out, nil
-}
+// PolicyFile is where a directory keeps the policy of a space as it was last applied, relative to the directory.
+func PolicyFile(space string) string { return filepath.Join("spaces", space, "policy.yaml") }

@@ -144,9 +144,9 @@ func (s *Space) inRounds(streams Inventory, subjects []string, round func(snapsh
 	return nil
 }
 
-// takenIn is the order in which a running space is taken: what refers to messages comes before them, so that nothing in a backup points
+// backupRound is the order in which a running space is taken: what refers to messages comes before them, so that nothing in a backup points
 // past the end of a stream.
-func takenIn(s snapshot.Stream) int {
+func backupRound(s snapshot.Stream) int {
 	switch {
 	case s.Copies():
 		return 0
@@ -158,7 +158,7 @@ func takenIn(s snapshot.Stream) int {
 
 // Export writes the space into a backup and commits it. The caller aborts the backup after an error. It works on a shut space too.
 func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
-	if err := s.present(); err != nil {
+	if err := s.checkStreamsAreLocal(); err != nil {
 		return backup.Manifest{}, err
 	}
 	if note, err := s.dir.Restoring(s.name); err != nil || note != nil && note.Stage < trust.RestoreProven {
@@ -206,7 +206,7 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 	if free {
 		s.unlock()
 	}
-	err = s.inRounds(streams, snapshot.Reading(), takenIn, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+	err = s.inRounds(streams, snapshot.Reading(), backupRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		part, err := w.Part(name)
 		if err != nil {
 			return err

@@ -17,8 +17,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// held is what the removal of a signing key does to the holders of its credentials.
-type held struct {
+// keyHolders is what the removal of a signing key does to the holders of its credentials.
+type keyHolders struct {
 	replaced []trust.Issued // of the old key, and their holder has one of the new key
 	left     []trust.Issued // of the old key, and their holder has no other
 	fresh    int            // of the new key
@@ -45,8 +45,8 @@ func tagsWithout(i trust.Issued, prefixes ...string) []string {
 }
 
 // holders sorts recorded credentials that have not expired by what happens to their holders. Revoked ones do not count.
-func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotation) held {
-	var h held
+func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotation) keyHolders {
+	var h keyHolders
 	fresh := map[string]bool{}
 	var old []trust.Issued
 	for _, i := range records {

@@ -15,23 +15,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func provisionSpace(t *testing.T, env *Env, req Request) {
-	t.Helper()
-	prepared, err := Prepare(env, req)
-	must(t, err)
-	defer prepared.Close()
-	change, err := prepared.Provision()
-	must(t, err)
-	must(t, change.Apply())
-}
-
 // syncingSpace provisions a space whose contract asks for sync and a large payload.
 func syncingSpace(t *testing.T) (*Env, Request, *trust.Dir) {
 	t.Helper()

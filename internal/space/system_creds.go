@@ -15,8 +15,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// duties are what the system credential of a role must be allowed to publish.
-var duties = map[string][]string{
+// roleSubjects are what the system credential of a role must be allowed to publish.
+var roleSubjects = map[string][]string{
 	contract.RolePushClaims: {"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.X.CLAIMS.LOOKUP"},
 	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
 }
@@ -25,19 +25,19 @@ var duties = map[string][]string{
 // rotate system: a space of another contract, which names its profiles otherwise, works with the one that may do the same.
 func SystemCreds(d *trust.Dir, c *contract.Contract, role string) (string, error) {
 	path, err := d.Creds("", c.Roles[role])
-	if !errors.Is(err, trust.ErrNotFound) || duties[role] == nil {
+	if !errors.Is(err, trust.ErrNotFound) || roleSubjects[role] == nil {
 		return path, err
 	}
-	name, other := whoMay(d, role)
+	name, other := credsForRole(d, role)
 	if other != nil {
 		return "", errors.Join(err, other)
 	}
 	return d.Creds("", name)
 }
 
-// whoMay is the name of a system credential that may do what a role is for.
-func whoMay(d *trust.Dir, role string) (string, error) {
-	name, err := whoPublishes(d, duties[role])
+// credsForRole is the name of a system credential that may do what a role is for.
+func credsForRole(d *trust.Dir, role string) (string, error) {
+	name, err := credsForSubjects(d, roleSubjects[role])
 	if name == "" && err == nil {
 		err = fmt.Errorf("no system credential in %s may do what the role %s is for", show.Path(d.Path()), role)
 	}
@@ -46,14 +46,14 @@ func whoMay(d *trust.Dir, role string) (string, error) {
 
 // SystemCredsFor is the file of a system credential that may publish to all the subjects, or "".
 func SystemCredsFor(d *trust.Dir, subjects []string) (string, error) {
-	name, err := whoPublishes(d, subjects)
+	name, err := credsForSubjects(d, subjects)
 	if name == "" {
 		return "", err
 	}
 	return d.Creds("", name)
 }
 
-func whoPublishes(d *trust.Dir, subjects []string) (string, error) {
+func credsForSubjects(d *trust.Dir, subjects []string) (string, error) {
 	names, err := d.ListCreds("")
 	if err != nil {
 		return "", err

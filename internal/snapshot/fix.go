@@ -15,8 +15,8 @@ import (
 // maxEntry bounds what is read at once of a snapshot: the header of a message, or a durable with all that it has pending.
 const maxEntry = 64 << 20
 
-// mend copies an unpacked snapshot of 2.15, and puts right the two things that a server would get wrong after a restore.
-func mend(to io.Writer, from io.Reader, s Stream) error {
+// fixSnapshot copies an unpacked snapshot of 2.15, and puts right the two things that a server would get wrong after a restore.
+func fixSnapshot(to io.Writer, from io.Reader, s Stream) error {
 	r, w := archive.NewReader(from), archive.NewWriter(to)
 	sourced, buffer := len(s.Settings().Sources) > 0, make([]byte, 32<<10)
 	for {

@@ -43,7 +43,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
 	s.req.Away = true // the mark is judged with the note
 	i := &importer{Space: s, want: req, backup: r}
-	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.trustable, s.openDir, i.checkDirectory, i.connect,
+	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, s.openDir, i.checkDirectory, i.connect,
 		i.checkAccounts, i.checkServers); err != nil {
 		s.Close()
 		return nil, nil, err
@@ -141,9 +141,9 @@ func (i *importer) setReplicas() error {
 	return nil
 }
 
-// trustable has a hint of its own: a space that is provisioned under the name of the backup would be another.
-func (i *importer) trustable() error {
-	if err := i.Space.trustable(); err != nil {
+// checkDirMade has a hint of its own: a space that is provisioned under the name of the backup would be another.
+func (i *importer) checkDirMade() error {
+	if err := i.Space.checkDirMade(); err != nil {
 		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
 			"and run the server on what cotalctl broker config prints")
 	}
@@ -163,13 +163,13 @@ func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil
 	}
-	if err := target.InTurn(i.start, i.checkEmbedded, i.beFit, i.present, i.greet); err != nil {
+	if err := target.InTurn(i.start, i.checkEmbedded, i.checkFitness, i.checkStreamsAreLocal, i.checkAccess); err != nil {
 		return err
 	}
 	if len(i.servers) > 0 {
 		return nil
 	}
-	if err := i.everyServer(i.req.StatedServers()); err != nil {
+	if err := i.findServers(i.req.StatedServers()); err != nil {
 		return err
 	}
 	return i.unproven

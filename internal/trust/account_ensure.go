@@ -2,6 +2,9 @@ package trust
 
 import (
 	"errors"
+	"fmt"
+
+	"github.com/nats-io/nkeys"
 )
 
 // EnsureAccount makes an account, or brings its JWT to what the spec says, and keeps what other writers put there. A JWT that
@@ -109,4 +112,67 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 		return AccountPlan{}, err
 	}
 	return next.AccountPlan, nil
+}
+
+// accountKeys are the public keys of an account that is being made.
+type accountKeys struct {
+	Identity string `json:"identity"`
+	Signing  string `json:"signing"`
+}
+
+func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
+
+// drawAccountKeys draws the two keys of a new account, but for those that a killed run kept. Nothing is written; the caller wipes
+// the fresh ones.
+func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
+	if err := checkAccount(s.Space, s.Account); err != nil {
+		return keys, nil, err
+	}
+	if s.Rand == nil {
+		return keys, nil, fmt.Errorf("account %s: got no source of keys, want one", accountName(s.Space, s.Account))
+	}
+	if keys, err = d.pendingKeys(s); err != nil {
+		return keys, nil, err
+	}
+	for _, public := range []*string{&keys.Identity, &keys.Signing} {
+		if *public != "" {
+			continue
+		}
+		key, name, err := newKey(nkeys.PrefixByteAccount, s.Rand)
+		if err != nil {
+			return keys, fresh, err
+		}
+		*public, fresh = name, append(fresh, key)
+	}
+	return keys, fresh, nil
+}
+
+// keepAccountKeys writes the fresh keys of a new account. The public halves are noted before a seed is kept, so that a run after a
+// kill finishes with the same keys and leaves no seed that nothing refers to.
+func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.KeyPair) error {
+	if err := d.writeNote(pendingRel(s), keys); err != nil {
+		return err
+	}
+	for _, key := range fresh {
+		if err := d.KeepSigningKey(key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// pendingKeys are the noted keys of a killed run whose seeds were kept; the others are "".
+func (d *Dir) pendingKeys(s AccountSpec) (accountKeys, error) {
+	var noted accountKeys
+	if there, err := d.readNote(pendingRel(s), &noted); !there {
+		return noted, err
+	}
+	for _, public := range []*string{&noted.Identity, &noted.Signing} {
+		if kept, err := d.HasSeed(*public); err != nil {
+			return noted, err
+		} else if !kept {
+			*public = ""
+		}
+	}
+	return noted, nil
 }

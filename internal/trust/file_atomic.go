@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strconv"
 	"sync"
 )
 
@@ -71,7 +72,7 @@ func notWritten(path string, err error) error {
 	if err == nil {
 		return nil
 	}
-	return withHint(fmt.Errorf("write %s: %w", path, bare(err)),
+	return withHint(fmt.Errorf("write %s: %w", path, withoutPath(err)),
 		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
 }
 
@@ -104,4 +105,55 @@ func writeTo(path string, flags int, data []byte, sync bool) error {
 		err = f.Sync()
 	}
 	return errors.Join(err, f.Close())
+}
+
+// ReplaceFile writes data to path, private to this user, by a temporary file in the same directory, a sync and a rename; on any
+// failure path is as it was and the temporary file is gone. The temporary file has one name, so that what a killed run left
+// there, a seed included, is removed by the next.
+func ReplaceFile(path string, data []byte) error {
+	if err := (File{Path: path, Data: data}).replace(); err != nil {
+		return err
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// CreateFile is ReplaceFile for a file that must not exist: if the path is taken, the error is an fs.ErrExist. Of several processes
+// that create one path, one succeeds.
+func CreateFile(path string, data []byte) error {
+	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
+	_ = os.Remove(tmp) // of a killed process with the same id
+	defer os.Remove(tmp)
+	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
+	if err == nil {
+		err = os.Link(tmp, path) // a rename would replace
+	}
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return fmt.Errorf("%s: %w", path, fs.ErrExist)
+	case err != nil:
+		return withHint(fmt.Errorf("write %s: %w", path, withoutPath(err)), "check the folder, its permissions and its free space")
+	}
+	return SyncDir(filepath.Dir(path))
+}
+
+// withoutPath drops the path of the temporary file from an error about it.
+func withoutPath(err error) error {
+	var pe *fs.PathError
+	if errors.As(err, &pe) {
+		return pe.Err
+	}
+	return err
+}
+
+// SyncDir makes a rename durable where the system can sync directories.
+func SyncDir(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return fmt.Errorf("sync: %w", err)
+	}
+	defer f.Close()
+	if err := f.Sync(); err != nil && !errors.Is(err, errors.ErrUnsupported) && !errors.Is(err, fs.ErrInvalid) {
+		return fmt.Errorf("sync: %w", err)
+	}
+	return nil
 }

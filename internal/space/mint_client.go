@@ -1,64 +1,64 @@
 package space
 
 import (
-	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strings"
 
+	"github.com/nats-io/jwt/v2"
+
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/connect"
 	"github.com/cotalctl/cotalctl/internal/contract"
-	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/issue"
-	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// ofPolicy mints with the profile's scoped key. Without one, or where it cannot express this user's values, it mints a full credential.
-func (m *minting) ofPolicy() (*Minted, error) {
-	account, err := AccountOf(m.contract, m.topology, m.profile, m.Account)
-	if err != nil {
-		return nil, err
+// inbox is the prefix that the profile states, else the one that its permissions suggest; "" is the default of every client.
+func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Input) (string, error) {
+	if len(m.profile.Inbox.Parts) == 0 {
+		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
 	}
-	if account == contract.SystemAccount {
-		return m.withKey(trust.ScopedKey{Name: m.profile.Name, Profile: m.profile.Name, Account: account})
+	prefix, err := statedInbox(m.contract, m.topology, m.profile, in, claims.Subject)
+	if prefix == connect.SharedInbox {
+		prefix = ""
 	}
-	k, ok := m.record.ScopedKey(m.profile.Name)
-	if !ok || k.Profile != m.profile.Name || k.Account != account {
-		return m.plain()
-	}
-	out, err := m.withKey(k)
-	if !errors.As(err, &issue.UnfitError{}) {
-		return out, err
-	}
-	if out, err = m.plain(); err == nil {
-		fmt.Fprintf(m.env.Notes, "cotalctl: note: the key of profile %s cannot express these values, so the credential carries its own "+
-			"permissions: mint it again when the profile changes\n", m.profile.Name)
-	}
-	return out, err
+	return prefix, err
 }
 
-// input reads the parameters once, since standard input cannot be read again. For a policy it names all that are missing in one line.
-func (m *minting) input() (compile.Input, error) {
-	if m.given != nil {
-		return *m.given, nil
-	}
-	in, err := m.Input(m.profile, m.record.Space)
-	if err != nil || !m.contract.Policy || m.Scoped != "" {
-		return in, err
-	}
-	m.given = &in
-	var names, flags []string
-	for _, p := range m.profile.Params {
-		if _, given := in.Values[p.Name]; !given && !p.Optional && p.Default == nil {
-			names, flags = append(names, "{"+p.Name+"}"), append(flags, "--set "+p.Name+"=VALUE")
+// connectionID is the user's key, or the value that was given for a parameter that defaults to the key.
+func connectionID(p *contract.Profile, in compile.Input, key string) string {
+	for _, param := range p.Params {
+		if given, _ := in.Values[param.Name].(string); given != "" && param.Default == contract.DefaultUserKey {
+			return given
 		}
 	}
-	if len(names) > 0 {
-		return in, exit.Usage(fmt.Errorf("profile %s needs a value for %s", m.profile.Name, strings.Join(names, ", ")), "add "+strings.Join(flags, " "))
+	return key
+}
+
+// statedInbox is the prefix that the profile's "inbox:" gives the user with a public key.
+func statedInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input, key string) (string, error) {
+	in.UserKey = key
+	bound, err := issue.NewScope(c, t, p, in)
+	if err != nil {
+		return "", err
 	}
-	return in, nil
+	return bound.Text(p.Inbox)
+}
+
+// inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.
+func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
+	sub := claims.Sub
+	if scope != nil {
+		sub = scope.Template.Sub
+		sub.Allow = slices.Clone(sub.Allow)
+		for i, entry := range sub.Allow {
+			sub.Allow[i] = strings.ReplaceAll(entry, "{{subject()}}", claims.Subject)
+		}
+	}
+	if inbox := connect.Inbox(sub, id, connect.SharedInbox, connect.OwnInbox(claims.Subject)); inbox != connect.SharedInbox {
+		return inbox
+	}
+	return ""
 }
 
 // Consumer is a consumer that a user may work with. A client that chooses another name or filter is refused.

@@ -70,8 +70,8 @@ func TestLoggedURLs(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", in, got, want)
 		}
 	}
-	if got := loggedURLs(strings.Repeat("nats://ü:4222,", 500)); len(got) > mostURLs {
-		t.Errorf("got %d bytes, want at most %d", len(got), mostURLs)
+	if got := loggedURLs(strings.Repeat("nats://ü:4222,", 500)); len(got) > maxLoggedURLs {
+		t.Errorf("got %d bytes, want at most %d", len(got), maxLoggedURLs)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestOnlyLookedAt(t *testing.T) {
 		{"another", []string{"other"}, exit.CodeFailed},
 		{"none was fit", []string{}, exit.CodeFailed},
 	} {
-		err := (&dialer{fitIDs: tt.fit}).checkLooked(nc)
+		err := (&dialer{fitIDs: tt.fit}).checkExamined(nc)
 		if code := exit.CodeClean; err != nil {
 			code = codeOf(t, err)
 			if code != tt.code {

@@ -29,7 +29,7 @@ type ScopedRequest struct {
 
 // ProvisionScoped makes a scoped key, or brings its template to what the contract and the parameters give.
 func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
-	if err := s.present(); err != nil {
+	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
 	}
 	profile, err := FindProfile(s.contract, cmp.Or(r.Profile, r.Name))
@@ -160,7 +160,7 @@ func (s *Space) DeprovisionScoped(name string) (*Change, error) {
 	if !ok {
 		return nil, noScoped(s.info, s.name, name)
 	}
-	if err := s.heard(); err != nil {
+	if err := s.checkTrustReachesServers(); err != nil {
 		return nil, err
 	}
 	s.info, s.dropped, s.removing = s.info.WithScoped(name, nil), []string{k.Key}, true

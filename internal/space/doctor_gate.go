@@ -65,7 +65,7 @@ func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	f := &Fitness{dialer: d, entry: trust.LogEntry{Command: r.Command, Server: loggedURLs(d.url)}}
 	if r.SkipDoctor != "" {
-		f.entry.Event, f.entry.Reason, f.entry.Skipped = trust.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), askedOf(d.contract)
+		f.entry.Event, f.entry.Reason, f.entry.Skipped = trust.LogSkipDoctor, strings.TrimSpace(r.SkipDoctor), gateChecksOf(d.contract)
 		fmt.Fprintf(d.env.Notes, "cotalctl: warning: the servers were not checked: --skip-doctor %q\n", f.entry.Reason)
 		return f, nil
 	}
@@ -89,16 +89,16 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	if err := clocksAgree(report); err != nil {
 		return nil, err
 	}
-	if err := d.env.refuseUnfit(d.unexplained(report)); err != nil {
+	if err := d.env.refuseUnfit(d.withoutNeededListeners(report)); err != nil {
 		return nil, err
 	}
 	f.servers, d.fitIDs = report.Servers, serverIDs(report.Servers)
 	return f, nil
 }
 
-// beFit has the doctor look at the broker that a space is worked on with. One in this process has its settings from the directory and
+// checkFitness has the doctor look at the broker that a space is worked on with. One in this process has its settings from the directory and
 // is not asked; one that was found running on the directory may be of an older contract or an edited configuration, and is.
-func (s *Space) beFit() (err error) {
+func (s *Space) checkFitness() (err error) {
 	r := s.req.Fit
 	switch {
 	case r == nil:
@@ -111,7 +111,7 @@ func (s *Space) beFit() (err error) {
 			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case s.broker != nil:
 		return nil
-	case s.req.Server == "" && r.SkipDoctor == "" && s.duty(contract.RoleDoctor) != nil:
+	case s.req.Server == "" && r.SkipDoctor == "" && s.requireRole(contract.RoleDoctor) != nil:
 		return nil // a contract without a doctor, on the directory's own broker
 	}
 	if s.fitness, err = s.dialer.fit(*r); err == nil {
@@ -215,10 +215,10 @@ func (e *Env) quote(r doctor.Report, title string) error {
 	return nil
 }
 
-// mostVersions and mostURLs bound what the log takes from a network and a command line.
+// maxLoggedVersions and mostURLs bound what the log takes from a network and a command line.
 const (
-	mostVersions = 8
-	mostURLs     = 1024
+	maxLoggedVersions = 8
+	maxLoggedURLs     = 1024
 )
 
 // passed fills the line of the log.
@@ -227,25 +227,27 @@ func (f *Fitness) passed(report *doctor.Report) {
 	f.entry.Floors = &trust.LogFloors{Version: f.floors.Version, ControlLine: f.floors.ControlLine, Payload: f.floors.Payload}
 	f.entry.Versions = nil
 	for _, s := range report.Servers {
-		f.entry.Versions = append(f.entry.Versions, cutTo(s.Version, 40))
+		f.entry.Versions = append(f.entry.Versions, truncate(s.Version, 40))
 	}
 	slices.Sort(f.entry.Versions)
 	f.entry.Versions = slices.Compact(f.entry.Versions)
-	f.entry.Versions = f.entry.Versions[:min(mostVersions, len(f.entry.Versions))]
+	f.entry.Versions = f.entry.Versions[:min(maxLoggedVersions, len(f.entry.Versions))]
 }
 
-func loggedURLs(urls string) string { return cutTo(contract.Redact(connect.Redacted(urls)), mostURLs) }
+func loggedURLs(urls string) string {
+	return truncate(contract.Redact(connect.Redacted(urls)), maxLoggedURLs)
+}
 
-// cutTo is the beginning of a text, as valid UTF-8.
-func cutTo(s string, most int) string {
+// truncate is the beginning of a text, as valid UTF-8.
+func truncate(s string, most int) string {
 	if len(s) > most {
 		s = s[:most]
 	}
 	return strings.ToValidUTF8(s, "")
 }
 
-// takes refuses a credential that is larger than what the floors were measured for, and that some server would not take.
-func (f *Fitness) takes(cred *mint.Credential) error {
+// checkConnectSize refuses a credential that is larger than what the floors were measured for, and that some server would not take.
+func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 	if f == nil || f.judge == nil {
 		return nil
 	}
@@ -256,7 +258,7 @@ func (f *Fitness) takes(cred *mint.Credential) error {
 	f.floors.ControlLine = line
 	report := f.judge(f.floors)
 	f.passed(report)
-	return f.dialer.env.refuseUnfit(f.dialer.unexplained(report))
+	return f.dialer.env.refuseUnfit(f.dialer.withoutNeededListeners(report))
 }
 
 // record writes the line of the log, before what it is about: what is not in the log is not done.
@@ -281,4 +283,15 @@ func (r Request) StatedServers() int {
 		return 0
 	}
 	return r.Fit.Servers
+}
+
+// withoutNeededListeners is the gate's report without the checks of listeners that the contract needs. The gate looks into no account, so it
+// could only warn that they are open.
+func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
+	const leafCheck, mqttCheck = "D012", "D013"
+	l, out := LoginsOf(d.contract, d.topology, ""), *report
+	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
+		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
+	})
+	return &out
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/nats-io/jwt/v2"
 
 	"github.com/cotalctl/cotalctl/compile"
-	"github.com/cotalctl/cotalctl/doctor"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/exit"
 	"github.com/cotalctl/cotalctl/internal/trust"
@@ -35,17 +34,6 @@ func (l Logins) allow(claims *jwt.AccountClaims) {
 	if l.Leaf {
 		claims.Limits.LeafNodeConn = jwt.NoLimit
 	}
-}
-
-// unexplained is the gate's report without the checks of listeners that the contract needs. The gate looks into no account, so it
-// could only warn that they are open.
-func (d *dialer) unexplained(report *doctor.Report) *doctor.Report {
-	const leafCheck, mqttCheck = "D012", "D013"
-	l, out := LoginsOf(d.contract, d.topology, ""), *report
-	out.Checks = slices.DeleteFunc(slices.Clone(out.Checks), func(r doctor.Result) bool {
-		return l.Leaf && r.ID == leafCheck || l.MQTT && r.ID == mqttCheck
-	})
-	return &out
 }
 
 // checkLogins refuses to mint for an account that has not been opened for the profile's connection types yet.

@@ -119,8 +119,8 @@ func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) boo
 	})
 }
 
-// restoredIn has a stream come before those that copy it.
-func restoredIn(s snapshot.Stream) int {
+// restoreRound has a stream come before those that copy it.
+func restoreRound(s snapshot.Stream) int {
 	if s.Copies() {
 		return 1
 	}
@@ -131,7 +131,7 @@ func restoredIn(s snapshot.Stream) int {
 func (i *importer) fill() error {
 	done := slices.Clone(i.note.Done)
 	var mu sync.Mutex
-	err := i.inRounds(i.Streams, snapshot.Restoring(), restoredIn, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
+	err := i.inRounds(i.Streams, snapshot.Restoring(), restoreRound, func(ctx context.Context, c *snapshot.Client, name string, stream *snapshot.Stream) error {
 		if slices.Contains(done, name) {
 			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
 				return nil

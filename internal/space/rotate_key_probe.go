@@ -111,8 +111,8 @@ func MintNone(issuer *mint.Issuer, seed []byte, now time.Time) (*mint.Credential
 	return issuer.Mint(mint.Request{Set: set, Profile: &probe, Name: probe.Name, UserSeed: seed, Now: now})
 }
 
-// letsIn makes sure that every server that was named lets a user of a key in.
-func (s *Space) letsIn(k *keyRotation, public string) error {
+// checkAdmits makes sure that every server that was named lets a user of a key in.
+func (s *Space) checkAdmits(k *keyRotation, public string) error {
 	p, err := s.probe(k, public)
 	if err != nil {
 		return err
@@ -126,8 +126,8 @@ func (s *Space) letsIn(k *keyRotation, public string) error {
 	return nil
 }
 
-// gone waits until each server has closed the connection of the key's user, and makes sure that none lets it in again.
-func (p *keyProbe) gone() error {
+// awaitDistrusted waits until each server has closed the connection of the key's user, and makes sure that none lets it in again.
+func (p *keyProbe) awaitDistrusted() error {
 	w := p.work
 	still := fmt.Sprintf("account %s: a server still serves a user of the old key %s", p.key.account.Name, p.public)
 	if err := w.awaitClosed(still, p.closed...); err != nil {

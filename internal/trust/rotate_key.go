@@ -1,23 +1,18 @@
 package trust
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 
 	"github.com/nats-io/jwt/v2"
 	"github.com/nats-io/nkeys"
-
-	"github.com/cotalctl/cotalctl/internal/source"
 )
 
 // rotatingSuffix is of the note that a signing key is being replaced; it stands from before the first change to after the last.
 const rotatingSuffix = ".rotating"
 
 // Rotation is the replacement of an account's signing key that has begun: from when the account's JWT names both until it
-// names the new one only, both sign, and this package signs with the new one.
+// namesPIDFile the new one only, both sign, and this package signs with the new one.
 type Rotation struct {
 	Old string `json:"old"`
 	New string `json:"new"`
@@ -40,36 +35,6 @@ func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 		}
 	}
 	return &r, nil
-}
-
-// readNote reads a note; an absent one is false.
-func (d *Dir) readNote(rel string, into any) (bool, error) {
-	text, err := d.readFile(rel)
-	if err == nil {
-		text, err = source.Text(d.join(rel), text) // people edit servers.json
-	}
-	if errors.Is(err, ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	if err := json.Unmarshal(text, into); err != nil {
-		return false, fmt.Errorf("%s: %w", d.join(rel), err)
-	}
-	return true, nil
-}
-
-func (d *Dir) writeNote(rel string, note any) error {
-	text, err := json.Marshal(note)
-	if len(text) > maxFile { // it could not be read again
-		err = fmt.Errorf("got %d bytes, want at most %d", len(text), maxFile)
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", rel, err)
-	}
-	_, err = d.write(rel, text)
-	return err
 }
 
 // BeginRotation draws the key that will replace the account's signing key: it is noted, then its seed is kept, so that an
@@ -113,19 +78,6 @@ func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 
 func lostSeed(a *Account, public string) error {
 	return withHint(fmt.Errorf("account %s: the seed of its signing key %s is gone", a.Name, public), "restore it from a backup of keys/")
-}
-
-// HasSeed reports whether the seed of a public key is kept; one that cannot be used is an error.
-func (d *Dir) HasSeed(public string) (bool, error) {
-	key, err := d.key(public)
-	if errors.Is(err, ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	key.Wipe()
-	return true, nil
 }
 
 // Key is the key pair of a signing key that the account's JWT, or its rotation, names. The caller wipes it.
@@ -178,21 +130,6 @@ func (d *Dir) droppable(c *jwt.AccountClaims, r *Rotation) error {
 		err = errors.New("the seed of the new signing key is gone")
 	}
 	return err
-}
-
-// removeFile deletes a file durably, so that what is done after it cannot reach the disk before it.
-func (d *Dir) removeFile(rel string) error {
-	err := os.Remove(d.join(rel))
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("remove: %w", err)
-	}
-	if err := SyncDir(filepath.Dir(d.join(rel))); err != nil {
-		return err
-	}
-	return d.wrote(rel)
 }
 
 // rotate applies a rotation to the keys of the next claims: the new key takes over the scope of the old one, which goes where

@@ -34,8 +34,8 @@ const (
 	syncCheck    = "D028"
 )
 
-// askedOf are the checks of the gate that a contract needs.
-func askedOf(ct *contract.Contract) []string {
+// gateChecksOf are the checks of the gate that a contract needs.
+func gateChecksOf(ct *contract.Contract) []string {
 	if syncs(ct) {
 		return gateChecks
 	}

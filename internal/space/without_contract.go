@@ -10,10 +10,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// workUnread has a change of trust work without the contract, which cannot be loaded: a file that is being edited must not stand
+// useWithoutContract has a change of trust work without the contract, which cannot be loaded: a file that is being edited must not stand
 // between an operator and a revocation. The accounts are those that the directory has, and keep what it stated of them last. System
 // credentials are told by what they may do.
-func (s *Space) workUnread(cause error) error {
+func (s *Space) useWithoutContract(cause error) error {
 	ids, err := s.dir.AccountIDs(s.name)
 	if err != nil {
 		return err
@@ -22,8 +22,8 @@ func (s *Space) workUnread(cause error) error {
 	c := &contract.Contract{Name: s.info.Contract, Roles: map[string]string{}}
 	slices.Sort(ids) // the space's own first, without a name: what the contract calls it is not recorded
 	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}
-	for role := range duties {
-		if c.Roles[role], err = whoMay(s.dir, role); err != nil {
+	for role := range roleSubjects {
+		if c.Roles[role], err = credsForRole(s.dir, role); err != nil {
 			return exit.Failed(err, "mend the contract of the space")
 		}
 	}

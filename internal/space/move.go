@@ -89,36 +89,3 @@ func (s *Space) Drop() error {
 	}
 	return s.giveUp(note)
 }
-
-// Mark changes the mark Away of a space, and refuses one that has a third.
-func Mark(env *Env, req Request, was, why string) error {
-	d, err := trust.Open(req.Dir)
-	if err != nil {
-		return err
-	}
-	s := &Space{env: env, req: req, dir: d}
-	if err := s.lock(); err != nil {
-		return err
-	}
-	defer s.unlock()
-	info, err := d.Space(req.Name)
-	if err == nil && info.Away != was && info.Away != why {
-		err = Record{info, req.Dir, req.Name}.Here()
-	}
-	if err != nil {
-		return err
-	}
-	return SetAway(d, req.Name, why)
-}
-
-// allHere refuses to sign the accounts of a directory anew: servers would take them in place of those that shut a space.
-func allHere(d *trust.Dir) error {
-	names, err := d.Spaces()
-	for _, name := range names {
-		if info, _ := d.Space(name); info.Away != "" { // a record that cannot be read has no mark
-			return exit.Refused(fmt.Errorf("space %s is away, and its accounts would be opened: %s", name, info.Away),
-				"end its move or restore; drop an old copy with cotalctl space move "+name+" --drop")
-		}
-	}
-	return err
-}

@@ -104,14 +104,14 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// standing is what a claim is worth.
-type standing int
+// verdict is what a claim is worth.
+type verdict int
 
 const (
-	doubtful standing = iota // it may be true: no second broker may start
-	stale                    // no process that lives has written it
-	likely                   // nothing speaks against it; it is true if the server there has the broker's name
-	certain                  // the process was started with a configuration of this directory
+	doubtful verdict = iota // it may be true: no second broker may start
+	stale                   // no process that lives has written it
+	likely                  // nothing speaks against it; it is true if the server there has the broker's name
+	certain                 // the process was started with a configuration of this directory
 )
 
 // clockSlack covers the whole seconds of a boot time and a coarse file time.
@@ -120,7 +120,7 @@ const clockSlack = 2 * time.Second
 // judge weighs a claim. A process id is used again: the process that has it now is another one if it began after the file was
 // written and its command line is not that of a server of this directory. Either alone does not do: a clock that was set
 // moves the first, and the second may be hidden behind a wrapper.
-func (d *Dir) judge(c claim) standing {
+func (d *Dir) judge(c claim) verdict {
 	if c.pid == 0 {
 		boot, ok := bootTime()
 		if ok && c.wrote.Add(clockSlack).Before(boot) {
@@ -189,7 +189,7 @@ func (d *Dir) serves(p process, exe string) answer {
 	if err != nil {
 		return unknown
 	}
-	return d.names(string(text))
+	return d.namesPIDFile(string(text))
 }
 
 // configArgument is the value of -c or --config, in the spellings that package flag reads.
@@ -211,8 +211,8 @@ func configArgument(args []string) string {
 	return ""
 }
 
-// names says whether a configuration names the pid file of this directory.
-func (d *Dir) names(config string) answer {
+// namesPIDFile says whether a configuration names the pid file of this directory.
+func (d *Dir) namesPIDFile(config string) answer {
 	for line := range strings.Lines(config) {
 		value, ok := strings.CutPrefix(strings.TrimSpace(line), pidKey+": ")
 		if !ok {

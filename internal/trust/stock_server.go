@@ -9,9 +9,9 @@ import (
 	"os"
 )
 
-// foreign looks for a stock nats-server, which takes no lock: nil and nil mean that none runs on the directory. One that is
+// findStockServer looks for a stock nats-server, which takes no lock: nil and nil mean that none runs on the directory. One that is
 // known for sure and answers is returned; whatever else may be one is ErrLocked.
-func (d *Dir) foreign(ctx context.Context) (*Running, error) {
+func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	claims, err := d.claims()
 	if err != nil {
 		return nil, err
@@ -36,7 +36,7 @@ func (d *Dir) foreign(ctx context.Context) (*Running, error) {
 		return nil, locked
 	}
 	if listen != "" { // a server whose configuration names no pid file
-		if info, err := hello(ctx, listen); err == nil && info.Name == written {
+		if info, err := askServer(ctx, listen); err == nil && info.Name == written {
 			return nil, withHint(fmt.Errorf("%s: %w: nats-server %s runs on it", d.path, ErrLocked, written), "name it with --server nats://"+listen)
 		}
 	}
@@ -65,16 +65,16 @@ func (c claim) dial(ctx context.Context) (r *Running, name string) {
 		if err != nil || u.Scheme != "nats" && u.Scheme != "tls" || u.Port() == "" {
 			continue
 		}
-		if info, err := hello(ctx, u.Host); err == nil && info.ID != "" {
+		if info, err := askServer(ctx, u.Host); err == nil && info.ID != "" {
 			return &Running{PID: c.pid, URL: text, ServerID: info.ID}, info.Name
 		}
 	}
 	return nil, ""
 }
 
-// bar keeps a stock server from starting while the lock is held: where it would write its pid file stands a directory, and it
+// blockStockServer keeps a stock server from starting while the lock is held: where it would write its pid file stands a directory, and it
 // ends before it opens a store. A stale pid file goes; it is judged once more when no server can write it any longer.
-func (d *Dir) bar() error {
+func (d *Dir) blockStockServer() error {
 	path, aside := d.join(pidFile), d.join(tmpPrefix+pidFile+tmpSuffix)
 	if isDir(path) {
 		return nil // of a holder that was killed
@@ -101,8 +101,8 @@ func (d *Dir) bar() error {
 	return errors.Join(d.claimed(c, nil), err, os.Remove(path), os.Rename(aside, path))
 }
 
-// unbar lets a stock server start again.
-func (d *Dir) unbar() error {
+// unblockStockServer lets a stock server start again.
+func (d *Dir) unblockStockServer() error {
 	path := d.join(pidFile)
 	if !isDir(path) {
 		return nil

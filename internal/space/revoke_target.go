@@ -1,0 +1,118 @@
+package space
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+
+	"github.com/nats-io/jwt/v2"
+	"github.com/nats-io/nkeys"
+
+	"github.com/cotalctl/cotalctl/internal/exit"
+	"github.com/cotalctl/cotalctl/internal/issue"
+	"github.com/cotalctl/cotalctl/internal/trust"
+)
+
+// revokeTarget is what the argument of Revoke stands for.
+type revokeTarget struct {
+	users []string       // public keys, or "*"
+	file  string         // of the credential, if one was named
+	given []trust.Issued // that credential
+}
+
+// findTargets resolves each revocation, and returns the users and credentials of all that could be.
+func (s *Space) findTargets(all []*Revocation, accounts []string, records []trust.Issued, roster *trust.Roster, stop bool) (t revokeTarget) {
+	s.read = &memo[string, *trust.Account]{}
+	defer func() { s.read = nil }()
+	named := slices.DeleteFunc(slices.Clone(records), func(i trust.Issued) bool { return i.Name == "" && i.Alias == "" })
+	failed := false
+	for _, r := range all {
+		if r.Err = ErrStopped; failed && stop {
+			continue
+		}
+		if r.target, r.Err = s.findTarget(r.User, accounts, recordsNamed(r.User, named, roster)); r.Err != nil {
+			failed = true
+			continue
+		}
+		t.users, t.given = append(t.users, r.target.users...), append(t.given, r.target.given...)
+	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	return t
+}
+
+// findTarget resolves the argument of Revoke. A file wins over a user of the same name.
+func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) (revokeTarget, error) {
+	if arg == jwt.All || nkeys.IsValidPublicUserKey(arg) {
+		return revokeTarget{users: []string{arg}}, nil
+	}
+	const hint = "cotalctl mint prints the key, and for a policy the name, of the user that it mints"
+	unknown := exit.Usage(fmt.Errorf("user, got %q, want a public user key, a .creds or .jwt file, \"*\", or a public signing key, "+
+		"or the name of a policy's user", arg), hint)
+	if strings.ContainsAny(arg, "./") {
+		creds, err := issue.Credentials(arg)
+		if err == nil {
+			t := revokeTarget{nil, arg, creds}
+			for _, cred := range creds {
+				t.users, err = append(t.users, cred.User), cmp.Or(err, s.ownsCredential(cred, accounts))
+			}
+			return t, err
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return revokeTarget{}, err
+		}
+		unknown = exit.Failed(err, "no unexpired credential on record has that name either; "+hint)
+	}
+	var t revokeTarget
+	for _, i := range named {
+		if err := s.ownsCredential(i, accounts); err != nil && i.Account != s.dir.SystemAccount() {
+			return t, err
+		}
+		t.users = append(t.users, i.User)
+	}
+	if t.users == nil {
+		return t, unknown
+	}
+	t.users = slices.Compact(slices.Sorted(slices.Values(t.users)))
+	return t, nil
+}
+
+// recordsNamed finds the credentials of a policy's user, whether apply or mint made them. Those of a listed user count even when expired,
+// because apply would renew them. A key that has moved to another listed user does not.
+func recordsNamed(name string, records []trust.Issued, roster *trust.Roster) []trust.Issued {
+	all, alias := append(roster.Records(), records...), name
+	for _, i := range all {
+		if i.Name == name {
+			alias = cmp.Or(i.Alias, alias)
+		}
+	}
+	return slices.DeleteFunc(all, func(i trust.Issued) bool {
+		return name == "" || i.Name != name && i.Name != alias && i.Alias != name || cmp.Or(roster.NameOf(i.User), i.Name) != i.Name
+	})
+}
+
+// ownsCredential refuses a credential of another account than those of the space.
+func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
+	for _, name := range names {
+		acc, err := s.account(name)
+		if err != nil {
+			return err
+		}
+		if acc.Public == cred.Account {
+			return nil
+		}
+	}
+	if s.signedBySystemKey(cred) {
+		return nil
+	}
+	if len(names) < len(s.topology.Accounts) && s.ownsCredential(cred, s.topology.Accounts) == nil {
+		return exit.Refused(fmt.Errorf("user %s is not of account %s", cred.User, names[0]), "leave --account out")
+	}
+	if cred.Account == s.dir.SystemAccount() {
+		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),
+			"cotalctl rotate system makes every system credential anew")
+	}
+	return exit.Refused(fmt.Errorf("user %s is of account %s, which is none of space %s", cred.User, cred.Account, s.name),
+		"name its space with --space, or its directory with --dir")
+}
