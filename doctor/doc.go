@@ -1,8 +1,7 @@
-// Package doctor asserts that a live NATS deployment is fit before any credential is minted for it: [Gather] asks every server
-// once over a system-account connection, [Judge] compares what came back with the floors, offline and reproducibly.
+// Package doctor checks that a live NATS broker is fit for a space. [Gather] asks every server over a system-account connection and
+// returns a [Snapshot], [Judge] turns a snapshot into a [Report] offline and reproducibly, and [Report.Write] prints it. A check that lacks
+// data is a skip, never a pass. The package reads no contract, and only its active probes change anything at the broker.
 //
-// It owns the snapshot and report formats, the closed list of checks (docs/doctor has a page for each) and the rule when
-// a fan-out counts as complete. It refuses to call partial knowledge a pass: a server that nobody can name as absent is a
-// failure of the fan-out check, and a check that could not look is a skip, which exits 1. Beside the connection that it is given it
-// dials each server, without a credential, to see who is there. It changes nothing at the broker, and reads no contract.
+// Files are named by stage: gather_* asks, snapshot_* holds the answers, check_* holds the checks by ID, judge_* holds what the checks
+// share, and report_* prints. Start at checks.go, which lists the checks and says how to add one.
 package doctor

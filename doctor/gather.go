@@ -74,7 +74,7 @@ func Gather(ctx context.Context, nc *nats.Conn, o Options) (*Snapshot, error) {
 	if err != nil && bounded.Err() == nil {
 		return nil, fmt.Errorf("gather: %w", err)
 	}
-	g.try(ctx)
+	g.runProbes(ctx)
 	g.finish()
 	return g.snap, nil
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 )
 
@@ -66,13 +67,7 @@ func (r *Report) ExitCode() int {
 
 // Count is the number of results with this status.
 func (r *Report) Count(s Status) int {
-	n := 0
-	for _, c := range r.Checks {
-		if c.Status == s {
-			n++
-		}
-	}
-	return n
+	return len(r.withStatus(s))
 }
 
 // JSON writes the report as indented JSON; the same report gives the same bytes.
@@ -95,23 +90,40 @@ func (r *Report) json(w io.Writer, indent string) error {
 	return nil
 }
 
-// Check identifies one check.
-type Check struct {
-	ID    string // never reused
-	Title string
+func (r *Report) withStatus(s Status) []Result {
+	return slices.DeleteFunc(slices.Clone(r.Checks), func(c Result) bool { return c.Status != s })
 }
 
+// Output formats of a report.
 const (
-	idFanOut    = "D001"
-	idJetStream = "D006"
-	idIdentity  = "D007"
+	FormatText  = "text"
+	FormatJSON  = "json"
+	FormatJUnit = "junit"
 )
 
-// Checks returns all checks, sorted by ID. Each has a page in docs/doctor.
-func Checks() []Check {
-	var out []Check
-	for _, c := range checks() {
-		out = append(out, Check{c.id, c.title})
+// Render says how a report is written. The zero value is text for a pipe: one row a line, without colours.
+type Render struct {
+	Format  string              // one of the Format constants; "" means text
+	OneLine bool                // JSON: without line breaks, for a stream of reports
+	Color   bool                // text: with the colours of a terminal
+	Width   int                 // text: columns to wrap at; 0 wraps nothing
+	Verbose bool                // text: list every passing row and every name
+	Bare    bool                // text: omit the verdict, the passes, the server list and the pointer to explain
+	Since   func(Result) string // text: optional; formats since when a result has been failing or skipped, or returns ""
+}
+
+// Write writes the report.
+func (r *Report) Write(w io.Writer, o Render) error {
+	switch o.Format {
+	case FormatText, "":
+		return r.text(w, o)
+	case FormatJSON:
+		if o.OneLine {
+			return r.json(w, "")
+		}
+		return r.JSON(w)
+	case FormatJUnit:
+		return r.junit(w)
 	}
-	return out
+	return fmt.Errorf("format, got %q, want one of %s, %s, %s", o.Format, FormatText, FormatJSON, FormatJUnit)
 }

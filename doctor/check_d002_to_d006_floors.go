@@ -1,0 +1,80 @@
+package doctor
+
+import (
+	"fmt"
+
+	"golang.org/x/mod/semver"
+)
+
+// judgeVersion (D002) fails on a server that is older than the contract allows.
+func judgeVersion(j *judging) []Result {
+	if j.floors.Version == "" {
+		return nil
+	}
+	return j.perServer(">= "+j.floors.Version, func(m *member) (string, Status, string) { return compareVersion(m.Version, j.floors.Version) })
+}
+
+// judgeHardened (D003) always passes. A version below the hardened one works, but gets a hint because it has known security holes.
+func judgeHardened(j *judging) []Result {
+	hardened := j.floors.Hardened
+	if hardened == "" {
+		return nil
+	}
+	return j.perServer(">= "+hardened+" (advice)", func(m *member) (string, Status, string) {
+		if above, ok := atLeastVersion(m.Version, hardened); !ok || !above {
+			return m.Version + ", below the hardened version", Pass, "upgrade this server to " + hardened + " or newer, which closes known holes"
+		}
+		return m.Version, Pass, ""
+	})
+}
+
+// atLeastVersion compares semantic versions, so 2.12.0-RC.1 is below 2.12. ok is false if either version is invalid.
+func atLeastVersion(got, floor string) (above, ok bool) {
+	got, floor = "v"+got, "v"+floor
+	if !semver.IsValid(got) || !semver.IsValid(floor) {
+		return false, false
+	}
+	return semver.Compare(got, floor) >= 0, true
+}
+
+func compareVersion(got, floor string) (string, Status, string) {
+	above, ok := atLeastVersion(got, floor)
+	switch {
+	case !ok:
+		return got + ", which cannot be compared", Fail, "run a released nats-server: a version is three numbers"
+	case !above:
+		return got, Fail, "upgrade this server to " + floor + " or newer"
+	}
+	return got, Pass, ""
+}
+
+func judgeControlLine(j *judging) []Result {
+	return j.atLeast(j.floors.ControlLine, (*Varz).connectLine)
+}
+
+func judgePayload(j *judging) []Result {
+	return j.atLeast(j.floors.Payload, func(v *Varz) (int, string) { return v.MaxPayload, "max_payload" })
+}
+
+// atLeast compares a size of VARZ, in bytes, with its floor; read also names the setting.
+func (j *judging) atLeast(floor int, read func(*Varz) (int, string)) []Result {
+	if floor <= 0 {
+		return nil
+	}
+	return j.perServing(fmt.Sprintf(">= %d", floor), func(m *member) (string, Status, string) {
+		got, setting := read(m.varz)
+		if got >= floor {
+			return fmt.Sprint(got), Pass, ""
+		}
+		return fmt.Sprint(got), Fail, fmt.Sprintf("set %s: %d in this server's configuration, then reload or restart it", setting, floor)
+	})
+}
+
+func judgeJetStream(j *judging) []Result {
+	return j.perServing("enabled", func(m *member) (string, Status, string) {
+		if m.varz.JetStream != nil {
+			return "enabled", Pass, ""
+		}
+		return "disabled", Fail, "add a jetstream block with a store_dir to this server's configuration and restart it"
+	})
+}

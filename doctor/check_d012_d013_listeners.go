@@ -1,0 +1,148 @@
+package doctor
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	hintLeafs    = "remove the leafnodes block of this server, or have the accounts of the space admit no leaf node (limits.leaf 0)"
+	hintNoLimits = "name the space, so that its accounts are looked into: nothing shows that they admit no leaf node"
+)
+
+// judgeLeafs (D012) fails if a leaf node is or could be connected in an account of the space. A listener is harmless only if every account
+// is known to refuse leaf nodes.
+func judgeLeafs(j *judging) []Result {
+	want, clean := "no leaf node in an account of the space", "none"
+	if len(j.expect.LeafDeclared) > 0 {
+		want, clean = "leaf nodes only in accounts with a profile for them", "none in other accounts"
+	}
+	return j.perServing(want, func(m *member) (string, Status, string) {
+		if m.leafs == nil && (m.varz.LeafPort != 0 || len(m.varz.LeafAccounts) > 0) {
+			return "its leaf node connections are not known", Skip, j.leafzHint()
+		}
+		var f verdict
+		if m.leafs != nil {
+			for _, l := range m.leafs.Leafs {
+				j.leafIn(&f, m, l.Account, "leaf node connection with "+l.Name)
+			}
+		}
+		for _, account := range m.varz.LeafAccounts {
+			if m.leafs == nil || !slices.ContainsFunc(m.leafs.Leafs, func(l Leaf) bool { return l.Account == account }) {
+				j.leafIn(&f, m, account, "configured to connect as a leaf node")
+			}
+		}
+		if m.varz.LeafPort != 0 {
+			j.leafListener(&f, m.varz.LeafPort)
+		}
+		return f.row(clean)
+	})
+}
+
+func (j *judging) leafzHint() string {
+	if j.snap.Leafz.Refused != "" {
+		return "use a credential that may publish " + j.snap.Leafz.Subject + ": " + j.snap.Leafz.Refused
+	}
+	return "run again; the server gave no answer to LEAFZ"
+}
+
+// leafIn judges one connection by the account that it is bound to.
+func (j *judging) leafIn(f *verdict, m *member, account, what string) {
+	switch {
+	case account == m.varz.SystemAccount, slices.Contains(j.expect.LeafDeclared, account):
+	case slices.Contains(j.spaceAccounts(), account):
+		f.fail(what+" in "+j.accountLabel(account), hintLeafs+"; whoever connected holds a credential without connection types")
+	case len(j.spaceAccounts()) == 0:
+		f.fail(what+" in account "+account, hintNoLimits)
+	default:
+		f.note(what+" in account "+account, "it is no account of the space")
+	}
+}
+
+// leafListener judges a listener by the accounts that could use it.
+func (j *judging) leafListener(f *verdict, port int) {
+	what := fmt.Sprintf("a leaf node listener on port %d", port)
+	accounts := j.spaceAccounts()
+	if len(accounts) == 0 {
+		f.fail(what, "remove the leafnodes block of this server, or "+hintNoLimits)
+		return
+	}
+	var open []string
+	for _, account := range accounts {
+		if yes, known := j.admitsLeafs(account); (yes || !known) && !slices.Contains(j.expect.LeafDeclared, account) {
+			open = append(open, j.accountLabel(account))
+		}
+	}
+	if len(open) > 0 {
+		f.fail(what+" that serves "+strings.Join(open, ", "), hintLeafs)
+		return
+	}
+	if len(j.expect.LeafDeclared) == 0 {
+		f.note(what, "no account of the space admits a leaf node; whoever changes that opens this listener")
+	}
+}
+
+// admitsLeafs reports whether an account admits leaf nodes, according to the space directory's JWT or any server's.
+func (j *judging) admitsLeafs(account string) (yes, known bool) {
+	yes, known = j.expect.LeafAccounts[account]
+	for _, a := range j.snap.Accounts {
+		if a.Key != account {
+			continue
+		}
+		for _, answer := range a.Accountz.Answers {
+			if answer.Data != nil && answer.Data.Claims != nil {
+				yes, known = yes || answer.Data.Claims.Limits["leaf nodes"] != 0, true
+			}
+		}
+	}
+	return yes, known
+}
+
+// spaceAccounts returns the sorted public keys of the examined accounts. It omits the system account, whose leaf nodes answer like any
+// other server.
+func (j *judging) spaceAccounts() []string {
+	keys := slices.Collect(maps.Keys(j.expect.LeafAccounts))
+	for _, a := range j.snap.Accounts {
+		keys = append(keys, a.Key)
+	}
+	system := j.view.systemKey()
+	return slices.DeleteFunc(sortedSet(keys), func(key string) bool { return key == system })
+}
+
+func (j *judging) accountLabel(key string) string {
+	for _, a := range j.snap.Accounts {
+		if a.Key == key {
+			return "account " + a.Name
+		}
+	}
+	return "account " + key
+}
+
+// judgeMQTT (D013) checks for MQTT listeners. An account's claims cannot block MQTT; only each user's connection types can.
+func judgeMQTT(j *judging) []Result {
+	if j.expect.MQTT {
+		return j.perServing("a listener for the MQTT profiles", func(m *member) (string, Status, string) {
+			if m.varz.MQTTPort == 0 {
+				return "none", Pass, "MQTT clients cannot connect to this server: add an mqtt block, or --mqtt to cotalctl broker run"
+			}
+			return fmt.Sprintf("a listener on port %d", m.varz.MQTTPort), Pass, ""
+		})
+	}
+	return j.perServing("none", func(m *member) (string, Status, string) {
+		if m.varz.MQTTPort == 0 {
+			return "none", Pass, ""
+		}
+		return fmt.Sprintf("a listener on port %d", m.varz.MQTTPort), Fail,
+			"remove the mqtt block of this server: one user without connection types, and MQTT makes streams and consumers of its own in the account"
+	})
+}
+
+// mqttStreams are the streams that a server creates in an account when its first MQTT client connects.
+var mqttStreams = []string{"$MQTT_msgs", "$MQTT_out", "$MQTT_qos2in", "$MQTT_rmsgs", "$MQTT_sess"}
+
+// keptForMQTT reports whether stream is one of mqttStreams, in an account that is declared to have MQTT clients.
+func (j *judging) keptForMQTT(h *seenAccount, stream string) bool {
+	return slices.Contains(mqttStreams, stream) && slices.Contains(j.expect.MQTTDeclared, j.expect.Keys[h.account])
+}

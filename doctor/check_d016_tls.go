@@ -1,0 +1,70 @@
+package doctor
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"time"
+)
+
+// Remaining validity at which a certificate gets a note, and at which it fails. Automatic renewal starts 30 days before a 90-day
+// certificate expires, so with a week left it is evidently not working.
+const (
+	certNote = 30 * 24 * time.Hour
+	certFail = 7 * 24 * time.Hour
+)
+
+// judgeTLS (D016) checks when certificates expire, and notes server-to-server listeners without TLS.
+func judgeTLS(j *judging) []Result {
+	certs := map[string][]Certificate{}
+	for _, m := range j.usable() {
+		certs[m.ID] = j.certificates(m)
+	}
+	some := slices.ContainsFunc(j.usable(), func(m *member) bool { return len(certs[m.ID]) > 0 || len(m.varz.withoutTLS()) > 0 })
+	if !some {
+		return nil
+	}
+	return j.perServing(fmt.Sprintf("certificates valid for %d days", certFail/(24*time.Hour)), func(m *member) (string, Status, string) {
+		var f verdict
+		clean := "no TLS"
+		for i, c := range certs[m.ID] {
+			left := c.NotAfter.Sub(j.snap.Taken)
+			got := fmt.Sprintf("%s until %s", c.Listener, c.NotAfter.UTC().Format(time.RFC3339))
+			if i == 0 {
+				clean = got
+			}
+			switch {
+			case left <= 0:
+				f.fail(got+" (expired)", "renew the certificate of this server, then reload it")
+			case left < certFail:
+				f.fail(got, "renew the certificate of this server, then reload it")
+			case left < certNote:
+				f.note(got, "it ends soon")
+			}
+		}
+		for _, l := range m.varz.withoutTLS() {
+			f.note(fmt.Sprintf("the %s listener on %s has no TLS", l.Kind, l.Host), "servers pass messages and claims of every account there")
+		}
+		return f.row(clean)
+	})
+}
+
+// certificates returns the certificates that m reported in VARZ or presented when dialed, the earliest expiry first.
+func (j *judging) certificates(m *member) []Certificate {
+	out := slices.Clone(m.varz.TLS)
+	for _, id := range j.snap.Identities {
+		if id.Of == m.ID && !id.NotAfter.IsZero() && !slices.ContainsFunc(out, func(c Certificate) bool { return c.NotAfter.Equal(id.NotAfter) }) {
+			out = append(out, Certificate{"client at " + id.Address, id.NotAfter})
+		}
+	}
+	slices.SortStableFunc(out, func(a, b Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+	return out
+}
+
+// withoutTLS returns the server-to-server listeners that have no TLS and are reachable from other machines.
+func (v *Varz) withoutTLS() []Listener {
+	return slices.DeleteFunc(slices.Clone(v.Between), func(l Listener) bool {
+		ip := net.ParseIP(l.Host)
+		return l.TLS || l.Host == "localhost" || ip != nil && ip.IsLoopback()
+	})
+}

@@ -1,0 +1,58 @@
+package doctor
+
+import "cmp"
+
+// hintPush asks for the server's own URL, because provision compares with only one copy of the JWT: that of the server it connects to, if
+// that server has one.
+const hintPush = "push the directory's JWT: cotalctl provision space NAME --server with this server's URL"
+
+// judgeAccountJWT (D021) checks that every server enforces the expected JWT of each account. If a JWT differs in only one respect, the
+// check for that respect reports it instead, see difference.sole.
+func judgeAccountJWT(j *judging) []Result {
+	return j.perAccount(idAccountJWT, "the same JWT everywhere", anyAccount,
+		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
+			switch {
+			case a == nil && !c.notFound(m.ID):
+				return "no client of the account has come to this server yet", Skip, "grant CONNZ: with it the server looks for the account"
+			case a == nil && c.absence() != idAccountJWT:
+				return "the account is not there", Skip, "see " + c.absence()
+			case a == nil:
+				return "the account is not there, nor does its resolver find it", Fail,
+					hintPush + ", or preload it in its configuration and reload"
+			case a.Claims == nil:
+				return "the account, without a JWT", Fail, "run this server with the operator and the resolver of the others"
+			case a.Claims.SHA256 == c.want.SHA256:
+				return c.label(a.Claims), Pass, ""
+			}
+			d := compare(a.Claims, c.want, c.now)
+			if id := d.soleCheck(); c.hasExpectedJWT() && id != idAccountJWT {
+				return c.label(a.Claims) + ", which differs in one thing: " + listed(d.lines()), Skip, "see " + id
+			}
+			lines := d.lines()
+			if len(lines) == 0 {
+				lines = []string{"otherwise the same"}
+			}
+			return c.label(a.Claims) + c.age(a.Claims) + "; " + listed(lines), Fail,
+				hintPush + "; with accounts in its configuration, correct that and reload"
+		})
+}
+
+// label identifies a JWT by its digest and issue time.
+func (c *accountCase) label(got *Claims) string {
+	return "JWT " + got.SHA256[:min(8, len(got.SHA256))] + " of " + stamp(got.IssuedAt)
+}
+
+// age says whether got is older or newer than the expected JWT.
+func (c *accountCase) age(got *Claims) string {
+	of := "the newest seen, " + stamp(c.want.IssuedAt)
+	if c.hasExpectedJWT() {
+		of = "the directory's of " + stamp(c.want.IssuedAt)
+	}
+	switch cmp.Compare(got.IssuedAt, c.want.IssuedAt) {
+	case -1:
+		return ", older than " + of
+	case 1:
+		return ", newer than " + of
+	}
+	return ", another than " + of
+}

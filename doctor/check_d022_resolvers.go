@@ -1,0 +1,89 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+)
+
+// judgeResolvers (D022) returns one row for each account whose LOOKUP some resolver listens for.
+func judgeResolvers(j *judging) []Result {
+	var out []Result
+	for _, c := range j.accounts() {
+		l := c.Lookup
+		if l == nil || strings.HasPrefix(l.Refused, "no server listens") { // no resolver keeps a directory of JWTs
+			continue
+		}
+		r := Result{Object: c.object(), Want: "the same JWT in each"}
+		switch {
+		case l.Refused != "":
+			r.Status, r.Got, r.Hint = Skip, l.Refused, hintRefused
+		case l.Endless != "" || j.snap.Interrupted != "":
+			r.Status, r.Got, r.Hint = Skip, strings.Join(nonEmpty(l.Endless, j.snap.Interrupted), "; "), "run again"
+		case len(l.Copies) == 0:
+			r.Status, r.Got, r.Hint = Skip, "no resolver answered in time", "raise --timeout; see whether the servers are overloaded"
+		default:
+			r.Got, r.Status, r.Hint = j.copies(c)
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func (j *judging) copies(c *accountCase) (string, Status, string) {
+	var faults, explainCommand []string
+	same, empty, total := 0, 0, 0
+	for _, copied := range c.Lookup.Copies {
+		total += copied.Count
+		switch {
+		case copied.Malformed != nil:
+			faults = append(faults, fmt.Sprintf("%d of %d bytes: %s", copied.Count, copied.Malformed.Bytes, copied.Malformed.Reason))
+		case copied.Claims == nil:
+			empty += copied.Count
+		case copied.Claims.Key != c.Key:
+			faults = append(faults, fmt.Sprintf("%d are of account %s", copied.Count, copied.Claims.Key))
+		case !j.view.trusts(c, copied.Claims.Issuer):
+			faults = append(faults, fmt.Sprintf("%d signed by %s, no operator of the servers", copied.Count, copied.Claims.Issuer))
+		case copied.Claims.SHA256 == c.want.SHA256:
+			same += copied.Count
+		default:
+			n := copied.Count - j.serversWithJWT(c, copied.Claims.SHA256)
+			if n > 0 {
+				faults = append(faults, fmt.Sprintf("%d with %s%s", n, c.label(copied.Claims), c.age(copied.Claims)))
+			} else {
+				explainCommand = append(explainCommand, fmt.Sprintf("%d with %s, as servers hold it", copied.Count, c.label(copied.Claims)))
+			}
+		}
+	}
+	if n := j.view.serverCount(); total > n {
+		faults = append(faults, plural(total, "answer")+" of "+plural(n, "server"))
+	}
+	wanted := "the wanted JWT"
+	if c.want != nil {
+		wanted = c.label(c.want)
+	}
+	got := fmt.Sprintf("%d of %s with %s", same, plural(total, "answer"), wanted)
+	const push = "push the directory's JWT: cotalctl provision space NAME, with --server at one server after the other; " +
+		"an answer that no resolver gave is one of a holder of an unrestricted system credential"
+	switch {
+	case len(faults) > 0:
+		return got + "; " + listed(faults), Fail, push
+	case len(explainCommand) > 0:
+		return got + "; " + listed(explainCommand), Skip, "see " + idAccountJWT + ", or the check that it names"
+	case same == 0:
+		return "none of " + plural(empty, "resolver") + " holds it", Fail, push
+	case empty > 0:
+		return fmt.Sprintf("%s, %d hold none", got, empty), Pass, "push it there too: such a resolver asks the others when a client comes"
+	}
+	return got, Pass, ""
+}
+
+// serversWithJWT counts the servers whose account JWT has this digest.
+func (j *judging) serversWithJWT(c *accountCase, sha256 string) int {
+	n := 0
+	for _, m := range j.view.members {
+		if a, _ := c.Accountz.good(m.ID); a != nil && a.Claims != nil && a.Claims.SHA256 == sha256 {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,212 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/contract"
+)
+
+// judgeAccountClaims (D023) fails if an account allows more than is declared.
+func judgeAccountClaims(j *judging) []Result {
+	const hint = "find out who added it, and " + hintPush + "; what is to stay is declared in the contract first"
+	return j.perAccount(idAccountClaims, "what is declared, and nothing beyond", func(c *accountCase) bool { return c.expect != nil },
+		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
+			if a.Claims == nil {
+				return "no JWT", Skip, "see " + idAccountJWT
+			}
+			beyond := compare(a.Claims, &c.expect.Claims, c.now).granted
+			switch {
+			case !c.hasExpectedJWT():
+				beyond = undeclared(a.Claims, &c.expect.Claims)
+			case a.Claims.SHA256 == c.want.SHA256:
+				beyond = c.expect.Beyond
+			}
+			if len(beyond) > 0 {
+				return c.verdict(idAccountClaims, a, beyond, hint)
+			}
+			if live := a.unexplained(); len(live) > 0 {
+				return "in force, and in no JWT: " + listed(live), Fail, "restart this server; find out who changed the account there"
+			}
+			return fmt.Sprintf("%d mappings, imports and exports", len(a.Claims.Grants)), Pass, ""
+		})
+}
+
+// undeclared lists what got allows beyond the declaration want. It is used when the expected JWT is unknown, so limits and missing settings
+// are ignored.
+func undeclared(got, want *Claims) []string {
+	out := missingFrom(want.Grants, got.Grants, "")
+	var d difference
+	d.settings(got, want)
+	limited := got.Publish == ReachLimited && got.Subscribe == ReachLimited
+	return append(out, slices.DeleteFunc(d.granted, func(s string) bool {
+		return strings.HasPrefix(s, "no ") || limited && strings.HasPrefix(s, "default permissions ")
+	})...)
+}
+
+// unexplained lists the mappings, imports and exports that are active on the server but not in its JWT.
+func (a *Accountz) unexplained() []string {
+	var out []string
+	said := func(line string) bool {
+		return slices.ContainsFunc(a.Claims.Grants, func(g string) bool {
+			rest, ok := strings.CutPrefix(g, line)
+			return ok && (rest == "" || rest[0] == ' ' || rest[0] == ',')
+		})
+	}
+	for _, m := range a.Mappings {
+		if !said(mapping(m)) {
+			out = append(out, mapping(m))
+		}
+	}
+	for _, line := range slices.Concat(a.Imports, a.Exports) {
+		if !said(line) {
+			out = append(out, line)
+		}
+	}
+	return out
+}
+
+// judgeRevocations (D024) checks that each server enforces the revocations, and that no revoked user is connected.
+func judgeRevocations(j *judging) []Result {
+	return j.perAccount(idRevocations, "each in force, and no such user connected", anyAccount,
+		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
+			if a.Claims == nil {
+				return "no JWT", Skip, "see " + idAccountJWT
+			}
+			inForce := map[string]int64{}
+			for key, at := range a.Revoked {
+				inForce[key] = at.Unix()
+			}
+			users, why, hint := c.users(m.ID)
+			var faults []string
+			for _, r := range unrevoked(inForce, c.want.Revocations) {
+				faults = append(faults, "not revoked: "+r)
+			}
+			for _, u := range users {
+				if revokedAt(inForce, u.User, u.IssuedAt) || revokedAt(c.want.Revocations, u.User, u.IssuedAt) {
+					faults = append(faults, "connected though revoked: "+u.String())
+				}
+			}
+			switch {
+			case len(faults) > 0:
+				return c.verdict(idRevocations, a, faults, hintPush+", and end connections that stay")
+			case why != "":
+				return why, Skip, hint
+			}
+			return fmt.Sprintf("%d in force", len(inForce)), Pass, ""
+		})
+}
+
+// judgeSigners (D025) fails on a signing key that the space directory does not know.
+func judgeSigners(j *judging) []Result {
+	return j.perAccount(idSigners, "each known here", (*accountCase).hasExpectedJWT,
+		func(c *accountCase, _ *member, a *Accountz) (string, Status, string) {
+			if a.Claims == nil {
+				return "no JWT", Skip, "see " + idAccountJWT
+			}
+			if unknown := compare(a.Claims, c.want, c.now).signers; len(unknown) > 0 {
+				return c.verdict(idSigners, a, unknown, "whoever holds the key makes users: find out who added it, and "+hintPush)
+			}
+			var lost []string
+			for _, s := range a.Claims.Signers {
+				named := slices.ContainsFunc(c.want.Signers, func(w Signer) bool { return w.Key == s.Key })
+				if named && !slices.Contains(c.expect.Known, s.Key) && !contract.IsFixtureKey(s.Key) {
+					lost = append(lost, "signing key "+s.Key+", whose seed is not kept here")
+				}
+			}
+			if len(lost) > 0 {
+				return listed(lost), Fail, "restore its seed from where it is kept, or take the key out of the account"
+			}
+			return plural(len(a.Claims.Signers), "signing key"), Pass, ""
+		})
+}
+
+// judgeUsable (D026) checks that clients can use each account on each server.
+func judgeUsable(j *judging) []Result {
+	out := j.perAccount(idUsable, "in force, complete, JetStream where it is allowed", anyAccount,
+		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
+			const renew = "sign the account anew and push it; its users are disconnected"
+			switch {
+			case a == nil && c.absence() == idUsable && c.notFound(m.ID):
+				return "the account is not there: its JWT expired at " + stamp(c.want.Expires), Fail, renew
+			case a == nil:
+				return "the account is not there", Skip, "see " + idAccountJWT
+			case a.Claims != nil && (a.Expired || a.Claims.expired(c.now)):
+				return c.verdict(idUsable, a, []string{"expired at " + stamp(a.Claims.Expires)}, renew)
+			case !a.Complete:
+				return "incomplete", Fail, "an account that it imports from is not known there: push or preload that one too"
+			case a.Claims != nil && a.Claims.JetStream && !a.JetStream && m.varz.JetStream != nil:
+				return "JetStream is off for the account", Fail, "its JWT allows JetStream: see the server's log for why it is off"
+			}
+			return "in force, " + plural(a.Connections, "connection"), Pass, ""
+		})
+	for _, c := range j.accounts() {
+		out = append(out, j.connectionLimit(c)...)
+	}
+	return out
+}
+
+// connectionLimit sums the connections of all servers, because the account's limit applies to the sum.
+func (j *judging) connectionLimit(c *accountCase) []Result {
+	if c.absent || c.want == nil || c.want.Limits["connections"] <= 0 {
+		return nil
+	}
+	most, n := int(c.want.Limits["connections"]), 0
+	all := len(j.gone()) == 0
+	for _, m := range j.view.members {
+		why, _ := m.unreadable()
+		a, err, _, _ := c.of(m.ID)
+		switch {
+		case why == "" && a != nil:
+			n += a.Connections
+		case why != "" || !unloaded(err): // a server that has not loaded the account has no connections to it
+			all = false
+		}
+	}
+	r := Result{Object: c.object(), Status: Pass, Got: plural(n, "connection"), Want: fmt.Sprintf("fewer than %d", most)}
+	const hint = "raise the account's limit of connections, or end some"
+	switch {
+	case n >= most:
+		r.Status, r.Hint = Fail, hint
+	case !all:
+		return nil // other rows, or D001, already name the silent servers
+	case n*10 >= most*9:
+		r.Hint = hint
+	}
+	return []Result{r}
+}
+
+// judgeFixtureKeys (D027) fails if an account trusts one of the public fixture keys.
+func judgeFixtureKeys(j *judging) []Result {
+	return j.perAccount(idFixtureKeys, "none trusted", anyAccount,
+		func(c *accountCase, m *member, a *Accountz) (string, Status, string) {
+			users, why, hint := c.users(m.ID)
+			var faults []string
+			if contract.IsFixtureKey(c.Key) {
+				faults = append(faults, "the account is "+c.Key)
+			}
+			if a.Claims != nil {
+				for _, s := range a.Claims.Signers {
+					if contract.IsFixtureKey(s.Key) {
+						faults = append(faults, "signing key "+s.Key)
+					}
+				}
+			}
+			for _, u := range users {
+				if contract.IsFixtureKey(u.Issuer) {
+					faults = append(faults, u.String()+" signed by "+u.Issuer)
+				}
+			}
+			const remedy = "everybody can sign with this key: take it out of the account, and mint its users anew"
+			switch {
+			case len(faults) > 0 && a.Claims != nil:
+				return c.verdict(idFixtureKeys, a, faults, remedy)
+			case len(faults) > 0:
+				return listed(faults), Fail, remedy
+			case why != "":
+				return why, Skip, hint
+			}
+			return "none", Pass, ""
+		})
+}

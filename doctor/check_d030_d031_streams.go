@@ -1,0 +1,112 @@
+package doctor
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// provisioner returns the command that creates and updates the declared streams.
+func (j *judging) provisioner() string {
+	if j.expect.Shape.Policy() {
+		return "cotalctl apply FILE"
+	}
+	return "cotalctl provision space"
+}
+
+// judgeStreams (D030) checks that every declared stream exists. While a server is silent, a missing stream is a skip: it may be on that
+// server.
+func judgeStreams(j *judging) []Result {
+	return j.perDeclared("every declared stream and bucket", func(h *seenAccount) finding {
+		var f finding
+		declared := j.declared(h)
+		for _, d := range declared {
+			if h.streams[d.Name] != nil {
+				continue
+			}
+			r := Result{Object: "stream " + d.Name, Status: Fail, Got: "absent",
+				Hint: j.provisioner() + " makes it anew, without what it held: find out first who deleted it"}
+			if j.expect.Shape.Unmanaged(h.account, d.Name) {
+				r.Hint = "it is declared with manage: false, so its owner has to create it"
+			}
+			if h.unseen.why != "" {
+				r.Status, r.Got, r.Hint = Skip, "not seen: "+h.unseen.why, h.unseen.hint
+			}
+			f.rows = append(f.rows, r)
+		}
+		f.got = plural(len(declared), "stream") + " present"
+		return f
+	})
+}
+
+// judgeSettings (D031) compares each declared stream's leader with the declaration, and the other replicas with the leader. Disabled
+// schedules are left to D011.
+func judgeSettings(j *judging) []Result {
+	return j.perDeclared("the declared settings (held → declared)", func(h *seenAccount) finding {
+		f := finding{unseen: h.unseen}
+		n := 0
+		for _, d := range j.declared(h) {
+			s := h.streams[d.Name]
+			if s == nil {
+				continue
+			}
+			actual, server := s.anyCopy()
+			if actual == nil || s.offline() != "" {
+				continue // reported by D032
+			}
+			n++
+			if r, differs := j.drift(d, actual.Config); differs {
+				r.Server = at(server)
+				f.rows = append(f.rows, r)
+			}
+			for _, c := range s.copies {
+				changes := shape.Diff(c.Config, actual.Config)
+				if c.server == server || len(changes) == 0 {
+					continue
+				}
+				f.rows = append(f.rows, Result{Object: "stream " + d.Name, Status: Fail, Server: at(c.server), Got: texts(changes, nil),
+					Want: "the settings of its leader" + on(server) + " (held → the leader's)",
+					Hint: "its copy is stale: restart this server, and see whether it follows the leader then"})
+			}
+		}
+		if n > 0 { // otherwise D030 reports the missing streams
+			f.got = plural(n, "stream") + " as declared"
+		}
+		return f
+	})
+}
+
+func on(server string) string {
+	if server == "" {
+		return ""
+	}
+	return " on " + server
+}
+
+// drift returns a failing row if a stream's settings differ from its declaration.
+func (j *judging) drift(d shape.Stream, actual shape.Config) (Result, bool) {
+	changes := slices.DeleteFunc(j.expect.Shape.StreamDiff(d, actual), func(c shape.Change) bool { return c.Field == schedules && c.New == true })
+	if len(changes) == 0 {
+		return Result{}, false
+	}
+	r := Result{Object: "stream " + d.Name, Status: Fail, Got: texts(changes, d.Protect),
+		Hint: "find out who changed it; " + j.provisioner() + " --plan shows the same difference, and without --plan it is changed back"}
+	if slices.ContainsFunc(changes, shape.Irreversible) {
+		r.Hint = "the broker refuses to change this back: find out who made it so, move what it holds, and provision it anew"
+	}
+	return r, true
+}
+
+// texts formats changes and marks those of protected settings.
+func texts(changes []shape.Change, protected []string) string {
+	var out []string
+	for _, c := range changes {
+		text := c.String()
+		if slices.Contains(protected, c.Field) {
+			text += " (protected)"
+		}
+		out = append(out, text)
+	}
+	return strings.Join(out, "; ")
+}

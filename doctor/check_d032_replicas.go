@@ -1,0 +1,114 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// Limits for a healthy replica. A busy replica always lags by a few operations, and a restarted one catches up. A stuck one falls further
+// behind.
+const (
+	maxLag     = 1000             // operations
+	maxSilence = 10 * time.Second // since the leader last heard from it; heartbeats come every second
+)
+
+const hintMoving = "run again: the leadership was moving"
+
+// groupState is what is wrong with the servers that hold a stream or a consumer.
+type groupState struct {
+	faults []string
+	away   skipReason // set if another check reports the cause
+}
+
+// judgeReplicas (D032) checks that every declared stream has a leader and enough healthy replicas.
+func judgeReplicas(j *judging) []Result {
+	return j.perDeclared(fmt.Sprintf("a leader, and every replica within %d operations of it", maxLag), func(h *seenAccount) finding {
+		f := finding{unseen: h.unseen}
+		n := 0
+		var away []string
+		for _, d := range j.declared(h) {
+			s := h.streams[d.Name]
+			if s == nil {
+				continue // reported by D030
+			}
+			n++
+			state, server := h.replicas(s)
+			switch {
+			case len(state.faults) > 0:
+				f.rows = append(f.rows, Result{Object: "stream " + d.Name, Status: Fail, Server: at(server), Got: strings.Join(state.faults, "; "),
+					Hint: "the log of the server that is named says why; a replica that is gone for good is replaced with nats stream cluster peer-remove"})
+			case state.away.why != "":
+				away = append(away, d.Name)
+				f.unseen = cmp.Or(f.unseen, state.away)
+			}
+		}
+		if len(away) > 0 {
+			f.unseen.why = fmt.Sprintf("%s of %d without a verdict (%s): %s", plural(len(away), "stream"), n, list(away, maxPlaces), f.unseen.why)
+		}
+		if n > 0 { // otherwise D030 reports the missing streams
+			f.got = plural(n, "stream") + " led and current"
+		}
+		return f
+	})
+}
+
+func (h *seenAccount) replicas(s *seenStream) (state groupState, leader string) {
+	if why := s.offline(); why != "" {
+		if len(h.gone)+len(h.off) > 0 {
+			return groupState{away: h.unseen}, ""
+		}
+		return groupState{faults: []string{"offline: " + why}}, ""
+	}
+	st, leader := s.lead()
+	if st == nil {
+		return h.leaderless(s), ""
+	}
+	return h.group(st.Group, shape.Number(st.Config["num_replicas"])), leader
+}
+
+// leaderless returns the state of a stream that no server claims to lead.
+func (h *seenAccount) leaderless(s *seenStream) groupState {
+	if h.unseen.why != "" {
+		return groupState{away: h.unseen}
+	}
+	for _, c := range s.copies {
+		if c.Group != nil && c.Group.Leader != "" {
+			return groupState{away: skipReason{c.server + " names " + c.Group.Leader + " as its leader, which does not lead", hintMoving}}
+		}
+	}
+	return groupState{faults: []string{"no leader"}}
+}
+
+// group judges a Raft group by its leader's report. want is the expected number of servers, or 0 for any.
+func (h *seenAccount) group(g *Group, want int64) groupState {
+	var state groupState
+	if g == nil {
+		state.away = skipReason{"nobody told which servers hold it", "run again"}
+		return state
+	}
+	for _, r := range g.Replicas {
+		switch {
+		case slices.Contains(h.gone, r.Name):
+			state.away = skipReason{r.Name + " has not answered", hintFanOut}
+		case slices.Contains(h.off, r.Name):
+			state.away = skipReason{"JetStream is off on " + r.Name, "see D006"}
+		case r.Offline:
+			state.faults = append(state.faults, r.Name+" is offline")
+		case r.Lag > maxLag:
+			state.faults = append(state.faults, fmt.Sprintf("%s lags by %d operations", r.Name, r.Lag))
+		case !r.Current && r.Active == 0:
+			state.away = skipReason{"the leader has not heard of " + r.Name + " yet", hintMoving}
+		case !r.Current && r.Active > maxSilence:
+			state.faults = append(state.faults, fmt.Sprintf("%s was last heard %v ago", r.Name, r.Active.Round(time.Second)))
+		}
+	}
+	if n := int64(len(g.Replicas)) + 1; n < want {
+		state.faults = append(state.faults, fmt.Sprintf("%d of %d servers hold it", n, want))
+	}
+	return state
+}

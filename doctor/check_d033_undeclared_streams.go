@@ -1,0 +1,47 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// judgeUndeclared (D033) reports streams in the space's accounts that the contract does not declare.
+func judgeUndeclared(j *judging) []Result {
+	return j.perSpaceAccount("declared streams alone", func(h *seenAccount) finding {
+		f := finding{unseen: h.unseen, got: "none"}
+		known := j.known(h)
+		for _, name := range h.names() {
+			if known(name) || j.keptForMQTT(h, name) {
+				continue
+			}
+			actual, server := h.streams[name].anyCopy()
+			r := Result{Object: "stream " + name, Status: Fail, Server: at(server), Got: "in account " + h.account,
+				Hint: "find out who made it, and delete it: what it captures is acknowledged and kept where no row of the contract reaches"}
+			if actual != nil {
+				r.Got += ", " + captures(actual)
+			}
+			if name == j.expect.Scratch {
+				r.Hint = "a schedule is being proved there, or a proof was killed: run cotalctl doctor --active once, which takes it and removes it"
+			}
+			f.rows = append(f.rows, r)
+		}
+		return f
+	})
+}
+
+// captures describes a stream's subjects, mirror or sources.
+func captures(s *Stream) string {
+	for _, field := range []string{"mirror", "sources"} {
+		if v := s.Config[field]; v != nil {
+			return (shape.Change{Field: field, New: v}).String()
+		}
+	}
+	subjects, _ := s.Config["subjects"].([]any)
+	var out []string
+	for _, v := range subjects {
+		out = append(out, fmt.Sprint(v))
+	}
+	return "captures " + strings.Join(out, ", ")
+}

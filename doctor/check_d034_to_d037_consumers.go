@@ -1,0 +1,246 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// judgeDurables (D034) checks that the space's standing durables exist, and that each consumer with a declared name matches its
+// declaration. Push consumers are left to D036.
+func judgeDurables(j *judging) []Result {
+	return j.perDeclared("every declared durable, with its settings (held → declared)", func(h *seenAccount) finding {
+		var f finding
+		n, former := 0, j.expect.Shape.Former(h.account, h.config)
+		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
+			declared := j.expect.Shape.Recognize(h.account, c.stream, c.Name)
+			if len(declared) == 0 || c.push() != "" {
+				return
+			}
+			n++
+			d, changes := j.closest(declared, c.Config)
+			if former && j.expect.Shape.StatesReplicas(d) {
+				changes = slices.DeleteFunc(changes, func(c shape.Change) bool { return c.Field == "num_replicas" })
+			}
+			if len(changes) == 0 {
+				return
+			}
+			f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: texts(changes, nil),
+				Want: "what " + d.ID + " declares (held → declared)",
+				Hint: "find out who made it so; delete it, and have its owner, or cotalctl provision, make it anew"})
+		})
+		for _, d := range j.expect.Shape.Durables {
+			if d.Account == h.account {
+				f.rows = append(f.rows, h.missingDurable(d)...)
+			}
+		}
+		f.got = plural(n, "consumer") + " as declared"
+		return f
+	})
+}
+
+// closest returns the declaration that is nearest to the configuration, and the differences from it.
+func (j *judging) closest(declared []shape.Consumer, actual shape.Config) (*shape.Consumer, []shape.Change) {
+	best, changes := &declared[0], j.differs(&declared[0], actual)
+	for i := range declared {
+		if c := j.differs(&declared[i], actual); len(c) < len(changes) {
+			best, changes = &declared[i], c
+		}
+	}
+	return best, changes
+}
+
+// differs compares a consumer with its declaration. A client that creates an ephemeral consumer may choose a later start and a shorter
+// inactivity timeout.
+func (j *judging) differs(d *shape.Consumer, actual shape.Config) []shape.Change {
+	return slices.DeleteFunc(d.Diff(actual), func(c shape.Change) bool {
+		if j.expect.Shape.LeftToClient(d, c.Field) {
+			return true
+		}
+		switch c.Field {
+		case "deliver_policy", "opt_start_seq", "opt_start_time":
+			return d.Ephemeral
+		case "inactive_threshold":
+			return d.Ephemeral && shape.Number(c.Old) > 0 && shape.Number(c.Old) < shape.Number(c.New)
+		}
+		return false
+	})
+}
+
+// missingDurable returns a row if the standing durable d is missing.
+func (h *seenAccount) missingDurable(d shape.Consumer) []Result {
+	r := Result{Object: "consumer " + d.Stream + "/" + d.Name, Status: Skip}
+	s := h.streams[d.Stream]
+	switch {
+	case s == nil:
+		r.Got, r.Hint = "its stream is absent", "see "+idStreams
+	case slices.ContainsFunc(s.consumers, func(c seenConsumer) bool { return c.Name == d.Name }):
+		return nil
+	case s.unseen.why != "":
+		r.Got, r.Hint = "not seen: "+s.unseen.why, s.unseen.hint
+	default:
+		r.Status, r.Got = Fail, "absent"
+		r.Hint = "cotalctl provision space makes it anew: find out first who deleted it, and what was not delivered since"
+	}
+	return []Result{r}
+}
+
+// judgeUndeclaredConsumers (D035) reports consumers of declared streams whose name matches no declaration. Ephemeral consumers are accepted
+// on streams where the contract lets the client library choose the name.
+func judgeUndeclaredConsumers(j *judging) []Result {
+	return j.perDeclared("consumers with declared names alone", func(h *seenAccount) finding {
+		var f finding
+		n := 0
+		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
+			switch {
+			case c.push() != "" || len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) > 0:
+			case j.expect.Shape.Unmanaged(h.account, c.stream):
+			case slices.Contains(j.open, c.stream) && !c.durable():
+				n++
+			default:
+				what := "ephemeral"
+				if c.durable() {
+					what = "durable"
+				}
+				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: what + ", " + filters(c.Config),
+					Hint: "find out who made it, and delete it: it reads the stream, and no row of the contract lets anybody make it"})
+			}
+		})
+		f.got = "none"
+		if n > 0 {
+			f.got += fmt.Sprintf("; %s under names of client libraries", plural(n, "ephemeral"))
+		}
+		return f
+	})
+}
+
+// filters describes which subjects a consumer reads.
+func filters(c shape.Config) string {
+	var out []string
+	if s, _ := c["filter_subject"].(string); s != "" {
+		out = append(out, s)
+	}
+	list, _ := c["filter_subjects"].([]any)
+	for _, v := range list {
+		out = append(out, fmt.Sprint(v))
+	}
+	if len(out) == 0 {
+		return "reads everything"
+	}
+	return "reads " + strings.Join(out, ", ")
+}
+
+// judgePush (D036) reports push consumers. It accepts a client library's watcher that delivers to an inbox, on streams where the contract
+// lets the library choose the name.
+func judgePush(j *judging) []Result {
+	return j.perSpaceAccount("no consumer that delivers to a subject", func(h *seenAccount) finding {
+		var f finding
+		n := 0
+		f.unseen = h.eachConsumer(func(string) bool { return true }, func(c seenConsumer) {
+			to := c.push()
+			switch {
+			case to == "", j.keptForMQTT(h, c.stream) && strings.HasPrefix(to, "$MQTT."):
+			case j.expect.Shape.Unmanaged(h.account, c.stream) && len(j.expect.Shape.Recognize(h.account, c.stream, c.Name)) == 0 &&
+				!slices.Contains(j.open, c.stream): // no profile can have made it
+			case j.expect.Shape.IsInbox(to) && (slices.Contains(j.open, c.stream) && !c.durable() || j.mayPush(h, c)):
+				n++
+			default:
+				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: "delivers to " + to,
+					Hint: "find out who made it, and delete it: it sends what the stream holds to that subject with the broker's own authority"})
+			}
+		})
+		f.got = "none"
+		if n > 0 {
+			f.got += fmt.Sprintf("; %s of client libraries", plural(n, "watcher"))
+		}
+		return f
+	})
+}
+
+// mayPush reports whether a consumer is as declared, and its client may choose how it delivers.
+func (j *judging) mayPush(h *seenAccount, c seenConsumer) bool {
+	return slices.ContainsFunc(j.expect.Shape.Recognize(h.account, c.stream, c.Name), func(d shape.Consumer) bool {
+		return j.expect.Shape.LeftToClient(&d, "deliver_subject") && len(j.differs(&d, c.Config)) == 0
+	})
+}
+
+// judgeConsumerHealth (D037) checks that every durable has a leader and healthy replicas. It adds a note for a durable that has reached
+// max_ack_pending.
+func judgeConsumerHealth(j *judging) []Result {
+	return j.perDeclared(fmt.Sprintf("a leader, and every replica within %d operations of it", maxLag), func(h *seenAccount) finding {
+		var f finding
+		n := 0
+		var away skipReason
+		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) {
+			if !c.durable() {
+				return
+			}
+			n++
+			state := h.consumerState(c)
+			switch {
+			case len(state.faults) > 0:
+				f.rows = append(f.rows, Result{Object: c.object(), Status: Fail, Server: at(c.server), Got: strings.Join(state.faults, "; "),
+					Hint: "the log of the server that is named says why"})
+			case state.away.why != "":
+				away = state.away
+			case c.AckPending > 0 && int64(c.AckPending) >= shape.Number(c.Config["max_ack_pending"]) && shape.Number(c.Config["max_ack_pending"]) > 0:
+				f.rows = append(f.rows, Result{Object: c.object(), Status: Pass, Server: at(c.server),
+					Got:  fmt.Sprintf("%d messages wait for an acknowledgement, its bound; %d more wait for that", c.AckPending, c.Pending),
+					Hint: "see whether its holder is alive: nothing more is delivered until it acknowledges"})
+			}
+		})
+		f.unseen = cmp.Or(f.unseen, away)
+		f.rows = append(f.rows, j.strandedDurables(h)...)
+		f.got = plural(n, "durable") + " led and current"
+		return f
+	})
+}
+
+// strandedDurables reports single-replica durables that do not answer while a server is missing. They deliver nothing, unlike a durable that only
+// lost one of several replicas.
+func (j *judging) strandedDurables(h *seenAccount) (rows []Result) {
+	if len(h.gone) == 0 || j.expect.Shape.Former(h.account, h.config) {
+		return nil
+	}
+	for _, name := range h.names() {
+		s := h.streams[name]
+		if s.inspected == nil {
+			continue
+		}
+		alone := slices.DeleteFunc(slices.Clone(s.inspected.Missing), func(consumer string) bool {
+			return !slices.ContainsFunc(j.expect.Shape.Recognize(h.account, name, consumer), func(d shape.Consumer) bool {
+				return !d.Ephemeral && shape.Number(d.Config["num_replicas"]) == 1
+			})
+		})
+		if len(alone) > 0 {
+			rows = append(rows, Result{Object: "stream " + name, Status: Fail,
+				Got: fmt.Sprintf("no server answers for %s with one replica: %s", plural(len(alone), "durable"), list(alone, maxPlaces)),
+				Hint: "their messages are kept: start " + strings.Join(h.gone, ", ") + " again, or remove a server that is gone for good with " +
+					"nats server cluster peer-remove; they then deliver again from their start"})
+		}
+	}
+	return rows
+}
+
+// consumerState returns the health of a durable's Raft group. If the stream itself is unhealthy, it defers to D032.
+func (h *seenAccount) consumerState(c seenConsumer) groupState {
+	switch {
+	case c.Group == nil:
+		return groupState{} // on a server without a cluster
+	case c.Group.Leader == "" || !c.leads:
+		if state, _ := h.replicas(h.streams[c.stream]); len(state.faults) > 0 || state.away.why != "" {
+			return groupState{away: skipReason{"the stream of " + c.object() + " is not fit", "see " + idReplicas}}
+		}
+		if h.unseen.why != "" {
+			return groupState{away: h.unseen}
+		}
+		if c.Group.Leader == "" {
+			return groupState{faults: []string{"no leader"}}
+		}
+		return groupState{away: skipReason{c.Group.Leader + " is named as the leader of " + c.object() + ", and does not lead", hintMoving}}
+	}
+	return h.group(c.Group, shape.Number(c.Config["num_replicas"]))
+}

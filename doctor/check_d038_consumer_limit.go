@@ -1,0 +1,81 @@
+package doctor
+
+import (
+	"fmt"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// nearlyFull is the percentage of a limit at which a note is added.
+const nearlyFull = 80
+
+// judgeRoom (D038) checks that every declared stream has room for more consumers. On a full stream, the next agent gets no durable.
+func judgeRoom(j *judging) []Result {
+	return j.perDeclared("room for more consumers of each stream", func(h *seenAccount) finding {
+		var f finding
+		have := map[string]int64{}
+		f.unseen = h.eachConsumer(j.known(h), func(c seenConsumer) { have[c.stream]++ })
+		account, n := j.claimsOf(h), 0
+		for _, d := range j.declared(h) {
+			s := h.streams[d.Name]
+			if s == nil {
+				continue // reported by D030
+			}
+			st, _ := s.anyCopy()
+			if st == nil || s.offline() != "" {
+				continue // reported by D032
+			}
+			n++
+			most, whose := j.consumerLimit(account, st)
+			if most <= 0 || have[d.Name]*100 < most*nearlyFull {
+				continue
+			}
+			r := Result{Object: "stream " + d.Name, Status: Pass, Got: fmt.Sprintf("%d of %d consumers, %s", have[d.Name], most, whose),
+				Hint: "raise the limit before it refuses a durable: cotalctl provision space NAME brings the account's up to date; a stream's own is max_consumers"}
+			if have[d.Name] >= most {
+				r.Status = Fail
+			}
+			f.rows = append(f.rows, r)
+		}
+		f.got = plural(n, "stream") + " with room"
+		return f
+	})
+}
+
+// claimsOf returns the expected claims of h's account, or nil.
+func (j *judging) claimsOf(h *seenAccount) *Claims {
+	for _, c := range j.accounts() {
+		if c.Key == j.expect.Keys[h.account] {
+			return c.want
+		}
+	}
+	return nil
+}
+
+// consumerLimit returns a stream's consumer limit and where it comes from. Like the server, it takes the lower of the stream's and the
+// account's limit, or else the server's default. 0 means unlimited or unknown.
+func (j *judging) consumerLimit(account *Claims, s *Stream) (most int64, whose string) {
+	lower := func(n int64, of string) {
+		if n > 0 && (most == 0 || n < most) {
+			most, whose = n, of
+		}
+	}
+	lower(shape.Number(s.Config["max_consumers"]), "the stream's own limit")
+	if account == nil {
+		return most, whose
+	}
+	limit, tiered := account.Limits[fmt.Sprintf("R%d consumers", shape.Number(s.Config["num_replicas"]))]
+	if !tiered {
+		limit = account.Limits["consumers"]
+	}
+	lower(limit, "the limit of its account")
+	if most > 0 {
+		return most, whose
+	}
+	for _, m := range j.usable() {
+		if js := m.varz.JetStream; js != nil {
+			lower(int64(js.MostConsumers), "the default of the servers")
+		}
+	}
+	return most, whose
+}

@@ -1,0 +1,50 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+func judgeConnects(j *judging) []Result {
+	p := j.snap.Proof
+	if p == nil || p.Line == 0 {
+		return nil
+	}
+	return j.perServer(fmt.Sprintf("it takes a CONNECT line of %d bytes", p.Line), func(m *member) (string, Status, string) {
+		most, setting := m.varz.connectLine()
+		if most < min(p.Line, j.floors.ControlLine) {
+			return "not judged, since its " + setting + " is too low", Skip, "see D004"
+		}
+		i := slices.IndexFunc(p.Connects, func(c ConnectProof) bool { return c.Of == m.ID })
+		if i < 0 {
+			return "not tried, since no address that its neighbours advertise leads to it", Skip, "state one with --address " + m.Name + "=HOST:PORT"
+		}
+		return p.Connects[i].verdict("connected at "+p.Connects[i].Address, "its log says why; "+setting+" is what bounds the line")
+	})
+}
+
+func judgeSchedule(j *judging) []Result {
+	if j.snap.Proof == nil || j.snap.Proof.Schedule == nil {
+		return nil
+	}
+	s := j.snap.Proof.Schedule
+	r := Result{Want: "a message that was scheduled comes"}
+	r.Got, r.Status, r.Hint = s.verdict(fmt.Sprintf("fired %s after its time", s.Late.Round(time.Millisecond)),
+		"schedules need JetStream's API level 2 on every server, and a leader of the stream")
+	return []Result{r}
+}
+
+func (t Tried) verdict(worked, hint string) (string, Status, string) {
+	got, known, _ := strings.Cut(t.Error, "; hint: ") // the format of Explain
+	hint = cmp.Or(known, hint)
+	switch {
+	case t.Error == "":
+		return worked, Pass, ""
+	case t.Blind:
+		return got, Skip, "run it again, with a larger --timeout; " + hint
+	}
+	return got, Fail, hint
+}

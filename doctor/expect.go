@@ -1,0 +1,112 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/nats-io/jwt/v2"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// Floors are the minimum that every server must offer. A zero field disables its check.
+type Floors struct {
+	Version     string // lowest version, such as "2.12"
+	Hardened    string // a server below this version passes with a hint
+	ControlLine int    // bytes: the largest CONNECT line with its margin
+	Payload     int    // bytes
+	Sync        bool   // every message reaches the disk before it is acknowledged
+}
+
+// Expect is what the operator knows about the broker. A zero field disables its checks.
+type Expect struct {
+	Servers  int            // servers in the connected cluster; if 0, the answers must prove that they are complete
+	Clusters map[string]int // the same for each further cluster by name
+	Named    []string       // servers whose address the operator stated; a name that does not answer is reported
+
+	Shape        *shape.Space      // declared streams and consumers of the space
+	Keys         map[string]string // public keys of these accounts, by the names of the topology
+	Scratch      string            // stream for the schedule probe, see [Scratch]
+	Proof        bool              // add a note if the single-server proof does not hold
+	SingleServer bool              // the single-server proof must hold
+
+	Accounts       []ExpectAccount // expected state of the examined accounts
+	SystemProfiles []string        // the contract's profiles in the system account
+	Credentials    []Credential    // credential files to check
+
+	Storage       int64           // bytes of disk that the space's streams with max_bytes may reserve on one server
+	Memory        int64           // likewise for memory
+	AckPending    int             // largest max_ack_pending of a consumer
+	Duplicates    time.Duration   // longest duplicate window of a stream
+	HAAssets      int             // replicated streams and consumers of the space that may be on one server
+	APILevel      int             // JetStream API level that the contract needs
+	AuthTimeout   time.Duration   // time that the auth callout may need to answer
+	LeafAccounts  map[string]bool // whether an account, by public key, admits leaf nodes; an unlisted account is assumed to
+	SystemAccount string          // public key
+	Operator      string          // public key of the only operator to trust
+	EqualConfig   bool            // every server is meant to have one and the same configuration file
+
+	MQTT         bool     // a contract has a profile for MQTT clients, so servers may listen for them
+	MQTTDeclared []string // public keys of the accounts with such a profile, in which the server keeps streams of its own
+	LeafDeclared []string // public keys of the accounts with a profile for leaf nodes, or a stream in another domain
+}
+
+// of returns the number of servers that the operator stated for a cluster, or 0.
+func (e Expect) of(v *view, cluster string) int {
+	if n := e.Clusters[cluster]; n > 0 {
+		return n
+	}
+	if cluster == v.home {
+		return e.Servers
+	}
+	return 0
+}
+
+// Credential summarizes a credential file. It contains neither the seed nor the JWT.
+type Credential struct {
+	File     string
+	Unread   string // why the file is invalid, such as a seed that does not match the JWT; "" if valid
+	Issuer   string // public key that signed it
+	Unknown  bool   // the account's signing keys and revocations are unknown
+	Foreign  string // why that key may not sign for the credential's account, or ""
+	Revoked  bool   // its account revokes it
+	IssuedAt int64  // Unix seconds
+	Expires  int64  // Unix seconds; 0: never
+}
+
+// ExpectAccount is the expected state of an account.
+type ExpectAccount struct {
+	Name   string   // name in the contract's topology
+	Key    string   // public key
+	Claims Claims   // the expected JWT; if SHA256 is empty, only Grants and Settings are set
+	Known  []string // signing keys whose seed or scope record is in the space directory
+	Beyond []string // what its JWT allows beyond a contract, see [ExpectAccount.Declare]
+}
+
+// Declare compares the account's JWT with the mappings, imports, exports and default permissions that a contract declares in c, and records
+// the excess in Beyond. Any token satisfies an import that needs an activation.
+func (e *ExpectAccount) Declare(c *jwt.AccountClaims) {
+	e.Beyond = missingFrom(grants(c), e.Claims.Grants, "")
+	const name = "default permissions"
+	if got := e.Claims.Settings[name]; got == "" {
+		e.Beyond = append(e.Beyond, "no "+name)
+	} else if got != settings(c)[name] {
+		e.Beyond = append(e.Beyond, name+" "+got)
+	}
+}
+
+// ExpectFrom builds the expectation from an account JWT, without keeping the token. known reports whether the caller has a signing key's
+// seed or, for a scoped key, its record.
+func ExpectFrom(token string, known func(publicKey string) bool) (ExpectAccount, error) {
+	c, err := claimsOf(token)
+	if err != nil {
+		return ExpectAccount{}, fmt.Errorf("account JWT: %w", err)
+	}
+	e := ExpectAccount{Name: c.Name, Key: c.Key, Claims: c, Known: []string{}}
+	for _, s := range c.Signers {
+		if known(s.Key) {
+			e.Known = append(e.Known, s.Key)
+		}
+	}
+	return e, nil
+}

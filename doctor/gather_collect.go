@@ -1,0 +1,350 @@
+package doctor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+)
+
+// errIdle ends a first attempt that has stalled with answers missing. Messages can get lost, especially between clusters, so Gather asks
+// once more. An attempt with conflicting answers is kept as evidence and not retried.
+var errIdle = errors.New("nothing comes any more")
+
+// gathering is the state of one attempt of Gather. One goroutine owns it, and background tasks send their results to that goroutine.
+type gathering struct {
+	nc      *nats.Conn
+	o       Options
+	inbox   string // unique per attempt, so that late answers to an earlier one are ignored
+	in      chan *nats.Msg
+	refused chan string // subjects that the broker refuses
+	down    chan nats.Status
+	results chan func() // from background tasks
+	tasks   int         // running background tasks
+	dialed  map[string]bool
+	snap    *Snapshot
+	rounds  []round
+	begun   time.Time
+	count   int
+	bytes   int
+}
+
+func newGathering(nc *nats.Conn, o Options) *gathering {
+	g := &gathering{
+		nc: nc, o: o, inbox: nc.NewInbox(), begun: o.Now(), dialed: map[string]bool{},
+		in: make(chan *nats.Msg, queued), refused: make(chan string, queued), results: make(chan func()),
+		down: nc.StatusChanged(nats.RECONNECTING, nats.DISCONNECTED, nats.CLOSED),
+	}
+	g.snap = &Snapshot{
+		Schema: SnapshotSchema, Taken: g.begun.UTC().Round(0),
+		Connected: Server{
+			ID: nc.ConnectedServerId(), Name: nc.ConnectedServerName(),
+			Version: nc.ConnectedServerVersion(), Cluster: nc.ConnectedClusterName(),
+		},
+		Varz:       newRound[Varz]("VARZ"),
+		Routez:     newRound[Routez]("ROUTEZ"),
+		Gatewayz:   newRound[Gatewayz]("GATEWAYZ"),
+		Leafz:      newRound[Leafz]("LEAFZ"),
+		User:       Round[User]{Subject: SubjectUserInfo, Answers: []Answer[User]{}},
+		Identities: []Identity{},
+		Accounts:   []AccountView{},
+	}
+	for _, a := range o.Accounts {
+		g.snap.Accounts = append(g.snap.Accounts, newAccountView(a))
+	}
+	return g
+}
+
+// run subscribes, sends the requests and collects the answers. It returns the error of the connection or ctx, or errIdle if nothing arrives
+// for the idle time.
+func (g *gathering) run(ctx context.Context, idle time.Duration) error {
+	defer g.nc.RemoveStatusListener(g.down)
+	defer watchDenials(g.nc, g.refused)()
+	sub, end, err := g.listen()
+	if err != nil {
+		return err
+	}
+	defer end()
+	for _, r := range g.snap.rounds() {
+		if err := g.ask(r); err != nil {
+			return g.lost(err)
+		}
+	}
+	g.inspectAccounts(ctx)
+	g.dialNamed(ctx)
+	if err := g.nc.FlushWithContext(ctx); err != nil {
+		return g.lost(err)
+	}
+	return g.collect(ctx, sub, idle)
+}
+
+// listen subscribes to the inbox. It uses a callback, because all servers answer at once and a few dozen would overflow a channel
+// subscription. Unread answers queue up to maxAnswers and maxBytes.
+func (g *gathering) listen() (sub *nats.Subscription, end func(), err error) {
+	over := make(chan struct{})
+	sub, err = g.nc.Subscribe(g.inbox+".*", func(m *nats.Msg) {
+		select {
+		case g.in <- m:
+		case <-over:
+		}
+	})
+	if err == nil {
+		err = sub.SetPendingLimits(maxAnswers, maxBytes)
+	}
+	return sub, func() {
+		close(over)
+		sub.Unsubscribe() //nolint:errcheck // the connection may be gone by now
+	}, err
+}
+
+// ask sends a round's request and starts waiting for every server's answer.
+func (g *gathering) ask(r round) error {
+	g.rounds = append(g.rounds, r)
+	return g.nc.PublishRequest(r.subject(), g.inbox+"."+strconv.Itoa(len(g.rounds)-1), r.body())
+}
+
+// watchDenials forwards the subjects of nc's permission errors to refused until restore is called. If the channel is full the error is dropped, and
+// the request times out instead.
+func watchDenials(nc *nats.Conn, refused chan<- string) (restore func()) {
+	before := nc.ErrorHandler()
+	nc.SetErrorHandler(func(nc *nats.Conn, sub *nats.Subscription, err error) {
+		if subject := deniedSubject(err); subject != "" {
+			select {
+			case refused <- subject:
+			default:
+			}
+		}
+		if before != nil {
+			before(nc, sub, err)
+		}
+	})
+	return func() { nc.SetErrorHandler(before) }
+}
+
+// deniedSubject returns the subject of a permission error, or "".
+func deniedSubject(err error) string {
+	if !is(nats.ErrPermissionViolation)(err) {
+		return ""
+	}
+	_, rest, _ := strings.Cut(err.Error(), `"`)
+	subject, _, _ := strings.Cut(rest, `"`)
+	return subject
+}
+
+// refuse records a permission error for a request's subject or for the inbox.
+func (g *gathering) refuse(subject string) {
+	for _, r := range g.rounds {
+		switch subject {
+		case r.subject():
+			r.refuse("the broker refuses the publish to " + subject)
+		case g.inbox + ".*":
+			r.refuse("the broker refuses the subscription to the reply inbox")
+		}
+	}
+}
+
+// lost records a lost connection in the snapshot and returns nil. If the connection is still up, it returns err.
+func (g *gathering) lost(err error) error {
+	if g.nc.IsConnected() {
+		return err
+	}
+	g.snap.Interrupted = interrupted
+	return nil
+}
+
+const interrupted = "the connection was lost while gathering"
+
+// collect reads answers until the set is complete, a bound is hit, the connection is lost or ctx ends.
+func (g *gathering) collect(ctx context.Context, sub *nats.Subscription, idle time.Duration) error {
+	silence := time.NewTimer(idle)
+	defer silence.Stop()
+	for ; !g.done(); silence.Reset(idle) {
+		// A flood of answers must not outrun the deadline: select alone would choose between the two at random.
+		if ctx.Err() != nil {
+			g.dropped(sub)
+			return ctx.Err()
+		}
+		select {
+		case m := <-g.in:
+			g.take(ctx, m)
+		case subject := <-g.refused:
+			g.refuse(subject)
+		case result := <-g.results:
+			g.tasks--
+			result()
+		case <-g.down:
+			g.snap.Interrupted = interrupted
+			return nil
+		case <-silence.C:
+			if g.tasks == 0 && !g.contradicted() {
+				return errIdle
+			}
+		case <-ctx.Done():
+			g.dropped(sub)
+			return ctx.Err()
+		}
+	}
+	g.linger(ctx)
+	g.dropped(sub)
+	return nil
+}
+
+// background runs work in the background. The collecting goroutine calls the function that work returns, unless ctx ends first.
+func (g *gathering) background(ctx context.Context, work func(context.Context) func()) {
+	g.tasks++
+	go func() {
+		result := work(ctx)
+		select {
+		case g.results <- result:
+		case <-ctx.Done():
+		}
+	}()
+}
+
+// take adds one answer to its round.
+func (g *gathering) take(ctx context.Context, m *nats.Msg) {
+	g.count++
+	g.bytes += len(m.Data)
+	token, _ := strings.CutPrefix(m.Subject, g.inbox+".")
+	i, err := strconv.Atoi(token)
+	if err != nil || i < 0 || i >= len(g.rounds) {
+		return // not a reply to one of our requests
+	}
+	r := g.rounds[i]
+	if len(m.Data) == 0 && m.Header.Get("Status") == "503" {
+		r.refuse("no server listens for " + r.subject() + " in the account of this credential")
+		return
+	}
+	r.take(m.Data, g.o.Now().Sub(g.begun))
+	if r == round(&g.snap.Varz) {
+		g.dialServer(ctx)
+	}
+	g.follow(r)
+	if len(g.in) == 0 { // progress is costly: it builds a view
+		g.progress()
+	}
+}
+
+// follow requests the remaining pages of an answer.
+func (g *gathering) follow(r round) {
+	for i := range g.snap.Accounts {
+		for _, next := range g.snap.Accounts[i].more(r) {
+			if err := g.ask(next); err != nil {
+				next.refuse(Explain(err))
+			}
+		}
+	}
+}
+
+// done reports whether no further answer can matter.
+func (g *gathering) done() bool {
+	if g.full() || g.snap.Varz.Refused != "" {
+		return true
+	}
+	if len(g.in) > 0 || g.tasks > 0 {
+		return false
+	}
+	return newView(g.snap).settled(g.unanswered, Expect{Servers: g.o.Servers, Clusters: g.o.Clusters})
+}
+
+func (g *gathering) progress() {
+	if g.o.Progress == nil {
+		return
+	}
+	v := newView(g.snap)
+	done, what := 0, ""
+	for _, m := range v.members {
+		waiting := g.unanswered(m.ID)
+		if waiting == "" {
+			done++
+		} else if what == "" {
+			what = m.Name + ": " + waiting
+		}
+	}
+	g.o.Progress(done, v.serverCount(), what)
+}
+
+// unanswered names a request that the server has not answered yet, or returns "". Only the connected server answers USER.INFO.
+func (g *gathering) unanswered(id string) string {
+	for _, r := range g.rounds {
+		if r.refusal() != "" || r.answered(id) || r.subject() == SubjectUserInfo && id != g.snap.Connected.ID {
+			continue
+		}
+		return r.subject()[strings.LastIndexByte(r.subject(), '.')+1:]
+	}
+	return ""
+}
+
+// finish sorts the snapshot, so that it does not depend on the order of arrival.
+func (g *gathering) finish() {
+	for _, r := range g.rounds {
+		r.sort()
+	}
+	sortIdentities(g.snap.Identities)
+	sortIdentities(g.snap.Named)
+}
+
+// minLinger is the minimum time to keep listening after the last expected answer.
+const minLinger = 5 * time.Millisecond
+
+// linger keeps listening after all answers are in, for as long as the slowest one took. A forged answer can arrive before the real one, and
+// only the second answer exposes it.
+func (g *gathering) linger(ctx context.Context) {
+	if g.snap.Varz.Refused != "" {
+		return
+	}
+	wait := minLinger
+	for _, a := range g.snap.Varz.Answers {
+		wait = max(wait, a.After)
+	}
+	over := time.NewTimer(wait)
+	defer over.Stop()
+	for !g.full() {
+		select {
+		case m := <-g.in:
+			g.take(ctx, m)
+		case result := <-g.results: // from a dial that a second answer started
+			g.tasks--
+			result()
+		case <-g.down:
+			g.snap.Interrupted = interrupted
+			return
+		case <-over.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// contradicted reports whether any answers conflict, including those about accounts.
+func (g *gathering) contradicted() bool {
+	v := newView(g.snap)
+	v.markAccountConflicts(g.snap.Accounts)
+	return v.contradicted()
+}
+
+func (g *gathering) full() bool {
+	if g.count < maxAnswers && g.bytes < maxBytes {
+		return false
+	}
+	g.cutOff(fmt.Sprintf("the replies do not end: %d of them, %d bytes, when they were cut off", g.count, g.bytes))
+	return true
+}
+
+// dropped records answers that came faster than they could be read.
+func (g *gathering) dropped(sub *nats.Subscription) {
+	if n, err := sub.Dropped(); err == nil && n > 0 {
+		g.cutOff("the replies came faster than they could be read, and some were dropped")
+	}
+}
+
+func (g *gathering) cutOff(why string) {
+	for _, r := range g.rounds {
+		r.cutOff(why)
+	}
+}

@@ -1,0 +1,261 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+
+	"github.com/cotalctl/cotalctl/internal/shape"
+)
+
+// Limits on the inspection of one account.
+const (
+	maxConsumers = 1 << 16
+	maxInspected = maxBytes / 2 // bytes of answers
+)
+
+// Inspection is what the account's own inspector saw of its declared streams.
+type Inspection struct {
+	Error   string      `json:"error"`   // why the inspection failed, or ""
+	Streams []Inspected `json:"streams"` // by name
+}
+
+// Inspected is one stream as its leader reports it.
+type Inspected struct {
+	Stream    string     `json:"stream"`
+	Refused   string     `json:"refused"`   // why the inspector got no answer, or ""
+	Error     *APIError  `json:"error"`     // the JetStream API's error; Code is its err_code
+	Data      *Stream    `json:"data"`      // nil without an answer
+	Consumers []Consumer `json:"consumers"` // by name
+	Partial   string     `json:"partial"`   // why Consumers may be incomplete, or ""
+
+	Missing []string `json:"missing,omitempty"` // consumers for which no server answered, sorted
+}
+
+// inspectAccounts starts each account's inspector in the background. The inspector adds the leaders' view of the declared streams. It never
+// overrides a server's answer.
+func (g *gathering) inspectAccounts(ctx context.Context) {
+	if g.o.Inspect == nil {
+		return
+	}
+	for i, a := range g.o.Accounts {
+		view := &g.snap.Accounts[i]
+		g.background(ctx, func(ctx context.Context) func() {
+			found := inspectAccount(ctx, a, g.o)
+			return func() { view.Inspection = found }
+		})
+	}
+}
+
+// inspectAccount stops before ctx's deadline, so that partial results still reach the snapshot.
+func inspectAccount(ctx context.Context, a Account, o Options) *Inspection {
+	names := sortedSet(o.Streams[a.Key])
+	out := &Inspection{Streams: []Inspected{}}
+	if deadline, ok := ctx.Deadline(); ok {
+		earlier, cancel := context.WithDeadline(ctx, deadline.Add(-time.Until(deadline)/4))
+		defer cancel()
+		ctx = earlier
+	}
+	for _, name := range names {
+		out.Streams = append(out.Streams, Inspected{Stream: name, Consumers: []Consumer{}})
+	}
+	if len(names) == 0 {
+		return out
+	}
+	nc, err := o.Inspect(ctx, a)
+	if err != nil {
+		return &Inspection{Error: Explain(err), Streams: []Inspected{}}
+	}
+	defer nc.Close()
+	p := &inspector{nc: nc, inbox: nc.NewInbox(), out: out, in: make(chan *nats.Msg, queued), refused: make(chan string, queued),
+		waiting: map[string]asked{}}
+	if err := p.run(ctx); err != nil {
+		return &Inspection{Error: Explain(err), Streams: []Inspected{}}
+	}
+	return out
+}
+
+// inspector is one inspection under way.
+type inspector struct {
+	nc      *nats.Conn
+	inbox   string
+	out     *Inspection
+	in      chan *nats.Msg
+	refused chan string
+	waiting map[string]asked // by the last token of the reply subject
+	sent    int
+	bytes   int
+}
+
+// asked is a pending JetStream API request.
+type asked struct {
+	subject string
+	stream  int // index into out.Streams
+	list    bool
+}
+
+func (p *inspector) run(ctx context.Context) error {
+	p.nc.SetErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
+		if subject := deniedSubject(err); subject != "" {
+			select {
+			case p.refused <- subject:
+			default: // the request will time out instead
+			}
+		}
+	})
+	sub, err := p.nc.ChanSubscribe(p.inbox+".*", p.in)
+	if err != nil {
+		return err
+	}
+	defer sub.Unsubscribe() //nolint:errcheck // the connection is closed next
+	for i, s := range p.out.Streams {
+		if err := p.ask(asked{"$JS.API.STREAM.INFO." + s.Stream, i, false}, nil); err != nil {
+			return err
+		}
+		if err := p.page(i, 0); err != nil {
+			return err
+		}
+	}
+	return p.collect(ctx)
+}
+
+// ask sends a request and keeps it in p.waiting until it is answered or refused.
+func (p *inspector) ask(a asked, body []byte) error {
+	token := strconv.Itoa(p.sent)
+	p.sent++
+	p.waiting[token] = a
+	return p.nc.PublishRequest(a.subject, p.inbox+"."+token, body)
+}
+
+// page asks for the consumers of a stream from an offset on.
+func (p *inspector) page(stream, offset int) error {
+	a := asked{"$JS.API.CONSUMER.LIST." + p.out.Streams[stream].Stream, stream, true}
+	return p.ask(a, fmt.Appendf(nil, `{"offset":%d}`, offset))
+}
+
+func (p *inspector) collect(ctx context.Context) error {
+	for len(p.waiting) > 0 {
+		select {
+		case m := <-p.in:
+			p.bytes += len(m.Data)
+			if err := p.take(m); err != nil {
+				return err
+			}
+			if p.bytes > maxInspected {
+				p.failAll(fmt.Sprintf("the answers were cut off after %d bytes", p.bytes))
+			}
+		case subject := <-p.refused:
+			if subject == p.inbox+".*" {
+				p.failAll("the broker refuses the subscription to the reply inbox")
+			}
+			for token, a := range p.waiting {
+				if a.subject == subject {
+					p.fail(token, "the broker refuses the publish to "+subject)
+				}
+			}
+		case <-ctx.Done():
+			p.failAll("no answer in time")
+		}
+	}
+	return nil
+}
+
+// failAll fails all pending requests.
+func (p *inspector) failAll(why string) {
+	for token := range p.waiting {
+		p.fail(token, why)
+	}
+}
+
+// fail fails one pending request.
+func (p *inspector) fail(token, why string) {
+	a := p.waiting[token]
+	delete(p.waiting, token)
+	s := &p.out.Streams[a.stream]
+	if a.list {
+		s.Partial = cmp.Or(s.Partial, why)
+	} else {
+		s.Refused = cmp.Or(s.Refused, why)
+	}
+}
+
+// inspectedData is an answer of STREAM.INFO or CONSUMER.LIST.
+type inspectedData struct {
+	streamData
+	Error   *apiError         `json:"error"`
+	Total   int               `json:"total"`
+	Offset  int               `json:"offset"`
+	List    []consumerData    `json:"consumers"`
+	Missing []string          `json:"missing"`
+	Offline map[string]string `json:"offline"`
+}
+
+func (p *inspector) take(m *nats.Msg) error {
+	token := strings.TrimPrefix(m.Subject, p.inbox+".")
+	a, ok := p.waiting[token]
+	if !ok {
+		return nil // not a reply to a pending request
+	}
+	var d inspectedData
+	switch {
+	case len(m.Data) == 0 && m.Header.Get("Status") == "503":
+		p.fail(token, "no server of JetStream listens in the account")
+		return nil
+	case shape.Unmarshal(m.Data, &d) != nil:
+		p.fail(token, "the answer is not readable")
+		return nil
+	}
+	s := &p.out.Streams[a.stream]
+	switch {
+	case d.Error != nil && a.list:
+		p.fail(token, d.Error.Description)
+	case d.Error != nil:
+		delete(p.waiting, token)
+		s.Error = &APIError{Code: d.Error.Code, Description: d.Error.Description}
+	case a.list:
+		delete(p.waiting, token)
+		return p.listed(a.stream, &d)
+	case d.Config == nil:
+		p.fail(token, "the answer holds no configuration")
+	default:
+		delete(p.waiting, token)
+		d.Name = s.Stream
+		read := d.read()
+		s.Data = &read
+	}
+	return nil
+}
+
+// listed takes one page of consumers and asks for the next one.
+func (p *inspector) listed(stream int, d *inspectedData) error {
+	s := &p.out.Streams[stream]
+	for _, c := range d.List {
+		if c.Name == "" || c.Config == nil {
+			s.Partial = cmp.Or(s.Partial, "a consumer has no name or no configuration")
+		}
+	}
+	s.Consumers = append(s.Consumers, readConsumers(d.List)...)
+	slices.SortStableFunc(s.Consumers, func(a, b Consumer) int { return cmp.Compare(a.Name, b.Name) })
+	// A consumer created between two pages shifts the list, so a name can appear twice.
+	s.Consumers = slices.CompactFunc(s.Consumers, func(a, b Consumer) bool { return a.Name == b.Name })
+	if len(d.Missing) > 0 && len(s.Missing) < maxConsumers {
+		s.Missing = sortedSet(append(s.Missing, d.Missing...))
+	}
+	if n := len(d.Missing) + len(d.Offline); n > 0 {
+		s.Partial = cmp.Or(s.Partial, fmt.Sprintf("%d of the consumers are offline or did not answer", n))
+	}
+	next := d.Offset + len(d.List)
+	switch {
+	case len(s.Consumers) > maxConsumers:
+		s.Partial = cmp.Or(s.Partial, fmt.Sprintf("the list was cut off after %d consumers", len(s.Consumers)))
+	case len(d.List) > 0 && next < d.Total:
+		return p.page(stream, next)
+	}
+	return nil
+}

@@ -1,0 +1,263 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// accountCase pairs the answers about one account with what is expected of it.
+type accountCase struct {
+	*AccountView
+	expect *ExpectAccount // nil if nothing is expected
+	want   *Claims        // the space directory's JWT, else the newest one seen; nil if there is neither
+	now    time.Time
+	all    []AccountView // every account in the snapshot
+	absent bool          // the snapshot does not include this account
+}
+
+func (c *accountCase) object() string { return "account " + c.Name }
+
+// hasExpectedJWT reports whether the directory's JWT is known.
+func (c *accountCase) hasExpectedJWT() bool { return c.expect != nil && c.expect.Claims.SHA256 != "" }
+
+// accounts returns the accounts in the snapshot, followed by the expected accounts that it lacks.
+func (j *judging) accounts() []*accountCase {
+	var out []*accountCase
+	known := map[string]bool{}
+	for i := range j.snap.Accounts {
+		known[j.snap.Accounts[i].Key] = true
+		c := &accountCase{AccountView: &j.snap.Accounts[i], now: j.snap.Taken, all: j.snap.Accounts}
+		for k := range j.expect.Accounts {
+			if e := &j.expect.Accounts[k]; e.Key == c.Key {
+				c.expect = e
+			}
+		}
+		if c.hasExpectedJWT() {
+			c.want = &c.expect.Claims
+		} else {
+			c.want = c.newest(j.view)
+		}
+		out = append(out, c)
+	}
+	for i := range j.expect.Accounts {
+		if e := &j.expect.Accounts[i]; !known[e.Key] {
+			out = append(out, &accountCase{AccountView: &AccountView{Name: e.Name, Key: e.Key}, expect: e, want: &e.Claims, absent: true})
+		}
+	}
+	return out
+}
+
+// newest is the newest JWT that a server or a resolver holds.
+func (c *accountCase) newest(v *view) *Claims {
+	var all []*Claims
+	for _, m := range v.members {
+		if a, _ := c.Accountz.good(m.ID); a != nil && a.Claims != nil && !m.unlinked {
+			all = append(all, a.Claims)
+		}
+	}
+	for _, copied := range c.copies() {
+		if copied.Claims != nil && copied.Claims.Key == c.Key && v.trusts(c, copied.Claims.Issuer) {
+			all = append(all, copied.Claims)
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(all, func(a, b *Claims) int {
+		return cmp.Or(cmp.Compare(a.IssuedAt, b.IssuedAt), cmp.Compare(a.SHA256, b.SHA256))
+	})
+}
+
+func (c *accountCase) copies() []Copy {
+	if c.Lookup == nil {
+		return nil
+	}
+	return c.Lookup.Copies
+}
+
+// trusts reports whether issuer is an operator key: it signed the expected JWT or any account that a server accepted, or a server lists it
+// as an operator.
+func (v *view) trusts(c *accountCase, issuer string) bool {
+	if c.hasExpectedJWT() && c.expect.Claims.Issuer == issuer {
+		return true
+	}
+	for _, m := range v.members {
+		if m.unlinked {
+			continue
+		}
+		if m.varz != nil && slices.Contains(m.varz.Operators, issuer) {
+			return true
+		}
+		for i := range c.all {
+			if a, _ := c.all[i].Accountz.good(m.ID); a != nil && a.Claims != nil && a.Claims.Issuer == issuer {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// accountJudge judges one server's view of one account.
+type accountJudge func(c *accountCase, m *member, a *Accountz) (got string, status Status, hint string)
+
+// perAccount returns a check's rows, one for each account and server. A server that lacks the account is left to D021 or D026.
+func (j *judging) perAccount(id, want string, asked func(*accountCase) bool, judge accountJudge) []Result {
+	var out []Result
+	for _, c := range j.accounts() {
+		if !asked(c) {
+			continue
+		}
+		if c.absent {
+			out = append(out, Result{Object: c.object(), Status: Skip, Got: notInSnapshot.why, Want: want, Hint: notInSnapshot.hint})
+			continue
+		}
+		for _, m := range j.view.members {
+			r := Result{Server: &m.Name, Object: c.object(), Want: want, Status: Skip}
+			a, err := (*Accountz)(nil), (*APIError)(nil)
+			if r.Got, r.Hint = m.unreadable(); r.Got == "" {
+				a, err, r.Got, r.Hint = c.of(m.ID)
+			}
+			switch {
+			case r.Got != "":
+			case unloaded(err) && m.leafNode(j.view):
+				continue // a leaf node has its own accounts
+			case unloaded(err) && id != idAccountJWT && id != idUsable:
+				r.Got, r.Hint = "the account is not there", "see "+c.absence()
+			case err != nil && !unloaded(err):
+				r.Got, r.Hint = fmt.Sprintf("error %d: %s", err.Code, err.Description), "the server answered with an error; its log says why"
+			default:
+				r.Got, r.Status, r.Hint = judge(c, m, a)
+			}
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+func anyAccount(*accountCase) bool { return true }
+
+// of returns a server's answer about the account, or a reason and a hint if there is none.
+func (c *accountCase) of(id string) (*Accountz, *APIError, string, string) {
+	for _, a := range c.Accountz.Answers {
+		if a.Server.ID == id && a.Malformed == nil {
+			return a.Data, a.Error, "", ""
+		}
+	}
+	why, hint := c.Accountz.noAnswer("ACCOUNTZ", id)
+	return nil, nil, why, hint
+}
+
+// noAnswer explains why the round has no usable answer from a server that did answer VARZ.
+func (r *Round[T]) noAnswer(what, id string) (why, hint string) {
+	for _, a := range r.Answers {
+		if a.Server.ID == id && a.Malformed != nil {
+			return "a malformed answer to " + what + ": " + a.Malformed.Reason, "see " + idFanOut
+		}
+	}
+	switch {
+	case r.Refused != "":
+		return r.Refused, hintRefused
+	case r.Endless != "":
+		return r.Endless, "run again; a set of answers that was cut off proves nothing"
+	}
+	return "no answer to " + what, "raise --timeout; see whether the server is overloaded"
+}
+
+// notFound reports whether a server looked for the account and did not find it.
+func (c *accountCase) notFound(id string) bool {
+	if len(c.Connz) == 0 {
+		return false
+	}
+	page, _ := c.Connz[0].good(id)
+	return page != nil && page.Unknown
+}
+
+// leafNode reports whether m is outside the connected cluster and is configured as a leaf node.
+func (m *member) leafNode(v *view) bool {
+	return m.varz != nil && len(m.varz.LeafAccounts) > 0 && m.Cluster != v.home
+}
+
+// absence returns the ID of the check that explains why a server lacks the account.
+func (c *accountCase) absence() string {
+	if c.want != nil && c.want.expired(c.now) {
+		return idUsable
+	}
+	return idAccountJWT
+}
+
+// maxListed limits the number of items that one row lists.
+const maxListed = 6
+
+func listed(lines []string) string {
+	if n := len(lines) - maxListed; n > 0 {
+		lines = append(slices.Clone(lines[:maxListed]), fmt.Sprintf("and %d more", n))
+	}
+	return strings.Join(lines, "; ")
+}
+
+// verdict turns faults in a server's JWT into a row of check id. The row fails if the JWT is the expected one or differs only in this
+// check's concern. Otherwise it skips and points to the responsible check.
+func (c *accountCase) verdict(id string, a *Accountz, faults []string, hint string) (string, Status, string) {
+	if a.Claims.SHA256 != c.want.SHA256 {
+		soleCheck := idAccountJWT // without the directory's JWT, there is no telling which of two is right
+		if c.hasExpectedJWT() {
+			soleCheck = compare(a.Claims, c.want, c.now).soleCheck()
+		}
+		if soleCheck != id {
+			return "the JWT there is another one", Skip, "see " + soleCheck
+		}
+	}
+	return listed(faults), Fail, hint
+}
+
+// users returns the account's connections on one server. If the list may be incomplete, why and hint explain that.
+func (c *accountCase) users(id string) (out []Connection, why, hint string) {
+	total := 0
+	for _, p := range c.Connz {
+		page, _ := p.good(id)
+		if page == nil {
+			for _, a := range p.Answers {
+				if a.Server.ID == id && a.Error != nil {
+					why = fmt.Sprintf("error %d: %s", a.Error.Code, a.Error.Description)
+					return out, why, "the server answered CONNZ with an error; its log says why"
+				}
+			}
+			why, hint = p.noAnswer("CONNZ", id)
+			return out, why, hint
+		}
+		total = max(total, page.Total)
+		out = append(out, page.Connections...)
+	}
+	if bound := pageSize * len(c.Connz); total > bound { // too many connections, or new ones arrived while paging
+		return out, fmt.Sprintf("only %d of %d connections were looked at", bound, total), "run again, or list them with nats server report connections"
+	}
+	return out, "", ""
+}
+
+// shortKey abbreviates a public key to a prefix that is long enough to search for.
+func shortKey(key string) string {
+	if len(key) <= 12 {
+		return key
+	}
+	return key[:12] + "…"
+}
+
+func (u *Connection) String() string {
+	text := "user " + shortKey(u.User)
+	if p := u.profile(); p != "" {
+		text += " (" + p + ")"
+	}
+	return text
+}
+
+func (u *Connection) profile() string {
+	for _, tag := range u.Tags {
+		if p, ok := strings.CutPrefix(tag, "profile:"); ok {
+			return p
+		}
+	}
+	return ""
+}
