@@ -16,7 +16,7 @@ import (
 // accountsOf returns the accounts to examine, which are the space's and the system account. It also returns their expected state: the
 // directory's JWT and the signing keys that the directory knows.
 func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name string) ([]doctor.Account, []doctor.ExpectAccount, error) {
-	var look []doctor.Account
+	var options []doctor.Account
 	var expect []doctor.ExpectAccount
 	add := func(name, token string, known func(string) bool, declared *jwt.AccountClaims) error {
 		e, err := doctor.ExpectFrom(token, known)
@@ -27,7 +27,7 @@ func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name 
 		if declared != nil {
 			e.Declare(declared)
 		}
-		look, expect = append(look, doctor.Account{Name: name, Key: e.Key}), append(expect, e)
+		options, expect = append(options, doctor.Account{Name: name, Key: e.Key}), append(expect, e)
 		return nil
 	}
 	if name != "" {
@@ -63,7 +63,7 @@ func accountsOf(d *trust.Dir, ct *contract.Contract, t *contract.Topology, name 
 	}
 	// The seed of the system account's signing key is discarded after minting, so every key in the directory's JWT counts as known.
 	err = add(contract.SystemAccount, token, func(string) bool { return true }, nil)
-	return look, expect, err
+	return options, expect, err
 }
 
 // keptSigners returns the account's signing keys that the directory knows: it has the seed, or the key is scoped or belongs to a callout.

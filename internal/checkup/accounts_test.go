@@ -12,19 +12,19 @@ import (
 func TestDoctorKnowsTheAccounts(t *testing.T) {
 	t.Parallel()
 	p := provision(t, "")
-	look, expect, err := accountsOf(p.dir, p.contract, p.topology, "main")
+	options, expect, err := accountsOf(p.dir, p.contract, p.topology, "main")
 	if err != nil {
 		t.Fatal(err)
 	}
 	names := []string{}
-	for _, a := range look {
+	for _, a := range options {
 		names = append(names, a.Name)
 	}
 	if diff := cmp.Diff([]string{"space", "authority", "callout", "system"}, names); diff != "" {
 		t.Error(diff)
 	}
 	nc := p.doctor(t)
-	snap, err := doctor.Gather(t.Context(), nc, doctor.Options{Timeout: patience, Accounts: look})
+	snap, err := doctor.Gather(t.Context(), nc, doctor.Options{Timeout: patience, Accounts: options})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -37,8 +37,8 @@ type Space struct {
 	minting sync.Mutex // accounts are inspected concurrently
 }
 
-// lookAt adds the space's streams and inspectors to o, and the contract's declarations to e.
-func (s *Space) lookAt(o *doctor.Options, e *doctor.Expect) error {
+// addSpace adds the space's streams and inspectors to o, and the contract's declarations to e.
+func (s *Space) addSpace(o *doctor.Options, e *doctor.Expect) error {
 	var err error
 	if e.Shape, err = shapes.Declare(s.contract, s.topology, s.name, s.replicas); err != nil {
 		return fmt.Errorf("space %s: %w", s.name, err)

@@ -28,7 +28,7 @@ func lookAtSpace(t *testing.T, topology string, p *provisioned) {
 	t.Helper()
 	o, e := doctor.Options{Timeout: patience, Servers: 1}, doctor.Expect{Servers: 1}
 	s := &Space{env: p.env, dir: p.dir, contract: p.contract, topology: p.topology, name: "main", replicas: 1, url: p.url, beside: p.doctor(t)}
-	if err := s.lookAt(&o, &e); err != nil {
+	if err := s.addSpace(&o, &e); err != nil {
 		t.Fatal(err)
 	}
 	accounts, _, err := accountsOf(p.dir, p.contract, p.topology, "main")

@@ -1,5 +1,6 @@
 // Package cutover moves a space from one contract to its successor. It finds what old credentials still reach, tries that on a broker,
 // and plans and verifies the steps. What must not be reached is declared under the key cutover of the new contract. See ADR 59.
+// Start at check.go for "cutover check", and at plan.go for "cutover plan".
 package cutover
 
 import (

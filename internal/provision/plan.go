@@ -129,7 +129,7 @@ func (p *Plan) Apply(ctx context.Context, after func(Action)) error {
 			continue
 		}
 		err := a.apply(ctx)
-		if a.growth != nil && (err == nil || late(ctx, err)) {
+		if a.growth != nil && (err == nil || timedOut(ctx, err)) {
 			growing = append(growing, a)
 			continue
 		}
@@ -139,5 +139,5 @@ func (p *Plan) Apply(ctx context.Context, after func(Action)) error {
 		done++
 		after(a)
 	}
-	return settle(ctx, growing, done, after)
+	return awaitReplicas(ctx, growing, done, after)
 }

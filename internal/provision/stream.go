@@ -98,15 +98,15 @@ func decide(a *Action, changes []shape.Change, r rules) {
 		}
 	}
 	if !r.updatable {
-		a.Reason = r.unchanging(changes)
+		a.Reason = r.refusal(changes)
 	}
 	if a.Reason != "" {
 		a.Action = Refuse
 	}
 }
 
-// unchanging says why a create-or-verify stream is not changed; "" where it only gets more replicas.
-func (r rules) unchanging(changes []shape.Change) string {
+// refusal says why a create-or-verify stream is not changed; "" where it only gets more replicas.
+func (r rules) refusal(changes []shape.Change) string {
 	switch {
 	case !onlyReplicas(changes):
 		return "it is create-or-verify, so that no run changes it: bring it by hand to what the contract and the space's settings say, or change those"

@@ -3,6 +3,7 @@ package shape
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 
 	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -13,21 +14,18 @@ type Space struct {
 	Streams  []Stream   // including those behind buckets; sorted by id
 	Durables []Consumer // durables created with the space; sorted by id
 
-	c        *contract.Contract
-	t        *contract.Topology
-	scope    *compile.Scope
-	replicas int
-	namings  []*naming
+	c              *contract.Contract
+	t              *contract.Topology
+	scope          *compile.Scope
+	replicas       int
+	namedConsumers []*namedConsumer
 }
 
 // Stream is a declared stream, or the one that backs a bucket.
 type Stream struct {
 	ID      string // resource id
-	Pos     contract.Pos
 	Account string // name in the topology
 	Name    string // name at the broker; KV_<bucket> for a bucket
-	Bucket  bool
-	Update  bool // provisioning may update it, rather than only create or verify it
 	Config  Config
 	Protect []string // settings that no update may weaken
 }
@@ -46,12 +44,12 @@ func Declare(c *contract.Contract, t *contract.Topology, space string, replicas 
 		}
 		if c.Policy && !r.Unmanaged {
 			config["metadata"] = map[string]any{PolicyMark: c.Name}
-			if stated := r.Config["num_replicas"]; stated != nil {
-				config["num_replicas"] = json.Number(fmt.Sprint(stated))
+			if filterForm := r.Config["num_replicas"]; filterForm != nil {
+				config["num_replicas"] = json.Number(fmt.Sprint(filterForm))
 			}
 		}
-		s.Streams = append(s.Streams, Stream{ID: r.ID, Pos: r.Pos, Account: scope.Account(r.ID), Name: config["name"].(string), Bucket: r.Bucket,
-			Update: r.Update, Config: config, Protect: r.Protect})
+		s.Streams = append(s.Streams, Stream{ID: r.ID, Account: scope.Account(r.ID), Name: config["name"].(string),
+			Config: config, Protect: r.Protect})
 	}
 	for _, d := range contract.Sorted(c.Consumers) {
 		if d.Standing {
@@ -73,17 +71,15 @@ func (s *Space) standing(d *contract.Consumer) error {
 		return err
 	}
 	SetReplicas(config, d, s.replicas)
-	s.Durables = append(s.Durables, Consumer{ID: d.ID, Pos: d.Pos, Account: s.scope.Account(d.Resource), Stream: stream, Name: config["name"].(string),
-		Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, latest: s.latest(d)})
+	s.Durables = append(s.Durables, Consumer{ID: d.ID, Account: s.scope.Account(d.Resource), Stream: stream, Name: config["name"].(string),
+		Standing: true, Config: config, Filters: filtersOf(config), start: d.Start, lastOnly: s.lastOnly(d)})
 	return nil
 }
 
 // StreamConfig is a resource's complete configuration in the scope of a space.
 func StreamConfig(s *compile.Scope, r *contract.Resource, replicas int) (Config, error) {
 	out := Config{}
-	for k, v := range r.Config {
-		out[k] = v
-	}
+	maps.Copy(out, r.Config)
 	name, err := s.StreamName(r.ID)
 	if err != nil {
 		return nil, err
@@ -183,9 +179,7 @@ func filtersOf(config Config) []string {
 // settings returns a consumer's configuration without its filter and start sequence.
 func settings(d *contract.Consumer, name string) Config {
 	out := Config{}
-	for k, v := range d.Config {
-		out[k] = v
-	}
+	maps.Copy(out, d.Config)
 	out["name"] = name
 	if !d.Ephemeral {
 		out["durable_name"] = name

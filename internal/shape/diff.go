@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"reflect"
 	"slices"
 	"strings"
@@ -57,14 +58,9 @@ func (c Change) render(v, other any) string {
 // because a mirror, source or republish added by hand is drift. The server's own "_nats." metadata is ignored.
 func Diff(actual, declared Config) []Change {
 	var out []Change
-	fields := slices.Collect(maps.Keys(actual))
-	for f := range declared {
-		if _, ok := actual[f]; !ok {
-			fields = append(fields, f)
-		}
-	}
+	fields := slices.AppendSeq(slices.Collect(maps.Keys(actual)), maps.Keys(declared))
 	slices.Sort(fields)
-	for _, f := range fields {
+	for _, f := range slices.Compact(fields) {
 		old, want := significant(f, actual[f]), significant(f, declared[f])
 		if !reflect.DeepEqual(old, want) {
 			out = append(out, Change{Field: f, Old: old, New: want})
@@ -155,13 +151,11 @@ var opening = []string{"no_ack", "mirror", "mirror_direct", "sources", "republis
 func limit(v any) float64 {
 	n, ok := v.(json.Number)
 	if !ok {
-		return inf
+		return math.MaxFloat64
 	}
 	f, err := n.Float64()
 	if err != nil || f <= 0 {
-		return inf
+		return math.MaxFloat64
 	}
 	return f
 }
-
-const inf = 1e308

@@ -2,14 +2,9 @@ package natstest
 
 import (
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"net/url"
-	"slices"
 	"strconv"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
@@ -95,139 +90,6 @@ func inner(servers []*Server) []*server.Server {
 		out[i] = s.Server
 	}
 	return out
-}
-
-// nextPort cycles through ports below the ephemeral range, so that no outgoing connection takes a port between the probe and the server's
-// listen. The random start keeps concurrent test binaries apart.
-var nextPort = startPort()
-
-func startPort() *atomic.Int64 {
-	var n atomic.Int64
-	n.Store(rand.Int64N(portSpan))
-	return &n
-}
-
-const firstPort, portSpan = 10_000, 20_000
-
-// FreePorts returns ports that were free a moment ago: a cluster needs the addresses of its routes before it starts.
-func FreePorts(t testing.TB, n int) []int {
-	t.Helper()
-	var ports []int
-	for range portSpan {
-		port := firstPort + int(nextPort.Add(1)%portSpan)
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			continue
-		}
-		l.Close()
-		if ports = append(ports, port); len(ports) == n {
-			return ports
-		}
-	}
-	t.Fatalf("free ports: got %d, want %d", len(ports), n)
-	return nil
-}
-
-// Await calls missing every 20 ms until it returns "". On timeout it fails the test with the last result.
-func Await(t testing.TB, missing func() string) {
-	t.Helper()
-	deadline := time.After(ready)
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		what := missing()
-		if what == "" {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-deadline:
-			t.Fatalf("not within %v: %s", ready, what)
-		}
-	}
-}
-
-// AwaitLeader waits until JetStream has a leader that sees all JetStream servers as current peers.
-func AwaitLeader(t testing.TB, servers []*server.Server) {
-	t.Helper()
-	servers = slices.DeleteFunc(slices.Clone(servers), func(s *server.Server) bool { return !s.JetStreamEnabled() })
-	Await(t, func() string {
-		for _, s := range servers {
-			if s.JetStreamIsLeader() && len(s.JetStreamClusterPeers()) == len(servers) {
-				return missingPeers(must(s.Jsz(nil))(t).Meta, len(servers))
-			}
-		}
-		return fmt.Sprintf("a JetStream leader with %d peers", len(servers))
-	})
-}
-
-// missingPeers checks the leader's view of its peers. Followers know only the leader.
-func missingPeers(meta *server.MetaClusterInfo, servers int) string {
-	current := 1
-	if meta != nil {
-		for _, r := range meta.Replicas {
-			if r.Current && !r.Offline {
-				current++
-			}
-		}
-	}
-	if current == servers {
-		return ""
-	}
-	return fmt.Sprintf("JetStream peers that are current: got %d, want %d", current, servers)
-}
-
-// awaitRoutes returns once every server has a route to every other.
-func awaitRoutes(t testing.TB, servers []*Server) {
-	t.Helper()
-	Await(t, func() string {
-		for _, s := range servers {
-			remotes := map[string]bool{}
-			for _, r := range must(s.Routez(nil))(t).Routes {
-				remotes[r.RemoteID] = true
-			}
-			if len(remotes) != len(servers)-1 {
-				return fmt.Sprintf("routes of %s: got %d servers, want %d", s.Name(), len(remotes), len(servers)-1)
-			}
-		}
-		return ""
-	})
-}
-
-// awaitGateways returns once every server has its outbound gateway to every other cluster and has been reached by it.
-func awaitGateways(t testing.TB, clusters []Cluster, servers [][]*Server) {
-	t.Helper()
-	Await(t, func() string {
-		gatewayz := make([][]server.Gatewayz, len(clusters))
-		for i, own := range servers {
-			for _, s := range own {
-				gatewayz[i] = append(gatewayz[i], *must(s.Gatewayz(nil))(t))
-			}
-		}
-		return missingGateways(clusters, gatewayz)
-	})
-}
-
-// missingGateways describes a gateway connection that is not up yet, or returns "". An outbound gateway may go to any server of the remote
-// cluster, so inbound ones are counted per cluster.
-func missingGateways(clusters []Cluster, gatewayz [][]server.Gatewayz) string {
-	for i, own := range gatewayz {
-		inbound := map[string]int{}
-		for k, g := range own {
-			if got := len(g.OutboundGateways); got != len(clusters)-1 {
-				return fmt.Sprintf("outbound gateways of %s%d: got %d, want %d", clusters[i].Name, k+1, got, len(clusters)-1)
-			}
-			for name, conns := range g.InboundGateways {
-				inbound[name] += len(conns)
-			}
-		}
-		for j, remote := range clusters {
-			if i != j && inbound[remote.Name] != remote.Size {
-				return fmt.Sprintf("gateways from %s into %s: got %d, want %d", remote.Name, clusters[i].Name, inbound[remote.Name], remote.Size)
-			}
-		}
-	}
-	return ""
 }
 
 // WantCurrent fails the test unless a stream or consumer has two replicas beside its leader, both current.

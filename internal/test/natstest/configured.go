@@ -14,16 +14,7 @@ func StartConfigured(t testing.TB, path string) *server.Server {
 	t.Helper()
 	opts := must(server.ProcessConfigFile(path))(t)
 	opts.NoLog, opts.NoSigs = true, true
-	s := must(server.NewServer(opts))(t)
-	s.Start()
-	t.Cleanup(func() {
-		s.Shutdown()
-		s.WaitForShutdown()
-	})
-	if !s.ReadyForConnections(ready) {
-		t.Fatalf("server on %s not ready within %v", path, ready)
-	}
-	return s
+	return runServer(t, opts, "on "+path)
 }
 
 // Reloader returns a writer that acts as an administrator: it reloads the servers whenever "--signal reload" is written to it.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -84,25 +85,11 @@ func (f *Fleet) Server(t testing.TB, name string) *Process {
 
 // All returns the servers in start order, with the leaf node last.
 func (f *Fleet) All() []*Process {
-	var out []*Process
-	for _, c := range f.Clusters {
-		out = append(out, c...)
-	}
+	out := slices.Concat(f.Clusters...)
 	if f.Leaf != nil {
 		out = append(out, f.Leaf)
 	}
 	return out
-}
-
-// URLs are the client URLs of the clusters' servers, separated by commas.
-func (f *Fleet) URLs() string {
-	var out []string
-	for _, c := range f.Clusters {
-		for _, p := range c {
-			out = append(out, p.URL())
-		}
-	}
-	return strings.Join(out, ",")
 }
 
 // AccountNamed returns the account with the given name.

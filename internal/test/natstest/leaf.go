@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
-	"path/filepath"
 	"strconv"
 	"testing"
 
@@ -59,14 +57,4 @@ func joined(t testing.TB, s *Server, remote string, a *Account) bool {
 func (a *Account) leafUser(t testing.TB) Creds {
 	t.Helper()
 	return a.User(t, jwt.Permissions{}, func(c *jwt.UserClaims) { c.AllowedConnectionTypes.Add(jwt.ConnectionTypeLeafnode) })
-}
-
-// File writes the credential as a .creds file that lives as long as the test.
-func (c Creds) File(t testing.TB) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), "user.creds")
-	if err := os.WriteFile(path, must(jwt.FormatUserConfig(c.JWT, []byte(c.Seed)))(t), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
 }

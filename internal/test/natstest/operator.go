@@ -3,6 +3,8 @@ package natstest
 import (
 	"encoding/base64"
 	"encoding/json"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -128,4 +130,20 @@ func must[T any](v T, err error) func(testing.TB) T {
 		}
 		return v
 	}
+}
+
+// JWT is the account's JWT as the operator signed it.
+func (a *Account) JWT(t testing.TB) string {
+	t.Helper()
+	return must(a.operator.resolver.Fetch(a.PublicKey()))(t)
+}
+
+// File writes the credential as a .creds file that lives as long as the test.
+func (c Creds) File(t testing.TB) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "user.creds")
+	if err := os.WriteFile(path, must(jwt.FormatUserConfig(c.JWT, []byte(c.Seed)))(t), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
 }

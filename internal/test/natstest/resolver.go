@@ -35,9 +35,3 @@ func CacheResolver(t testing.TB, name string) func(*server.Options) {
 		o.AccountResolver = cache
 	}
 }
-
-// JWT is the account's JWT as the operator signed it.
-func (a *Account) JWT(t testing.TB) string {
-	t.Helper()
-	return must(a.operator.resolver.Fetch(a.PublicKey()))(t)
-}

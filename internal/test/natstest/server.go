@@ -42,6 +42,12 @@ func (o *operator) start(t testing.TB, app *Account, edit ...func(*server.Option
 		f(opts)
 	}
 	asked := opts.Clone()
+	return &Server{Server: runServer(t, opts, opts.ServerName), Account: app, System: o.system, operator: o, options: asked}
+}
+
+// runServer starts a server in this process until the test ends, and waits until it is ready.
+func runServer(t testing.TB, opts *server.Options, name string) *server.Server {
+	t.Helper()
 	s := must(server.NewServer(opts))(t)
 	s.Start()
 	t.Cleanup(func() {
@@ -49,9 +55,9 @@ func (o *operator) start(t testing.TB, app *Account, edit ...func(*server.Option
 		s.WaitForShutdown()
 	})
 	if !s.ReadyForConnections(ready) {
-		t.Fatalf("server %s not ready within %v", opts.ServerName, ready)
+		t.Fatalf("server %s not ready within %v", name, ready)
 	}
-	return &Server{Server: s, Account: app, System: o.system, operator: o, options: asked}
+	return s
 }
 
 // URL is the client URL.

@@ -58,7 +58,7 @@ func (c *Conn) full(ctx context.Context, stream string, more int64) (string, err
 	}
 	most := shape.Number(info.Config["max_consumers"])
 	if info.State.Consumers+more > defaultConsumers { // a space's accounts never have a lower limit
-		if most, err = c.mostConsumers(ctx, most, shape.Number(info.Config[replicas])); err != nil {
+		if most, err = c.consumerLimit(ctx, most, shape.Number(info.Config[replicas])); err != nil {
 			return "", err
 		}
 	}
@@ -68,9 +68,9 @@ func (c *Conn) full(ctx context.Context, stream string, more int64) (string, err
 	return fmt.Sprintf("stream %s has %d consumers, and takes %d: %s", stream, info.State.Consumers, most, hintConsumers), nil
 }
 
-// mostConsumers returns the effective consumer limit of a stream whose own limit is own. Like the server, it takes the lower of own and the
+// consumerLimit returns the effective consumer limit of a stream whose own limit is own. Like the server, it takes the lower of own and the
 // account's limit, or else the default. 0 means unlimited, or that this credential may not ask.
-func (c *Conn) mostConsumers(ctx context.Context, own, copies int64) (int64, error) {
+func (c *Conn) consumerLimit(ctx context.Context, own, copies int64) (int64, error) {
 	type tier struct {
 		Limits struct {
 			Consumers int64 `json:"max_consumers"`

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 
@@ -64,42 +63,4 @@ func Count(ctx context.Context, nc *nats.Conn) (*Census, error) {
 	}
 	c.Silent = contract.SortedKeys(known)
 	return c, err
-}
-
-// AccountByServer returns the JWT that each server enforces, by server id: "" if it does not know the account.
-func AccountByServer(ctx context.Context, nc *nats.Conn, account string, servers int) (map[string]string, error) {
-	loaded, held := 0, map[string]string{}
-	err := collect(ctx, nc, pingConnections, fmt.Appendf(nil, `{"acc":%q,"limit":1}`, account), func(*nats.Msg) (bool, error) {
-		loaded++ // see LoadAccount
-		return loaded >= servers, nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	return held, collect(ctx, nc, pingAccount, fmt.Appendf(nil, `{"account":%q}`, account), func(msg *nats.Msg) (bool, error) {
-		var a struct {
-			Server named
-			Data   struct {
-				Account struct{ JWT string } `json:"account_detail"`
-			}
-		}
-		err := json.Unmarshal(msg.Data, &a)
-		held[a.Server.ID] = a.Data.Account.JWT
-		return len(held) >= loaded, err
-	})
-}
-
-// collect calls answers with the connection's timeout. The timeout is an error only if no server answered.
-func collect(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
-	defer cancel()
-	heard := false
-	err := answers(ctx, nc, subject, body, func(msg *nats.Msg) (bool, error) {
-		heard = true
-		return take(msg)
-	})
-	if heard && errors.Is(err, context.DeadlineExceeded) {
-		return nil
-	}
-	return err
 }

@@ -58,8 +58,8 @@ func TestDeclare(t *testing.T) {
 		}
 		at := slices.Index(names, "records")
 		got := s.Streams[at]
-		if got.Account != account || got.Name != "KV_cotal_records_main" || !got.Bucket || got.Update || !slices.Contains(got.Protect, "republish") ||
-			got.Pos.Line == 0 || got.Config["max_msgs_per_subject"] != json.Number("1") || got.Config["num_replicas"] != json.Number("1") {
+		if got.Account != account || got.Name != "KV_cotal_records_main" || !slices.Contains(got.Protect, "republish") ||
+			got.Config["max_msgs_per_subject"] != json.Number("1") || got.Config["num_replicas"] != json.Number("1") {
 			t.Errorf("%s: got %+v", topology, got)
 		}
 		standing := []string{}

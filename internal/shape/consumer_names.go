@@ -6,45 +6,16 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cotalctl/cotalctl/compile"
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Consumer is a declared consumer together with its name at the broker.
-type Consumer struct {
-	ID        string // id of the declaration, or of the row that names the consumer inline
-	Pos       contract.Pos
-	Account   string // name in the topology
-	Stream    string // name at the broker
-	Name      string
-	Standing  bool
-	Ephemeral bool
-	Params    map[string]string // parameters parsed from Name
-	// Config is the declared configuration. It omits the start sequence of a consumer that starts after a frontier, and the filter unless
-	// Name determines all of it. It is nil for a consumer that a row names inline.
-	Config Config
-	// Filters are the allowed filters, sorted. Parts that Name does not determine appear as "{name}". It is nil if the contract states no
-	// filter.
-	Filters []string
-
-	start   contract.Start
-	bound   bool // a row names it inline but does not create it
-	latest  bool // its stream holds one message per subject, so that "all" and "last per subject" are the same
-	filters []filter
-}
-
-// filter is one form of a consumer's filter, with the values parsed from the consumer's name.
-type filter struct {
-	stated
-	reading reading
-}
-
-// naming is a declared consumer whose name contains parameters.
-type naming struct {
+// namedConsumer is a declared consumer whose name contains parameters.
+type namedConsumer struct {
 	id              string
-	pos             contract.Pos
 	account, stream string
 	decl            *contract.Consumer // nil: named by a row
-	latest, bound   bool
+	lastOnly, bound bool
 	bindings        []binding
 }
 
@@ -52,11 +23,11 @@ type naming struct {
 type binding struct {
 	profile *contract.Profile
 	name    form
-	filters []stated
+	filters []filterForm
 }
 
-// stated is one form of a filter for one profile.
-type stated struct {
+// filterForm is one form of a filter for one profile.
+type filterForm struct {
 	profile *contract.Profile
 	form    form
 }
@@ -70,8 +41,8 @@ func (s *Space) Recognize(account, stream, name string) []Consumer {
 			out = append(out, d)
 		}
 	}
-	for _, n := range s.namings {
-		if n.account == account && n.stream == stream && len(name) <= mostName {
+	for _, n := range s.namedConsumers {
+		if n.account == account && n.stream == stream && len(name) <= maxName {
 			out = append(out, n.read(s, name)...)
 		}
 	}
@@ -84,10 +55,10 @@ func (s *Space) Recognize(account, stream, name string) []Consumer {
 }
 
 // read returns one consumer for each distinct way in which name matches n.
-func (n *naming) read(s *Space, name string) []Consumer {
+func (n *namedConsumer) read(s *Space, name string) []Consumer {
 	var out []Consumer
 	for _, b := range n.bindings {
-		reading{c: s.c, profile: b.profile, bound: map[string]string{}, holder: map[string]string{}}.read(b.name, name, func(r reading) {
+		match{c: s.c, profile: b.profile, bound: map[string]string{}, holder: map[string]string{}}.read(b.name, name, func(r match) {
 			at := slices.IndexFunc(out, func(c Consumer) bool { return sameValues(c.Params, r.bound) })
 			if at < 0 {
 				at, out = len(out), append(out, n.consumer(s, name, r.bound))
@@ -117,8 +88,8 @@ func sameValues(a, b map[string]string) bool {
 	return slices.Equal(fields(a), fields(b))
 }
 
-func (n *naming) consumer(s *Space, name string, params map[string]string) Consumer {
-	c := Consumer{ID: n.id, Pos: n.pos, Account: n.account, Stream: n.stream, Name: name, Params: params, latest: n.latest, bound: n.bound}
+func (n *namedConsumer) consumer(s *Space, name string, params map[string]string) Consumer {
+	c := Consumer{ID: n.id, Account: n.account, Stream: n.stream, Name: name, Params: params, lastOnly: n.lastOnly, bound: n.bound}
 	if n.decl != nil {
 		c.Ephemeral, c.start = n.decl.Ephemeral, n.decl.Start
 		c.Config, _ = normalize(settings(n.decl, name)) // cannot fail: a contract's settings are bool, int64 or string
@@ -127,85 +98,15 @@ func (n *naming) consumer(s *Space, name string, params map[string]string) Consu
 	return c
 }
 
-// close fills in Filters. If the name determines a single filter, that goes into Config too.
-func (c *Consumer) close() {
-	open := false
-	for _, f := range c.filters {
-		text, closed := f.reading.write(f.form)
-		open = open || !closed
-		if !slices.Contains(c.Filters, text) {
-			c.Filters = append(c.Filters, text)
-		}
-	}
-	slices.Sort(c.Filters)
-	if len(c.Filters) == 1 && !open && c.Config != nil {
-		c.Config["filter_subject"] = c.Filters[0]
-		c.filters = nil
-	}
-}
-
-// Diff compares the broker's configuration with the declaration, sorted by field. For a consumer that starts after a frontier it checks the
-// deliver policy but not the sequence, which is unknown here.
-func (c *Consumer) Diff(actual Config) []Change {
-	var changes []Change
-	if c.Config != nil {
-		changes = slices.DeleteFunc(DiffConsumer(actual, c.Config), func(d Change) bool { return c.follows(d, actual) })
-	}
-	if got, _ := actual["filter_subject"].(string); c.filters != nil && !c.admits(got) {
-		changes = append(changes, Change{Field: "filter_subject", Old: significant("", got), New: c.wanted()})
-	}
-	slices.SortFunc(changes, func(a, b Change) int { return cmp.Compare(a.Field, b.Field) })
-	return changes
-}
-
-// follows reports whether d can be ignored, because it is harmless or results from another difference.
-func (c *Consumer) follows(d Change, actual Config) bool {
-	switch d.Field {
-	case "filter_subject":
-		_, stated := c.Config[d.Field]
-		return !stated && !c.Standing
-	case "opt_start_seq":
-		return c.start == contract.StartAfterFrontier
-	case "deliver_policy":
-		return c.latest && d.Old == "last_per_subject" && d.New == "all"
-	case "max_waiting":
-		return actual["deliver_subject"] != nil // a push consumer has no waiting pulls
-	}
-	return false
-}
-
-// admits reports whether the contract allows this filter for the consumer.
-func (c *Consumer) admits(text string) bool {
-	found := false
-	for _, f := range c.filters {
-		if len(text) <= mostFilter {
-			f.reading.read(f.form, text, func(reading) { found = true })
-		}
-	}
-	return found
-}
-
-// wanted returns the allowed filters for a Change: a string if there is one, else a list.
-func (c *Consumer) wanted() any {
-	if len(c.Filters) == 1 {
-		return c.Filters[0]
-	}
-	out := make([]any, len(c.Filters))
-	for i, f := range c.Filters {
-		out[i] = f
-	}
-	return out
-}
-
-// latest reports whether a consumer's stream keeps one message per subject, which is then both its last and all of it.
-func (s *Space) latest(d *contract.Consumer) bool {
+// lastOnly reports whether a consumer's stream keeps one message per subject, which is then both its last and all of it.
+func (s *Space) lastOnly(d *contract.Consumer) bool {
 	return s.c.Resources[d.Resource].Config["max_msgs_per_subject"] == int64(1)
 }
 
 // named adds a declared consumer whose name depends on its holder. The possible names come from the rows and lifecycles that create it or,
 // if there are none, from the rows that use it. If nothing refers to it, no name matches.
 func (s *Space) named(d *contract.Consumer) error {
-	n := &naming{id: d.ID, pos: d.Pos, decl: d, latest: s.latest(d)}
+	n := &namedConsumer{id: d.ID, decl: d, lastOnly: s.lastOnly(d)}
 	var creators, users []site
 	var filters [2][]*contract.Template
 	for _, l := range contract.Sorted(s.c.Lifecycles) {
@@ -240,14 +141,14 @@ func (s *Space) named(d *contract.Consumer) error {
 // rows adds the consumers that rows name inline.
 func (s *Space) rows() error {
 	var problems contract.Problems
-	byRow := map[string]*naming{}
+	byRow := map[string]*namedConsumer{}
 	s.each(func(row *contract.Row, at site) {
 		if row.Op.Name.IsZero() || row.Op.Consumer != "" {
 			return
 		}
 		n := byRow[row.ID]
 		if n == nil {
-			n = &naming{id: row.ID, pos: row.Pos, bound: row.Op.Kind == contract.OpConsume && !slices.Contains(row.Op.Verbs, "create")}
+			n = &namedConsumer{id: row.ID, bound: row.Op.Kind == contract.OpConsume && !slices.Contains(row.Op.Verbs, "create")}
 			byRow[row.ID] = n
 		}
 		filter := row.Op.Filter
@@ -282,7 +183,7 @@ func (s *Space) each(do func(*contract.Row, site)) {
 }
 
 // add adds the forms of a name and its filter at one site. A nil filter allows any.
-func (n *naming) add(at *site, name contract.Template, text *contract.Template) error {
+func (n *namedConsumer) add(at *site, name contract.Template, text *contract.Template) error {
 	names, err := at.forms(name)
 	if err != nil {
 		return err
@@ -299,7 +200,7 @@ func (n *naming) add(at *site, name contract.Template, text *contract.Template) 
 			i, n.bindings = len(n.bindings), append(n.bindings, binding{profile: at.profile, name: name})
 		}
 		for _, f := range filters {
-			n.bindings[i].state(stated{at.profile, f})
+			n.bindings[i].state(filterForm{at.profile, f})
 		}
 	}
 	return nil
@@ -307,18 +208,44 @@ func (n *naming) add(at *site, name contract.Template, text *contract.Template) 
 
 // state adds a form of the filter unless it is a duplicate. The profile matters only if a placeholder is limited to the holder's own
 // values.
-func (b *binding) state(f stated) {
+func (b *binding) state(f filterForm) {
 	own := slices.ContainsFunc(f.form, func(g seg) bool { return g.typ != nil && len(g.typ.Own) > 0 })
-	if !slices.ContainsFunc(b.filters, func(have stated) bool { return f.form.equal(have.form) && (!own || have.profile == f.profile) }) {
+	if !slices.ContainsFunc(b.filters, func(have filterForm) bool { return f.form.equal(have.form) && (!own || have.profile == f.profile) }) {
 		b.filters = append(b.filters, f)
 	}
 }
 
 // place resolves n's account and stream, and adds n to the space.
-func (s *Space) place(n *naming, resource string) error {
+func (s *Space) place(n *namedConsumer, resource string) error {
 	var err error
 	n.account = s.scope.Account(resource)
 	n.stream, err = s.scope.StreamName(resource)
-	s.namings = append(s.namings, n)
+	s.namedConsumers = append(s.namedConsumers, n)
 	return err
+}
+
+// site is one place of a contract that names a consumer: a row for one of its profiles, or a durable of a lifecycle.
+type site struct {
+	s       *Space
+	profile *contract.Profile
+	each    []contract.Each
+	when    []contract.Cond
+	unbound string // the row's text for an absent optional value
+}
+
+// forms expands a template at the site.
+func (at *site) forms(t contract.Template) ([]form, error) {
+	space, _ := at.s.scope.Param(compile.SpaceParam)
+	all, err := compile.NewEvaluator(at.s.c, at.s.t).Forms(compile.Site{Profile: at.profile, Space: space, Each: at.each, When: at.when}, t)
+	out := make([]form, len(all))
+	for i, segments := range all {
+		for _, s := range segments {
+			g := seg{text: s.Text, path: s.Name, typ: s.Type, holds: s.Param}
+			if s.Optional {
+				g.open = at.unbound
+			}
+			out[i] = append(out[i], g)
+		}
+	}
+	return out, err
 }

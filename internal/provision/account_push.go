@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -34,10 +33,10 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
 	defer cancel()
-	caches, skipped, err := tell(ctx, nc, claims.Subject, accountJWT, servers)
+	caches, skipped, err := sendJWT(ctx, nc, claims.Subject, accountJWT, servers)
 	if err == nil && skipped > 0 {
 		if err = load(ctx); err == nil {
-			caches, skipped, err = tell(ctx, nc, claims.Subject, accountJWT, servers)
+			caches, skipped, err = sendJWT(ctx, nc, claims.Subject, accountJWT, servers)
 		}
 	}
 	if err == nil && len(servers) > 0 && skipped >= len(servers) {
@@ -46,17 +45,17 @@ func Push(ctx context.Context, nc *nats.Conn, accountJWT string, servers []strin
 	if err != nil {
 		return fmt.Errorf("push account %s: %w", claims.Subject, err)
 	}
-	return held(ctx, nc, claims, accountJWT, max(1, len(servers))-caches)
+	return awaitJWT(ctx, nc, claims, accountJWT, max(1, len(servers))-caches)
 }
 
 // ErrNotCached is the error of a push that every server skipped, also after it tried to load the account. No user of the account can connect.
 var ErrNotCached = errors.New("every server has a resolver of type cache, which takes no new account")
 
-// tell sends the JWT to the servers. It counts those with a cache resolver, and those that skipped the update.
-func tell(ctx context.Context, nc *nats.Conn, account, accountJWT string, servers []string) (caches, skipped int, err error) {
+// sendJWT sends the JWT to the servers. It counts those with a cache resolver, and those that skipped the update.
+func sendJWT(ctx context.Context, nc *nats.Conn, account, accountJWT string, servers []string) (caches, skipped int, err error) {
 	missing := slices.Clone(servers)
-	err = answers(ctx, nc, claimsUpdate, []byte(accountJWT), func(msg *nats.Msg) (bool, error) {
-		id, said, err := updated(msg.Data, account)
+	err = broadcast(ctx, nc, claimsUpdate, []byte(accountJWT), func(msg *nats.Msg) (bool, error) {
+		id, said, err := parseUpdate(msg.Data, account)
 		missing = slices.DeleteFunc(missing, func(s string) bool { return s == id })
 		if strings.Contains(said, "cache") { // "jwt updated cache", "jwt update cache skipped"
 			caches++
@@ -66,14 +65,14 @@ func tell(ctx context.Context, nc *nats.Conn, account, accountJWT string, server
 		}
 		return len(missing) == 0, err
 	})
-	return caches, skipped, silent(err, missing)
+	return caches, skipped, nameSilent(err, missing)
 }
 
-// held repeats a lookup until the given number of servers return accountJWT.
-func held(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, accountJWT string, servers int) error {
+// awaitJWT repeats a lookup until the given number of servers return accountJWT.
+func awaitJWT(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, accountJWT string, servers int) error {
 	for servers > 0 {
 		same, left := 0, servers
-		err := answers(ctx, nc, fmt.Sprintf(claimsLookup, claims.Subject), nil, func(msg *nats.Msg) (bool, error) {
+		err := broadcast(ctx, nc, fmt.Sprintf(claimsLookup, claims.Subject), nil, func(msg *nats.Msg) (bool, error) {
 			if got, err := jwt.DecodeAccountClaims(string(msg.Data)); err == nil && got.IssuedAt > claims.IssuedAt {
 				return false, fmt.Errorf("a server holds a newer JWT, got iat %d, want %d", got.IssuedAt, claims.IssuedAt)
 			}
@@ -100,59 +99,15 @@ func held(ctx context.Context, nc *nats.Conn, claims *jwt.AccountClaims, account
 	return nil
 }
 
-func silent(err error, missing []string) error {
+func nameSilent(err error, missing []string) error {
 	if err == nil || len(missing) == 0 || !errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
 	return fmt.Errorf("no answer of server %s: %w", strings.Join(missing, ", "), err)
 }
 
-// answers sends a request and passes each answer to take, until take has enough or fails.
-func answers(ctx context.Context, nc *nats.Conn, subject string, body []byte, take func(*nats.Msg) (enough bool, err error)) error {
-	inbox := nc.NewInbox()
-	sub, err := nc.SubscribeSync(inbox)
-	if err != nil {
-		return err
-	}
-	defer sub.Unsubscribe() //nolint:errcheck // the connection may be gone by now
-	before := nc.LastError()
-	if err := nc.PublishRequest(subject, inbox, body); err != nil {
-		return err
-	}
-	if err := nc.FlushWithContext(ctx); err != nil {
-		return err
-	}
-	if last := nc.LastError(); last != before && errors.Is(last, nats.ErrPermissionViolation) { // a denial arrives before the flush returns
-		return unanswered(nc, subject, last)
-	}
-	for {
-		msg, err := sub.NextMsgWithContext(ctx)
-		if err != nil {
-			return unanswered(nc, subject, err)
-		}
-		if enough, err := take(msg); enough || err != nil {
-			return err
-		}
-	}
-}
-
-// ErrNobody means that no server listens for a request. Servers with a cache or memory resolver do not listen for lookups.
-var ErrNobody = errors.New("no server answers, want one with a full resolver and a connection in its system account")
-
-// unanswered explains a failed request. It checks the connection's last error, because denials arrive asynchronously.
-func unanswered(nc *nats.Conn, subject string, err error) error {
-	last := nc.LastError()
-	switch {
-	case errors.Is(err, nats.ErrNoResponders):
-		return ErrNobody
-	case errors.Is(last, nats.ErrPermissionViolation) && strings.Contains(last.Error(), strconv.Quote(subject)):
-		return &DeniedError{Subject: subject, Cause: last}
-	}
-	return err
-}
-
-// updated reads a server's answer to a claims update: the server's id, and what it says of the update.
-func updated(reply []byte, account string) (server, said string, err error) {
+// parseUpdate reads a server's answer to a claims update: the server's id, and what it says of the update.
+func parseUpdate(reply []byte, account string) (server, said string, err error) {
 	var r struct {
 		Server struct {
 			ID string `json:"id"`

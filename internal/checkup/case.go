@@ -43,21 +43,22 @@ type Request struct {
 
 // Case holds what the doctor examines and what it expects to find.
 type Case struct {
-	req    Request
-	floors func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
-	expect doctor.Expect
-	look   doctor.Options
-	space  *Space // nil: the directory holds no space of that name
+	req     Request
+	floors  func() (doctor.Floors, error) // computed in the background, because it compiles and signs every fixture
+	expect  doctor.Expect
+	options doctor.Options
+	space   *Space // nil: the directory holds no space of that name
 }
 
 // New prepares a run for a contract. It uses the space directory only if that belongs to the broker.
 func New(env *space.Env, r Request) (*Case, error) {
 	c := &Case{req: r,
-		floors: beside(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) }),
+		floors: sync.OnceValues(func() (doctor.Floors, error) { return space.FloorsFor(r.Dir, r.Contract, r.Topology) }),
 		expect: doctor.Expect{Servers: r.Servers, Clusters: r.Clusters, Named: slices.Sorted(maps.Keys(r.Addresses)),
 			EqualConfig: r.EqualConfig, SingleServer: r.SingleServer, SystemProfiles: systemProfiles(r.Contract, r.Topology), Proof: sealed(r.Contract)},
-		look: doctor.Options{Timeout: r.Timeout, Servers: r.Servers, Clusters: r.Clusters, Identify: true, Addresses: r.Addresses},
+		options: doctor.Options{Timeout: r.Timeout, Servers: r.Servers, Clusters: r.Clusters, Identify: true, Addresses: r.Addresses},
 	}
+	go c.floors() //nolint:errcheck // Judge gets the same result
 	c.expect.MQTT = space.LoginsOf(r.Contract, r.Topology, "").MQTT
 	d, err := r.directory()
 	if err != nil {
@@ -73,10 +74,10 @@ func New(env *space.Env, r Request) (*Case, error) {
 		return nil, err
 	}
 	if d != nil {
-		c.limits(accounts)
+		c.addAccountNeeds(accounts)
 		c.declareLogins(d, accounts)
 		env.WarnCopied(d, r.Space)
-		if err := c.know(env, d); err != nil {
+		if err := c.addDirectory(env, d); err != nil {
 			return nil, err
 		}
 	}
@@ -93,7 +94,7 @@ func New(env *space.Env, r Request) (*Case, error) {
 
 // Options returns the options for gathering over nc. Further connections use the same proxy and TLS settings as nc.
 func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
-	o := c.look
+	o := c.options
 	way, err := connect.Way(nc)
 	o.TLS, o.Dial = way.TLS, way.Dial
 	if err != nil || c.space == nil {
@@ -104,23 +105,6 @@ func (c *Case) Options(nc *nats.Conn) (doctor.Options, error) {
 		o.Active, err = c.active()
 	}
 	return o, err
-}
-
-// beside starts work and returns what waits for it.
-func beside[T any](work func() (T, error)) func() (T, error) {
-	type outcome struct {
-		value T
-		err   error
-	}
-	done := make(chan outcome, 1)
-	go func() {
-		value, err := work()
-		done <- outcome{value, err}
-	}()
-	return sync.OnceValues(func() (T, error) {
-		o := <-done
-		return o.value, o.err
-	})
 }
 
 // Judge compares a snapshot with what the case expects.
@@ -165,8 +149,8 @@ func (r Request) directory() (*trust.Dir, error) {
 	return d, nil
 }
 
-// know adds the directory's operator, system account and space to the expectations.
-func (c *Case) know(env *space.Env, d *trust.Dir) error {
+// addDirectory adds the directory's operator, system account and space to the expectations.
+func (c *Case) addDirectory(env *space.Env, d *trust.Dir) error {
 	ct, t, name := c.req.Contract, c.req.Topology, c.req.Space
 	e := &c.expect
 	e.SystemAccount, e.Operator = d.SystemAccount(), d.OperatorKey()
@@ -191,7 +175,7 @@ func (c *Case) know(env *space.Env, d *trust.Dir) error {
 			return err
 		}
 		c.space = &Space{env: env, dir: d, contract: space.Limited(ct, info.Limits), topology: t, name: name, replicas: info.Replicas}
-		if err := c.space.lookAt(&c.look, e); err != nil {
+		if err := c.space.addSpace(&c.options, e); err != nil {
 			return err
 		}
 		scratch, err := c.space.scratch()
@@ -201,14 +185,14 @@ func (c *Case) know(env *space.Env, d *trust.Dir) error {
 		if scratch != nil {
 			e.Scratch = scratch.Stream
 		}
-		demand(e)
+		addStreamNeeds(e)
 	}
-	c.look.Accounts = accounts
+	c.options.Accounts = accounts
 	return nil
 }
 
-// limits reads from the accounts' claims whether they admit leaf nodes or use an auth callout.
-func (c *Case) limits(accounts []*trust.Account) {
+// addAccountNeeds reads from the accounts' claims whether they admit leaf nodes or use an auth callout.
+func (c *Case) addAccountNeeds(accounts []*trust.Account) {
 	c.expect.LeafAccounts = map[string]bool{}
 	for _, acc := range accounts {
 		c.expect.LeafAccounts[acc.Public] = acc.Claims.Limits.LeafNodeConn != 0
@@ -237,8 +221,8 @@ func apiLevel(config shapes.Config) int {
 	return most
 }
 
-// demand sums up what the declared streams and durables ask of every server.
-func demand(e *doctor.Expect) {
+// addStreamNeeds sums up what the declared streams and durables ask of every server.
+func addStreamNeeds(e *doctor.Expect) {
 	for _, s := range e.Shape.Streams {
 		e.APILevel = max(e.APILevel, apiLevel(s.Config))
 		e.Duplicates = max(e.Duplicates, time.Duration(shapes.Number(s.Config["duplicate_window"])))

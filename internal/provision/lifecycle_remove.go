@@ -64,10 +64,7 @@ func (l *lifecycle) removeDurable(ctx context.Context, remover *lifecycle, c *co
 		if err != nil {
 			return err
 		}
-		if err := c.api(ctx, "CONSUMER.DELETE."+stream+"."+name, nil, nil); !isCode(err, codeConsumerNotFound) {
-			return err
-		}
-		return nil
+		return c.deleteConsumer(ctx, stream, name)
 	}
 	return a, nil
 }

@@ -86,7 +86,7 @@ func (s *Space) largest() ([]nats.Option, int, error) {
 		if o.Refused || o.Sealed() || o.Topology != s.topology.Name || !slices.Contains(s.topology.Accounts, o.Account) {
 			continue
 		}
-		cred, err := s.again(o)
+		cred, err := s.mintFixture(o)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -101,8 +101,8 @@ func (s *Space) largest() ([]nats.Option, int, error) {
 	return user, best.ConnectBytes(""), err
 }
 
-// again signs a fixture's permissions with this space's keys. The permissions name the subjects of a fictitious space.
-func (s *Space) again(o *fixtures.Order) (*mint.Credential, error) {
+// mintFixture signs a fixture's permissions with this space's keys. The permissions name the subjects of a fictitious space.
+func (s *Space) mintFixture(o *fixtures.Order) (*mint.Credential, error) {
 	kp, acc, err := s.dir.SigningKey(s.name, trust.AccountID(s.topology.Accounts, o.Account))
 	if err != nil {
 		return nil, err

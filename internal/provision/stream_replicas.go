@@ -16,14 +16,14 @@ import (
 // one every five seconds (nats-server migrateMetaRetryInterval).
 const (
 	standstill = time.Minute
-	lookEvery  = 250 * time.Millisecond
+	pollEvery  = 250 * time.Millisecond
 
-	// steadyLooks is how many polls in a row must find all replicas current on servers before 2.15. Those do not report when a change is
+	// steadyPolls is how many polls in a row must find all replicas current on servers before 2.15. Those do not report when a change is
 	// done, and for the first second they call an empty replica current.
-	steadyLooks = 12
+	steadyPolls = 12
 
-	// atWork is how many operations a replica may be behind its leader on a busy stream.
-	atWork = 1000
+	// maxLag is how many operations a replica may be behind its leader on a busy stream.
+	maxLag = 1000
 )
 
 // peers are the servers that hold a stream, as its leader sees them.
@@ -52,7 +52,7 @@ func (p *peers) changing(want int64) bool {
 		return p.Desired.Origin != nil && p.Desired.Origin.Replicas != want
 	}
 	for _, r := range p.Replicas {
-		if !r.Offline && r.Lag > atWork {
+		if !r.Offline && r.Lag > maxLag {
 			return true
 		}
 	}
@@ -85,12 +85,12 @@ type growth struct {
 	declared shape.Config
 	want     int64         // replicas
 	patience time.Duration // how long to wait without progress
-	look     func(context.Context) (*streamInfo, error)
+	poll     func(context.Context) (*streamInfo, error)
 
-	told   bool   // the servers report changes in progress, so they will report the end too
-	steady int    // consecutive polls with all replicas current
-	left   int64  // the smallest remaining work seen so far
-	seen   string // description of the last poll
+	reportsChanges bool   // the servers report changes in progress, so they will report the end too
+	steady         int    // consecutive polls with all replicas current
+	left           int64  // the smallest remaining work seen so far
+	seen           string // description of the last poll
 }
 
 // follow makes an action wait for its stream's replicas, if their number changes or an earlier run left a change unfinished. It reports
@@ -103,7 +103,7 @@ func (p *planner) follow(a *Action, actual *streamInfo, changes []shape.Change, 
 		return false
 	}
 	a.growth = &growth{declared: declared, want: want, left: math.MaxInt64, patience: p.space.Standstill}
-	a.growth.look = func(ctx context.Context) (*streamInfo, error) {
+	a.growth.poll = func(ctx context.Context) (*streamInfo, error) {
 		c, err := p.lazy(ctx)
 		if err != nil {
 			return nil, err
@@ -121,8 +121,8 @@ func (p *planner) follow(a *Action, actual *streamInfo, changes []shape.Change, 
 }
 
 // next polls once. It reports whether all replicas are current, and whether there was progress.
-func (g *growth) next(ctx context.Context) (done, nearer bool, err error) {
-	info, err := g.look(ctx)
+func (g *growth) next(ctx context.Context) (done, progress bool, err error) {
+	info, err := g.poll(ctx)
 	var denied *DeniedError
 	switch {
 	case ctx.Err() != nil:
@@ -137,18 +137,18 @@ func (g *growth) next(ctx context.Context) (done, nearer bool, err error) {
 	}
 	n, others := info.Cluster.current()
 	working := info.Cluster != nil && info.Cluster.Desired != nil
-	g.told = g.told || working
+	g.reportsChanges = g.reportsChanges || working
 	left := info.Cluster.left(g.want)
-	nearer, g.left = left < g.left, min(left, g.left)
+	progress, g.left = left < g.left, min(left, g.left)
 	g.seen = fmt.Sprintf("%d of %d replicas are current", n, g.want)
 	if n != g.want || len(others) > 0 {
 		g.steady, g.seen = 0, strings.Join(append([]string{g.seen}, others...), ", ")
-		return false, nearer, nil
+		return false, progress, nil
 	}
 	g.steady++
 	g.seen += ", those of its consumers are not"
-	if working || !g.told && g.steady < steadyLooks {
-		return false, nearer, nil
+	if working || !g.reportsChanges && g.steady < steadyPolls {
+		return false, progress, nil
 	}
 	if changes := shape.Diff(info.Config, g.declared); len(changes) > 0 {
 		return false, false, fmt.Errorf("the broker changed what it was given: %v", changes)
@@ -186,29 +186,29 @@ func (e *LaggingError) Hint() string {
 	return "the servers go on copying: run it again to wait for the rest, or with a longer --timeout"
 }
 
-// late reports whether a request timed out. It may still take effect: servers answer nothing else while they place the replicas of a
+// timedOut reports whether a request timed out. It may still take effect: servers answer nothing else while they place the replicas of a
 // thousand consumers.
-func late(ctx context.Context, err error) bool {
+func timedOut(ctx context.Context, err error) bool {
 	return ctx.Err() == nil && errors.Is(err, context.DeadlineExceeded)
 }
 
-// settle waits until the replicas of every stream are current. It gives up when progress stops.
-func settle(ctx context.Context, growing []Action, done int, after func(Action)) error {
+// awaitReplicas waits until the replicas of every stream are current. It gives up when progress stops.
+func awaitReplicas(ctx context.Context, growing []Action, done int, after func(Action)) error {
 	if len(growing) == 0 {
 		return nil
 	}
 	patience := growing[0].growth.patience
-	still, tick := time.NewTimer(patience), time.NewTicker(lookEvery)
+	still, tick := time.NewTimer(patience), time.NewTicker(pollEvery)
 	defer still.Stop()
 	defer tick.Stop()
 	for {
 		moved := false
 		for i := 0; i < len(growing); {
-			current, nearer, err := growing[i].growth.next(ctx)
+			current, progress, err := growing[i].growth.next(ctx)
 			if err != nil {
 				return &StepError{Action: growing[i], Done: done, Err: err}
 			}
-			moved = moved || nearer
+			moved = moved || progress
 			if !current {
 				i++
 				continue

@@ -13,11 +13,11 @@ import (
 )
 
 const (
-	working = `"desired":{"origin":{"replicas":1}},`
-	all     = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","current":true}]`
-	behind  = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","lag":70}]`
-	nearer  = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","lag":60}]`
-	away    = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","offline":true}]`
+	working  = `"desired":{"origin":{"replicas":1}},`
+	all      = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","current":true}]`
+	behind   = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","lag":70}]`
+	progress = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","lag":60}]`
+	away     = `"leader":"n1","replicas":[{"name":"n2","current":true},{"name":"n3","offline":true}]`
 )
 
 func infoOf(t *testing.T, cluster, config string) *streamInfo {
@@ -31,7 +31,7 @@ func infoOf(t *testing.T, cluster, config string) *streamInfo {
 
 // When a stream's replicas count as current. Servers before 2.15 do not report changes in progress.
 func TestGrowth(t *testing.T) {
-	type look struct {
+	type poll struct {
 		Done, Nearer bool
 		Seen         string
 	}
@@ -39,29 +39,29 @@ func TestGrowth(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		clusters []string
-		want     []look
+		want     []poll
 	}{
-		{"2.15", []string{working + behind, working + all, working + all, all}, []look{
+		{"2.15", []string{working + behind, working + all, working + all, all}, []poll{
 			{false, true, "2 of 3 replicas are current, n3 is 70 operations behind"}, {false, true, consumers}, {false, false, consumers}, {true, true, consumers}}},
-		{"a busy stream at the end", []string{working + all, behind, all}, []look{
+		{"a busy stream at the end", []string{working + all, behind, all}, []poll{
 			{false, true, consumers}, {false, false, "2 of 3 replicas are current, n3 is 70 operations behind"}, {true, true, consumers}}},
-		{"a new replica that is called current before it holds anything", []string{all, behind, nearer, away}, []look{
+		{"a new replica that is called current before it holds anything", []string{all, behind, progress, away}, []poll{
 			{false, true, consumers}, {false, false, "2 of 3 replicas are current, n3 is 70 operations behind"},
 			{false, false, "2 of 3 replicas are current, n3 is 60 operations behind"}, {false, false, "2 of 3 replicas are current, n3 is offline"}}},
-		{"nothing copied yet", []string{`"replicas":[{"name":"n1"}]`, `"leader":"n1"`, behind, nearer}, []look{
+		{"nothing copied yet", []string{`"replicas":[{"name":"n1"}]`, `"leader":"n1"`, behind, progress}, []poll{
 			{false, true, "0 of 3 replicas are current, no leader"}, {false, true, "1 of 3 replicas are current"},
 			{false, true, "2 of 3 replicas are current, n3 is 70 operations behind"}, {false, true, "2 of 3 replicas are current, n3 is 60 operations behind"}}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			g := growth{want: 3, left: math.MaxInt64, declared: shape.Config{}}
-			var got []look
+			var got []poll
 			for _, cluster := range c.clusters {
-				g.look = func(context.Context) (*streamInfo, error) { return infoOf(t, cluster, "{}"), nil }
-				done, nearer, err := g.next(t.Context())
+				g.poll = func(context.Context) (*streamInfo, error) { return infoOf(t, cluster, "{}"), nil }
+				done, progress, err := g.next(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
-				got = append(got, look{done, nearer, g.seen})
+				got = append(got, poll{done, progress, g.seen})
 			}
 			if d := cmp.Diff(c.want, got); d != "" {
 				t.Error(d)
@@ -72,14 +72,14 @@ func TestGrowth(t *testing.T) {
 
 // On servers before 2.15, replicas must stay current for three seconds.
 func TestGrowthOfOldServers(t *testing.T) {
-	g := growth{want: 3, left: math.MaxInt64, look: func(context.Context) (*streamInfo, error) { return infoOf(t, all, "{}"), nil }}
+	g := growth{want: 3, left: math.MaxInt64, poll: func(context.Context) (*streamInfo, error) { return infoOf(t, all, "{}"), nil }}
 	looks := 1
 	for ; looks < 100; looks++ {
 		if done, _, err := g.next(t.Context()); done || err != nil {
 			break
 		}
 	}
-	if got, want := time.Duration(looks)*lookEvery, 3*time.Second; got != want {
+	if got, want := time.Duration(looks)*pollEvery, 3*time.Second; got != want {
 		t.Errorf("current after %v, want %v", got, want)
 	}
 }
@@ -98,7 +98,7 @@ func TestGrowthFails(t *testing.T) {
 		"no answer":                 {nil, errors.New("no answer in time"), false},
 		"control":                   {infoOf(t, all, `{}`), nil, false},
 	} {
-		g := growth{want: 3, left: math.MaxInt64, told: true, look: func(context.Context) (*streamInfo, error) { return c.info, c.err }}
+		g := growth{want: 3, left: math.MaxInt64, reportsChanges: true, poll: func(context.Context) (*streamInfo, error) { return c.info, c.err }}
 		if _, _, err := g.next(t.Context()); (err != nil) != c.ends {
 			t.Errorf("%s: got %v, want an end %v", name, err, c.ends)
 		}

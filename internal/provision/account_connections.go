@@ -11,8 +11,6 @@ import (
 )
 
 const (
-	connectionsPing = "$SYS.REQ.SERVER.PING.CONNZ"
-
 	pageSize = 64 // connections in one answer: each carries its whole JWT
 )
 
@@ -77,7 +75,7 @@ func Connections(ctx context.Context, nc *nats.Conn, account string, servers int
 		}
 		missing := max(1, servers)
 		bounded, cancel := context.WithTimeout(ctx, nc.Opts.Timeout)
-		err = answers(bounded, nc, connectionsPing, body, func(msg *nats.Msg) (bool, error) {
+		err = broadcast(bounded, nc, pingConnections, body, func(msg *nats.Msg) (bool, error) {
 			page, total, err := readConnections(msg.Data)
 			out = append(out, page...)
 			more = more || len(page) > 0 && offset+len(page) < total

@@ -1,6 +1,7 @@
 package checkup
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -81,10 +82,7 @@ func (s signers) judge(c *doctor.Credential, u *jwt.UserClaims) {
 	if c.Unknown = s == nil; c.Unknown {
 		return
 	}
-	account := u.Issuer
-	if u.IssuerAccount != "" {
-		account = u.IssuerAccount
-	}
+	account := cmp.Or(u.IssuerAccount, u.Issuer)
 	claims := s[account]
 	switch {
 	case claims == nil:

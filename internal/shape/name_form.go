@@ -9,11 +9,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Longer names and filters match nothing. mostName is the server's limit (JSMaxNameLen), and mostFilter is the contract format's limit for
+// Longer names and filters match nothing. maxName is the server's limit (JSMaxNameLen), and maxFilter is the contract format's limit for
 // a subject.
 const (
-	mostName   = 255
-	mostFilter = 1024
+	maxName   = 255
+	maxFilter = 1024
 )
 
 // form is a template expanded for one holder: literal text with placeholders.
@@ -43,8 +43,8 @@ func sameScalar(a, b *contract.Type) bool {
 	return a.Kind == contract.TypeScalar && b.Kind == contract.TypeScalar && a.Grammar == b.Grammar
 }
 
-// reading is one way in which a form matches a text: the value of each placeholder.
-type reading struct {
+// match is one way in which a form matches a text: the value of each placeholder.
+type match struct {
 	c       *contract.Contract
 	profile *contract.Profile
 	bound   map[string]string // by path; decoded, so an endpoint keeps its dots
@@ -52,7 +52,7 @@ type reading struct {
 }
 
 // read calls found for every way in which f matches text without contradicting r.
-func (r reading) read(f form, text string, found func(reading)) {
+func (r match) read(f form, text string, found func(match)) {
 	if len(f) == 0 {
 		if text == "" {
 			found(r)
@@ -78,7 +78,7 @@ func (r reading) read(f form, text string, found func(reading)) {
 }
 
 // with returns r extended by matching placeholder g to token, if that is valid.
-func (r reading) with(g seg, token string) (reading, bool) {
+func (r match) with(g seg, token string) (match, bool) {
 	have, known := r.bound[g.path]
 	switch {
 	case g.open != "" && token == g.open:
@@ -136,7 +136,7 @@ func (g seg) token(c *contract.Contract, v string) string {
 }
 
 // write fills f with the bound values. An unbound placeholder is written as {name}, and makes closed false.
-func (r reading) write(f form) (text string, closed bool) {
+func (r match) write(f form) (text string, closed bool) {
 	var b strings.Builder
 	closed = true
 	for _, g := range f {
