@@ -150,11 +150,6 @@ func (o *operation) activateHead(ctx context.Context) error {
 	return err
 }
 
-func (o *operation) editHead(ctx context.Context, e edit[rows.Head]) error {
-	_, err := updateRecord(ctx, o.p, minter(o.holder(), false), rows.HeadKey(o.holder().Principal), e)
-	return err
-}
-
 func grantsKey(uid string) string { return "stage." + uid + ".grants" }
 
 func (o *operation) provision(ctx context.Context) error {

@@ -76,7 +76,7 @@ func (o *operation) passed(g rows.Gate) (bool, error) {
 
 func (o *operation) gatePassed(ctx context.Context) (bool, error) {
 	g, _, err := get[rows.Gate](ctx, o.p.auth, o.family().Gate)
-	if err = cmp.Or(err, o.p.held()); err != nil {
+	if err = cmp.Or(err, o.p.checkClaim()); err != nil {
 		return false, err
 	}
 	return o.passed(g)

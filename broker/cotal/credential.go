@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Credential is a row of the ledger. It holds no secret.
@@ -31,7 +32,7 @@ func credentialOf(c rows.Cred) Credential {
 }
 
 func (c Credential) key() (string, error) {
-	if !rows.ValidID(c.ID) || !rows.ValidUID(c.LifecycleUID) || c.Endpoint != "" && !wire.ValidEndpoint(c.Endpoint) {
+	if !ep.ValidID(c.ID) || !ep.ValidUID(c.LifecycleUID) || c.Endpoint != "" && !wire.ValidEndpoint(c.Endpoint) {
 		return "", refuse(BadRequest, "credential %.80q of %.80q: the id, the lifecycle UID or the endpoint is malformed", c.ID, c.LifecycleUID)
 	}
 	return rows.Cred{ID: c.ID, UID: c.LifecycleUID, Endpoint: c.Endpoint}.Key(), nil
@@ -147,5 +148,5 @@ func (p *Plane) checkInForce(ctx context.Context, c rows.Cred) error {
 		}
 	}
 	now, err := p.now(ctx)
-	return cmp.Or(err, checkUnexpired(c, now), p.held())
+	return cmp.Or(err, checkUnexpired(c, now), p.checkClaim())
 }

@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Code is an error code of SPEC 13.3.
@@ -103,3 +106,25 @@ func CodeOf(err error) Code {
 
 // HintOf returns the suggested next step for an error of this package, or "".
 func HintOf(err error) string { return classify(err).next }
+
+func checkPrincipal(who wire.Principal) error {
+	if !rows.ValidPrincipal(who.Dot()) {
+		return refuse(BadRequest, "principal, got %.140q, want OWNER.ACTOR", who.Dot()).
+			hint("an owner is local, or u_ and 26 of a-z 2-7; an actor is 1 to 64 of A-Z a-z 0-9 _")
+	}
+	return nil
+}
+
+func checkHolder(h wire.Holder) error {
+	if !ep.ValidUID(h.LifecycleUID) {
+		return refuse(BadRequest, "lifecycle UID, got %.80q, want 26 to 32 of a-z 0-9", h.LifecycleUID)
+	}
+	return checkPrincipal(h.Principal)
+}
+
+func checkID(what, id string) error {
+	if !ep.ValidID(id) {
+		return refuse(BadRequest, "%s, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", what, id)
+	}
+	return nil
+}

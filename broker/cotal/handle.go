@@ -1,15 +1,11 @@
 package cotal
 
 import (
-	"cmp"
 	"context"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
-	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/wire"
 )
-
-const kindHandleRevocation = "handle-revocation"
 
 func handleWriter() writer { return writer{"handle-writer", Params{}} }
 
@@ -59,40 +55,4 @@ func (p *Plane) storeHandle(ctx context.Context, h *wire.Handle, artifact []byte
 		return refuse(AlreadyExists, "another handle is registered as %s.%s", h.Issuer, h.ID).hint("sign it with a new id")
 	}
 	return p.activateRecord(ctx, handleWriter(), record)
-}
-
-// RevokeHandle revokes a handle and every credential that was redeemed through it or a descendant. It returns when their
-// connections are gone from every server (SPEC 13.1, "Source gates"). A live handle is known only once it has been redeemed.
-// For anyone but the operator, call [Plane.CheckIssuer] first.
-func (p *Plane) RevokeHandle(ctx context.Context, op Op, keyID, id string) error {
-	if err := cmp.Or(checkID("keyId", keyID), checkID("handle id", id)); err != nil {
-		return err
-	}
-	return p.run(ctx, op, kindHandleRevocation, request{Handle: keyID + "." + id})
-}
-
-// beginHandleRevocation refuses an unknown name, so that a typing error is not reported as a revocation.
-func (o *operation) beginHandleRevocation(ctx context.Context) error {
-	if _, revision, err := get[rows.SourceGate](ctx, o.p.auth, "srcgate."+o.Handle); err != nil || revision != 0 {
-		return err
-	}
-	if unknown, err := o.handleUnregistered(ctx); err != nil || !unknown {
-		return err
-	}
-	return refuse(NotFound, "handle %s was neither registered nor redeemed", o.Handle).
-		hint("check the name; an unused live handle ends with a takeover of its holder, or with its signer")
-}
-
-func (o *operation) handleUnregistered(ctx context.Context) (bool, error) {
-	_, revision, err := get[rows.Handle](ctx, o.p.records, "handle."+o.Handle+".spec")
-	return err == nil && revision == 0, err
-}
-
-func (o *operation) handleRevocation() []ledger.Step {
-	return []ledger.Step{
-		{Name: "freeze, revoke and evict", Do: func(ctx context.Context) error { return o.p.revokeSource(ctx, o.Handle) }},
-		{Name: "write the status", Done: o.handleUnregistered, Do: func(ctx context.Context) error {
-			return o.p.revokeRecord(ctx, handleWriter(), "handle."+o.Handle)
-		}},
-	}
 }

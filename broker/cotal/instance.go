@@ -6,6 +6,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Instance names one instance of an endpoint.
@@ -19,7 +20,7 @@ func (i Instance) family() rows.Family { return rows.OfInstance(i.Endpoint, i.ID
 func (i Instance) request() request { return request{Endpoint: i.Endpoint, Instance: i.ID} }
 
 func (i Instance) check() error {
-	if !wire.ValidEndpoint(i.Endpoint) || !rows.ValidUID(i.ID) {
+	if !wire.ValidEndpoint(i.Endpoint) || !ep.ValidUID(i.ID) {
 		return refuse(BadRequest, "instance, got %.80q of %.80q, want 26 to 32 of a-z 0-9 and the name of an endpoint", i.ID, i.Endpoint)
 	}
 	return nil

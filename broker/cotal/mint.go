@@ -8,10 +8,53 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/wire"
 )
 
 // maxLifetime keeps TTLs from overflowing. The profiles set much lower limits.
 const maxLifetime = 10 * 365 * 24 * time.Hour
+
+// observed is an open gate as a mint read it, with the principal that the gate belongs to. An epoch changes only while the gate is frozen,
+// so a compare-and-set of the gate at this generation also proves the epoch.
+type observed struct {
+	principal, uid, endpoint string // uid is the instance id if endpoint is set
+	generation, epoch        uint64
+	head                     rows.Head // unset for an instance
+}
+
+// observe reads the open gate of a current lifecycle. It is the first step of a mint.
+func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) {
+	if err := checkHolder(who); err != nil {
+		return observed{}, err
+	}
+	key := rows.OfLifecycle(who.LifecycleUID).Gate
+	g, revision, err := get[rows.Gate](ctx, p.auth, key)
+	if err != nil {
+		return observed{}, err
+	}
+	h, err := p.current(ctx, who)
+	switch {
+	case err != nil:
+		return observed{}, err
+	case revision == 0:
+		return observed{}, refuse(Internal, "%s is active, and %s is missing", who.Principal, key).hint(hintDamage)
+	case g.State != rows.Open:
+		return observed{}, gateClosed(key, g)
+	case h.Epoch != g.Generation: // both start at 1, and only a takeover increments them
+		return observed{}, refuse(Conflict, "%s was taken over meanwhile", who.Principal).hint("ask again")
+	}
+	return observed{principal: who.Dot(), uid: h.UID, generation: g.Generation, epoch: h.Epoch, head: h}, nil
+}
+
+// observeAt is observe, but also fails unless epoch is the current one.
+func (p *Plane) observeAt(ctx context.Context, who wire.Holder, epoch uint64) (observed, error) {
+	seen, err := p.observe(ctx, who)
+	if err == nil && seen.epoch != epoch {
+		err = refuse(Expired, "%s is at epoch %d, not %d", who.Principal, seen.epoch, epoch).
+			hint("a takeover has ended what was issued before; cotalctl principal activate writes a new file or secret")
+	}
+	return seen, err
+}
 
 // cred returns the row for a new credential of the observed lifecycle or instance.
 func (seen observed) cred(id string, expires time.Time, sources ...string) rows.Cred {
@@ -117,5 +160,5 @@ func (p *Plane) finish(ctx context.Context, seen observed, c rows.Cred) (err err
 	} else if err != nil {
 		return err
 	}
-	return p.held()
+	return p.checkClaim()
 }

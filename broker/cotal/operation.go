@@ -127,13 +127,13 @@ func (p *Plane) load(ctx context.Context, id string) (*operation, error) {
 
 // run starts or continues an operation.
 func (p *Plane) run(ctx context.Context, op Op, kind string, r request) error {
-	if !rows.ValidID(op.ID) {
-		return refuse(BadRequest, "operation id, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", op.ID)
+	if err := checkID("operation id", op.ID); err != nil {
+		return err
 	}
 	if op.By == "" || len(op.By) > 256 {
 		return refuse(BadRequest, "an operation must say who asks, in at most 256 bytes")
 	}
-	if err := p.held(); err != nil {
+	if err := p.checkClaim(); err != nil {
 		return explain(err)
 	}
 	r.By = op.By
@@ -171,14 +171,22 @@ func (p *Plane) Resume(ctx context.Context) error {
 	if err != nil {
 		return explain(fmt.Errorf("find unfinished operations: %w", err))
 	}
-	errs := make([]error, len(intents))
+	return eachRow(intents, func(r ledger.Row) error {
+		if err := p.resumeRow(ctx, r); !errors.Is(err, ledger.ErrAbandoned) {
+			return err
+		}
+		return nil
+	})
+}
+
+// eachRow calls do for all rows concurrently, and joins the errors. A failure does not stop the other calls.
+func eachRow(all []ledger.Row, do func(ledger.Row) error) error {
+	errs := make([]error, len(all))
 	var g errgroup.Group
 	g.SetLimit(parallel)
-	for i, r := range intents {
+	for i, r := range all {
 		g.Go(func() error {
-			if err := p.resumeRow(ctx, r); !errors.Is(err, ledger.ErrAbandoned) {
-				errs[i] = err
-			}
+			errs[i] = do(r)
 			return nil
 		})
 	}

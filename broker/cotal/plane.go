@@ -19,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Params are parameters of a profile of the contract: strings, booleans, and lists and maps of them.
@@ -141,14 +142,14 @@ func (p *Plane) bind(ctx context.Context) error {
 		return err
 	}
 	p.conns = append(p.conns, reader)
-	space, patience := p.config.Space, ledger.Patience(p.config.Patience)
-	if p.auth, err = ledger.Open(ctx, auth, rows.AuthBucket(space), rows.Auth(), ledger.NoDirect(), patience); err != nil {
+	space, patience := ep.Space(p.config.Space), ledger.Patience(p.config.Patience)
+	if p.auth, err = ledger.Open(ctx, auth, space.Bucket("auth"), rows.Auth(), ledger.NoDirect(), patience); err != nil {
 		return err
 	}
-	if p.records, err = ledger.Open(ctx, reader, rows.RecordsBucket(space), rows.Records(), patience); err != nil {
+	if p.records, err = ledger.Open(ctx, reader, space.Bucket("records"), rows.Records(), patience); err != nil {
 		return err
 	}
-	p.clock.nc, p.clock.bucket = auth, rows.AuthBucket(space)
+	p.clock.nc, p.clock.bucket = auth, space.Bucket("auth")
 	return p.clock.read(ctx, p.config.Patience)
 }
 
@@ -168,7 +169,7 @@ func (p *Plane) Close() {
 }
 
 // checkClaim fails once this process has lost or released the claim on its space.
-func (p *Plane) held() error {
+func (p *Plane) checkClaim() error {
 	if err := p.config.Claim.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ledger.ErrFenced, err)
 	}

@@ -2,7 +2,6 @@ package cotal
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -96,37 +95,6 @@ func (p *Plane) revoke(ctx context.Context, r revocation) error {
 	return p.markSessions(ctx, r.sessions)
 }
 
-// endSession makes a session terminal and returns its credentials.
-func (p *Plane) endSession(ctx context.Context, id, state string) ([]rows.Cred, error) {
-	s, err := update(ctx, p, "session."+id, func(s *rows.Session, revision uint64) (bool, error) {
-		if revision == 0 {
-			return false, fmt.Errorf("session.%s: %w: it is missing", id, ledger.ErrCorrupt)
-		} else if s.Ended() {
-			return false, nil
-		}
-		s.State = state
-		return true, nil
-	})
-	if err != nil || s.CallerRevoked && s.ServeRevoked {
-		return nil, err
-	}
-	return p.existing(ctx, s.Creds()...)
-}
-
-func (p *Plane) markSessions(ctx context.Context, ids []string) error {
-	for _, id := range ids {
-		_, err := update(ctx, p, "session."+id, func(s *rows.Session, _ uint64) (bool, error) {
-			marked := s.CallerRevoked && s.ServeRevoked
-			s.CallerRevoked, s.ServeRevoked = true, true
-			return !marked, nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (p *Plane) revokeRow(ctx context.Context, c rows.Cred) error {
 	if c.State == rows.Revoked {
 		return nil
@@ -208,7 +176,7 @@ func (p *Plane) evict(ctx context.Context, all []eviction) error {
 	g.SetLimit(parallel)
 	for _, e := range all {
 		g.Go(func() error {
-			if err := p.held(); err != nil {
+			if err := p.checkClaim(); err != nil {
 				return err
 			}
 			if _, err := p.config.Evictor.Evict(ctx, e.principal, e.only...); err != nil {

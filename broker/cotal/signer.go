@@ -127,10 +127,3 @@ func (p *Plane) revokeRecord(ctx context.Context, w writer, record string) error
 	})
 	return err
 }
-
-func checkID(what, id string) error {
-	if !rows.ValidID(id) {
-		return refuse(BadRequest, "%s, got %.80q, want 1 to 64 of A-Z a-z 0-9 _ -", what, id)
-	}
-	return nil
-}

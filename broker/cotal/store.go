@@ -79,7 +79,7 @@ func ifAbsent[T rows.Value](value T) edit[T] {
 // update edits a row of the auth bucket by compare-and-set, and returns what is stored afterwards.
 func update[T rows.Value](ctx context.Context, p *Plane, key string, e edit[T], options ...ledger.Option) (v T, err error) {
 	_, err = p.auth.Update(ctx, key, func(r ledger.Row) ([]byte, error) {
-		if err := p.held(); err != nil {
+		if err := p.checkClaim(); err != nil {
 			return nil, err
 		}
 		return e.apply(r, &v)
@@ -121,7 +121,7 @@ func (p *Plane) putRecord(ctx context.Context, w writer, r ledger.Row) error {
 		return err
 	}
 	defer nc.Close()
-	if err := p.held(); err != nil {
+	if err := p.checkClaim(); err != nil {
 		return err
 	}
 	_, err = p.records.Writer(nc).Put(ctx, r)

@@ -71,7 +71,7 @@ func newRig(t *testing.T, s *spacetest.Space, silence time.Duration) *rig {
 	r.evictor = must(evictor.Serve(r.connect(s.Options(t, home, "evictor", map[string]any{"instance": uid, "epoch": "1"})...),
 		evictor.Config{Space: s.Name, Instance: uid, Epoch: 1, Evictor: scan}))
 	r.oracle = evictor.NewClient(r.connect(s.Options(t, home, "auth", caller)...), s.Name, wire.Principal{Owner: "local", Actor: "auth"}, uid)
-	r.auth = must(ledger.Open(t.Context(), r.connect(s.Options(t, s.Home(t, "auth"), "auth", caller)...), rows.AuthBucket(s.Name),
+	r.auth = must(ledger.Open(t.Context(), r.connect(s.Options(t, s.Home(t, "auth"), "auth", caller)...), "cotal_auth_"+s.Name,
 		ledger.Table{ledger.Intents(rows.Intents)}, ledger.Patience(spacetest.Patience)))
 	r.admin = r.connect(authority.User(t, jwt.Permissions{}).Option())
 	r.js = must(r.admin.JetStream(nats.MaxWait(spacetest.Patience)))

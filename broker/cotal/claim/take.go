@@ -39,12 +39,13 @@ type Config struct {
 // Take claims the space, or refuses with [ErrHeld], [ErrUnknown] or [ErrDamaged]. After any error its connections are closed.
 // ctx bounds only the call.
 func Take(ctx context.Context, config Config) (*Claim, error) {
-	if !ep.Space(config.Space).Valid() || config.Dial == nil || config.Oracle == nil {
+	space := ep.Space(config.Space)
+	if !space.Valid() || config.Dial == nil || config.Oracle == nil {
 		return nil, errors.New("claim: a valid space, a dial function and an oracle are required")
 	}
 	c := &Claim{space: config.Space,
-		ledger:  newScanner("auth-scanner", rows.AuthBucket(config.Space), "cotal-ledger-scan", "cred", "epcred", "bysrc", "stage", "session"),
-		records: newScanner("records-scanner", rows.RecordsBucket(config.Space), "cotal-records-scan", "oblig")}
+		ledger:  newScanner("auth-scanner", space.Bucket("auth"), "cotal-ledger-scan", "cred", "epcred", "bysrc", "stage", "session"),
+		records: newScanner("records-scanner", space.Bucket("records"), "cotal-records-scan", "oblig")}
 	err := c.open(ctx, config)
 	if err == nil {
 		err = c.win(ctx, config.Oracle)

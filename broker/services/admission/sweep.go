@@ -73,7 +73,7 @@ func (s *Sweeper) revisit(ctx context.Context, budget int) error {
 	for left := len(s.open); left > 0 && budget > 0; left-- {
 		if w := s.open[0]; w.due > s.round {
 			s.open = append(s.open, w)
-		} else if err := s.look(ctx, w); err != nil {
+		} else if err := s.recheck(ctx, w); err != nil {
 			return err
 		} else {
 			budget--
@@ -83,7 +83,7 @@ func (s *Sweeper) revisit(ctx context.Context, budget int) error {
 	return nil
 }
 
-func (s *Sweeper) look(ctx context.Context, w waiting) error {
+func (s *Sweeper) recheck(ctx context.Context, w waiting) error {
 	if w.wait = min(2*w.wait, longestWait); w.completion != "" { // a single read suffices while the work is unfinished
 		if e, err := s.Mediator.facts.Get(ctx, w.completion); err != nil {
 			return err

@@ -117,7 +117,7 @@ func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string,
 		fault = s.parse()
 	}
 	if fault != nil {
-		if err := c.unchanged(ctx); err != nil {
+		if err := c.checkContractCurrent(ctx); err != nil {
 			return "", err
 		}
 		return store.Term, c.quarantine(ctx, s, fault)
@@ -140,7 +140,7 @@ func (c *canonicalizer) process(ctx context.Context, m *store.Delivery) (string,
 }
 
 // checkContractCurrent fails if the endpoint has a new contract. A refusal is permanent, so it must not be based on the old contract.
-func (c *canonicalizer) unchanged(ctx context.Context) error {
+func (c *canonicalizer) checkContractCurrent(ctx context.Context) error {
 	var head ep.Govern
 	if _, err := duty.Read(ctx, c.Registry.Records, ep.GovernKey(c.endpoint), &head); err != nil {
 		return err

@@ -22,7 +22,7 @@ const (
 func (c *canonicalizer) decide(ctx context.Context, s *submission) error {
 	r, refusal := s.check()
 	if refusal != nil {
-		if err := c.unchanged(ctx); err != nil {
+		if err := c.checkContractCurrent(ctx); err != nil {
 			return err
 		}
 		return c.publish(ctx, s, s.rejection(refusal, c.Now()))

@@ -25,7 +25,7 @@ func (e *endpoint) noteOutcome(ctx context.Context, r *request) error {
 }
 
 // missingReceipt builds the unsigned receipt for finished work. It returns nil if the work needs no receipt or already has one.
-func (e *endpoint) owed(ctx context.Context, d *ep.Decision, end ep.Settled) (*ep.Receipt, error) {
+func (e *endpoint) missingReceipt(ctx context.Context, d *ep.Decision, end ep.Settled) (*ep.Receipt, error) {
 	if !end.Done() || !d.Receipted(e.contract) {
 		return nil, nil
 	} else if stored, err := e.facts.Get(ctx, d.ReceiptFact(e.Space, e.name)); err != nil || stored.Seq != 0 {
@@ -48,7 +48,7 @@ func (e *endpoint) askForReceipt(ctx context.Context, r *request, answer ep.Sett
 	if r.d == nil {
 		return answer, nil
 	}
-	if answer.Unsigned, err = e.owed(ctx, r.d, answer); answer.Unsigned != nil {
+	if answer.Unsigned, err = e.missingReceipt(ctx, r.d, answer); answer.Unsigned != nil {
 		answer.Unsigned.Instance, answer.Unsigned.TS = r.emitter(), e.now()
 	}
 	return answer, err
@@ -64,7 +64,7 @@ func (e *endpoint) storeReceipt(ctx context.Context, r *request) (none ep.Settle
 	} else if !end.Done() || !r.d.Receipted(e.contract) {
 		return none, ep.Refuse(ep.FailedPrecondition, "%s has not ended, or gets no receipt", r.d.ID)
 	}
-	derived, err := e.owed(ctx, r.d, end)
+	derived, err := e.missingReceipt(ctx, r.d, end)
 	if err != nil || derived == nil {
 		return none, err
 	}

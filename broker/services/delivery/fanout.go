@@ -82,7 +82,7 @@ func (s *service) posts(ctx context.Context, batch []*store.Delivery) (posts []*
 
 // route chooses the recipients of each post: the channel's members, or on a live channel the mentioned agents.
 func (s *service) route(ctx context.Context, posts []*post, last uint64) (map[ep.Caller][]*post, error) {
-	members, err := s.pass(ctx, last)
+	members, err := s.membersUpTo(ctx, last)
 	if err = errors.Join(err, s.refresh(ctx)); err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ func (p *post) recipients(members map[string]duty.Member, names map[string]ep.Ca
 }
 
 // membersUpTo marks the messages up to last as routed, and returns the current members. A later join starts after last.
-func (s *service) pass(ctx context.Context, last uint64) (map[string]duty.Member, error) {
+func (s *service) membersUpTo(ctx context.Context, last uint64) (map[string]duty.Member, error) {
 	s.routing.Lock()
 	defer s.routing.Unlock()
 	s.routed = max(s.routed, last)

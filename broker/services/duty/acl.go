@@ -38,11 +38,3 @@ func (r *Registry) Authorize(ctx context.Context, acls store.Store, who ep.Calle
 	}
 	return row, err
 }
-
-// Refusal converts a store error into the code unavailable, and passes refusals through. Use it only for calls that are safe to repeat.
-func Refusal(err error) error {
-	if _, refused := errors.AsType[*ep.Error](err); err == nil || refused {
-		return err
-	}
-	return ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
-}

@@ -2,6 +2,7 @@ package duty
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -37,11 +38,7 @@ func OpenDelivery(ctx context.Context, g *Group) (*Delivery, error) {
 			g.Log.Error("failed", "service", a.Command, "caller", a.Caller.ID, "error", failure.Message)
 		}
 	}
-	d.Handle(ep.Describe, func(context.Context, *rail.Request) (any, error) {
-		c := ep.DeliveryContract()
-		return ep.Descriptor{Endpoint: ep.Delivery, Owner: g.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
-			Public: true, Commands: c.Names()}, nil
-	})
+	d.Handle(ep.Describe, g.Describe(ep.Delivery, ep.DeliveryContract))
 	return d, err
 }
 
@@ -62,4 +59,21 @@ func (d *Delivery) Listen(ctx context.Context) error {
 func (d *Delivery) Drain(ctx context.Context) {
 	d.stop()
 	d.server.Drain(ctx)
+}
+
+// Describe returns the handler of the command describe for an endpoint that the services serve.
+func (e *Env) Describe(endpoint string, contract func() *ep.Contract) rail.Handler {
+	return func(context.Context, *rail.Request) (any, error) {
+		c := contract()
+		return ep.Descriptor{Endpoint: endpoint, Owner: e.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
+			Public: true, Commands: c.Names()}, nil
+	}
+}
+
+// Refusal converts a store error into the code unavailable, and passes refusals through. Use it only for calls that are safe to repeat.
+func Refusal(err error) error {
+	if _, refused := errors.AsType[*ep.Error](err); err == nil || refused {
+		return err
+	}
+	return ep.Errorf(ep.Unavailable, ep.Unknown, "%v", err)
 }

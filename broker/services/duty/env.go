@@ -1,19 +1,15 @@
-// Package duty is what the trusted services of a space share: logins and goroutines (env.go), the server of the endpoint delivery
+// Package duty is what the trusted services of a space share: logins and goroutines (group.go), the server of the endpoint delivery
 // (delivery.go), and the registry of endpoints (registry.go).
 package duty
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"github.com/cotalctl/cotalctl/cotal/exchange"
-	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
@@ -54,70 +50,19 @@ type Env struct {
 	Registered func() <-chan struct{}
 }
 
-// Group is a set of goroutines and connections that end together: the services of a copy, or those of one endpoint.
-type Group struct {
-	*Env
-	ctx     context.Context
-	cancel  context.CancelCauseFunc
-	running sync.WaitGroup
+// Plane has the calls that the services may make to the authority plane. Each is idempotent, and is refused once the copy is superseded. A
+// refusal is an [*ep.Error]; after any other error the outcome is unknown.
+//
+// Takeover names the epoch to end. If that epoch has already ended, it only issues a credential file for the next one.
+type Plane interface {
+	Takeover(ctx context.Context, who ep.Caller, epoch uint64) (Issued, error)
+	Retire(ctx context.Context, who ep.Caller) error
 }
 
-// NewGroup returns a group that ends with ctx or with [Group.Stop].
-func NewGroup(ctx context.Context, env *Env) *Group {
-	g := &Group{Env: env}
-	g.ctx, g.cancel = context.WithCancelCause(ctx)
-	return g
-}
-
-// Context ends with the group. Its cause is the failure, if there was one.
-func (g *Group) Context() context.Context { return g.ctx }
-
-// Stop ends the group, and returns when its goroutines have ended and its connections are closed.
-func (g *Group) Stop() {
-	g.cancel(nil)
-	g.running.Wait()
-}
-
-// Fail ends the group with err as its cause.
-func (g *Group) Fail(err error) { g.cancel(err) }
-
-// Dial opens a connection that lasts as long as the group. If the broker closes it for good, the group fails.
-func (g *Group) Dial(ctx context.Context, profile, account string, params Params) (*nats.Conn, error) {
-	nc, err := g.Connect(ctx, Login{profile, account, params})
-	if err != nil {
-		return nil, fmt.Errorf("login as %s: %w", profile, err)
-	}
-	closed := nc.StatusChanged(nats.CLOSED)
-	g.running.Go(func() {
-		defer nc.Close()
-		select {
-		case <-g.ctx.Done():
-		case <-closed:
-			g.Fail(fmt.Errorf("the connection of %s has ended: %v", profile, nc.LastError()))
-		}
-	})
-	return nc, nil
-}
-
-// Go runs loop until the group ends. If loop fails, Go logs the error and restarts it, with a backoff of up to 5 s.
-func (g *Group) Go(service string, loop func(ctx context.Context) error) {
-	const firstPause, lastPause = 100 * time.Millisecond, 5 * time.Second
-	g.running.Go(func() {
-		for pause, logged := firstPause, ""; ; pause = min(2*pause, lastPause) {
-			began, err := time.Now(), loop(g.ctx)
-			if err == nil || g.ctx.Err() != nil {
-				return
-			}
-			if time.Since(began) > lastPause {
-				pause, logged = firstPause, ""
-			}
-			if g.Count(service, "failed"); err.Error() != logged && !errors.Is(err, nats.ErrConnectionClosed) {
-				logged = err.Error()
-				g.Log.Error("failed", "service", service, "error", logged)
-			}
-			if store.Sleep(g.ctx, pause) != nil {
-				return
-			}
-		}
-	})
+// Issued is a credential file with the lifecycle and epoch that it belongs to. For an instance, the principal's actor is the instance id.
+type Issued struct {
+	Self    ep.Caller
+	Epoch   uint64
+	Creds   []byte
+	Expires time.Time
 }

@@ -135,3 +135,20 @@ func (r *Registry) Contract(ctx context.Context, endpoint string, digests []stri
 	}
 	return c, err
 }
+
+// Current refuses an incarnation that a takeover or a retirement has superseded. It returns the lifecycle that the instance runs as.
+func Current(ctx context.Context, records store.Store, endpoint string, self ep.Incarnation) (ep.Caller, error) {
+	spec, m, err := Instance(ctx, records, endpoint, self.Instance)
+	if err == nil && m.Epoch != self.Epoch {
+		err = ep.Refuse(ep.Expired, "%s is superseded: the epoch is %d", self, m.Epoch)
+	}
+	return ep.Caller{ID: spec.Principal, UID: m.UID}, err
+}
+
+// Trust returns a verifier that reads the space's anchors. Use it for one verification.
+func (r *Registry) Trust(ctx context.Context, now time.Time) *ep.Trust {
+	return &ep.Trust{Space: r.space, Now: now, Read: func(key string) ([]byte, error) {
+		e, err := r.Records.Get(ctx, key)
+		return e.Data, err
+	}}
+}

@@ -36,19 +36,14 @@ func (m *manager) server(nc *nats.Conn) *rail.Server {
 }
 
 func (m *manager) listen(server *rail.Server) error {
-	for name, handle := range map[string]rail.Handler{ep.Describe: m.describe, ep.SpawnCommand: m.spawn, ep.ListCommand: m.list,
+	for name, handle := range map[string]rail.Handler{ep.Describe: m.Describe(ep.Manager, ep.ManagerContract),
+		ep.SpawnCommand: m.spawn, ep.ListCommand: m.list,
 		ep.StopCommand: m.onAgent(m.stopAgent), ep.DespawnCommand: m.onAgent(m.despawn), ep.AttachCommand: m.onAgent(m.attach)} {
 		if err := server.Listen(m.work.Context(), ep.ManagerContract().Commands[name], handle, ep.All, ep.Inst); err != nil {
 			return err
 		}
 	}
 	return server.Conn.Flush()
-}
-
-func (m *manager) describe(context.Context, *rail.Request) (any, error) {
-	c := ep.ManagerContract()
-	return ep.Descriptor{Endpoint: ep.Manager, Owner: m.Self.Principal().Owner, ClusterDigests: c.Digests, Protocol: ep.Protocol{V: 2},
-		Public: true, Commands: c.Names()}, nil
 }
 
 func (m *manager) all(ctx context.Context) ([]*unit, error) {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/cotalctl/cotalctl/broker/services/admission"
 	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/cotal/store"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -18,7 +19,7 @@ func (m *manager) keepInstance(ctx context.Context, p Program) error {
 	if err := m.reconcile(ctx, p); err != nil {
 		return err
 	}
-	for told := false; ; {
+	for warned := false; ; {
 		var head ep.Govern
 		if _, err := duty.Read(ctx, m.records, ep.GovernKey(p.Endpoint), &head); err != nil {
 			return err
@@ -28,13 +29,13 @@ func (m *manager) keepInstance(ctx context.Context, p Program) error {
 			if err != nil {
 				return err
 			}
-			told = false
+			warned = false
 			u, _ := m.enter(h, p)
 			if err := u.run(ctx); err != nil {
 				return err
 			}
-		} else if !told {
-			told = true
+		} else if !warned {
+			warned = true
 			m.Log.Warn("waiting", "service", service, "program", p.Name, "for", "the instance "+p.Instance+" of "+p.Endpoint,
 				"hint", "cotalctl endpoint add registers it")
 		}
@@ -88,8 +89,7 @@ func (m *manager) openActivator(ctx context.Context, endpoint string) (*activato
 			a.close()
 			return nil, err
 		}
-		a.pools = append(a.pools, &store.Durable{Conn: nc, Stream: m.Space.Stream("EPW"), Name: "pool_" + ep.Token(endpoint) + "_" + pool,
-			Filter: m.Space.Subject("epw", ep.Token(endpoint), pool, ">")})
+		a.pools = append(a.pools, admission.PoolDurable(nc, m.Space, endpoint, pool))
 	}
 	return a, nil
 }

@@ -78,9 +78,9 @@ type manager struct {
 	loaded   chan struct{} // closed when the predecessor's agents are known
 	spawning sync.Mutex    // serializes spawns, so that Program.Max is never exceeded
 
-	mu    sync.Mutex
-	units map[string]*unit      // by principal
-	notes map[string]*noteTaker // by endpoint
+	mu        sync.Mutex
+	units     map[string]*unit           // by principal
+	mediators map[string]*lockedMediator // by endpoint
 }
 
 // Start starts the manager. It is a services.Service.
@@ -91,7 +91,7 @@ func (c Config) Start(ctx context.Context, g *duty.Group, d *duty.Delivery) erro
 	}
 	m := &manager{Config: c, Env: g.Env, work: duty.NewGroup(g.Context(), g.Env), loaded: make(chan struct{}),
 		records: g.Registry.Records, presence: store.Bucket(d.Conn, g.Space.Bucket("presence")),
-		units: map[string]*unit{}, notes: map[string]*noteTaker{}}
+		units: map[string]*unit{}, mediators: map[string]*lockedMediator{}}
 	server := m.server(calls)
 	if len(c.Programs) > 0 {
 		if err := m.openRecords(ctx); err != nil {

@@ -95,7 +95,7 @@ func withRestart(s ep.ServiceStatus, epoch uint64, now time.Time, p ep.Policy) (
 }
 
 // lockedMediator serializes the guarded writes of one endpoint.
-type noteTaker struct {
+type lockedMediator struct {
 	sync.Mutex
 	*admission.Mediator
 	settled bool // true if no earlier write is left open
@@ -105,8 +105,8 @@ type noteTaker struct {
 func (m *manager) mediate(ctx context.Context, h Holder, use func(*admission.Mediator) error) error {
 	endpoint := cmp.Or(h.Endpoint, ep.Manager)
 	m.mu.Lock()
-	n := cmp.Or(m.notes[endpoint], new(noteTaker))
-	m.notes[endpoint] = n
+	n := cmp.Or(m.mediators[endpoint], new(lockedMediator))
+	m.mediators[endpoint] = n
 	m.mu.Unlock()
 	n.Lock()
 	defer n.Unlock()

@@ -88,7 +88,7 @@ func (u *unit) observe(ctx context.Context) (o observed, err error) {
 
 // step reads the stored state, starts the next process if one is wanted, and returns when that has ended.
 func (u *unit) step(ctx context.Context) (done bool, err error) {
-	o, policy, err := u.account(ctx)
+	o, policy, err := u.recordDeath(ctx)
 	switch {
 	case err != nil:
 		return false, err
@@ -132,7 +132,7 @@ func (u *unit) prepare(ctx context.Context, o observed) (err error) {
 
 // recordDeath counts a restart if the last process died. No process runs at this point, so a status of "running" means that it died,
 // perhaps under an earlier manager. If the epoch has advanced since, the operator ended the process, which does not count.
-func (u *unit) account(ctx context.Context) (o observed, policy ep.Policy, err error) {
+func (u *unit) recordDeath(ctx context.Context) (o observed, policy ep.Policy, err error) {
 	err = u.m.mediate(ctx, u.Holder, func(med *admission.Mediator) (err error) {
 		if o, err = u.observe(ctx); err != nil || !o.current || o.State == ep.Escalated {
 			return err

@@ -80,7 +80,7 @@ func (w *watch) stop(ctx context.Context, p Process) {
 func (w *watch) ended(ctx context.Context, cause error) error {
 	if cause == nil && w.Endpoint == "" {
 		w.exit.Store(new("exit code 0"))
-		for ctx.Err() == nil && w.loud(ctx, w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)) != nil {
+		for ctx.Err() == nil && w.report(ctx, w.m.move(ctx, w.Holder, w.epoch, ep.Stopped)) != nil {
 			w.pause(ctx, recheck) // retry: without this status the next step would count a death
 		}
 		return nil
@@ -135,12 +135,12 @@ func (w *watch) wanted(life context.Context) bool {
 	case w.Endpoint == "" && !w.ready:
 		err = w.noteReady(ctx)
 	}
-	_ = w.loud(life, err)
+	_ = w.report(life, err)
 	return true
 }
 
 // report counts a failure, logs it unless it repeats the previous one, and returns it.
-func (w *watch) loud(ctx context.Context, err error) error {
+func (w *watch) report(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() != nil {
 		w.logged = ""
 	} else if w.m.Count(service, "failed"); err.Error() != w.logged {

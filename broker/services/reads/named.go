@@ -42,10 +42,6 @@ func (s *service) named(ctx context.Context, c *call, from *source, may func(con
 	return s.confirm(ctx, c, len(c.page.Items))
 }
 
-func denied(c *call) error {
-	return ep.Refuse(ep.PermissionDenied, "%s may not read %s %.200s", c.who.ID, c.Of, c.Name)
-}
-
 // await polls until there is an item or the call's wait is over. The interval grows with the time waited. At longer intervals it reads only
 // if the store's last sequence has changed; all waiting calls share that check.
 func (from *source) await(ctx context.Context, c *call) error {

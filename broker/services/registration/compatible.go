@@ -8,26 +8,8 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
-
-func checkPolicy(p ep.Policy, c *ep.Contract) error {
-	if p.Mode != "" && p.Mode != ep.OnDemand {
-		return refuse(ep.ContractInvalid, "", "the policy's mode, got %.40q, want %s or none", p.Mode, ep.OnDemand)
-	} else if max(p.Capacity, p.WorkExpiryMs, p.MaxRestarts, p.RestartWindowMs) > maxPolicyNumber {
-		return refuse(ep.ContractInvalid, "", "a number of the policy is above %d", maxPolicyNumber)
-	}
-	for _, name := range c.Names() {
-		if command := c.Commands[name]; p.Mode == ep.OnDemand && command.Cluster != "" && command.Class != wire.ClassJournal {
-			return refuse(ep.ContractInvalid, "give it a pool", "a virtual endpoint has only journal commands, and %s is ephemeral", name)
-		}
-	}
-	return nil
-}
-
-// maxPolicyNumber is ten years in milliseconds, which keeps sums of times from overflowing.
-const maxPolicyNumber uint64 = 10 * 365 * 24 * 3600 * 1000
 
 // checkCompatible allows only additions to a cluster, unless the cluster has a new URN (§13.7).
 func (r *Registrar) checkCompatible(ctx context.Context, p *proposal) error {

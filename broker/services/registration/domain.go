@@ -51,7 +51,7 @@ func (r *Registrar) Transfer(ctx context.Context, domain, owner string) (changed
 	if !wire.ValidEndpoint(domain) || Reserved(domain) || Domain(domain) != domain {
 		return false, refuse(ep.BadRequest, "", "domain, got %.80q, want two labels such as com.acme", domain)
 	}
-	unlock, err := r.lock(ctx, domain, alone)
+	unlock, err := r.lock(ctx, domain, exclusive)
 	if err != nil {
 		return false, err
 	}

@@ -59,7 +59,7 @@ func (r *Registrar) Register(ctx context.Context, req Request) (Result, error) {
 		return Result{}, refuse(ep.PermissionDenied, "use a name below a domain of yours, such as com.acme.dice",
 			"%.80q: names of one label are reserved for the services", req.Endpoint)
 	}
-	unlock, err := r.lock(ctx, req.Endpoint, alone)
+	unlock, err := r.lock(ctx, req.Endpoint, exclusive)
 	if err != nil {
 		return Result{}, err
 	}
@@ -240,4 +240,35 @@ func (r *Registrar) begin(ctx context.Context, p *proposal) (err error) {
 		head.Owner, head.Slot = p.Spec.Owner, slot
 		return nil
 	})
+}
+
+// Select returns the name of the instance with the given name or id. If instance is "", it returns the names of all instances, sorted.
+func Select(head ep.Govern, endpoint, instance string) ([]string, error) {
+	if len(head.ClusterDigests) == 0 {
+		return nil, refuse(ep.NotFound, "cotalctl endpoint show lists them", "%s is not registered", endpoint)
+	} else if instance == "" {
+		return slices.Sorted(maps.Keys(head.Instances)), nil
+	}
+	name, id := lookup(head, instance)
+	if id == "" {
+		return nil, refuse(ep.NotFound, "cotalctl endpoint show lists them", "%s has no instance %.80s", endpoint, instance)
+	}
+	return []string{name}, nil
+}
+
+// maxPolicyNumber is ten years in milliseconds, which keeps sums of times from overflowing.
+const maxPolicyNumber uint64 = 10 * 365 * 24 * 3600 * 1000
+
+func checkPolicy(p ep.Policy, c *ep.Contract) error {
+	if p.Mode != "" && p.Mode != ep.OnDemand {
+		return refuse(ep.ContractInvalid, "", "the policy's mode, got %.40q, want %s or none", p.Mode, ep.OnDemand)
+	} else if max(p.Capacity, p.WorkExpiryMs, p.MaxRestarts, p.RestartWindowMs) > maxPolicyNumber {
+		return refuse(ep.ContractInvalid, "", "a number of the policy is above %d", maxPolicyNumber)
+	}
+	for _, name := range c.Names() {
+		if command := c.Commands[name]; p.Mode == ep.OnDemand && command.Cluster != "" && command.Class != wire.ClassJournal {
+			return refuse(ep.ContractInvalid, "give it a pool", "a virtual endpoint has only journal commands, and %s is ephemeral", name)
+		}
+	}
+	return nil
 }

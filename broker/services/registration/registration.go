@@ -69,10 +69,10 @@ func refuse(code ep.Code, hint, format string, args ...any) error {
 }
 
 // Weights of a domain's lock: exclusive for a registration, shared for takeovers and removals.
-const alone, shared = 1 << 20, 1
+const exclusive, shared = 1 << 20, 1
 
 func (r *Registrar) lock(ctx context.Context, endpoint string, weight int64) (unlock func(), err error) {
-	stored, _ := r.domains.LoadOrStore(Domain(endpoint), semaphore.NewWeighted(alone))
+	stored, _ := r.domains.LoadOrStore(Domain(endpoint), semaphore.NewWeighted(exclusive))
 	turn := stored.(*semaphore.Weighted)
 	return func() { turn.Release(weight) }, turn.Acquire(ctx, weight)
 }
@@ -121,7 +121,7 @@ func (r *Registrar) Resume(ctx context.Context) error {
 }
 
 func (r *Registrar) finishPending(ctx context.Context, endpoint string) error {
-	unlock, err := r.lock(ctx, endpoint, alone)
+	unlock, err := r.lock(ctx, endpoint, exclusive)
 	if err != nil {
 		return err
 	}
@@ -180,4 +180,22 @@ func (r *Registrar) editHead(ctx context.Context, endpoint string, change func(*
 		})
 		return err
 	})
+}
+
+// share locks an endpoint's domain in shared mode and returns its head. It first finishes any pending registration of the endpoint.
+func (r *Registrar) share(ctx context.Context, endpoint string) (head ep.Govern, unlock func(), err error) {
+	for {
+		if unlock, err = r.lock(ctx, endpoint, shared); err != nil {
+			return head, nil, err
+		}
+		if head, err = r.Head(ctx, endpoint); err == nil && head.Slot == nil {
+			return head, unlock, nil
+		}
+		if unlock(); err == nil {
+			err = r.finishPending(ctx, endpoint)
+		}
+		if err != nil {
+			return head, nil, err
+		}
+	}
 }

@@ -368,10 +368,11 @@ var table = map[string]rule{
 		never: map[string]string{opa: whyNoOPA},
 	},
 	"broker/cotal": {
-		may:   []string{"broker/cotal/evictor", "broker/cotal/internal/rows", "broker/ledger", "wire", jwt, nkeys, natsGo, "golang.org/x/sync/errgroup"},
+		may: []string{"broker/cotal/evictor", "broker/cotal/internal/rows", "broker/ledger", "wire", "wire/ep", jwt, nkeys, natsGo,
+			"golang.org/x/sync/errgroup"},
 		never: map[string]string{opa: whyAuthPath, yaml: whyAuthYAML, natsServer: whyNoServer, "os/exec": whyAuthPath},
 	},
-	"broker/cotal/internal/rows":      {may: []string{"broker/ledger", "wire", nkeys}},
+	"broker/cotal/internal/rows":      {may: []string{"broker/ledger", "wire", "wire/ep", nkeys}},
 	"broker/cotal/internal/planetest": {may: []string{all}, test: true},
 	"broker": {
 		may:   []string{"internal/contract", "internal/mint", "compile", jwt, nkeys, natsGo},
@@ -405,7 +406,8 @@ var table = map[string]rule{
 	},
 	"cmd/cotalctl/internal/evictord": {
 		may: []string{"broker/cotal/evictor", "broker/evict", "compile", "internal/connect", "internal/exit", "internal/mint", "internal/show",
-			"internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys, "github.com/prometheus/client_golang"},
+			"internal/login/service", "internal/source", "internal/space", "internal/subject", "wire", jwt, natsGo, nkeys,
+			"github.com/prometheus/client_golang"},
 	},
 	"broker/evict": {
 		may:   []string{natsGo, semver, "golang.org/x/sync/errgroup"},

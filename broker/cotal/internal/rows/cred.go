@@ -1,12 +1,14 @@
 package rows
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Root is the source of a credential that derives from no handle or session.
@@ -63,7 +65,7 @@ func (c Cred) sources(prefix string) (names []string) {
 
 // Validate checks the fields of a row that is to be written.
 func (c Cred) Validate() error {
-	return first(need(ValidID(c.ID) && ValidUID(c.UID), "credentialId or lifecycleUid is malformed"),
+	return cmp.Or(need(ep.ValidID(c.ID) && ep.ValidUID(c.UID), "credentialId or lifecycleUid is malformed"),
 		need(c.Endpoint == "" || wire.ValidEndpoint(c.Endpoint), "endpoint is malformed"),
 		need(ValidPrincipal(c.Holder), "holderPrincipal must be <owner>.<actor>"),
 		need(c.validSources(), "sourceChain must be root, one session, or handles"),
@@ -75,8 +77,8 @@ func (c Cred) Validate() error {
 func (c Cred) validSources() bool {
 	for _, source := range c.Sources {
 		switch t := strings.Split(source, "."); {
-		case len(c.Sources) == 1 && (source == Root || len(t) == 2 && t[0] == "session" && ValidID(t[1])):
-		case len(t) == 3 && t[0] == "handle" && ValidID(t[1]) && ValidID(t[2]) && c.Endpoint == "":
+		case len(c.Sources) == 1 && (source == Root || len(t) == 2 && t[0] == "session" && ep.ValidID(t[1])):
+		case len(t) == 3 && t[0] == "handle" && ep.ValidID(t[1]) && ep.ValidID(t[2]) && c.Endpoint == "":
 		default:
 			return false
 		}
@@ -84,7 +86,7 @@ func (c Cred) validSources() bool {
 	return len(c.Sources) > 0
 }
 
-func (c Cred) valid(key string) error { return first(at(key, c.Key()), c.Validate()) }
+func (c Cred) valid(key string) error { return cmp.Or(at(key, c.Key()), c.Validate()) }
 
 func (c Cred) follows(old Cred) error {
 	old.State = c.State

@@ -1,9 +1,12 @@
 package rows
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Op names the operation that holds a gate or a head.
@@ -14,7 +17,7 @@ type Op struct {
 }
 
 func (o Op) wellFormed() bool {
-	return ValidID(o.ID) &&
+	return ep.ValidID(o.ID) &&
 		(o.Kind == Takeover || o.Kind == Registration || o.Successor == "" && (o.Kind == Activation || o.Kind == Retirement))
 }
 
@@ -36,7 +39,7 @@ type Coordinates struct {
 
 func (g Gate) valid(key string) error {
 	endpoint := g.Coordinates != nil
-	return first(need(endpoint == strings.HasPrefix(key, "epgate."), "endpoint gates, and no others, have an epoch and a principal"),
+	return cmp.Or(need(endpoint == strings.HasPrefix(key, "epgate."), "endpoint gates, and no others, have an epoch and a principal"),
 		need(!endpoint || ValidPrincipal(g.Principal), "principal must be <owner>.<actor>"),
 		need(g.State != Open || g.Op == Op{}, "an open gate has no op"),
 		need(g.State == Open || g.Op.wellFormed(), "a gate that is not open needs an op"),
@@ -48,7 +51,7 @@ func mayMove(kind, from, to string) error {
 }
 
 func (g Gate) born() error {
-	return first(mayMove(g.Op.Kind, "", g.State), need(g.Generation == 0, "a gate begins at generation 0"))
+	return cmp.Or(mayMove(g.Op.Kind, "", g.State), need(g.Generation == 0, "a gate begins at generation 0"))
 }
 
 func (g Gate) follows(old Gate) error {
@@ -59,14 +62,14 @@ func (g Gate) follows(old Gate) error {
 		return unchanged(old, g)
 	case g.State == Frozen:
 		want.Op = g.Op
-		return first(mayMove(g.Op.Kind, Open, Frozen), unchanged(want, g))
+		return cmp.Or(mayMove(g.Op.Kind, Open, Frozen), unchanged(want, g))
 	case g.State == Open:
 		want.Op, want.Generation = Op{}, old.Generation+1
 		if old.Coordinates != nil {
 			want.Coordinates = new(old.after(old.Op.Kind, *g.Coordinates))
 		}
 	}
-	return first(mayMove(old.Op.Kind, Frozen, g.State), unchanged(want, g))
+	return cmp.Or(mayMove(old.Op.Kind, Frozen, g.State), unchanged(want, g))
 }
 
 // after returns c with those changes of next that an operation of that kind may make.

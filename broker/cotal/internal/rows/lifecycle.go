@@ -1,9 +1,11 @@
 package rows
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // Reservation is uid.<lifecycleUid>.
@@ -14,7 +16,7 @@ type Reservation struct {
 }
 
 func (r Reservation) valid(key string) error {
-	return first(need(ValidUID(strings.TrimPrefix(key, "uid.")), "the key has no lifecycle UID"),
+	return cmp.Or(need(ep.ValidUID(strings.TrimPrefix(key, "uid.")), "the key has no lifecycle UID"),
 		need(ValidPrincipal(r.Owner+"."+r.Actor) && r.MintedBy != "", "it needs an alias and mintedBy"))
 }
 
@@ -32,8 +34,8 @@ type Head struct {
 }
 
 func (h Head) valid(key string) error {
-	return first(at(key, "lifecycle."+h.Owner+"."+h.Actor),
-		need(ValidUID(h.UID), "lifecycleUid is malformed"),
+	return cmp.Or(at(key, "lifecycle."+h.Owner+"."+h.Actor),
+		need(ep.ValidUID(h.UID), "lifecycleUid is malformed"),
 		need(h.State == Retiring || h.Op == Op{}, "only a retiring head has an op"),
 		need(h.State != Retiring || h.Op.Kind == Retirement && h.Op.wellFormed(), "a retiring head needs the op of a retirement"))
 }
@@ -45,10 +47,10 @@ func (h Head) born() error {
 func (h Head) follows(old Head) error {
 	switch {
 	case old.State == Retired:
-		return first(need(h.UID != old.UID, "a retired UID is never activated again"), h.born())
+		return cmp.Or(need(h.UID != old.UID, "a retired UID is never activated again"), h.born())
 	case h.State != old.State:
 		old.State, old.Op = h.State, h.Op
-	case h.LastTakeover != old.LastTakeover && ValidID(h.LastTakeover):
+	case h.LastTakeover != old.LastTakeover && ep.ValidID(h.LastTakeover):
 		old.Epoch, old.LastTakeover, old.Root = old.Epoch+1, h.LastTakeover, ""
 	case old.Root == "":
 		old.Root = h.Root
@@ -64,7 +66,7 @@ type Frontier struct {
 }
 
 func (f Frontier) valid(key string) error {
-	return first(at(key, "frontier."+f.UID), need(ValidID(f.OpID) && len(f.Streams) > 0, "it needs opId and streams"))
+	return cmp.Or(at(key, "frontier."+f.UID), need(ep.ValidID(f.OpID) && len(f.Streams) > 0, "it needs opId and streams"))
 }
 
 // Grants is stage.<lifecycleUid>.grants: the parameters of the profile agent that the lifecycle was activated with.
@@ -74,7 +76,7 @@ type Grants struct {
 }
 
 func (g Grants) valid(key string) error {
-	return first(at(key, "stage."+g.UID+".grants"), need(g.Params != nil, "params must be an object"))
+	return cmp.Or(at(key, "stage."+g.UID+".grants"), need(g.Params != nil, "params must be an object"))
 }
 
 // Intent is stage.<opId>.intent.

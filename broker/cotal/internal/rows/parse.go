@@ -2,7 +2,6 @@ package rows
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -68,8 +67,6 @@ func need(ok bool, rule string) error {
 	}
 	return errors.New(rule)
 }
-
-func first(errs ...error) error { return cmp.Or(errs...) }
 
 func at(key, want string) error { return need(key == want, "its fields do not match its key") }
 

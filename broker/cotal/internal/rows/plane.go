@@ -1,6 +1,10 @@
 package rows
 
-import "github.com/nats-io/nkeys"
+import (
+	"cmp"
+
+	"github.com/nats-io/nkeys"
+)
 
 // Plane is the claim row (SPEC 13.13). It names only the scanners' connections; the one that writes cannot scan.
 type Plane struct {
@@ -28,7 +32,7 @@ func (c Connection) Provable() bool {
 }
 
 func (p Plane) valid(string) error {
-	return first(need(p.V == 1, "v must be 1"), need(p.Generation < 1<<53, "generation is too large"),
+	return cmp.Or(need(p.V == 1, "v must be 1"), need(p.Generation < 1<<53, "generation is too large"),
 		need(p.ClaimID != "" && p.Ledger.complete() && p.Records.complete(), "it needs claimId and both connections"))
 }
 

@@ -1,6 +1,11 @@
 package rows
 
-import "github.com/cotalctl/cotalctl/wire"
+import (
+	"cmp"
+
+	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
+)
 
 // Session is session.<sessionId>. The caller's credential is in the holder's family, the serving one in the instance's.
 type Session struct {
@@ -29,11 +34,11 @@ func (s Session) Creds() []string {
 }
 
 func (s Session) valid(key string) error {
-	return first(at(key, "session."+s.ID),
-		need(wire.ValidEndpoint(s.Endpoint) && ValidUID(s.Instance), "endpoint or instanceId is malformed"),
-		need(ValidPrincipal(s.Holder) && ValidUID(s.UID), "the holder is malformed"),
-		need(s.Target+s.TargetUID == "" || ValidPrincipal(s.Target) && ValidUID(s.TargetUID), "the target is malformed"),
-		need(ValidID(s.CallerCred) && ValidID(s.ServeCred) && s.Expires > 0, "it needs both credential ids and exp"),
+	return cmp.Or(at(key, "session."+s.ID),
+		need(wire.ValidEndpoint(s.Endpoint) && ep.ValidUID(s.Instance), "endpoint or instanceId is malformed"),
+		need(ValidPrincipal(s.Holder) && ep.ValidUID(s.UID), "the holder is malformed"),
+		need(s.Target+s.TargetUID == "" || ValidPrincipal(s.Target) && ep.ValidUID(s.TargetUID), "the target is malformed"),
+		need(ep.ValidID(s.CallerCred) && ep.ValidID(s.ServeCred) && s.Expires > 0, "it needs both credential ids and exp"),
 		need(s.Ended() || !s.CallerRevoked && !s.ServeRevoked, "only an ended session has revocation marks"))
 }
 

@@ -26,7 +26,7 @@ func writer(t *testing.T) func(key, old, next string) bool {
 	nc := pt.Must(r.Dial("space", "auth", cotal.Params{"uid": uid}))(t)
 	t.Cleanup(nc.Close)
 	stop := ledger.Intercept(func(context.Context, ledger.Row, func() error) error { return admitted })
-	s := pt.Must(ledger.Open(t.Context(), nc, rows.AuthBucket(pt.Space), append(rows.Auth(), rows.Records()...), stop))(t)
+	s := pt.Must(ledger.Open(t.Context(), nc, "cotal_auth_"+pt.Space, append(rows.Auth(), rows.Records()...), stop))(t)
 	return func(key, old, next string) bool {
 		row := ledger.Row{Key: key}
 		if old != "" {

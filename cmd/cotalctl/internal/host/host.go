@@ -1,3 +1,5 @@
+// Package host runs evictor, plane and services in one process: for one space (space.go), or for all spaces of a directory (host.go). It
+// stops them while their space is marked Away (away.go). See ADR 104.
 package host
 
 import (
@@ -94,9 +96,9 @@ func (h *Host) Run(ctx context.Context, ready func(url string)) error {
 	h.parts.Plane.Shared = shared
 	var serving sync.WaitGroup
 	defer serving.Wait()
-	for told := false; life.Err() == nil; _ = store.Sleep(life, scanInterval) {
-		if h.scan(life, &serving) && !told {
-			told = true
+	for announced := false; life.Err() == nil; _ = store.Sleep(life, scanInterval) {
+		if h.scan(life, &serving) && !announced {
+			announced = true
 			h.ready.Store(true)
 			ready(shared.URL())
 		}

@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -123,4 +124,25 @@ func (s *Server) presenter(ctx context.Context) (Act, error) {
 		return Act{}, err
 	}
 	return act, nil
+}
+
+// actOf returns the act claim for a credential.
+func actOf(c cotal.Credential) Act {
+	owner, actor, _ := strings.Cut(c.Principal, ".")
+	if c.Endpoint == "" {
+		return Act{Owner: owner, Actor: actor, CredentialID: c.ID, LifecycleUID: c.LifecycleUID}
+	}
+	return Act{Owner: owner, Actor: actor, CredentialID: c.ID, Endpoint: ep.Token(c.Endpoint), InstanceID: c.LifecycleUID}
+}
+
+// credential is the inverse of actOf.
+func (a Act) credential() cotal.Credential {
+	return cotal.Credential{ID: a.CredentialID, Principal: a.holder().Dot(), LifecycleUID: cmp.Or(a.LifecycleUID, a.InstanceID),
+		Endpoint: ep.Name(a.Endpoint)}
+}
+
+// release signs the bearer of a recorded credential.
+func (s *Server) release(ctx context.Context, a cotal.Access) (api.Bearer, error) {
+	note(ctx, "credential", a.Credential.ID)
+	return s.bearer(a.Profile, actOf(a.Credential), a.Params, a.Credential.Expires)
 }

@@ -1,10 +1,12 @@
 package plane
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -17,6 +19,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/wire/ep"
@@ -143,4 +146,17 @@ func badRequest(err error) error {
 		hint = hinted.Hint()
 	}
 	return api.Errorf(api.BadRequest, hint, "%v", err)
+}
+
+// callFrom extracts a holder's token or proof from a request. The body remains readable.
+func callFrom(r *http.Request) *call {
+	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
+	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		c.token = token
+	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
+		c.proof = token
+		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a truncated body fails the signature check
+		r.Body = io.NopCloser(bytes.NewReader(c.body))
+	}
+	return c
 }

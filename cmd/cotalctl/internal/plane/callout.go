@@ -76,7 +76,7 @@ func (r *readerFile) current() ([]byte, error) {
 	}
 	r.due, r.account = time.Unix((cred.IssuedAt+cred.Expires)/2, 0), account.Claims.ID
 	err = fs.ErrNotExist
-	for tries := 0; tries < 3 && errors.Is(err, fs.ErrNotExist); tries++ { // retry: a process that locks the directory removes temporary files
+	for attempt := 0; attempt < 3 && errors.Is(err, fs.ErrNotExist); attempt++ { // retry: a process that locks the directory removes temporary files
 		err = trust.ReplaceFile(s.path(keys.ReaderFile), r.text)
 	}
 	if err != nil {

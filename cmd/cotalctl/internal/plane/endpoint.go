@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
@@ -31,10 +30,8 @@ func (s *Server) openRegistrar(ctx context.Context) error {
 	s.registrar = &registration.Registrar{Space: name, Plane: s.plane, By: self.Dot(), Now: s.config.Env.Now,
 		Registry: duty.NewRegistry(name, records, artifacts), OfEndpoint: s.space.Holders(space.Endpoint), OfInstance: s.space.Holders(space.Instance),
 		TraitKey: func(generation int) (nkeys.KeyPair, error) { return s.keys.traitKey(generation) }, // the keys are loaded later
-		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
-			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
-		},
-		Drain: s.drainer.Policy,
+		Connect:  s.connect,
+		Drain:    s.drainer.Policy,
 	}
 	return nil
 }
@@ -44,7 +41,7 @@ func ownerToken(name string) string {
 	if name == "" || wire.ValidOpenOwner(name) {
 		return name
 	}
-	return ownerOf("", name)
+	return wire.DeriveOwner("", name)
 }
 
 func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.Registered, err error) {
@@ -54,7 +51,7 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 		return out, err
 	}
 	result, err := s.registrar.Register(ctx, registration.Request{Definition: in.Definition, Instance: in.Instance, Owner: ownerToken(in.Owner),
-		NewOwner: ownerOf("", registration.Domain(endpoint)), Revise: in.Revise,
+		NewOwner: wire.DeriveOwner("", registration.Domain(endpoint)), Revise: in.Revise,
 		Grants: func(who wire.Principal, c *ep.Contract, kept cotal.Params, named bool) (cotal.Params, error) {
 			return s.instanceGrants(ctx, in, who, c, kept, named)
 		}})
@@ -75,7 +72,7 @@ func (s *Server) addEndpoint(ctx context.Context, in api.Registration) (out api.
 func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wire.Principal, c *ep.Contract, kept cotal.Params,
 	named bool) (cotal.Params, error) {
 	const hint = "grants last as long as the instance: remove it with cotalctl endpoint remove, and add it again"
-	grants := withoutViews(in.Params)
+	grants := paramsOf(in.Params)
 	grants["reads"], grants[endpointKey] = "mediated", in.Definition.Endpoint
 	for _, guard := range registration.Guards(c) {
 		capability := registration.GuardCapability(guard)
@@ -86,7 +83,7 @@ func (s *Server) instanceGrants(ctx context.Context, in api.Registration, who wi
 	}
 	if kept != nil {
 		if named && len(in.Params) > 0 && fingerprint(grants) != fingerprint(kept) {
-			return nil, api.Errorf(api.Conflict, hint, "instance %s has other grants: %s", who.Actor, fingerprint(withoutViews(kept)))
+			return nil, api.Errorf(api.Conflict, hint, "instance %s has other grants: %s", who.Actor, fingerprint(paramsOf(kept)))
 		}
 		grants = kept
 	}
@@ -150,4 +147,56 @@ func (s *Server) transferDomain(ctx context.Context, in api.Transfer) (out api.T
 	note(ctx, "domain", ep.Cut(in.Domain, 80), "owner", out.Owner)
 	out.Changed, err = s.registrar.Transfer(ctx, in.Domain, out.Owner)
 	return out, err
+}
+
+func (s *Server) showEndpoints(ctx context.Context, in api.InstanceName) (_ []api.Endpoint, err error) {
+	heads := make([]ep.Govern, 1)
+	if in.Endpoint == "" {
+		heads, err = s.registrar.Heads(ctx)
+	} else if heads[0], err = s.registrar.Head(ctx, in.Endpoint); err == nil && heads[0].Slot == nil {
+		_, err = registration.Select(heads[0], in.Endpoint, "")
+	}
+	list := []api.Endpoint{}
+	for _, head := range heads {
+		if err == nil && (len(head.ClusterDigests) > 0 || head.Slot != nil) {
+			var e api.Endpoint
+			e, err = s.describeEndpoint(ctx, head)
+			list = append(list, e)
+		}
+	}
+	return list, err
+}
+
+func (s *Server) describeEndpoint(ctx context.Context, head ep.Govern) (api.Endpoint, error) {
+	e := api.Endpoint{Endpoint: head.Endpoint, Owner: head.Owner, Digests: append([]string{}, head.ClusterDigests...), Pending: head.Slot != nil,
+		Commands: []*ep.Command{}, Instances: []api.Instance{}}
+	c, err := s.registrar.Contract(ctx, head.ClusterDigests)
+	if err != nil {
+		return e, err
+	}
+	for _, cluster := range c.Clusters {
+		e.Commands = append(e.Commands, cluster.Commands...)
+	}
+	records := s.registrar.Registry.Records
+	if head.EnforcedPolicyKey != "" {
+		if _, err := duty.Read(ctx, records, head.EnforcedPolicyKey, &e.Policy); err != nil {
+			return e, err
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(head.Instances)) {
+		id := head.Instances[name]
+		gate, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: head.Endpoint, ID: id})
+		if err != nil {
+			return e, err
+		}
+		var status ep.ServiceStatus
+		if _, err := duty.Read(ctx, records, ep.ServiceKey(head.Endpoint, id, "status"), &status); err != nil {
+			return e, err
+		} else if status.Epoch != gate.Epoch && status.State != ep.Escalated {
+			status.State = ""
+		}
+		e.Instances = append(e.Instances, api.Instance{Name: name, ID: id, Principal: gate.Principal, Epoch: gate.Epoch,
+			Pending: gate.Gate.OpKind, State: status.State})
+	}
+	return e, nil
 }

@@ -83,7 +83,7 @@ func (s *Server) identifyPerson(ctx context.Context, in api.Login) (incarnation,
 		return incarnation{}, 0, err
 	}
 	note(ctx, "subject", id.Subject)
-	found, err := s.candidates(ctx, wire.Principal{Owner: ownerOf(s.config.People.URL, id.Subject), Actor: in.Actor})
+	found, err := s.candidates(ctx, wire.Principal{Owner: wire.DeriveOwner(s.config.People.URL, id.Subject), Actor: in.Actor})
 	switch {
 	case err != nil:
 		return incarnation{}, 0, err

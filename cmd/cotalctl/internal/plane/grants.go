@@ -20,7 +20,7 @@ const (
 )
 
 func encodeGrants(g api.Grants) cotal.Params {
-	stored := withoutViews(g.Params)
+	stored := paramsOf(g.Params)
 	if len(g.Views) > 0 {
 		stored[viewsKey] = slices.Compact(slices.Sorted(slices.Values(g.Views)))
 	}
@@ -31,7 +31,7 @@ func encodeGrants(g api.Grants) cotal.Params {
 }
 
 func decodeGrants(stored cotal.Params) api.Grants {
-	g := api.Grants{Params: withoutViews(stored)}
+	g := api.Grants{Params: paramsOf(stored)}
 	g.Program, _ = stored[programKey].(string)
 	if recode(stored[viewsKey], &g.Views) != nil {
 		g.Views = nil
@@ -39,7 +39,8 @@ func decodeGrants(stored cotal.Params) api.Grants {
 	return g
 }
 
-func withoutViews(stored cotal.Params) cotal.Params {
+// paramsOf returns a copy of stored grants without the extra keys.
+func paramsOf(stored cotal.Params) cotal.Params {
 	params := cotal.Params{}
 	maps.Copy(params, stored)
 	delete(params, viewsKey)
@@ -85,16 +86,16 @@ func (s *Server) loginParams(g api.Grants) cotal.Params {
 // provisioner removes the extra keys from stored grants before the compiler sees them.
 type provisioner struct{ holders provision.Holders }
 
-func (p provisioner) Check(params cotal.Params) error { return p.holders.Check(withoutViews(params)) }
+func (p provisioner) Check(params cotal.Params) error { return p.holders.Check(paramsOf(params)) }
 
 func (p provisioner) Provision(ctx context.Context, params cotal.Params) error {
-	return p.holders.Provision(ctx, withoutViews(params))
+	return p.holders.Provision(ctx, paramsOf(params))
 }
 
 func (p provisioner) Frontiers(ctx context.Context, params cotal.Params) (map[string]uint64, error) {
-	return p.holders.Frontiers(ctx, withoutViews(params))
+	return p.holders.Frontiers(ctx, paramsOf(params))
 }
 
 func (p provisioner) Remove(ctx context.Context, params cotal.Params) error {
-	return p.holders.Remove(ctx, withoutViews(params))
+	return p.holders.Remove(ctx, paramsOf(params))
 }

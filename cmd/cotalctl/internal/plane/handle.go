@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/json"
-	"strings"
+	"maps"
 	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
+	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 func (s *Server) addSigner(ctx context.Context, anchor json.RawMessage) (api.Done, error) {
@@ -92,12 +94,6 @@ func (s *Server) redeem(ctx context.Context, in api.Redemption) (api.Bearer, err
 	return s.release(ctx, access)
 }
 
-// release signs the bearer of a recorded credential.
-func (s *Server) release(ctx context.Context, a cotal.Access) (api.Bearer, error) {
-	note(ctx, "credential", a.Credential.ID)
-	return s.bearer(a.Profile, actOf(a.Credential), a.Params, a.Credential.Expires)
-}
-
 func artifacts(chain api.Chain) (all [][]byte) {
 	for _, link := range chain.Links {
 		all = append(all, link)
@@ -105,17 +101,47 @@ func artifacts(chain api.Chain) (all [][]byte) {
 	return all
 }
 
-// actOf returns the act claim for a credential.
-func actOf(c cotal.Credential) Act {
-	owner, actor, _ := strings.Cut(c.Principal, ".")
-	if c.Endpoint == "" {
-		return Act{Owner: owner, Actor: actor, CredentialID: c.ID, LifecycleUID: c.LifecycleUID}
+// grantable returns the commands that a chain may grant: those of the plane's files, and of the registered endpoints that its last
+// handle names. A registration wins over a file.
+func (s *Server) grantable(ctx context.Context, chain api.Chain) (wire.Registry, error) {
+	all := wire.Registry{}
+	maps.Copy(all, s.config.Commands)
+	if len(chain.Links) == 0 {
+		return all, nil
 	}
-	return Act{Owner: owner, Actor: actor, CredentialID: c.ID, Endpoint: strings.ReplaceAll(c.Endpoint, ".", "_"), InstanceID: c.LifecycleUID}
+	leaf, err := wire.ParseHandle(chain.Links[len(chain.Links)-1])
+	if err != nil {
+		return all, nil // Redeem reports the malformed handle
+	}
+	seen := map[string]bool{}
+	for _, g := range leaf.Grants {
+		if seen[g.Endpoint] || registration.Reserved(g.Endpoint) { // the services' commands are granted with a lifecycle
+			continue
+		}
+		seen[g.Endpoint] = true
+		if e, err := s.registrar.Registry.Lookup(ctx, g.Endpoint); err == nil {
+			all[g.Endpoint] = commandsOf(e.Contract)
+		} else if ep.CodeOf(err) != ep.NotFound {
+			return nil, err
+		}
+	}
+	return all, nil
 }
 
-// credential is the inverse of actOf.
-func (a Act) credential() cotal.Credential {
-	return cotal.Credential{ID: a.CredentialID, Principal: a.holder().Dot(), LifecycleUID: cmp.Or(a.LifecycleUID, a.InstanceID),
-		Endpoint: strings.ReplaceAll(a.Endpoint, "_", ".")}
+func commandsOf(c *ep.Contract) map[string]wire.EndpointCommand {
+	all := map[string]wire.EndpointCommand{}
+	for name, command := range c.Commands {
+		granted := wire.EndpointCommand{Class: command.Class, Action: command.Action}
+		if command.Class == wire.ClassEphemeral {
+			granted.Rails = []string{string(ep.One), string(ep.All), string(ep.Inst)}
+		}
+		if !command.Targeted {
+			granted.Targets = []string{wire.Untargeted}
+		}
+		for _, mode := range command.Modes {
+			granted.Targets = append(granted.Targets, string(mode))
+		}
+		all[name] = granted
+	}
+	return all
 }

@@ -3,18 +3,13 @@ package plane
 import (
 	"cmp"
 	"context"
-	"maps"
-	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
-	"github.com/cotalctl/cotalctl/broker/services/duty"
 	"github.com/cotalctl/cotalctl/broker/services/registration"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -121,103 +116,4 @@ func (s *Server) removeInstances(ctx context.Context, h wire.Holder, status cota
 		})
 	}
 	return cmp.Or(err, removals.Wait())
-}
-
-// issueInstance calls [Server.issue], but first finishes any takeover that advanced only the instance or only its principal.
-func (s *Server) issueInstance(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status, changed bool) (api.Outcome, error) {
-	instances, err := s.instancesOf(ctx, h, status)
-	if err == nil && len(instances) > 0 {
-		status.Epoch, err = s.registrar.Takeover(ctx, h, instances, status.Epoch)
-	}
-	if err != nil {
-		return api.Outcome{}, err
-	}
-	return s.issue(ctx, in, h, status.Epoch, changed)
-}
-
-// mintServe mints the serve users of an instance, one for each account in which it has rows.
-func (s *Server) mintServe(ctx context.Context, i cotal.Instance, epoch uint64, ttl time.Duration) (users []*space.Minted, err error) {
-	gate, err := s.plane.ShowInstance(ctx, i)
-	if err != nil {
-		return nil, err
-	}
-	spec, _, err := duty.Instance(ctx, s.registrar.Registry.Records, i.Endpoint, i.ID)
-	if err != nil {
-		return nil, err
-	}
-	c, err := s.registrar.Contract(ctx, spec.ClusterDigests)
-	if err != nil {
-		return nil, err
-	}
-	who, _ := wire.ParsePrincipal(gate.Principal) // validated by the ledger
-	params := registration.ServeParams(i.Endpoint, c, who, ep.Incarnation{Instance: i.ID, Epoch: epoch})
-	for accounts := []string{""}; len(accounts) > 0; accounts = accounts[1:] {
-		minted, err := s.space.Mint(ctx, space.Duty{Profile: serveProfile, Account: accounts[0], Values: params, TTL: ttl, KeyParam: "credential"})
-		if err != nil {
-			return nil, err
-		}
-		row, err := s.plane.MintInstance(ctx, i, epoch, gate.Gate.Generation, minted.JWT)
-		if err == nil && users == nil { // only the first user replies to calls, so only its key becomes an anchor
-			err = s.registrar.AddAnchor(ctx, row)
-		}
-		if err != nil {
-			return nil, err
-		}
-		if users = append(users, minted); len(users) == 1 && c.Journaled() {
-			accounts = append(accounts, minted.Others...)
-		}
-	}
-	return users, nil
-}
-
-func (s *Server) showEndpoints(ctx context.Context, in api.InstanceName) (_ []api.Endpoint, err error) {
-	heads := make([]ep.Govern, 1)
-	if in.Endpoint == "" {
-		heads, err = s.registrar.Heads(ctx)
-	} else if heads[0], err = s.registrar.Head(ctx, in.Endpoint); err == nil && heads[0].Slot == nil {
-		_, err = registration.Select(heads[0], in.Endpoint, "")
-	}
-	list := []api.Endpoint{}
-	for _, head := range heads {
-		if err == nil && (len(head.ClusterDigests) > 0 || head.Slot != nil) {
-			var e api.Endpoint
-			e, err = s.describeEndpoint(ctx, head)
-			list = append(list, e)
-		}
-	}
-	return list, err
-}
-
-func (s *Server) describeEndpoint(ctx context.Context, head ep.Govern) (api.Endpoint, error) {
-	e := api.Endpoint{Endpoint: head.Endpoint, Owner: head.Owner, Digests: append([]string{}, head.ClusterDigests...), Pending: head.Slot != nil,
-		Commands: []*ep.Command{}, Instances: []api.Instance{}}
-	c, err := s.registrar.Contract(ctx, head.ClusterDigests)
-	if err != nil {
-		return e, err
-	}
-	for _, cluster := range c.Clusters {
-		e.Commands = append(e.Commands, cluster.Commands...)
-	}
-	records := s.registrar.Registry.Records
-	if head.EnforcedPolicyKey != "" {
-		if _, err := duty.Read(ctx, records, head.EnforcedPolicyKey, &e.Policy); err != nil {
-			return e, err
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(head.Instances)) {
-		id := head.Instances[name]
-		gate, err := s.plane.ShowInstance(ctx, cotal.Instance{Endpoint: head.Endpoint, ID: id})
-		if err != nil {
-			return e, err
-		}
-		var status ep.ServiceStatus
-		if _, err := duty.Read(ctx, records, ep.ServiceKey(head.Endpoint, id, "status"), &status); err != nil {
-			return e, err
-		} else if status.Epoch != gate.Epoch && status.State != ep.Escalated {
-			status.State = ""
-		}
-		e.Instances = append(e.Instances, api.Instance{Name: name, ID: id, Principal: gate.Principal, Epoch: gate.Epoch,
-			Pending: gate.Gate.OpKind, State: status.State})
-	}
-	return e, nil
 }

@@ -77,11 +77,15 @@ func (k exchangeKeys) sign(claims []byte) (string, error) {
 	return signed.CompactSerialize()
 }
 
-// traitKey derives the key that signs governed traits. Its HMAC input cannot collide with that of an agent's secret.
-func (k exchangeKeys) traitKey(generation int) (nkeys.KeyPair, error) {
+func (k exchangeKeys) mac(text string) []byte {
 	mac := hmac.New(sha256.New, k.Secrets)
-	fmt.Fprintf(mac, "trait authority %d", generation)
-	return nkeys.FromRawSeed(nkeys.PrefixByteUser, mac.Sum(nil))
+	mac.Write([]byte(text))
+	return mac.Sum(nil)
+}
+
+// traitKey derives the key that signs governed traits. Its HMAC input cannot collide with that of a secret.
+func (k exchangeKeys) traitKey(generation int) (nkeys.KeyPair, error) {
+	return nkeys.FromRawSeed(nkeys.PrefixByteUser, k.mac(fmt.Sprintf("trait authority %d", generation)))
 }
 
 // incarnation is a lifecycle between two takeovers.
@@ -103,11 +107,7 @@ func (k exchangeKeys) servicesSecret(uid string) string {
 	return k.seal(api.ServicesSecretPrefix + uid + ":")
 }
 
-func (k exchangeKeys) seal(text string) string {
-	mac := hmac.New(sha256.New, k.Secrets)
-	mac.Write([]byte(text))
-	return fmt.Sprintf("%s%x", text, mac.Sum(nil))
-}
+func (k exchangeKeys) seal(text string) string { return fmt.Sprintf("%s%x", text, k.mac(text)) }
 
 // sealed reports whether these keys made the secret, for an agent or for the services.
 func (k exchangeKeys) sealed(secret string) bool {
@@ -135,6 +135,3 @@ func digest(parts ...string) string {
 }
 
 func newID() string { return digest(rand.Text()) }
-
-// ownerOf derives an owner token (§2). The issuer is "" for a name that the operator chose.
-func ownerOf(issuer, subject string) string { return wire.DeriveOwner(issuer, subject) }

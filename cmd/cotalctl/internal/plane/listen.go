@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
+	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
@@ -29,7 +30,7 @@ func (w Web) Check() error {
 		return exit.Usage(fmt.Errorf("--exchange, got %q, want HOST:PORT", w.Address), "")
 	case (w.Cert == "") != (w.Key == ""):
 		return exit.Usage(errors.New("--https-cert and --https-key, got one, want both"), "")
-	case w.Cert == "" && !api.Loopback(host):
+	case w.Cert == "" && !exchange.Loopback(host):
 		return exit.Usage(fmt.Errorf("--exchange %s would carry secrets unencrypted", w.Address),
 			"add --https-cert and --https-key, or listen on 127.0.0.1 behind a proxy with TLS")
 	case strings.Contains(w.URL, spacePath("")):

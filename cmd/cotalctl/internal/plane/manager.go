@@ -2,8 +2,6 @@ package plane
 
 import (
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
 	"fmt"
 	"slices"
 
@@ -59,9 +57,7 @@ func (s *Server) offerAttach(ctx context.Context, in api.Attachment) (none sessi
 	if _, err := s.servicesRoot(ctx, in.By); err != nil {
 		return none, err
 	}
-	mac := hmac.New(sha256.New, s.keys.Secrets)
-	mac.Write([]byte("sessions of the manager")) // cannot collide with the HMAC input of a secret
-	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, mac.Sum(nil))
+	key, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, s.keys.mac("sessions of the manager")) // no secret has this HMAC input
 	if err != nil {
 		return none, err
 	}

@@ -23,7 +23,7 @@ func (s *Server) parseName(w api.Who) (wire.Principal, error) {
 	case s.config.People == nil:
 		return wire.Principal{}, api.Errorf(api.FailedPrecondition, "start it with --oidc and --audience", "the plane has no OIDC issuer")
 	}
-	return wire.Principal{Owner: ownerOf(s.config.People.URL, w.Subject), Actor: w.Name}, nil
+	return wire.Principal{Owner: wire.DeriveOwner(s.config.People.URL, w.Subject), Actor: w.Name}, nil
 }
 
 // candidates returns the aliases that match a partial name. It includes retired ones only if there is no other match.
@@ -80,7 +80,7 @@ func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 		return who, err
 	}
 	known, err := s.plane.Aliases(ctx, who)
-	who.Owner = ownerOf("", who.Actor)
+	who.Owner = wire.DeriveOwner("", who.Actor)
 	if len(known) > 0 && !slices.Contains(known, who) {
 		return who, api.Errorf(api.Conflict, "name that one in full or with --subject; for a new principal, write "+who.Dot(),
 			"the name %s is that of %s", w.Name, known[0])

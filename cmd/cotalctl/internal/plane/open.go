@@ -44,6 +44,10 @@ func (s *Server) dial(ctx context.Context, d space.Duty, more ...nats.Option) (*
 		})}, more...)...)
 }
 
+func (s *Server) connect(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
+	return s.dial(ctx, space.Duty{Profile: profile, Values: params})
+}
+
 // keep is dial for a connection that lasts as long as the plane.
 func (s *Server) keep(ctx context.Context, d space.Duty) (*nats.Conn, error) {
 	nc, err := s.dial(ctx, d, nats.ClosedHandler(func(nc *nats.Conn) {
@@ -69,9 +73,7 @@ func (s *Server) openPlane(ctx context.Context) error {
 	s.drainer = s.newDrainer(oracle)
 	s.plane, err = cotal.Open(ctx, cotal.Config{Space: s.space.Name, Claim: s.claim, Evictor: oracle, RevokeKeys: s.revokeKeys,
 		Provisioner: provisioner{s.space.Holders(space.Principal)}, Now: s.config.Env.Now, MaxSturdy: s.config.MaxSturdy, Drain: s.drainer.Retire,
-		Connect: func(ctx context.Context, profile string, params cotal.Params) (*nats.Conn, error) {
-			return s.dial(ctx, space.Duty{Profile: profile, Values: params})
-		}})
+		Connect: s.connect})
 	if err == nil {
 		s.onClose(s.plane.Close)
 	}

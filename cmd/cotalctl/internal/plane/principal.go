@@ -3,14 +3,10 @@ package plane
 import (
 	"context"
 	"errors"
-	"regexp"
 	"strconv"
-	"time"
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
-	"github.com/cotalctl/cotalctl/cotal/creds"
-	"github.com/cotalctl/cotalctl/internal/space"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -49,8 +45,8 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 		return none, err
 	}
 	grants, h := encodeGrants(in.Grants), wire.Holder{Principal: who, LifecycleUID: status.LifecycleUID}
-	stands := status.State == active && pending(status) != activation
-	if stands {
+	exists := status.State == active && pending(status) != activation
+	if exists {
 		if len(grants) > 0 && fingerprint(grants) != fingerprint(status.Grants) {
 			return none, api.Errorf(api.Conflict, "leave the grants out to keep them; to change them, retire it and activate it again",
 				"%s is active with other grants: %s", who, fingerprint(status.Grants))
@@ -60,7 +56,7 @@ func (s *Server) activate(ctx context.Context, in api.Activation) (none api.Outc
 	if err := s.rehearse(ctx, in.Operation, who, grants); err != nil {
 		return none, err
 	}
-	if stands {
+	if exists {
 		return s.issueInstance(ctx, in.Operation, h, status, false)
 	}
 	if err := s.checkNoEarlierCredential(who); err != nil {
@@ -114,83 +110,4 @@ func (s *Server) retire(ctx context.Context, in api.Operation) (none api.Outcome
 	}
 	status.State, status.Gate.State, status.Credentials = retired, retired, nil // do not read it again: the alias may already have a successor
 	return api.Outcome{Principal: describe(status), Changed: changed}, nil
-}
-
-func agentDuty(h wire.Holder, grants cotal.Params, ttl time.Duration) space.Duty {
-	params := withoutViews(grants)
-	params["owner"], params["actor"], params["uid"] = h.Owner, h.Actor, h.LifecycleUID
-	return space.Duty{Profile: agentProfile, Values: params, TTL: ttl, KeyParam: "credential"}
-}
-
-// rehearse signs a throwaway credential, so that an operation fails before its first write if its result could not be issued.
-func (s *Server) rehearse(ctx context.Context, in api.Operation, who wire.Principal, grants cotal.Params) error {
-	act := Act{Owner: who.Owner, Actor: who.Actor, LifecycleUID: newID(), CredentialID: newID()}
-	if _, err := s.space.Sign(ctx, agentDuty(act.holder(), grants, in.TTL)); err != nil {
-		return badRequest(err)
-	}
-	if !in.Secret && in.Subject == "" {
-		return nil
-	}
-	_, err := s.claims(agentProfile, act, s.loginParams(decodeGrants(grants)))
-	return err
-}
-
-// issue checks that an incarnation is still current, and creates the requested credential file and secret.
-func (s *Server) issue(ctx context.Context, in api.Operation, h wire.Holder, epoch uint64, changed bool) (none api.Outcome, err error) {
-	status, err := s.plane.Show(ctx, h.Principal)
-	if err != nil {
-		return none, err
-	}
-	out := api.Outcome{Principal: describe(status), Changed: changed}
-	switch p := out.Principal; {
-	case p.Pending != "":
-		return none, api.Errorf(api.Conflict, "the plane's log says what it waits for", "the %s of %s is unfinished", p.Pending, h.Dot())
-	case p.UID != h.LifecycleUID || p.Epoch != epoch || p.State != active:
-		return none, api.Errorf(api.Expired, "", "%s has changed since: lifecycle %s is %s at epoch %d", h.Dot(), p.UID, p.State, p.Epoch)
-	case p.Revoked:
-		return none, api.Errorf(api.FailedPrecondition, "cotalctl principal takeover admits it again", "the login of %s is revoked", h.Dot())
-	}
-	if in.Secret {
-		out.Secret = s.keys.secret(incarnation{h.Principal, h.LifecycleUID, epoch})
-	}
-	if !in.Creds {
-		return out, nil
-	}
-	minted, err := s.space.Mint(ctx, agentDuty(h, status.Grants, in.TTL))
-	if err != nil {
-		return none, err
-	}
-	if _, err := s.plane.MintStatic(ctx, h, epoch, minted.JWT); err != nil {
-		return none, err
-	}
-	note(ctx, "credential", minted.PublicKey)
-	users := []*space.Minted{minted}
-	if endpoint := out.Principal.Endpoint; endpoint != "" {
-		serving, err := s.mintServe(ctx, cotal.Instance{Endpoint: endpoint, ID: h.Actor}, epoch, in.TTL)
-		if err != nil {
-			return none, err
-		}
-		users = append(users, serving...)
-	}
-	out.Inbox, out.Expires = minted.Inbox, time.Unix(minted.Expires, 0)
-	out.Creds, err = s.credsFile(users)
-	return out, err
-}
-
-// credsFile builds a credential file. It includes the URLs of the broker and the plane, so that its holder needs nothing else.
-func (s *Server) credsFile(users []*space.Minted) (string, error) {
-	file := creds.File{Server: withoutLogins(s.config.Space.Server), Plane: s.url}
-	for _, user := range users {
-		one, err := creds.Parse(user.Text)
-		if err != nil {
-			return "", err
-		}
-		file.Users = append(file.Users, one.Users...)
-	}
-	return string(file.Text()), nil
-}
-
-// withoutLogins drops the user and password of each URL.
-func withoutLogins(servers string) string {
-	return regexp.MustCompile(`[^/,]*@|\s`).ReplaceAllString(servers, "")
 }

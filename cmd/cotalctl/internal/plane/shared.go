@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"io"
 	"log/slog"
 	"maps"
 	"net"
@@ -156,19 +155,6 @@ func audienceOf(token string) string {
 		return ""
 	}
 	return claims.Aud
-}
-
-// callFrom extracts a holder's token or proof from a request. The body remains readable.
-func callFrom(r *http.Request) *call {
-	c := &call{route: r.URL.Path, attrs: []any{"from", r.RemoteAddr}}
-	if scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
-		c.token = token
-	} else if strings.EqualFold(scheme, exchange.ProofScheme) {
-		c.proof = token
-		c.body, _ = io.ReadAll(io.LimitReader(r.Body, api.MaxRequest+1)) // a truncated body fails the signature check
-		r.Body = io.NopCloser(bytes.NewReader(c.body))
-	}
-	return c
 }
 
 // serveHolder serves a holder's request, with or without the space's path prefix.

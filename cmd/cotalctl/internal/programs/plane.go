@@ -47,17 +47,8 @@ func (h host) program(name string) Program {
 	return h.programs[slices.IndexFunc(h.programs, func(p Program) bool { return p.Name == name })]
 }
 
-// ask turns the plane's refusals into those of the catalog.
-func ask[In, Out any](ctx context.Context, h host, route api.Route[In, Out], in In) (Out, error) {
-	out, err := route.Call(ctx, h.plane.Client, in)
-	if failure, ok := errors.AsType[*api.Error](err); ok && failure.Status() < 500 {
-		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)
-	}
-	return out, err
-}
-
 func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
-	all, err := ask(ctx, h, api.SpawnedAgents, api.Done{})
+	all, err := api.SpawnedAgents.Ask(ctx, h.plane.Client, api.Done{})
 	for _, p := range all {
 		agents = append(agents, manager.Holder{Caller: ep.Caller{ID: p.Principal, UID: p.UID}, Program: p.Program})
 	}
@@ -66,28 +57,27 @@ func (h host) Agents(ctx context.Context) (agents []manager.Holder, err error) {
 
 func (h host) Spawn(ctx context.Context, principal, program string) (duty.Issued, error) {
 	p := h.program(program)
-	out, err := ask(ctx, h, api.SpawnAgent, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
+	out, err := api.SpawnAgent.Ask(ctx, h.plane.Client, api.Spawning{By: h.plane.By, Activation: api.Activation{Calls: p.Calls,
 		Operation: api.Operation{Who: api.Who{Name: principal}, Creds: true}, Grants: api.Grants{Params: p.Params, Program: program}}})
-	return duty.Issued{Self: ep.Caller{ID: principal, UID: out.Principal.UID}, Epoch: out.Principal.Epoch, Creds: []byte(out.Creds),
-		Expires: out.Expires}, err
+	return out.Issued(), err
 }
 
 func (h host) Offer(ctx context.Context, holder ep.Mapping, target ep.Target) (session.Grant, error) {
-	return ask(ctx, h, api.OfferAttach, api.Attachment{By: h.plane.By, Holder: holder, Target: target})
+	return api.OfferAttach.Ask(ctx, h.plane.Client, api.Attachment{By: h.plane.By, Holder: holder, Target: target})
 }
 
 func (h host) Redeem(ctx context.Context, id string) (exchange.Bearer, error) {
-	return ask(ctx, h, api.AcceptAttach, api.ManagerSession{By: h.plane.By, ID: id})
+	return api.AcceptAttach.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id})
 }
 
 func (h host) Dial(b exchange.Bearer) (*nats.Conn, error) { return h.dial(b) }
 
 func (h host) Close(ctx context.Context, b exchange.Bearer, id string) error {
-	_, err := ask(ctx, h, api.CloseAttach, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	_, err := api.CloseAttach.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
 	return err
 }
 
 func (h host) Reason(ctx context.Context, b exchange.Bearer, id string) (string, error) {
-	ending, err := ask(ctx, h, api.AttachEnd, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
+	ending, err := api.AttachEnd.Ask(ctx, h.plane.Client, api.ManagerSession{By: h.plane.By, ID: id, CredentialID: b.CredentialID})
 	return ending.Reason, err
 }

@@ -99,9 +99,6 @@ func CheckURL(address string) error {
 	}
 }
 
-// Loopback reports whether a host is this machine, without resolving it.
-func Loopback(host string) bool { return exchange.Loopback(host) }
-
 // Call sends the request to the plane, without following redirects. Its errors have an exit code and a hint; an error from the plane wraps
 // an *Error.
 func (route Route[In, Out]) Call(ctx context.Context, c *Client, in In) (out Out, err error) {

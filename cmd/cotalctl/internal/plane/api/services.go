@@ -74,12 +74,8 @@ type Manager struct {
 
 func (m Manager) call(ctx context.Context, in Management) (duty.Issued, error) {
 	in.By = m.By
-	out, err := Manage.Call(ctx, m.Client, in)
-	if failure, ok := errors.AsType[*Error](err); ok && failure.Status() < 500 {
-		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)
-	}
-	p := out.Principal
-	return duty.Issued{Self: ep.Caller{ID: p.Principal, UID: p.UID}, Epoch: p.Epoch, Creds: []byte(out.Creds), Expires: out.Expires}, err
+	out, err := Manage.Ask(ctx, m.Client, in)
+	return out.Issued(), err
 }
 
 // Takeover implements [duty.Plane].
@@ -91,4 +87,19 @@ func (m Manager) Takeover(ctx context.Context, who ep.Caller, epoch uint64) (dut
 func (m Manager) Retire(ctx context.Context, who ep.Caller) error {
 	_, err := m.call(ctx, Management{Do: DoRetire, Name: who.ID, UID: who.UID})
 	return err
+}
+
+// Ask is [Route.Call] for the services: it returns the plane's refusals as [*ep.Error].
+func (route Route[In, Out]) Ask(ctx context.Context, c *Client, in In) (Out, error) {
+	out, err := route.Call(ctx, c, in)
+	if failure, ok := errors.AsType[*Error](err); ok && failure.Status() < 500 {
+		err = ep.Refuse(ep.Code(failure.Code), "%s", failure.Message)
+	}
+	return out, err
+}
+
+// Issued returns the credential file of an outcome, with its lifecycle and epoch.
+func (o Outcome) Issued() duty.Issued {
+	p := o.Principal
+	return duty.Issued{Self: ep.Caller{ID: p.Principal, UID: p.UID}, Epoch: p.Epoch, Creds: []byte(o.Creds), Expires: o.Expires}
 }

@@ -171,3 +171,7 @@ func (all *instances) note(e store.Entry) {
 		all.keys[spec.Principal] = append(all.keys[spec.Principal], e.Key)
 	}
 }
+
+func denied(c *call) error {
+	return ep.Refuse(ep.PermissionDenied, "%s may not read %s %.200s", c.who.ID, c.Of, c.Name)
+}

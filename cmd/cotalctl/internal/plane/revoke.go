@@ -11,6 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/wire"
+	"github.com/cotalctl/cotalctl/wire/ep"
 )
 
 // parallelRevocations limits concurrent revocations. Running them together overlaps the evictor's waits.
@@ -91,7 +92,7 @@ func (s *Server) revokeCredentials(ctx context.Context, creds []cotal.Credential
 
 func credentialKey(c cotal.Credential) string {
 	if c.Endpoint != "" {
-		return strings.Join([]string{"epcred", strings.ReplaceAll(c.Endpoint, ".", "_"), c.LifecycleUID, c.ID}, ".")
+		return strings.Join([]string{"epcred", ep.Token(c.Endpoint), c.LifecycleUID, c.ID}, ".")
 	}
 	return strings.Join([]string{"cred", c.LifecycleUID, c.ID}, ".")
 }

@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
+	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
 type metrics struct {
@@ -23,27 +24,22 @@ type metrics struct {
 }
 
 func newMetrics(p *Process) metrics {
-	const prefix = "cotalctl_evictor_"
-	m := metrics{
-		registry: prometheus.NewRegistry(),
-		requests: prometheus.NewCounterVec(prometheus.CounterOpts{Name: prefix + "requests_total", Help: "Requests by their result."},
-			[]string{"command", "result"}),
-		evicted: prometheus.NewCounter(prometheus.CounterOpts{Name: prefix + "evicted_total", Help: "Connections that were dropped."}),
-		expiry: prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: prefix + "credential_expiry_timestamp_seconds",
-			Help: "When a credential in use expires."}, []string{"profile"}),
-	}
-	ready := prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "ready", Help: "As /readyz."}, func() float64 {
+	registry := prometheus.NewRegistry()
+	add := promauto.With(prometheus.WrapRegistererWithPrefix("cotalctl_evictor_", registry))
+	add.NewGaugeFunc(prometheus.GaugeOpts{Name: "ready", Help: "As /readyz."}, func() float64 {
 		if p.Ready() {
 			return 1
 		}
 		return 0
 	})
-	m.registry.MustRegister(m.requests, m.evicted, m.expiry, ready)
 	if dropped := p.config.LogDropped; dropped != nil {
-		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: prefix + "log_dropped_total",
-			Help: "Log lines that were lost."}, dropped))
+		add.NewCounterFunc(prometheus.CounterOpts{Name: "log_dropped_total", Help: "Log lines that were lost."}, dropped)
 	}
-	return m
+	return metrics{registry,
+		add.NewCounterVec(prometheus.CounterOpts{Name: "requests_total", Help: "Requests by their result."}, []string{"command", "result"}),
+		add.NewCounter(prometheus.CounterOpts{Name: "evicted_total", Help: "Connections that were dropped."}),
+		add.NewGaugeVec(prometheus.GaugeOpts{Name: "credential_expiry_timestamp_seconds", Help: "When a credential in use expires."},
+			[]string{"profile"})}
 }
 
 // Metrics returns the evictor's metrics.
@@ -51,17 +47,7 @@ func (p *Process) Metrics() prometheus.Collector { return p.metrics.registry }
 
 // Endpoints serves /metrics, /healthz and /readyz. The process is healthy while it runs: it ends when only a restart helps.
 func (p *Process) Endpoints() http.Handler {
-	mux := http.NewServeMux()
-	mux.Handle("GET /metrics", promhttp.HandlerFor(p.metrics.registry, promhttp.HandlerOpts{}))
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
-		if !p.Ready() {
-			http.Error(w, "unavailable", http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, "ok")
-	})
-	return mux
+	return service.Probes(p.metrics.registry, func() bool { return true }, p.Ready)
 }
 
 func (p *Process) observe(o evictor.Outcome) {
