@@ -49,7 +49,7 @@ func (o *operation) beginActivation(ctx context.Context) error {
 	case head.State == rows.Active:
 		return refuse(AlreadyExists, "%s is active as lifecycle %s", who, head.UID).hint("take it over, or retire it first")
 	case head.State == rows.Retiring:
-		return refuse(Conflict, "%s is being retired by operation %s", who, head.Op.ID).hint("the alias is free when that has finished")
+		return refuse(Conflict, "%s is being retired by operation %s", who, head.Op.ID).hint("activate it again when the retirement has finished")
 	}
 	o.basis.HeadRevision = revision
 	if o.basis.UID, err = o.p.unusedUID(ctx); err != nil {

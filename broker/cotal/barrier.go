@@ -36,12 +36,12 @@ func gateClosed(key string, g rows.Gate) error {
 	if g.State == rows.Retired {
 		return refuse(Expired, "%s was retired by operation %s", key, g.Op.ID)
 	}
-	return refuse(Conflict, "%s is frozen by %s %s", key, g.Op.Kind, g.Op.ID).hint("ask again when that operation has finished")
+	return refuse(Conflict, "%s is frozen by %s %s", key, g.Op.Kind, g.Op.ID).hint("try again when that operation has finished")
 }
 
 // errStale is the error for a read that is older than a known write. A deposed leader can return such a row.
 func errStale(key string) error {
-	return refuse(Unavailable, "%s: the broker answered with an old row", key).hint("ask again")
+	return refuse(Unavailable, "%s: the broker returned a stale row", key).hint("try again")
 }
 
 // freeze closes the gate at the generation that the operation started from. If the gate is at a later generation, the operation's last step

@@ -92,7 +92,7 @@ func (p *Plane) mintStatic(ctx context.Context, seen observed, userJWT string, t
 	}
 	for _, tag := range append([]string{"principal:" + seen.principal}, tags...) {
 		if !slices.Contains(claims.Tags, tag) {
-			return Credential{}, refuse(BadRequest, "user %s lacks the tag %s, by which an eviction finds it", claims.Subject, tag)
+			return Credential{}, refuse(BadRequest, "user %s lacks the tag %s, which an eviction needs to find it", claims.Subject, tag)
 		}
 	}
 	for _, tag := range claims.Tags {

@@ -100,7 +100,7 @@ func TestHandlesAcrossTakeoverAndRetirement(t *testing.T) {
 	wantRefusal(t, errOf(redeem(p, "4", w.ben, w.parent, w.child)), cotal.Expired, "holder local.ann is not current")
 	wantRefusal(t, errOf(redeem(p, "4", w.ben, aimed)), cotal.Expired, "target local.ann is not current")
 	wantRefusal(t, p.CheckIssuer(p.Ctx, heir.root, "ann"), cotal.PermissionDenied, "does not belong")
-	wantRefusal(t, errOf(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann"))), cotal.AlreadyExists, "other terms")
+	wantRefusal(t, errOf(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann"))), cotal.AlreadyExists, "different fields")
 	own := signAs(t, "acme", w.draft("acme", "own", heir), ","+w.stopAnn(), "")
 	pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{own}))
 	pt.Must(redeem(p, "4", heir, own))(t)
@@ -141,11 +141,11 @@ func TestSignerAndHandleRecords(t *testing.T) {
 		return errOf(p.AddSigner(p.Ctx, bytes.Replace(acme, []byte(old), []byte(new), 1)))
 	}
 	pt.OK(t, add("", ""))
-	wantRefusal(t, add("wipe", "more"), cotal.AlreadyExists, "other terms")
+	wantRefusal(t, add("wipe", "more"), cotal.AlreadyExists, "different fields")
 	wantRefusal(t, add("roles", "rules"), cotal.ContractInvalid, "unknown key")
 	wantRefusal(t, add("com.acme", "local.nobody"), cotal.NotFound, "never activated")
 	pt.OK(t, add(w.millis(48*time.Hour), w.millis(time.Minute)))
-	wantRefusal(t, add("", ""), cotal.AlreadyExists, "other terms")
+	wantRefusal(t, add("", ""), cotal.AlreadyExists, "different fields")
 
 	a := pt.Must(redeem(p, "1", w.ben, w.parent, w.child))(t)
 	pt.OK(t, p.RevokeSigner(p.Ctx, "ann"))

@@ -41,7 +41,7 @@ func (p *Plane) observe(ctx context.Context, who wire.Holder) (observed, error) 
 	case g.State != rows.Open:
 		return observed{}, gateClosed(key, g)
 	case h.Epoch != g.Generation: // both start at 1, and only a takeover increments them
-		return observed{}, refuse(Conflict, "%s was taken over meanwhile", who.Principal).hint("ask again")
+		return observed{}, refuse(Conflict, "%s was taken over meanwhile", who.Principal).hint("try again")
 	}
 	return observed{principal: who.Dot(), uid: h.UID, generation: g.Generation, epoch: h.Epoch, head: h}, nil
 }
@@ -51,7 +51,7 @@ func (p *Plane) observeAt(ctx context.Context, who wire.Holder, epoch uint64) (o
 	seen, err := p.observe(ctx, who)
 	if err == nil && seen.epoch != epoch {
 		err = refuse(Expired, "%s is at epoch %d, not %d", who.Principal, seen.epoch, epoch).
-			hint("a takeover has ended what was issued before; cotalctl principal activate writes a new file or secret")
+			hint("a takeover has revoked the earlier credentials; cotalctl principal activate writes a new file or secret")
 	}
 	return seen, err
 }

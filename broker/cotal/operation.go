@@ -131,7 +131,7 @@ func (p *Plane) run(ctx context.Context, op Op, kind string, r request) error {
 		return err
 	}
 	if op.By == "" || len(op.By) > 256 {
-		return refuse(BadRequest, "an operation must say who asks, in at most 256 bytes")
+		return refuse(BadRequest, "the requester of an operation (Op.By) must have 1 to 256 bytes")
 	}
 	if err := p.checkClaim(); err != nil {
 		return explain(err)

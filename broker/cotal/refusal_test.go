@@ -42,7 +42,7 @@ func TestRefusalsWriteNothing(t *testing.T) {
 		{errOf(p.Activate(ctx, op, ada, nil)), "already-exists", "is active"},
 		{errOf(p.Activate(ctx, opID("birth"), bob, nil)), "conflict", "another operation"},
 		{errOf(p.Activate(ctx, opID("a.b"), bob, nil)), "bad-request", "operation id"},
-		{errOf(p.Activate(ctx, cotal.Op{ID: "new"}, bob, nil)), "bad-request", "who asks"},
+		{errOf(p.Activate(ctx, cotal.Op{ID: "new"}, bob, nil)), "bad-request", "requester"},
 		{errOf(p.Activate(ctx, op, wire.Principal{Owner: "local", Actor: "*"}, nil)), "bad-request", "principal"},
 		{errOf(p.Activate(ctx, op, bob, cotal.Params{"uid": pt.SomeID})), "bad-request", "the plane assigns"},
 		{errOf(p.Activate(ctx, op, bob, cotal.Params{"allowPublish": []string{"a..b"}})), "bad-request", "allowPublish"},

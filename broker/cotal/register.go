@@ -82,7 +82,7 @@ func (p *Plane) registrationOf(ctx context.Context, op Op) (*operation, error) {
 	case err != nil:
 		return nil, err
 	case o.kind != rows.Registration:
-		return nil, refuse(Conflict, "operation %s is no registration", op.ID)
+		return nil, refuse(Conflict, "operation %s is not a registration", op.ID)
 	case o.By != op.By:
 		return nil, refuse(PermissionDenied, "registration %s belongs to %s", op.ID, o.By)
 	}

@@ -188,4 +188,4 @@ func (p *Plane) evict(ctx context.Context, all []eviction) error {
 	return g.Wait()
 }
 
-const hintEviction = "the evictor and every server must answer; if a client keeps returning, revoke its key with cotalctl revoke"
+const hintEviction = "the evictor and every server must answer; if a client keeps reconnecting, revoke its key with cotalctl revoke"

@@ -118,13 +118,13 @@ func (p *Plane) AcceptSessionOf(ctx context.Context, i Instance, epoch uint64, i
 	if err != nil {
 		return Access{}, explain(err)
 	} else if i != (Instance{s.Endpoint, s.Instance}) || epoch != s.Epoch {
-		return Access{}, refuse(PermissionDenied, "the session is that of another incarnation")
+		return Access{}, refuse(PermissionDenied, "the session belongs to another instance or epoch")
 	}
 	return p.servingHalf(ctx, s)
 }
 
 // ErrOpening is wrapped by the error for a session whose redemption has not finished.
-var ErrOpening = errors.New("the session is issuing")
+var ErrOpening = errors.New("the session is still being opened")
 
 func (p *Plane) servingHalf(ctx context.Context, s rows.Session) (Access, error) {
 	if s.State == rows.Issuing {
@@ -161,7 +161,7 @@ func (p *Plane) party(ctx context.Context, presenter Credential, id string) (s r
 	serves := c.Endpoint == s.Endpoint && c.LifecycleUID == s.Instance
 	entitled := slices.Contains(c.Sources, rows.Root) || slices.Contains(c.Sources, "session."+id)
 	if !entitled || !holds && !serves {
-		return s, c, refuse(PermissionDenied, "credential %s of %s is no party to the session", c.ID, c.Principal)
+		return s, c, refuse(PermissionDenied, "credential %s of %s does not belong to this session", c.ID, c.Principal)
 	}
 	return s, c, nil
 }

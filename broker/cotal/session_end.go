@@ -66,7 +66,7 @@ func (p *Plane) SessionEnd(ctx context.Context, credentialID, id string) (string
 	case err != nil:
 		return "", explain(err)
 	case credentialID != s.CallerCred && credentialID != s.ServeCred:
-		return "", refuse(PermissionDenied, "credential %.80s is no party to the session", credentialID)
+		return "", refuse(PermissionDenied, "credential %.80s does not belong to this session", credentialID)
 	case !s.Ended():
 		return "", nil
 	case s.State == rows.Closed:

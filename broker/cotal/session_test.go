@@ -94,7 +94,7 @@ func TestSessionHalves(t *testing.T) {
 		pt.OK(t, p.CheckParty(p.Ctx, c, sessionID))
 	}
 	for _, c := range []cotal.Credential{w.ann.root, other.Credential, w.admit(t, p, "biller", biller.Actor).root} {
-		wantRefusal(t, p.CheckParty(p.Ctx, c, sessionID), cotal.PermissionDenied, "no party")
+		wantRefusal(t, p.CheckParty(p.Ctx, c, sessionID), cotal.PermissionDenied, "does not belong to this session")
 	}
 	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.ben.root, sessionID)), cotal.PermissionDenied, "only the serving instance")
 

@@ -45,7 +45,7 @@ func (p *Plane) storeSigner(ctx context.Context, spec rows.Signer) error {
 	record := "signer." + spec.KeyID
 	_, err := updateRecord(ctx, p, spaceOperator(), record+".spec", func(stored *rows.Signer, revision uint64) (bool, error) {
 		if revision != 0 && !spec.Replaces(*stored) {
-			return false, refuse(AlreadyExists, "key %s is registered with other terms", spec.KeyID).
+			return false, refuse(AlreadyExists, "key %s is already registered with different fields", spec.KeyID).
 				hint("use a new keyId; only validTo can change, to an earlier time")
 		}
 		changed := stored.ValidTo != spec.ValidTo

@@ -35,7 +35,7 @@ var (
 	ErrIncomplete = errors.New("the scan is incomplete")            // a server was silent or its answer was unusable; retry
 	ErrTopology   = errors.New("unsupported topology")              // a gateway, a leaf node, or a server without JetStream
 	ErrUntagged   = errors.New("a connection cannot be identified") // see Conn.TagsUnknown
-	ErrReturns    = errors.New("the client connects again")         // its credential is still valid
+	ErrReturns    = errors.New("the client keeps reconnecting")         // its credential is still valid
 )
 
 // Config describes an [Evictor]. Both connections are users of the system account, and may be the same.

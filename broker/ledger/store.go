@@ -50,7 +50,7 @@ func Intercept(f func(ctx context.Context, r Row, write func() error) error) Ope
 // Open returns the store for a bucket, after checking it with [Store.Prove].
 func Open(ctx context.Context, nc *nats.Conn, name string, t Table, options ...OpenOption) (*Store, error) {
 	if !validToken(name) {
-		return nil, fmt.Errorf("%w: %q is no name of a bucket", ErrShape, name)
+		return nil, fmt.Errorf("%w: %q is not a valid bucket name", ErrShape, name)
 	}
 	for _, f := range t {
 		if err := checkKey(f.Pattern, true); err != nil {
@@ -117,7 +117,7 @@ func (b *bucket) request(ctx context.Context, nc *nats.Conn, m *nats.Msg) (a ans
 		case code == codeNotAvailable, code == codeOffline, code == codeNotReady, code == codeInFlight:
 		case errors.Is(err, nats.ErrNoResponders):
 		case errors.Is(err, context.DeadlineExceeded):
-			silent, err = true, fmt.Errorf("no answer on %s: the leader is away, or the credential lacks that grant", m.Subject)
+			silent, err = true, fmt.Errorf("no answer on %s: the stream has no reachable leader, or the credential may not publish there", m.Subject)
 		default:
 			return a, silent || err != nil && code == 0, err
 		}

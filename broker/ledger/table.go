@@ -38,11 +38,11 @@ func (t Table) family(key string) *Family {
 func (f *Family) state(value []byte) (state string, err error) {
 	var fields map[string]json.RawMessage
 	if json.Unmarshal(value, &fields) != nil || fields == nil {
-		return "", errors.New("the value is no JSON object")
+		return "", errors.New("the value is not a JSON object")
 	}
 	name := cmp.Or(f.Field, "state")
 	if raw, ok := fields[name]; ok && json.Unmarshal(raw, &state) != nil {
-		return "", fmt.Errorf("the field %s is no string", name)
+		return "", fmt.Errorf("the field %s is not a string", name)
 	}
 	return state, nil
 }

@@ -100,7 +100,7 @@ func (s *Store) check(ctx context.Context, r Row, o writeOptions) error {
 	case o.ttl != nil && *o.ttl <= 0:
 		return s.fail(r.Key, ErrMove, errors.New("a TTL must be positive"))
 	case o.fence != nil && (o.fence.Revision == 0 || checkKey(o.fence.Key, false) != nil):
-		return s.fail(r.Key, ErrMove, errors.New("the fence is no stored row"))
+		return s.fail(r.Key, ErrMove, errors.New("the fence is not a stored row"))
 	}
 	var old []byte
 	var err error
@@ -146,7 +146,7 @@ func (s *Store) write(ctx context.Context, r Row, o writeOptions) (Row, error) {
 	lost := codeOf(err) == codeWrongRevision
 	switch {
 	case err == nil && (a.Stream != "KV_"+s.name || a.Sequence == 0):
-		return Row{}, s.fail(r.Key, ErrUnknown, errors.New("the answer is no acknowledgement of this bucket"))
+		return Row{}, s.fail(r.Key, ErrUnknown, errors.New("the answer is not an acknowledgement from this bucket"))
 	case err == nil:
 		return Row{Key: r.Key, Value: r.Value, Revision: a.Sequence, seen: &snapshot{m.Subject, a.Sequence, string(r.Value), id}}, nil
 	case lost && silent:

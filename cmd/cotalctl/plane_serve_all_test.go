@@ -101,7 +101,7 @@ func TestHostServesAllSpaces(t *testing.T) {
 
 	s.setAway("acme", "a test")
 	first.shows(`"reason":"it is away: a test","failures":0},{"space":"old","served":true`)
-	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange), 1, "no space that is served here")
+	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange), 1, "none of the spaces that are currently served here")
 	s.setAway("acme", "")
 	first.shows(`"space":"acme","served":true`)
 
@@ -124,7 +124,7 @@ func (s *planeShell) checkSharedExchange() {
 	s.run("cotalctl principal token ann.secret -o ann.token --plane " + s.exchange)
 	s.run("cotalctl principal token bob.secret -o bob.token --plane " + s.exchange + "/spaces/acme")
 	s.run("cotalctl principal token bob.secret -o bob.token --plane " + s.exchange)
-	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange+"/spaces/old"), 3, "not one of this plane")
+	s.ends(s.start("cotalctl principal token bob.secret -o x.token --plane "+s.exchange+"/spaces/old"), 3, "not issued by this plane")
 	user := cotaltest.Must(creds.Parse([]byte(s.read("bob.creds") + "\n")))(s.T).Users[0]
 	for path, refused := range map[string]bool{"": false, "/spaces/acme": false, "/spaces/old": true} {
 		_, byBearer := api.OpenSession.Call(s.Context(), cotaltest.Must(api.Holder(s.exchange+path, s.read("bob.token"), nil))(s.T), []byte("{}"))

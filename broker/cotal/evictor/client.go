@@ -19,7 +19,7 @@ import (
 // ErrUnavailable means that no evictor runs, or that none answered in time.
 var ErrUnavailable = errors.New("no evictor answers on the endpoint delivery")
 
-var errForeign = errors.New("the evictor's answer is about another query")
+var errForeign = errors.New("the evictor's answer does not match the query")
 
 // Timeouts of the calls. The context can shorten them.
 const (

@@ -107,7 +107,7 @@ func (m *Mediator) join(ctx context.Context, want Row) (Row, error) {
 		r.CommitDigest == want.CommitDigest && (r.Decision == ep.ByFact || *r.CommitBaseRevision == *want.CommitBaseRevision) &&
 		(r.PolicyRevision == 0) == (want.PolicyRevision == 0)
 	if !same || r.State == ep.Rejected || r.State == ep.Terminal && r.Decision == ep.ByFact {
-		return r, ep.Refuse(ep.Conflict, "the id %s has an obligation for other work, or one that has ended", r.Work.ID)
+		return r, ep.Refuse(ep.Conflict, "the id %s was already used for other work, or its work has ended", r.Work.ID)
 	}
 	return r, nil
 }
@@ -165,7 +165,7 @@ func (m *Mediator) bind(r Row, e store.Entry) (*ep.Decision, error) {
 	case d.Decision != ep.Accepted || d.Fingerprint != r.Fingerprint:
 		return nil, nil
 	case d.SourceSeq != r.SourceSeq || d.Route != r.Route || targetOf(d) != r.Target:
-		return nil, damaged(e.Key, "it does not fit its obligation")
+		return nil, damaged(e.Key, "it does not match its obligation")
 	}
 	return d, nil
 }
@@ -188,7 +188,7 @@ func (m *Mediator) Acceptance(ctx context.Context, r Row) (*ep.Decision, error) 
 		d, err = m.bind(r, e)
 	}
 	if d == nil && err == nil {
-		err = damaged(r.Key(), "it is accepted, and no decision says so")
+		err = damaged(r.Key(), "its state is accepted, but there is no matching decision")
 	}
 	return d, err
 }

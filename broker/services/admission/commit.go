@@ -44,11 +44,11 @@ func (m *Mediator) Commit(ctx context.Context, c Claim, in Intent, apply Apply) 
 	if err := m.Advance(ctx, &r, ep.Accepted); err != nil {
 		return err
 	} else if r.State == ep.Rejected {
-		return ep.Refuse(ep.FailedPrecondition, "a drain has settled the commit of %s", in.Key)
+		return ep.Refuse(ep.FailedPrecondition, "a retirement or a policy change has rejected the commit of %s", in.Key)
 	}
 	landed, err := m.Finish(ctx, &r, apply)
 	if err == nil && !landed {
-		return ep.Errorf(ep.Conflict, ep.Unknown, "%s has moved on from revision %d", in.Key, in.BaseRevision)
+		return ep.Errorf(ep.Conflict, ep.Unknown, "%s has changed since revision %d", in.Key, in.BaseRevision)
 	}
 	return err
 }
@@ -116,7 +116,7 @@ func (m *Mediator) resolve(ctx context.Context, r Row) ([]byte, error) {
 		}
 	}
 	if !digests(value, r.CommitDigest) {
-		return nil, damaged(r.Key(), "its value does not have its digest")
+		return nil, damaged(r.Key(), "its value does not match its digest")
 	}
 	return value, nil
 }

@@ -57,7 +57,7 @@ func EndOf(ctx context.Context, facts store.Store, space ep.Space, endpoint stri
 			f.Outcome == "cancelled" && f.Cancelled != nil && f.Cancelled.Target == targetOf(d))
 	}
 	if !fits {
-		return NotEnded, damaged(e.Key, "it is not the end of its acceptance")
+		return NotEnded, damaged(e.Key, "it does not match the acceptance that it should complete")
 	}
 	return end, nil
 }
@@ -83,7 +83,7 @@ func SettleItem(ctx context.Context, nc *nats.Conn, w ep.Work, pool string, by *
 	}
 	d, err := ep.ParseDecision(w.Space, w.Endpoint, e.Key, e.Data)
 	if err != nil || d.Decision != ep.Accepted || d.Pool() != pool || pool == "" {
-		return ep.Refuse(ep.FailedPrecondition, "%s is no acceptance into the pool %s", e.Key, pool)
+		return ep.Refuse(ep.FailedPrecondition, "%s was not accepted into the pool %s", e.Key, pool)
 	}
 	s := &ep.Settlement{V: 1, ID: d.ID, Fingerprint: d.Fingerprint, Caller: d.Caller, SourceSeq: d.SourceSeq, TS: now.UnixMilli()}
 	switch {

@@ -60,7 +60,7 @@ func (s *submission) parse() *ep.Error {
 	}
 	fingerprint, err := ep.Fingerprint(s.address, s.msg.Data)
 	if err != nil {
-		return ep.Refuse(ep.BadRequest, "it has no canonical form")
+		return ep.Refuse(ep.BadRequest, "the body has no canonical form")
 	}
 	s.id, s.fingerprint = head.ID, fingerprint
 	return nil
@@ -78,9 +78,9 @@ func (s *submission) measure() *ep.Error {
 	case bounded && !size.Within(s.command.Ceiling):
 		return ep.Refuse(ep.ResourceExhausted, "size, got %v, want at most %v", size, s.command.Ceiling)
 	case err != nil:
-		return ep.Refuse(ep.BadRequest, "it is no I-JSON: bad syntax or UTF-8, a repeated name, or a number out of range")
+		return ep.Refuse(ep.BadRequest, "the body is not I-JSON: bad syntax or UTF-8, a repeated name, or a number out of range")
 	case rounds(data):
-		return ep.Refuse(ep.BadRequest, "it is no I-JSON: an integer beyond 2^53 would be rounded; send it as a string")
+		return ep.Refuse(ep.BadRequest, "the body is not I-JSON: an integer beyond 2^53 would be rounded; send it as a string")
 	}
 	return nil
 }
@@ -137,7 +137,7 @@ func (s *submission) check() (*ep.Request, *ep.Error) {
 	}
 	if mode := s.address.Mode; mode == ep.Child || mode == ep.Ledger {
 		// A grant for these modes only allows asking (§13.2), and no record shows who spawned whom or who may escalate.
-		return nil, ep.Refuse(ep.PermissionDenied, "nothing records the relation that the mode %s needs", mode)
+		return nil, ep.Refuse(ep.PermissionDenied, "the mode %s cannot be verified: no record shows the relation between caller and target", mode)
 	}
 	return r, nil
 }

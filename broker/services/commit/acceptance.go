@@ -64,7 +64,7 @@ func (e *endpoint) outcome(r *request) (json.RawMessage, error) {
 		}
 	}
 	if size, room := len(data)+len(failure), int(e.facts.Conn.MaxPayload())-ep.FactRoom; size > room {
-		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes, and a fact holds %d", size, room)
+		return nil, ep.Refuse(ep.ResourceExhausted, "the outcome has %d bytes, want at most %d", size, room)
 	}
 	if c := e.contract.Commands[r.d.Request.Op.Command]; r.Error == nil && c != nil && c.OutputDigest == r.d.ContractDigests.Output {
 		if err := c.Output.Validate(data); err != nil {

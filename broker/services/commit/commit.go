@@ -118,7 +118,7 @@ func (s *service) run(ctx context.Context, r *request) (none ep.Settled, err err
 		if r.d, err = e.acceptance(ctx, r.Caller, r.ID); err != nil {
 			return none, err
 		} else if step.about != anyWork && (r.d.Pool() != "") != (step.about == poolWork) || r.Pool != "" && r.Pool != r.d.Pool() {
-			return none, ep.Refuse(ep.FailedPrecondition, "the route is %s, which does not fit this %s", r.d.Route, r.Step)
+			return none, ep.Refuse(ep.FailedPrecondition, "work with the route %s does not take the step %s", r.d.Route, r.Step)
 		}
 	}
 	answer, err := step.run(e, ctx, r)

@@ -14,7 +14,7 @@ func (e *endpoint) editLease(ctx context.Context, d *ep.Decision, change func(l 
 	l, err := edit(ctx, e.records, key, func(l *ep.Lease) error {
 		switch now := e.now(); {
 		case l.V != 0 && l.SourceSeq != d.SourceSeq:
-			return damaged(key, "it is of another acceptance")
+			return damaged(key, "it belongs to another acceptance")
 		case l.Settled != nil:
 			return nil
 		case now >= d.WorkExpiry:

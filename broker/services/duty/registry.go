@@ -52,7 +52,7 @@ func Read(ctx context.Context, records store.Store, key string, value any) (uint
 // Mapping reads the head of a principal. It is the zero value if there is none.
 func Mapping(ctx context.Context, records store.Store, principal string) (m ep.Mapping, err error) {
 	if _, err := wire.ParsePrincipal(principal); err != nil {
-		return m, ep.Refuse(ep.BadRequest, "%.140q is no principal", principal)
+		return m, ep.Refuse(ep.BadRequest, "%.140q is not a principal", principal)
 	}
 	revision, err := Read(ctx, records, ep.MappingKey(principal), &m)
 	if m.Revision = revision; err == nil && revision != 0 && m.Owner+"."+m.Actor != principal {
@@ -65,7 +65,7 @@ func Mapping(ctx context.Context, records store.Store, principal string) (m ep.M
 // An instance that is not registered, or whose principal is not active, is refused.
 func Instance(ctx context.Context, records store.Store, endpoint, instance string) (spec ep.ServiceSpec, m ep.Mapping, err error) {
 	if !wire.ValidEndpoint(endpoint) || !ep.ValidUID(instance) {
-		return spec, m, ep.Refuse(ep.BadRequest, "%.80q of %.80q is no instance", instance, endpoint)
+		return spec, m, ep.Refuse(ep.BadRequest, "%.80q of %.80q is not a valid instance", instance, endpoint)
 	}
 	if revision, err := Read(ctx, records, ep.ServiceKey(endpoint, instance, "spec"), &spec); err != nil {
 		return spec, m, err
@@ -81,7 +81,7 @@ func Instance(ctx context.Context, records store.Store, endpoint, instance strin
 // Artifact returns the stored bytes of a digest, or nil. They are not verified.
 func (r *Registry) Artifact(ctx context.Context, digest string) ([]byte, error) {
 	if !ep.ValidDigest(digest) {
-		return nil, ep.Refuse(ep.BadRequest, "%.80q is no digest", digest)
+		return nil, ep.Refuse(ep.BadRequest, "%.80q is not a digest", digest)
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -105,7 +105,7 @@ type Endpoint struct {
 // Lookup reads an endpoint. The error is [ep.NotFound] until its first registration has finished.
 func (r *Registry) Lookup(ctx context.Context, name string) (*Endpoint, error) {
 	if !wire.ValidEndpoint(name) {
-		return nil, ep.Refuse(ep.BadRequest, "%.80q is no endpoint", name)
+		return nil, ep.Refuse(ep.BadRequest, "%.80q is not a valid endpoint name", name)
 	}
 	e := new(Endpoint)
 	if _, err := Read(ctx, r.Records, ep.GovernKey(name), &e.Govern); err != nil {

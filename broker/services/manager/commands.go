@@ -90,7 +90,7 @@ func (m *manager) spawn(ctx context.Context, r *rail.Request) (any, error) {
 	p, listed := m.agentProgram(args.Program)
 	who := wire.Principal{Owner: r.Address.Caller.Principal().Owner, Actor: cmp.Or(args.Actor, args.Program)}
 	if !listed {
-		return nil, ep.Refuse(ep.NotFound, "the manager has no agent's program %q; it has %v. "+
+		return nil, ep.Refuse(ep.NotFound, "the manager has no agent program %q; it has %v. "+
 			"The operator lists programs in the file of --programs, for cotalctl up or services serve", args.Program, m.agentPrograms())
 	} else if err := who.Validate(); err != nil {
 		return nil, ep.Refuse(ep.BadRequest, "%v", err)

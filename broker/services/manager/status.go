@@ -31,11 +31,11 @@ func parseStatus(e store.Entry) (s ep.ServiceStatus, err error) {
 		return s, nil
 	}
 	if err = ep.UnmarshalClosed(e.Data, &s); err == nil && s.RetiredAt != 0 && s.State != ep.Escalated {
-		err = errors.New("it is marked as retired, and is not escalated")
+		err = errors.New("it is marked as retired but is not escalated")
 	}
 	for i := 1; i < len(s.Restarts) && err == nil; i++ {
 		if s.Restarts[i].Epoch <= s.Restarts[i-1].Epoch {
-			err = errors.New("the epochs of its restarts do not rise")
+			err = errors.New("the epochs of its restarts are not ascending")
 		}
 	}
 	if err != nil {

@@ -88,7 +88,7 @@ func (all *logins) enter(key loginKey) (l *login, fresh bool, err error) {
 	}
 	if fresh = l == nil; fresh {
 		if len(all.open) >= all.limit && !all.makeRoom() {
-			return nil, false, ep.Refuse(ep.ResourceExhausted, "the services read for %d callers at once", all.limit)
+			return nil, false, ep.Refuse(ep.ResourceExhausted, "the services already read for %d callers, which is their limit; try again later", all.limit)
 		} else if err := all.group.Context().Err(); err != nil {
 			return nil, false, err
 		}

@@ -30,7 +30,7 @@ type source struct {
 func (s *service) named(ctx context.Context, c *call, from *source, may func(context.Context, *call) (bool, error)) error {
 	const maxName = 1024
 	if len(c.Name) > maxName || !namePattern.MatchString(c.Name) {
-		return ep.Refuse(ep.BadRequest, "%.200q is no name of a fact or record", c.Name)
+		return ep.Refuse(ep.BadRequest, "%.200q is not a valid name of a fact or record", c.Name)
 	}
 	if allowed, err := may(ctx, c); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (s *service) artifact(ctx context.Context, c *call) error {
 	if data == nil {
 		return err
 	} else if !isJSON(data) {
-		return ep.Refuse(ep.ContractInvalid, "artifact %s is no JSON", c.Name)
+		return ep.Refuse(ep.ContractInvalid, "artifact %s is not valid JSON", c.Name)
 	}
 	c.page.add(ep.Stored{Subject: s.Space.Artifact(c.Name), Data: data})
 	return nil

@@ -54,7 +54,7 @@ func nextGoal(r request, stored []byte) (any, error) {
 	case !waits && asked.State != ep.GoalRunning && asked.State != ep.GoalCancelling:
 		return nil, ep.Refuse(ep.BadRequest, "state, got %.32q, want running, waiting or cancelling", asked.State)
 	case waits != (asked.Checkpoint != nil) || waits && !ep.ValidID(asked.Checkpoint.ID):
-		return nil, ep.Refuse(ep.BadRequest, "a waiting goal names its checkpoint, and no other does")
+		return nil, ep.Refuse(ep.BadRequest, "a goal must name a checkpoint if and only if it is waiting")
 	case old.State.Terminal() || old.State == ep.GoalCancelling && asked.State != ep.GoalCancelling:
 		return nil, ep.Refuse(ep.FailedPrecondition, "the goal is %s", old.State)
 	}

@@ -38,7 +38,7 @@ func (r *Registrar) verify(ctx context.Context, digest string, want []byte) erro
 	stored, err := r.fetch(ctx)(digest)
 	if err == nil && !bytes.Equal(stored, want) {
 		return refuse(ep.ContractInvalid, "an artifact is never replaced: change the document, such as by a description",
-			"the subject of artifact %s holds other bytes", digest)
+			"artifact %s is already stored with different content", digest)
 	}
 	return err
 }

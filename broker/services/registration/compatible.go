@@ -40,7 +40,7 @@ func Compatible(old, next *ep.Contract) error {
 		}
 		for _, event := range was.Events {
 			if now := next.Events[ep.Token(was.URN)+"."+event.Name]; now == nil {
-				return fmt.Errorf("event %s: it is gone", event.Name)
+				return fmt.Errorf("event %s: it was removed", event.Name)
 			} else if err := compatibleSchema(event.Payload, now.Payload, "payload"); err != nil {
 				return fmt.Errorf("event %s: %w", event.Name, err)
 			}
@@ -52,11 +52,11 @@ func Compatible(old, next *ep.Contract) error {
 func compatibleCommand(old, next *ep.Command) error {
 	switch {
 	case next == nil:
-		return errors.New("it is gone")
+		return errors.New("it was removed")
 	case old.Class != next.Class || old.Action != next.Action || old.Pool != next.Pool || old.Effect != next.Effect:
 		return errors.New("its class, action, pool or effect differs")
 	case old.Targeted != next.Targeted || slices.ContainsFunc(old.Modes, func(m ep.Mode) bool { return !next.Admits(m) }):
-		return errors.New("it has lost a mode")
+		return errors.New("it no longer supports one of its modes")
 	case !old.Ceiling.Within(next.Ceiling):
 		return errors.New("its admissionCeiling is lower")
 	}

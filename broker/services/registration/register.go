@@ -128,7 +128,7 @@ func (p *proposal) setPolicy(policy ep.Policy) {
 
 func (r *Registrar) keepContract(ctx context.Context, p *proposal) (err error) {
 	if len(p.head.ClusterDigests) == 0 {
-		return refuse(ep.NotFound, "name its commands", "%s is not registered", p.Spec.Endpoint)
+		return refuse(ep.NotFound, "give a definition with its commands to register it", "%s is not registered", p.Spec.Endpoint)
 	}
 	p.Spec.ClusterDigests, p.Spec.Private = p.head.ClusterDigests, p.head.Private
 	if p.head.EnforcedPolicyKey != "" {

@@ -91,7 +91,7 @@ func (c credential) mayRequest(subjects ...string) error {
 	may, _ := subject.Read(subject.Texts{Allow: c.claims.Pub.Allow, Deny: c.claims.Pub.Deny}, subject.Texts{})
 	for _, s := range subjects {
 		if !may.CanPublish(s).Allowed {
-			return c.fail("it may not request %s, so it is of an older version or not the %s of this space", s, c.profile)
+			return c.fail("it may not request %s, so it is from an older version or is not the %s of this space", s, c.profile)
 		}
 	}
 	return nil

@@ -85,7 +85,7 @@ func (s *Space) run(part func(context.Context) error, ready func() bool) error {
 	s.stops = append(s.stops, func() error { stop(); <-ended; return nil })
 	for began := time.Now(); !ready() && store.Sleep(s.life, readyPoll) == nil; {
 		if time.Since(began) > readyWait {
-			return exit.Failed(errors.New("the space does not get ready"), "the log above has the cause")
+			return exit.Failed(errors.New("the space did not become ready in time"), "the log above has the cause")
 		}
 	}
 	return context.Cause(s.life)

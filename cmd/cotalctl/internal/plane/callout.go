@@ -81,7 +81,7 @@ func (r *readerFile) current() ([]byte, error) {
 	}
 	if err != nil {
 		r.due = s.config.Env.Now().Add(time.Minute)
-		s.log.Error("further callouts get no renewed credential", "error", err)
+		s.log.Error("cannot write the renewed credential for additional callouts", "error", err)
 	}
 	return r.text, nil
 }

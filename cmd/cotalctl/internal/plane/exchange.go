@@ -68,7 +68,7 @@ func (s *Server) exchange(ctx context.Context, in api.Login) (none api.Bearer, e
 func (s *Server) identifyAgent(ctx context.Context, in api.Login) (incarnation, time.Duration, error) {
 	who, ok := s.keys.open(callOf(ctx).token)
 	if !ok {
-		return incarnation{}, 0, api.Errorf(api.Unauthenticated, "", "the secret is not one of this plane")
+		return incarnation{}, 0, api.Errorf(api.Unauthenticated, "", "the secret was not issued by this plane")
 	}
 	if in.View != "" || in.Actor != "" && in.Actor != who.Actor {
 		return incarnation{}, 0, api.Errorf(api.PermissionDenied, "", "a secret logs in only as its own agent, and with no view")

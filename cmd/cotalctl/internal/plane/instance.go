@@ -75,7 +75,7 @@ func (s *Server) takeoverInstance(ctx context.Context, in api.InstanceOperation)
 func (s *Server) takeoverWith(ctx context.Context, in api.Operation, h wire.Holder, status cotal.Status,
 	instances []cotal.Instance) (none api.Outcome, err error) {
 	if in.ID != "" {
-		return none, api.Errorf(api.BadRequest, "use --epoch", "%s serves an endpoint, and such a takeover has no name", h.Dot())
+		return none, api.Errorf(api.BadRequest, "use --epoch", "%s serves an endpoint, so its takeover cannot have an operation id", h.Dot())
 	}
 	lowest, unfinished := status.Epoch, pending(status) == takeover
 	for _, i := range instances {

@@ -62,7 +62,7 @@ func (s *Server) find(ctx context.Context, o api.Operation) (h wire.Holder, stat
 	case len(found) == 0:
 		return h, status, unknownName(o.Name)
 	case len(found) > 1:
-		return h, status, api.Errorf(api.BadRequest, "name one of them in full", "%s fits several principals: %v", o.Name, found)
+		return h, status, api.Errorf(api.BadRequest, "name one of them in full", "%s matches several principals: %v", o.Name, found)
 	}
 	note(ctx, "principal", found[0].Dot())
 	if status, err = s.plane.Show(ctx, found[0]); err == nil && o.UID != "" && o.UID != status.LifecycleUID {
@@ -83,7 +83,7 @@ func (s *Server) alias(ctx context.Context, w api.Who) (wire.Principal, error) {
 	who.Owner = wire.DeriveOwner("", who.Actor)
 	if len(known) > 0 && !slices.Contains(known, who) {
 		return who, api.Errorf(api.Conflict, "name that one in full or with --subject; for a new principal, write "+who.Dot(),
-			"the name %s is that of %s", w.Name, known[0])
+			"the name %s is already used by %s", w.Name, known[0])
 	}
 	return who, err
 }

@@ -78,7 +78,7 @@ func (s *Server) answerRail(nc *nats.Conn, instance string, msg *nats.Msg) error
 	tail, onRail := strings.CutPrefix(msg.Subject, s.rail()+retireCommand+".handle.")
 	t := strings.Split(tail, ".")
 	if !onRail || len(t) != 7 || strings.ContainsAny(tail, "*>") {
-		return errors.New("the subject is not that of a retirement")
+		return errors.New("the subject is not a retirement request")
 	}
 	if rail.Replayed(msg) {
 		return errors.New("a stream sent the message, not the caller")

@@ -67,11 +67,11 @@ func (s *Server) hasServicesSecret(ctx context.Context) error {
 	token := callOf(ctx).token
 	uid, _, _ := strings.Cut(strings.TrimPrefix(token, api.ServicesSecretPrefix), ":")
 	if !hmac.Equal([]byte(token), []byte(s.keys.servicesSecret(uid))) {
-		return api.Errorf(api.Unauthenticated, "write one with cotalctl services secret", "the secret is not that of this plane's services")
+		return api.Errorf(api.Unauthenticated, "write one with cotalctl services secret", "the secret was not issued for this plane's services")
 	}
 	current, err := s.plane.Resolve(ctx, registration.Services)
 	if err == nil && current.LifecycleUID != uid || err != nil && cotal.CodeOf(err) != cotal.Unavailable {
-		return api.Errorf(api.Unauthenticated, "write a new one with cotalctl services secret", "the secret has ended with its lifecycle")
+		return api.Errorf(api.Unauthenticated, "write a new one with cotalctl services secret", "the secret belongs to a retired lifecycle of the services")
 	}
 	return err
 }
@@ -125,7 +125,7 @@ func (s *Server) registerServices(ctx context.Context, status cotal.Status) erro
 
 func (s *Server) takeoverServices(ctx context.Context, seen ep.Incarnation) (done api.Done, err error) {
 	if seen.Instance == "" || seen.Epoch == 0 {
-		return done, api.Errorf(api.BadRequest, "", "a takeover of the services names the lifecycle and the epoch that it ends")
+		return done, api.Errorf(api.BadRequest, "", "a takeover of the services must name the lifecycle and the epoch to end")
 	}
 	_, err = s.takeover(ctx, api.Operation{Who: api.Who{Name: registration.Services.Dot()}, UID: seen.Instance, Epoch: seen.Epoch})
 	return done, err
@@ -154,7 +154,7 @@ func (s *Server) loginService(ctx context.Context, in api.ServiceLogin) (none ap
 	note(ctx, "profile", ep.Cut(in.Login.Profile, 64))
 	profile := s.space.Contract.Profiles[in.Login.Profile]
 	if profile == nil || !slices.Contains(dutyProfiles(s.space.Contract), profile) {
-		return none, api.Errorf(api.PermissionDenied, "", "%.64q is no profile of the services", in.Login.Profile)
+		return none, api.Errorf(api.PermissionDenied, "", "%.64q is not a profile of the services", in.Login.Profile)
 	}
 	root, err := s.servicesRoot(ctx, in.By)
 	if err != nil {
@@ -185,7 +185,7 @@ func (s *Server) manage(ctx context.Context, in api.Management) (none api.Outcom
 	o := api.Operation{Who: api.Who{Name: in.Name}, UID: in.UID, Epoch: in.Epoch, Creds: true}
 	switch {
 	case o.Name == registration.Services.Dot() || o.Name == registration.Services.Actor:
-		return none, api.Errorf(api.PermissionDenied, "", "the services do not manage themselves")
+		return none, api.Errorf(api.PermissionDenied, "", "the services cannot take over or retire their own principal")
 	case in.Do == api.DoTakeover && in.Epoch != 0:
 		return s.takeover(ctx, o)
 	case in.Do == api.DoRetire:

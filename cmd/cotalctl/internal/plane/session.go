@@ -48,7 +48,7 @@ func (s *Server) awaitOpened(ctx context.Context, accept func() (cotal.Access, e
 		case cotal.CodeOf(err) != cotal.NotFound && !errors.Is(err, cotal.ErrOpening):
 			return api.Bearer{}, err
 		case time.Now().After(limit):
-			return api.Bearer{}, api.Errorf(api.NotFound, "ask again", "the holder has not opened the session")
+			return api.Bearer{}, api.Errorf(api.NotFound, "try again", "the holder has not opened the session")
 		}
 	}
 }

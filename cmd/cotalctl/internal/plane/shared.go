@@ -89,7 +89,7 @@ func (e *Shared) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.serveHolder(w, r)
 		return
 	}
-	failure := api.Error{Code: api.Unavailable, Message: "the request is for no space that is served here now",
+	failure := api.Error{Code: api.Unavailable, Message: "the request matches none of the spaces that are currently served here",
 		Hint: "try again, or name the space: " + spacePath("NAME") + " follows host and port in the plane's URL"}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(failure.Status())

@@ -119,7 +119,7 @@ func TestDamagedStoreIsNamed(t *testing.T) {
 		OK(t, store.Request(t.Context(), writer, &nats.Msg{Subject: "$JS.API." + put, Data: Must(json.Marshal(change(info.Config)))(t)}, nil))
 	}
 	for want, damage := range map[string]func(*testing.T, *Space){
-		"stream EPF_main: it is below its floors: restore max_age": func(t *testing.T, s *Space) {
+		"stream EPF_main: it does not meet the contract's requirements: restore max_age": func(t *testing.T, s *Space) {
 			edit(t, s.Dial("inspector", "authority", nil), s.Dial("replica-scaler", "authority", nil), "STREAM.INFO.EPF_main", "STREAM.UPDATE.EPF_main",
 				func(config map[string]any) any { config["max_age"] = 3600e9; return config })
 		},

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-var errBelowFloor = errors.New("it is below its floors")
+var errBelowFloor = errors.New("it does not meet the contract's requirements")
 
 const (
 	proofWait = time.Minute

@@ -24,7 +24,7 @@ func SocketPath(dir, space string) string { return filepath.Join(dir, "spaces", 
 // Listen opens the operator's socket. It replaces one that a killed plane has left.
 func Listen(ctx context.Context, path string) (net.Listener, error) {
 	if info, err := os.Lstat(path); err == nil && info.Mode().Type() != fs.ModeSocket {
-		return nil, exit.Failed(fmt.Errorf("%s is not a socket", show.Path(path)), "move it away")
+		return nil, exit.Failed(fmt.Errorf("%s is not a socket", show.Path(path)), "remove or rename that file")
 	}
 	if conn, err := dialSocket(ctx, path); err == nil {
 		conn.Close()
