@@ -10,6 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 type operation struct {
@@ -25,7 +26,7 @@ var operations = append([]operation{
 	{"successor", "intent uid gate lifecycle grants acl CREATE CREATE gate intent", func(w *world) pt.Scenario {
 		return pt.Scenario{Do: activateAda, Durable: true, Setup: func(t testing.TB, p *pt.Process) {
 			w.activate(t, p)
-			pt.OK(t, p.Retire(p.Ctx, opID("end"), w.ada))
+			natstest.OK(t, p.Retire(p.Ctx, opID("end"), w.ada))
 		}}
 	}},
 	{"lost activation", "gate gate intent", func(w *world) pt.Scenario {
@@ -43,7 +44,7 @@ var operations = append([]operation{
 		return pt.Scenario{Setup: w.activate, Do: func(p *pt.Process) (err error) {
 			w.root, err = p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())
 			return err
-		}, Check: func(t testing.TB, p *pt.Process) { pt.Must(p.Verify(p.Ctx, w.root))(t) }}
+		}, Check: func(t testing.TB, p *pt.Process) { natstest.Must(p.Verify(p.Ctx, w.root))(t) }}
 	}},
 	{"static root", "cred gate", func(w *world) pt.Scenario {
 		return pt.Scenario{Setup: func(t testing.TB, p *pt.Process) {

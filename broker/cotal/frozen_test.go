@@ -108,7 +108,9 @@ func TestLongStalledLeader(t *testing.T) {
 	}
 	t.Parallel()
 	w := &world{Rig: pt.NewFleet(t, fleetPatience)}
-	leader := func() string { return pt.Must(w.Admin("auth").StreamInfo("KV_cotal_auth_main"))(t).Cluster.Leader }
+	leader := func() string {
+		return natstest.Must(w.Admin("auth").StreamInfo("KV_cotal_auth_main"))(t).Cluster.Leader
+	}
 	for leader() == "n3" { // the plane's own server
 		w.Reset(t)
 	}
@@ -117,7 +119,7 @@ func TestLongStalledLeader(t *testing.T) {
 	stalled := w.Fleet.Server(t, leader())
 	stalled.Freeze()
 	wantRefusal(t, w.takeover(p), cotal.Unavailable, "evict local.Ada")
-	wantSame(t, 1, pt.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+	wantSame(t, 1, natstest.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
 	stalled.Thaw()
 	for i := range 200 {
 		if _, err := p.MintDerived(p.Ctx, w.ada, fmt.Sprint("c", i), w.inAnHour(), "handle.k.h"); err == nil {
@@ -126,6 +128,6 @@ func TestLongStalledLeader(t *testing.T) {
 	}
 	eventuallyDone(t, func() error { return p.Resume(p.Ctx) })
 	w.wantDropped(t, p)
-	pt.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
+	natstest.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
 	w.State(t).Check(t)
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const sessionEnd = "session cred epcred evict evict session"
@@ -41,7 +42,7 @@ var handleOperations = []operation{
 	handleOperation("session target retired", sessionEnd, func(w *handleWorld) pt.Scenario {
 		return pt.Scenario{Do: sweepSessions, Check: w.ended(rows.Retired), Setup: func(t testing.TB, p *pt.Process) {
 			w.withSession(t, p)
-			pt.OK(t, p.Retire(p.Ctx, opID("end"), w.ann.Holder))
+			natstest.OK(t, p.Retire(p.Ctx, opID("end"), w.ann.Holder))
 		}}
 	}),
 	sessionBarrier("holder takeover", rows.Superseded, "intent gate session cred cred epcred evict evict session lifecycle gate intent",
@@ -88,7 +89,7 @@ func (w *handleWorld) opening() pt.Scenario {
 		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, caller)) == nil)
 		wantSame(t, s.State == rows.Active, errOf(p.Verify(p.Ctx, server)) == nil)
 		w.Advance(time.Hour)
-		pt.OK(t, sweepSessions(p))
+		natstest.OK(t, sweepSessions(p))
 		w.ended(rows.Expired, rows.Closed)(t, p)
 	}}
 }

@@ -11,34 +11,35 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestRedeemedHoldsExactlyTheGrants(t *testing.T) {
 	w, p := newHandleWorld(t)
-	a := pt.Must(redeem(p, "r", w.ben, w.parent, w.child))(t)
-	wantSame(t, []string{"handle.acme.parent", "handle.ann.child"}, pt.Must(p.Verify(p.Ctx, a.Credential))(t).Sources)
-	wantSame(t, a, pt.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
+	a := natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t)
+	wantSame(t, []string{"handle.acme.parent", "handle.ann.child"}, natstest.Must(p.Verify(p.Ctx, a.Credential))(t).Sources)
+	wantSame(t, a, natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
 
 	nc, call, events := w.use(t, a), "pub cotal.main.ep.one.com_acme_billing.", "sub cotal.main.epe.com_acme_billing.*.*.ev."
 	ann, ben := ".local.ann."+w.ann.LifecycleUID, ".local.ben."+w.ben.LifecycleUID+".n"
 	wantAdmitted(t, nc, true, call+"charge"+ben, call+"stop.handle"+ann+ben, events+"paid.>", "sub cotal.main.ep.reply.*.*.*"+ben)
 	wantAdmitted(t, nc, false, call+"refund"+ben, call+"wipe"+ben, call+"charge"+ann+".n", call+"stop.owner.local"+ben,
 		call+"stop.handle.local.ann."+pt.SomeID+ben, events+">", "sub cotal.main.chat.>", "pub $JS.API.INFO")
-	wantAdmitted(t, w.use(t, pt.Must(redeem(p, "r", w.ann, w.parent))(t)), true, call+"refund"+ann+".n")
+	wantAdmitted(t, w.use(t, natstest.Must(redeem(p, "r", w.ann, w.parent))(t)), true, call+"refund"+ann+".n")
 
 	wantSame(t, 5*time.Minute, a.Credential.Expires.Sub(w.Now()))
 	brief := w.live(t, "ann", w.millis(2*time.Hour), w.millis(time.Minute))
-	wantSame(t, time.Minute, pt.Must(redeem(p, "r", w.ben, w.parent, brief))(t).Credential.Expires.Sub(w.Now()))
+	wantSame(t, time.Minute, natstest.Must(redeem(p, "r", w.ben, w.parent, brief))(t).Credential.Expires.Sub(w.Now()))
 	long := cotal.Redemption{ID: "long", Presenter: w.ann.root, Chain: [][]byte{w.parent}, Commands: billingCommands, TTL: time.Hour}
-	wantSame(t, w.ann.root.Expires, pt.Must(p.Redeem(p.Ctx, long))(t).Credential.Expires)
+	wantSame(t, w.ann.root.Expires, natstest.Must(p.Redeem(p.Ctx, long))(t).Credential.Expires)
 	long.TTL++
 	wantRefusal(t, errOf(p.Redeem(p.Ctx, long)), cotal.BadRequest, "lifetime")
 }
 
 func TestRedemptionRefuses(t *testing.T) {
 	w, p := newHandleWorld(t)
-	control := pt.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann")))(t)
-	pt.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann", "charge", "refund")))(t)
+	control := natstest.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann")))(t)
+	natstest.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann", "charge", "refund")))(t)
 	before := w.State(t)
 	for _, tt := range []struct {
 		name  string
@@ -76,25 +77,25 @@ func TestRedemptionRefuses(t *testing.T) {
 			wantRefusal(t, errOf(redeem(p, "x", w.ben, w.parent, w.child)), cotal.Unavailable, "cannot be read")
 		}
 		w.Put(t, "records", key, before[key])
-		pt.Must(redeem(p, "x", w.ben, w.parent, w.child))(t)
+		natstest.Must(redeem(p, "x", w.ben, w.parent, w.child))(t)
 	}
 }
 
 func TestHandlesAcrossTakeoverAndRetirement(t *testing.T) {
 	w, p := newHandleWorld(t)
 	live := w.live(t, "ann")
-	w.doom(t, pt.Must(redeem(p, "1", w.ben, w.parent, live))(t))
-	pt.Must(p.Takeover(p.Ctx, opID("restart"), w.ben.Holder))(t)
+	w.doom(t, natstest.Must(redeem(p, "1", w.ben, w.parent, live))(t))
+	natstest.Must(p.Takeover(p.Ctx, opID("restart"), w.ben.Holder))(t)
 	w.wantRevoked(t, p)
 	wantRefusal(t, errOf(redeem(p, "2", w.ben, w.parent, w.child)), cotal.Expired, "not the root")
-	w.ben.root = pt.Must(p.MintRoot(p.Ctx, w.ben.Holder, 2, w.inAnHour()))(t)
+	w.ben.root = natstest.Must(p.MintRoot(p.Ctx, w.ben.Holder, 2, w.inAnHour()))(t)
 	wantRefusal(t, errOf(redeem(p, "2", w.ben, w.parent, live)), cotal.Expired, "bound to epoch 1")
-	pt.Must(redeem(p, "2", w.ben, w.parent, w.child))(t)
+	natstest.Must(redeem(p, "2", w.ben, w.parent, w.child))(t)
 
 	aimed := signAs(t, "acme", w.draft("acme", "aimed", w.ben), `"sturdy":true`, `"sturdy":false,"epoch":2`)
-	pt.Must(redeem(p, "3", w.ben, aimed))(t)
-	pt.OK(t, p.CheckIssuer(p.Ctx, w.ann.root, "ann"))
-	pt.OK(t, p.Retire(p.Ctx, opID("end"), w.ann.Holder))
+	natstest.Must(redeem(p, "3", w.ben, aimed))(t)
+	natstest.OK(t, p.CheckIssuer(p.Ctx, w.ann.root, "ann"))
+	natstest.OK(t, p.Retire(p.Ctx, opID("end"), w.ann.Holder))
 	heir := w.admit(t, p, "heir", "ann")
 	wantRefusal(t, errOf(redeem(p, "4", heir, w.parent)), cotal.Expired, "bound to lifecycle")
 	wantRefusal(t, errOf(redeem(p, "4", w.ben, w.parent, w.child)), cotal.Expired, "holder local.ann is not current")
@@ -102,24 +103,24 @@ func TestHandlesAcrossTakeoverAndRetirement(t *testing.T) {
 	wantRefusal(t, p.CheckIssuer(p.Ctx, heir.root, "ann"), cotal.PermissionDenied, "does not belong")
 	wantRefusal(t, errOf(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann"))), cotal.AlreadyExists, "different fields")
 	own := signAs(t, "acme", w.draft("acme", "own", heir), ","+w.stopAnn(), "")
-	pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{own}))
-	pt.Must(redeem(p, "4", heir, own))(t)
+	natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{own}))
+	natstest.Must(redeem(p, "4", heir, own))(t)
 }
 
 func TestRevokedHandleReachesDescendants(t *testing.T) {
 	w, p := newHandleWorld(t)
-	parent, child := pt.Must(redeem(p, "r", w.ann, w.parent))(t), pt.Must(redeem(p, "r", w.ben, w.parent, w.child))(t)
+	parent, child := natstest.Must(redeem(p, "r", w.ann, w.parent))(t), natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t)
 	sibling := w.use(t, child)
-	w.doom(t, pt.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann")))(t))
-	pt.OK(t, p.RevokeHandle(p.Ctx, opID("live"), "ann", "live"))
+	w.doom(t, natstest.Must(redeem(p, "r", w.ben, w.parent, w.live(t, "ann")))(t))
+	natstest.OK(t, p.RevokeHandle(p.Ctx, opID("live"), "ann", "live"))
 	w.wantRevoked(t, p)
 	wantSame(t, true, stillConnected(sibling))
 	wantSame(t, "", w.State(t)["handle.ann.live.status"])
 	wantRefusal(t, errOf(redeem(p, "x", w.ben, w.parent, w.live(t, "ann"))), cotal.PermissionDenied, "revoked")
 
 	w.doom(t, parent, child)
-	own := pt.Must(w.Connect(w.Sign(t, "own", "agent", cotal.Params{"owner": "local", "actor": "ben", "uid": w.ben.LifecycleUID})))(t)
-	pt.OK(t, revokeParent(p))
+	own := natstest.Must(w.Connect(w.Sign(t, "own", "agent", cotal.Params{"owner": "local", "actor": "ben", "uid": w.ben.LifecycleUID})))(t)
+	natstest.OK(t, revokeParent(p))
 	w.wantRevoked(t, p)
 	wantSame(t, true, stillConnected(own))
 	wantRefusal(t, errOf(redeem(p, "x", w.ben, w.parent, w.child)), cotal.PermissionDenied, "acme.parent: it is revoked")
@@ -131,7 +132,7 @@ func TestRevokedHandleReachesDescendants(t *testing.T) {
 func TestSignerAndHandleRecords(t *testing.T) {
 	w, p := newHandleWorld(t)
 	register := func(leaf []byte) error { return p.RegisterHandle(p.Ctx, [][]byte{w.parent, leaf}) }
-	pt.OK(t, register(w.child))
+	natstest.OK(t, register(w.child))
 	wantRefusal(t, register(w.childWith(t, "ann", "charge", "refund")), cotal.AlreadyExists, "another handle")
 	wantRefusal(t, register(w.childWith(t, "eve", "child", "new")), cotal.PermissionDenied, "signature")
 	wantRefusal(t, register(w.live(t, "ann")), cotal.BadRequest, "never stored")
@@ -140,20 +141,20 @@ func TestSignerAndHandleRecords(t *testing.T) {
 	add := func(old, new string) error {
 		return errOf(p.AddSigner(p.Ctx, bytes.Replace(acme, []byte(old), []byte(new), 1)))
 	}
-	pt.OK(t, add("", ""))
+	natstest.OK(t, add("", ""))
 	wantRefusal(t, add("wipe", "more"), cotal.AlreadyExists, "different fields")
 	wantRefusal(t, add("roles", "rules"), cotal.ContractInvalid, "unknown key")
 	wantRefusal(t, add("com.acme", "local.nobody"), cotal.NotFound, "never activated")
-	pt.OK(t, add(w.millis(48*time.Hour), w.millis(time.Minute)))
+	natstest.OK(t, add(w.millis(48*time.Hour), w.millis(time.Minute)))
 	wantRefusal(t, add("", ""), cotal.AlreadyExists, "different fields")
 
-	a := pt.Must(redeem(p, "1", w.ben, w.parent, w.child))(t)
-	pt.OK(t, p.RevokeSigner(p.Ctx, "ann"))
-	pt.Must(p.Verify(p.Ctx, a.Credential))(t)
+	a := natstest.Must(redeem(p, "1", w.ben, w.parent, w.child))(t)
+	natstest.OK(t, p.RevokeSigner(p.Ctx, "ann"))
+	natstest.Must(p.Verify(p.Ctx, a.Credential))(t)
 	wantRefusal(t, errOf(redeem(p, "2", w.ben, w.parent, w.child)), cotal.PermissionDenied, "key ann is revoked")
 	wantRefusal(t, errOf(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann"))), cotal.PermissionDenied, "revoked")
 	wantRefusal(t, p.RevokeSigner(p.Ctx, "anne"), cotal.NotFound, "anne")
-	pt.Must(redeem(p, "2", w.ann, w.parent))(t)
+	natstest.Must(redeem(p, "2", w.ann, w.parent))(t)
 	w.Advance(time.Minute)
 	wantRefusal(t, errOf(redeem(p, "3", w.ann, w.parent)), cotal.PermissionDenied, "valid only")
 }
@@ -180,7 +181,7 @@ func TestRevocationAtEveryWriteOfARedemption(t *testing.T) {
 	for n := 0; ; n++ {
 		id := fmt.Sprint("h", n)
 		w.parent = signAs(t, "acme", w.draft("acme", id, w.ann))
-		pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
+		natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
 		reached, err := interleave(t, p, n, func() error { return rival.RevokeHandle(p.Ctx, opID(id), "acme", id) },
 			func() error { return errOf(redeem(p, id, w.ben, w.parent, w.live(t, "ann", `"child"`, `"`+id+`"`))) })
 		if got = append(got, cotal.CodeOf(err)); !reached {
@@ -212,7 +213,7 @@ func TestLongRedemptionsRaceARevocation(t *testing.T) {
 	for round := range rounds {
 		id := fmt.Sprint("h", round)
 		w.parent = signAs(t, "acme", w.draft("acme", id, w.ann))
-		pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
+		natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
 		leaf := w.live(t, "ann")
 		var warm, done sync.WaitGroup
 		warm.Add(workers)
@@ -235,7 +236,7 @@ func TestLongRedemptionsRaceARevocation(t *testing.T) {
 			})
 		}
 		warm.Wait()
-		pt.OK(t, p.RevokeHandle(p.Ctx, opID(id), "acme", id))
+		natstest.OK(t, p.RevokeHandle(p.Ctx, opID(id), "acme", id))
 		done.Wait()
 	}
 	w.wantRevoked(t, p)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -46,29 +47,29 @@ func newHandleWorld(t *testing.T) (*handleWorld, *pt.Process) {
 }
 
 func (w *handleWorld) admit(t testing.TB, p *pt.Process, op, actor string) member {
-	h := pt.Must(p.Activate(p.Ctx, opID(op), wire.Principal{Owner: "local", Actor: actor}, cotal.Params{}))(t)
-	return member{h, pt.Must(p.MintRoot(p.Ctx, h, 1, w.Now().Add(50*time.Minute)))(t)}
+	h := natstest.Must(p.Activate(p.Ctx, opID(op), wire.Principal{Owner: "local", Actor: actor}, cotal.Params{}))(t)
+	return member{h, natstest.Must(p.MintRoot(p.Ctx, h, 1, w.Now().Add(50*time.Minute)))(t)}
 }
 
 func (w *handleWorld) withSigners(t testing.TB, p *pt.Process) {
 	w.doomed, w.issued = nil, nil
 	w.ann, w.ben = w.admit(t, p, "ann", "ann"), w.admit(t, p, "ben", "ben")
-	pt.Must(p.AddSigner(p.Ctx, w.anchor("acme", "com.acme")))(t)
-	pt.Must(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann")))(t)
+	natstest.Must(p.AddSigner(p.Ctx, w.anchor("acme", "com.acme")))(t)
+	natstest.Must(p.AddSigner(p.Ctx, w.anchor("ann", "local.ann")))(t)
 	w.parent = signAs(t, "acme", w.draft("acme", "parent", w.ann), `{"name":"charge"}`, `{"name":"charge"},{"name":"refund"}`)
 	w.child = w.childWith(t, "ann")
 }
 
 func (w *handleWorld) withHandles(t testing.TB, p *pt.Process) {
 	w.withSigners(t, p)
-	pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
-	pt.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent, w.child}))
+	natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent}))
+	natstest.OK(t, p.RegisterHandle(p.Ctx, [][]byte{w.parent, w.child}))
 }
 
 // withRedeemed connects Ann through the parent handle, and Ben through the child.
 func (w *handleWorld) withRedeemed(t testing.TB, p *pt.Process) {
 	w.withHandles(t, p)
-	w.doom(t, pt.Must(redeem(p, "r", w.ann, w.parent))(t), pt.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
+	w.doom(t, natstest.Must(redeem(p, "r", w.ann, w.parent))(t), natstest.Must(redeem(p, "r", w.ben, w.parent, w.child))(t))
 }
 
 func (w *handleWorld) doom(t testing.TB, all ...cotal.Access) {
@@ -79,7 +80,7 @@ func (w *handleWorld) doom(t testing.TB, all ...cotal.Access) {
 
 // use connects with the permissions and tags that a login would get. It signs with the real time, because the rig's clock is frozen.
 func (w *handleWorld) use(t testing.TB, a cotal.Access) *nats.Conn {
-	nc := pt.Must(w.Dial("space", a.Profile, a.Params))(t)
+	nc := natstest.Must(w.Dial("space", a.Profile, a.Params))(t)
 	t.Cleanup(nc.Close)
 	return nc
 }
@@ -101,7 +102,7 @@ func signerKey(name string) nkeys.KeyPair {
 
 // signAs applies edits, which are pairs of old and new text, and signs the result.
 func signAs(t testing.TB, key, text string, edits ...string) []byte {
-	return pt.Must(wire.Sign([]byte(strings.NewReplacer(edits...).Replace(text)), signerKey(key)))(t)
+	return natstest.Must(wire.Sign([]byte(strings.NewReplacer(edits...).Replace(text)), signerKey(key)))(t)
 }
 
 func (w *handleWorld) millis(d time.Duration) string { return fmt.Sprint(w.Now().Add(d).UnixMilli()) }
@@ -125,7 +126,7 @@ func (w *handleWorld) draft(key, id string, to member) string {
 }
 
 func (w *handleWorld) childWith(t testing.TB, key string, edits ...string) []byte {
-	link := `"v":1,"parentDigest":"` + pt.Must(wire.ParseHandle(w.parent))(t).Digest + `"`
+	link := `"v":1,"parentDigest":"` + natstest.Must(wire.ParseHandle(w.parent))(t).Digest + `"`
 	return signAs(t, key, w.draft("ann", "child", w.ben), append(edits, `"v":1`, link)...)
 }
 
@@ -152,11 +153,11 @@ func wantAdmitted(t testing.TB, nc *nats.Conn, want bool, ops ...string) {
 	for _, op := range ops {
 		before := nc.LastError()
 		if verb, subject, _ := strings.Cut(op, " "); verb == "pub" {
-			pt.OK(t, nc.Publish(subject, nil))
+			natstest.OK(t, nc.Publish(subject, nil))
 		} else {
-			pt.Must(nc.Subscribe(subject, func(*nats.Msg) {}))(t)
+			natstest.Must(nc.Subscribe(subject, func(*nats.Msg) {}))(t)
 		}
-		pt.OK(t, nc.FlushTimeout(time.Minute))
+		natstest.OK(t, nc.FlushTimeout(time.Minute))
 		if got := nc.LastError() == before; got != want {
 			t.Errorf("%s: admitted %t, want %t", op, got, want)
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/broker/cotal/evictor"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestLifeOfAnInstance(t *testing.T) {
@@ -20,29 +21,29 @@ func TestLifeOfAnInstance(t *testing.T) {
 	w.withInstance(t, p)
 	wantSame(t, []cotal.Credential{{ID: w.static.PublicKey, Principal: "local.biller", LifecycleUID: billing.ID, Endpoint: "com.acme.billing",
 		Sources: []string{"root"}, State: "active", Expires: w.Now().UTC().AddDate(0, 0, 1), Static: true}},
-		pt.Must(p.ShowInstance(p.Ctx, billing))(t).Credentials)
+		natstest.Must(p.ShowInstance(p.Ctx, billing))(t).Credentials)
 	wantRefusal(t, p.BeginRegistration(p.Ctx, opID("foreign"), billing, ada), cotal.PermissionDenied, "belongs to local.biller")
 	wantRefusal(t, errOf(p.MintInstance(p.Ctx, billing, 1, 1, w.agent(t, "a", "a").JWT)), cotal.BadRequest, "principal:local.biller")
 
-	agent := pt.Must(w.Connect(w.Sign(t, "agent", "agent", cotal.Params{"owner": "local", "actor": "biller", "uid": pt.SomeID})))(t)
+	agent := natstest.Must(w.Connect(w.Sign(t, "agent", "agent", cotal.Params{"owner": "local", "actor": "biller", "uid": pt.SomeID})))(t)
 	loser := func(p *pt.Process) error { return errOf(p.TakeoverInstance(p.Ctx, opID("loser"), billing)) }
 	w.Twin(t, p).KillAfter(t, 1, loser)
-	wantSame(t, 2, pt.Must(p.TakeoverInstance(p.Ctx, opID("op"), billing))(t))
+	wantSame(t, 2, natstest.Must(p.TakeoverInstance(p.Ctx, opID("op"), billing))(t))
 	wantRefusal(t, loser(p), cotal.Conflict, "another operation")
 	w.wantDropped(t, p)
 	wantSame(t, true, stillConnected(agent))
 	wantRefusal(t, mint(1, 2), cotal.Expired, "epoch 2, not 1")
 	wantRefusal(t, mint(2, 1), cotal.Conflict, "generation 2, not 1")
-	pt.OK(t, mint(2, 2))
+	natstest.OK(t, mint(2, 2))
 
-	pt.OK(t, p.RetireInstance(p.Ctx, opID("end"), billing))
+	natstest.OK(t, p.RetireInstance(p.Ctx, opID("end"), billing))
 	wantSame(t, true, errors.Is(p.RetireInstance(p.Ctx, opID("other"), billing), cotal.ErrRetired))
 	wantRefusal(t, mint(2, 2), cotal.Expired, "retired")
 	wantRefusal(t, registerBilling(p, "again", 2), cotal.Expired, "retired")
 
 	other := cotal.Instance{Endpoint: "shop", ID: billing.ID}
-	pt.OK(t, p.BeginRegistration(p.Ctx, opID("shop"), other, biller))
-	pt.OK(t, p.AbortRegistration(p.Ctx, opID("shop")))
+	natstest.OK(t, p.BeginRegistration(p.Ctx, opID("shop"), other, biller))
+	natstest.OK(t, p.AbortRegistration(p.Ctx, opID("shop")))
 	wantRefusal(t, errOf(p.MintInstance(p.Ctx, other, 1, 1, w.static.JWT)), cotal.FailedPrecondition, "aborted")
 }
 
@@ -60,19 +61,19 @@ func TestReconcilerNeedsProofOfDeath(t *testing.T) {
 	before := w.State(t)
 	silent := w.Twin(t, p, func(c *cotal.Config) { c.Evictor = silentEvictor{c.Evictor} })
 	wantRefusal(t, silent.Reconcile(p.Ctx, billing), cotal.Unavailable, "cannot tell whether local.manager is gone")
-	pt.Must(w.Connect(w.Sign(t, "manager", "operator", cotal.Params{"owner": "local", "actor": "manager"})))(t)
+	natstest.Must(w.Connect(w.Sign(t, "manager", "operator", cotal.Params{"owner": "local", "actor": "manager"})))(t)
 	wantRefusal(t, p.Reconcile(p.Ctx, billing), cotal.FailedPrecondition, "is live")
 	wantRefusal(t, p.AbortRegistration(p.Ctx, cotal.Op{ID: "op", By: "local.other"}), cotal.PermissionDenied, "belongs to local.manager")
 	wantRefusal(t, p.FinishRegistration(p.Ctx, opID("op"), cotal.Revisions{Registration: 1, NameAuthority: 1}), cotal.BadRequest, "above 1")
-	pt.OK(t, p.Resume(p.Ctx))
+	natstest.OK(t, p.Resume(p.Ctx))
 	wantSame(t, before, w.State(t))
 
-	pt.Must(p.Config.Evictor.Evict(p.Ctx, "local.manager"))(t)
+	natstest.Must(p.Config.Evictor.Evict(p.Ctx, "local.manager"))(t)
 	failing := w.Twin(t, p, beforeEviction(func() error { return errors.New("n2 is silent") }))
 	wantRefusal(t, failing.Reconcile(p.Ctx, billing), cotal.Unavailable, "n2 is silent")
 	wantSame(t, before[key], w.State(t)[key])
 
-	pt.OK(t, p.Reconcile(p.Ctx, billing))
+	natstest.OK(t, p.Reconcile(p.Ctx, billing))
 	w.wantDropped(t, p)
 	wantSame(t,
 		`{"state":"open","generation":2,"processEpoch":1,"registrationRevision":1,"nameAuthorityRevision":1,"principal":"local.biller"}`,

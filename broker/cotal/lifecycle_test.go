@@ -8,6 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // meanwhile calls f once, before p's first write to a family.
@@ -28,25 +29,25 @@ func TestRootLastsForAnIncarnation(t *testing.T) {
 	later := w.Now().Add(2 * time.Hour)
 	want := cotal.Credential{ID: "root-1", Principal: "local.Ada", LifecycleUID: w.ada.LifecycleUID, Sources: []string{"root"},
 		State: "active", Expires: later}
-	wantSame(t, want, pt.Must(p.MintRoot(p.Ctx, w.ada, 1, later))(t))
-	wantSame(t, want, pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t))
-	wantSame(t, adaGrants, pt.Must(p.Grants(p.Ctx, w.ada))(t))
+	wantSame(t, want, natstest.Must(p.MintRoot(p.Ctx, w.ada, 1, later))(t))
+	wantSame(t, want, natstest.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t))
+	wantSame(t, adaGrants, natstest.Must(p.Grants(p.Ctx, w.ada))(t))
 
-	other := pt.Must(w.Connect(w.agent(t, "other", "other")))(t)
-	pt.OK(t, p.Revoke(p.Ctx, opID("revoke"), w.root))
+	other := natstest.Must(w.Connect(w.agent(t, "other", "other")))(t)
+	natstest.OK(t, p.Revoke(p.Ctx, opID("revoke"), w.root))
 	w.wantDropped(t, p)
 	wantSame(t, true, stillConnected(other))
 	wantRefusal(t, errOf(p.Verify(p.Ctx, w.root)), cotal.PermissionDenied, "revoked")
 	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, later)), cotal.PermissionDenied, "revoked")
 
-	wantSame(t, 2, pt.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
+	wantSame(t, 2, natstest.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
 	wantSame(t, false, stillConnected(other))
-	next := pt.Must(p.MintRoot(p.Ctx, w.ada, 2, later))(t)
-	wantSame(t, next, pt.Must(p.Verify(p.Ctx, next))(t))
+	next := natstest.Must(p.MintRoot(p.Ctx, w.ada, 2, later))(t)
+	wantSame(t, next, natstest.Must(p.Verify(p.Ctx, next))(t))
 	want.State = "revoked"
 	wantSame(t, cotal.Status{Principal: "local.Ada", LifecycleUID: w.ada.LifecycleUID, State: "active", Epoch: 2, Root: "root-2",
-		Revision: pt.Must(p.Resolve(p.Ctx, ada))(t).Revision, Gate: cotal.GateStatus{State: "open", Generation: 2}, Grants: adaGrants,
-		Credentials: []cotal.Credential{want, next}}, pt.Must(p.Show(p.Ctx, ada))(t))
+		Revision: natstest.Must(p.Resolve(p.Ctx, ada))(t).Revision, Gate: cotal.GateStatus{State: "open", Generation: 2}, Grants: adaGrants,
+		Credentials: []cotal.Credential{want, next}}, natstest.Must(p.Show(p.Ctx, ada))(t))
 }
 
 func TestMintThatLosesTheGate(t *testing.T) {
@@ -63,7 +64,7 @@ func TestMintThatLosesTheGate(t *testing.T) {
 
 	meanwhile(t, p, "lifecycle", func() error { return errOf(twin.Takeover(twin.Ctx, opID("again"), w.ada)) })
 	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour())), cotal.Expired, "ended during the mint")
-	wantSame(t, "", pt.Must(p.Show(p.Ctx, ada))(t).Root)
+	wantSame(t, "", natstest.Must(p.Show(p.Ctx, ada))(t).Root)
 }
 
 func TestTwoActivationsOfOneAlias(t *testing.T) {
@@ -79,7 +80,7 @@ func TestTwoActivationsOfOneAlias(t *testing.T) {
 	wantSame(t, `{"state":"retired","generation":0,"op":{"opId":"op","kind":"activation"}}`, s["gate."+burnt])
 	wantSame(t, `{"owner":"local","actor":"Ada","mintedBy":"local.manager/op"}`, s["uid."+burnt])
 	wantSame(t, "", s["durable dm_local-Ada-"+burnt])
-	wantSame(t, w.ada, pt.Must(p.Resolve(p.Ctx, ada))(t).Holder)
+	wantSame(t, w.ada, natstest.Must(p.Resolve(p.Ctx, ada))(t).Holder)
 }
 
 func TestLateAttemptsSpareTheSuccessor(t *testing.T) {
@@ -89,14 +90,14 @@ func TestLateAttemptsSpareTheSuccessor(t *testing.T) {
 	w.Twin(t, p).KillAfter(t, 1, loser)
 	w.Twin(t, p).KillAfter(t, 1, retirer)
 	w.Twin(t, p).KillAfter(t, 6, w.takeover) // every write except the one that ends the intent
-	next := pt.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
-	nc := pt.Must(w.Connect(w.agent(t, "next", next.ID)))(t)
+	next := natstest.Must(p.MintRoot(p.Ctx, w.ada, 2, w.inAnHour()))(t)
+	nc := natstest.Must(w.Connect(w.agent(t, "next", next.ID)))(t)
 
 	wantRefusal(t, loser(p), cotal.Conflict, "another operation")
 	wantRefusal(t, retirer(p), cotal.Conflict, "another operation")
-	wantSame(t, 2, pt.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
+	wantSame(t, 2, natstest.Must(p.Takeover(p.Ctx, opID("op"), w.ada))(t))
 	wantSame(t, "op", pt.Row[rows.Head](w.State(t), "lifecycle.local.Ada").LastTakeover)
-	pt.Must(p.Verify(p.Ctx, next))(t)
+	natstest.Must(p.Verify(p.Ctx, next))(t)
 	wantSame(t, true, stillConnected(nc))
 }
 
@@ -115,10 +116,10 @@ func TestNoTakeoverWithoutRevocationAndEviction(t *testing.T) {
 	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Conflict, "frozen by takeover op")
 	wantRefusal(t, p.Retire(p.Ctx, opID("other"), w.ada), cotal.Conflict, "frozen by takeover op")
 	wantRefusal(t, errOf(p.Takeover(p.Ctx, cotal.Op{ID: "op", By: "local.other"}, w.ada)), cotal.Conflict, "another operation")
-	wantSame(t, 1, pt.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+	wantSame(t, 1, natstest.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
 
-	pt.OK(t, p.Resume(p.Ctx))
-	wantSame(t, 2, pt.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
+	natstest.OK(t, p.Resume(p.Ctx))
+	wantSame(t, 2, natstest.Must(p.Resolve(p.Ctx, ada))(t).Epoch)
 	w.wantDropped(t, p)
 }
 
@@ -134,14 +135,14 @@ func TestRetirementWaitsForObligations(t *testing.T) {
 		wantRefusal(t, w.retire(p), code, oblig(w.ada.LifecycleUID))
 	}
 	w.wantDropped(t, p)
-	wantSame(t, nil, pt.Must(p.Show(p.Ctx, ada))(t).Frontier)
+	wantSame(t, nil, natstest.Must(p.Show(p.Ctx, ada))(t).Frontier)
 	wantRefusal(t, errOf(p.Resolve(p.Ctx, ada)), cotal.Expired, "retiring")
 	wantRefusal(t, errOf(p.Activate(p.Ctx, opID("next"), ada, nil)), cotal.Conflict, "being retired by operation op")
 
 	w.Put(t, "records", oblig(w.ada.LifecycleUID), `{"state":"terminal"}`)
-	pt.OK(t, p.Resume(p.Ctx))
-	wantSame(t, cotal.GateStatus{State: "retired", Generation: 1, OpID: "op", OpKind: "retirement"}, pt.Must(p.Show(p.Ctx, ada))(t).Gate)
-	pt.OK(t, w.retire(p))
+	natstest.OK(t, p.Resume(p.Ctx))
+	wantSame(t, cotal.GateStatus{State: "retired", Generation: 1, OpID: "op", OpKind: "retirement"}, natstest.Must(p.Show(p.Ctx, ada))(t).Gate)
+	natstest.OK(t, w.retire(p))
 	wantSame(t, true, errors.Is(p.Retire(p.Ctx, opID("other"), w.ada), cotal.ErrRetired))
 	wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.Expired, "retired")
 	wantRefusal(t, errOf(p.Takeover(p.Ctx, opID("other"), w.ada)), cotal.Expired, "retired")
@@ -149,18 +150,18 @@ func TestRetirementWaitsForObligations(t *testing.T) {
 
 func TestSuccessorInheritsNothing(t *testing.T) {
 	w, p := newWorld(t)
-	send := func() { pt.Must(w.Admin("DM").Publish("cotal.main.inst.local.Ada.local.bob", nil))(t) }
+	send := func() { natstest.Must(w.Admin("DM").Publish("cotal.main.inst.local.Ada.local.bob", nil))(t) }
 	send()
 	w.Twin(t, p).KillAfter(t, 11, w.retire) // every write except the one that ends the intent
-	wantSame(t, map[string]uint64{"DM": 1, "DLV": 0}, pt.Must(p.Show(p.Ctx, ada))(t).Frontier)
+	wantSame(t, map[string]uint64{"DM": 1, "DLV": 0}, natstest.Must(p.Show(p.Ctx, ada))(t).Frontier)
 	send()
-	next := pt.Must(p.Activate(p.Ctx, opID("next"), ada, nil))(t)
+	next := natstest.Must(p.Activate(p.Ctx, opID("next"), ada, nil))(t)
 	send()
 
-	pt.OK(t, w.retire(p))
+	natstest.OK(t, w.retire(p))
 	wantRefusal(t, p.Retire(p.Ctx, opID("stale"), w.ada), cotal.Expired, next.LifecycleUID)
 	wantRefusal(t, errOf(p.Verify(p.Ctx, w.root)), cotal.Expired, next.LifecycleUID)
-	wantSame(t, cotal.Params{}, pt.Must(p.Grants(p.Ctx, next))(t))
-	wantSame(t, 3, pt.Must(w.Admin("DM").ConsumerInfo("DM_main", "dm_local-Ada-"+next.LifecycleUID))(t).Config.OptStartSeq)
-	pt.Must(p.MintRoot(p.Ctx, next, 1, w.inAnHour()))(t)
+	wantSame(t, cotal.Params{}, natstest.Must(p.Grants(p.Ctx, next))(t))
+	wantSame(t, 3, natstest.Must(w.Admin("DM").ConsumerInfo("DM_main", "dm_local-Ada-"+next.LifecycleUID))(t).Config.OptStartSeq)
+	natstest.Must(p.MintRoot(p.Ctx, next, 1, w.inAnHour()))(t)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -124,7 +125,8 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 	var logins, split int
 	for round := range rounds + 1 {
 		name := fmt.Sprint("r", round)
-		r := &race{world: w, p: p, login: login, who: pt.Must(p.Activate(p.Ctx, opID(name), wire.Principal{Owner: "local", Actor: name}, nil))(t)}
+		who := natstest.Must(p.Activate(p.Ctx, opID(name), wire.Principal{Owner: "local", Actor: name}, nil))(t)
+		r := &race{world: w, p: p, login: login, who: who}
 		current.Store(r)
 		switch {
 		case round == 0:
@@ -138,7 +140,7 @@ func runRaces(t *testing.T, callers, rounds int) (released, lost int) {
 		if errors.Is(err, ledger.ErrUnknown) { // the freeze was held back until the store timed out
 			err = p.Resume(p.Ctx)
 		}
-		pt.OK(t, err)
+		natstest.OK(t, err)
 		if lost += r.judge(t); round > 0 {
 			released, logins, split = released+len(r.released), logins+len(r.conns), split+min(1, len(r.released), len(r.refused))
 		} else if len(r.released) != callers || len(r.conns) != callers/5 {

@@ -10,15 +10,16 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
 func TestRefusalsWriteNothing(t *testing.T) {
 	w, p := newWorld(t)
 	ctx, op, soon, bob := p.Ctx, opID("new"), w.inAnHour(), wire.Principal{Owner: "local", Actor: "bob"}
-	eve := pt.Must(p.Activate(ctx, opID("eve"), wire.Principal{Owner: "local", Actor: "eve"}, nil))(t)
-	pt.OK(t, w.takeover(p))
-	root, static := pt.Must(p.MintRoot(ctx, w.ada, 2, soon))(t), w.agent(t, "static", "c").JWT
+	eve := natstest.Must(p.Activate(ctx, opID("eve"), wire.Principal{Owner: "local", Actor: "eve"}, nil))(t)
+	natstest.OK(t, w.takeover(p))
+	root, static := natstest.Must(p.MintRoot(ctx, w.ada, 2, soon))(t), w.agent(t, "static", "c").JWT
 	wrongUID, before := wire.Holder{Principal: ada, LifecycleUID: eve.LifecycleUID}, w.State(t)
 	borrowed := cotal.Credential{ID: root.ID, LifecycleUID: root.LifecycleUID, Principal: "local.eve"}
 	for _, c := range []struct {
@@ -53,7 +54,7 @@ func TestRefusalsWriteNothing(t *testing.T) {
 	} {
 		wantRefusal(t, c.err, c.code, c.text)
 	}
-	pt.Must(p.Verify(ctx, root))(t)
+	natstest.Must(p.Verify(ctx, root))(t)
 	w.Advance(time.Hour)
 	wantRefusal(t, errOf(p.Verify(ctx, root)), "expired", "expired at")
 	wantSame(t, before, w.State(t))
@@ -71,15 +72,15 @@ func TestBucketOfTheWrongShape(t *testing.T) {
 		{"records", "max_bytes", func(c *nats.StreamConfig) { c.MaxBytes = 1 << 20 }},
 	} {
 		js := w.Admin(c.resource)
-		right := pt.Must(js.StreamInfo("KV_cotal_" + c.resource + "_main"))(t).Config
+		right := natstest.Must(js.StreamInfo("KV_cotal_" + c.resource + "_main"))(t).Config
 		wrong := right
 		c.edit(&wrong)
-		pt.Must(js.UpdateStream(&wrong))(t)
+		natstest.Must(js.UpdateStream(&wrong))(t)
 		wantRefusal(t, errOf(cotal.Open(p.Ctx, p.Config)), cotal.FailedPrecondition, c.setting)
 		wantRefusal(t, p.Resume(p.Ctx), cotal.FailedPrecondition, c.setting)
 		wantRefusal(t, errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())), cotal.FailedPrecondition, c.setting)
-		pt.Must(js.UpdateStream(&right))(t)
-		pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
+		natstest.Must(js.UpdateStream(&right))(t)
+		natstest.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
 	}
 }
 
@@ -89,7 +90,7 @@ func TestDamagedRowsAreNeverAbsence(t *testing.T) {
 	uid := w.ada.LifecycleUID
 	root := func() error { return errOf(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour())) }
 	derived := func() error { return errOf(p.MintDerived(p.Ctx, w.ada, "c", w.inAnHour(), "handle.k.h")) }
-	pt.OK(t, derived())
+	natstest.OK(t, derived())
 	before := w.State(t)
 	for _, c := range []struct {
 		resource, key string
@@ -119,14 +120,14 @@ func TestDamagedRowsAreNeverAbsence(t *testing.T) {
 	w.Put(t, "records", head, before[head])
 	w.Put(t, "records", "frontier."+uid, `{"lifecycleUid":"`+uid+`","opId":"foreign","streams":{"DM":1}}`)
 	wantRefusal(t, w.retire(p), cotal.Internal, "names operation foreign")
-	wantSame(t, "retiring", pt.Must(p.Show(p.Ctx, ada))(t).State)
+	wantSame(t, "retiring", natstest.Must(p.Show(p.Ctx, ada))(t).State)
 }
 
 func TestClockJump(t *testing.T) {
 	w, p := newWorld(t)
 	w.addStatic(t, p)
 	p = w.Twin(t, p, func(c *cotal.Config) { c.MaxSkew = time.Hour })
-	pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
+	natstest.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
 	before := w.State(t)
 	for _, jump := range []time.Duration{-48 * time.Hour, 96 * time.Hour} {
 		w.Advance(jump)
@@ -136,10 +137,10 @@ func TestClockJump(t *testing.T) {
 	wantSame(t, before, w.State(t))
 
 	// By the plane's clock the static credential has expired. The broker would admit it for another day.
-	pt.OK(t, w.takeover(p))
+	natstest.OK(t, w.takeover(p))
 	w.wantDropped(t, p)
-	m := pt.Must(w.Admin("auth").GetLastMsg("KV_cotal_auth_main", "$KV.cotal_auth_main.cred."+w.ada.LifecycleUID+"."+w.static.PublicKey))(t)
-	end := m.Time.Add(pt.Must(time.ParseDuration(m.Header.Get("Nats-TTL")))(t))
+	m := natstest.Must(w.Admin("auth").GetLastMsg("KV_cotal_auth_main", "$KV.cotal_auth_main.cred."+w.ada.LifecycleUID+"."+w.static.PublicKey))(t)
+	end := m.Time.Add(natstest.Must(time.ParseDuration(m.Header.Get("Nats-TTL")))(t))
 	if beyond := end.Sub(time.Unix(w.static.Expires, 0)); beyond <= 0 || beyond > 10*time.Minute {
 		t.Errorf("the row outlives its credential by %s, want a few minutes", beyond)
 	}
@@ -148,8 +149,8 @@ func TestClockJump(t *testing.T) {
 func TestWhichRowsExpire(t *testing.T) {
 	w, p := newWorld(t)
 	w.withDeadRegistration(t, p)
-	pt.Must(p.MintDerived(p.Ctx, w.ada, "c", w.inAnHour(), "handle.k.h"))(t)
-	pt.OK(t, p.Retire(p.Ctx, opID("end"), w.ada))
+	natstest.Must(p.MintDerived(p.Ctx, w.ada, "c", w.inAnHour(), "handle.k.h"))(t)
+	natstest.OK(t, p.Retire(p.Ctx, opID("end"), w.ada))
 	var got []string
 	for key := range w.State(t) {
 		if key, ok := strings.CutPrefix(key, "TTL "); ok {

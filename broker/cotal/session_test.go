@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 
 func (w *handleWorld) serve(t testing.TB, p *pt.Process) {
 	w.register(t, p)
-	w.serving = pt.Must(p.MintInstance(p.Ctx, billing, 1, 1, w.server(t, "server", 1).JWT))(t)
+	w.serving = natstest.Must(p.MintInstance(p.Ctx, billing, 1, 1, w.server(t, "server", 1).JWT))(t)
 }
 
 // grant lets Ben attach to Ann through the billing instance.
@@ -42,7 +43,7 @@ func (w *handleWorld) withServer(t testing.TB, p *pt.Process) {
 // withSession opens a session and connects both halves.
 func (w *handleWorld) withSession(t testing.TB, p *pt.Process) {
 	w.withServer(t, p)
-	w.doom(t, pt.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t)))(t), pt.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t))
+	w.doom(t, natstest.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t)))(t), natstest.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t))
 }
 
 // ended returns a check that the session is in one of the states, has both revocation marks, and has no valid half.
@@ -81,25 +82,25 @@ func TestSessionHalves(t *testing.T) {
 	p := w.Start(t)
 	w.withSession(t, p)
 	caller, server, in, out := w.doomed[0], w.doomed[1], sessionRail+".1.in", sessionRail+".1.out"
-	frames := pt.Must(server.SubscribeSync(in))(t)
+	frames := natstest.Must(server.SubscribeSync(in))(t)
 	wantAdmitted(t, server, true, "pub "+out, "sub "+in)
 	wantAdmitted(t, caller, true, "pub "+in, "sub "+out)
-	pt.Must(frames.NextMsg(time.Minute))(t)
+	natstest.Must(frames.NextMsg(time.Minute))(t)
 	wantAdmitted(t, caller, false, "pub "+out, "sub "+in, "pub "+sessionRail+".2.in", "sub cotal.main.eps.>")
 	wantAdmitted(t, server, false, "pub "+in, "sub "+out, "pub "+sessionRail+".2.out", "sub cotal.main.eps.>")
 
-	other := pt.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t, sessionID, otherSession)))(t)
+	other := natstest.Must(p.OpenSession(p.Ctx, w.ben.root, w.grant(t, sessionID, otherSession)))(t)
 	spared := w.use(t, other)
 	for _, c := range []cotal.Credential{w.ben.root, w.serving, w.issued[0].Credential, w.issued[1].Credential} {
-		pt.OK(t, p.CheckParty(p.Ctx, c, sessionID))
+		natstest.OK(t, p.CheckParty(p.Ctx, c, sessionID))
 	}
 	for _, c := range []cotal.Credential{w.ann.root, other.Credential, w.admit(t, p, "biller", biller.Actor).root} {
 		wantRefusal(t, p.CheckParty(p.Ctx, c, sessionID), cotal.PermissionDenied, "does not belong to this session")
 	}
 	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.ben.root, sessionID)), cotal.PermissionDenied, "only the serving instance")
 
-	pt.OK(t, closeSession(p))
-	pt.OK(t, sweepSessions(p))
+	natstest.OK(t, closeSession(p))
+	natstest.OK(t, sweepSessions(p))
 	w.ended(rows.Closed)(t, p)
 	wantSame(t, true, stillConnected(spared))
 	wantRefusal(t, errOf(p.AcceptSession(p.Ctx, w.serving, sessionID)), cotal.FailedPrecondition, "closed")
@@ -121,15 +122,15 @@ func TestSessionGrantHasOneUse(t *testing.T) {
 	wg.Wait()
 	slices.Sort(codes)
 	wantSame(t, append([]cotal.Code{""}, slices.Repeat([]cotal.Code{cotal.Conflict}, 15)...), codes)
-	pt.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t)
+	natstest.Must(p.AcceptSession(p.Ctx, w.serving, sessionID))(t)
 
-	pt.OK(t, w.restartBen(p))
-	pt.Must(p.TakeoverInstance(p.Ctx, opID("restart"), billing))(t)
-	root, edits := pt.Must(p.MintRoot(p.Ctx, w.ben.Holder, 2, w.inAnHour()))(t), []string{sessionID, otherSession}
+	natstest.OK(t, w.restartBen(p))
+	natstest.Must(p.TakeoverInstance(p.Ctx, opID("restart"), billing))(t)
+	root, edits := natstest.Must(p.MintRoot(p.Ctx, w.ben.Holder, 2, w.inAnHour()))(t), []string{sessionID, otherSession}
 	wantRefusal(t, errOf(p.OpenSession(p.Ctx, root, w.grant(t, edits...))), cotal.Expired, "epoch 1 of local.ben")
 	edits = append(edits, `"processEpoch":1`, `"processEpoch":2`)
 	wantRefusal(t, errOf(p.OpenSession(p.Ctx, root, w.grant(t, edits...))), cotal.Expired, "billing is at epoch 2")
-	pt.Must(p.OpenSession(p.Ctx, root, w.grant(t, append(edits, `"epoch":1`, `"epoch":2`, ".1.", ".2.")...)))(t)
+	natstest.Must(p.OpenSession(p.Ctx, root, w.grant(t, append(edits, `"epoch":1`, `"epoch":2`, ".1.", ".2.")...)))(t)
 }
 
 // TestSessionEndedWhileOpening puts a close, or a takeover of either side, before each write that follows the session's first.
@@ -147,7 +148,7 @@ func TestSessionEndedWhileOpening(t *testing.T) {
 				_, err := interleave(t, p, n, func() error { return end(rival) },
 					func() error { return errOf(p.OpenSession(p.Ctx, w.ben.root, w.grant(t))) })
 				wantRefusal(t, err, cotal.Conflict, "")
-				pt.OK(t, sweepSessions(p))
+				natstest.OK(t, sweepSessions(p))
 				w.ended(rows.Closed, rows.Superseded)(t, p)
 			})
 		}
@@ -186,6 +187,6 @@ func TestSweepFinishesAFailedClose(t *testing.T) {
 	if s := pt.Row[rows.Session](w.State(t), "session."+sessionID); s.CallerRevoked || s.ServeRevoked || !stillConnected(w.doomed[0]) {
 		t.Errorf("got %+v, want no mark while the caller is connected", s)
 	}
-	pt.OK(t, sweepSessions(p))
+	natstest.OK(t, sweepSessions(p))
 	w.ended(rows.Closed)(t, p)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/internal/mint"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
@@ -45,20 +46,20 @@ func newWorld(t *testing.T) (*world, *pt.Process) {
 func (w *world) inAnHour() time.Time { return w.Now().Add(time.Hour) }
 
 func (w *world) activate(t testing.TB, p *pt.Process) {
-	w.ada, w.doomed = pt.Must(p.Activate(p.Ctx, opID("birth"), ada, adaGrants))(t), nil
+	w.ada, w.doomed = natstest.Must(p.Activate(p.Ctx, opID("birth"), ada, adaGrants))(t), nil
 }
 
 // withRoot mints a root, and connects a client with its tags that stays until it is evicted.
 func (w *world) withRoot(t testing.TB, p *pt.Process) {
 	w.activate(t, p)
-	w.root = pt.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
-	w.doomed = append(w.doomed, pt.Must(w.Connect(w.agent(t, "login", w.root.ID)))(t))
+	w.root = natstest.Must(p.MintRoot(p.Ctx, w.ada, 1, w.inAnHour()))(t)
+	w.doomed = append(w.doomed, natstest.Must(w.Connect(w.agent(t, "login", w.root.ID)))(t))
 }
 
 func (w *world) addStatic(t testing.TB, p *pt.Process) {
 	w.static = w.agent(t, "static", pt.UserKey("static"))
-	pt.Must(p.MintStatic(p.Ctx, w.ada, 1, w.static.JWT))(t)
-	w.doomed = append(w.doomed, pt.Must(w.Connect(w.static))(t))
+	natstest.Must(p.MintStatic(p.Ctx, w.ada, 1, w.static.JWT))(t)
+	w.doomed = append(w.doomed, natstest.Must(w.Connect(w.static))(t))
 }
 
 func (w *world) agent(t testing.TB, label, credential string) *mint.Credential {
@@ -70,7 +71,7 @@ func (w *world) server(t testing.TB, label string, epoch int) *mint.Credential {
 		"epoch": strconv.Itoa(epoch), "commands": []any{cotal.Params{"name": "charge", "class": "ephemeral"}}})
 }
 
-func (w *world) register(t testing.TB, p *pt.Process) { pt.OK(t, registerBilling(p, "first", 1)) }
+func (w *world) register(t testing.TB, p *pt.Process) { natstest.OK(t, registerBilling(p, "first", 1)) }
 
 func registerBilling(p *pt.Process, id string, revision uint64) error {
 	if err := p.BeginRegistration(p.Ctx, opID(id), billing, biller); err != nil && cotal.CodeOf(err) != cotal.AlreadyExists {
@@ -82,8 +83,8 @@ func registerBilling(p *pt.Process, id string, revision uint64) error {
 func (w *world) withInstance(t testing.TB, p *pt.Process) {
 	w.register(t, p)
 	w.static = w.server(t, "server", 1)
-	pt.Must(p.MintInstance(p.Ctx, billing, 1, 1, w.static.JWT))(t)
-	w.doomed = []*nats.Conn{pt.Must(w.Connect(w.static))(t), pt.Must(w.Connect(w.server(t, "unledgered", 1)))(t)}
+	natstest.Must(p.MintInstance(p.Ctx, billing, 1, 1, w.static.JWT))(t)
+	w.doomed = []*nats.Conn{natstest.Must(w.Connect(w.static))(t), natstest.Must(w.Connect(w.server(t, "unledgered", 1)))(t)}
 }
 
 func stillConnected(nc *nats.Conn) bool { return nc.FlushTimeout(time.Minute) == nil }

@@ -17,12 +17,6 @@ func TestRestarts(t *testing.T) {
 		"retired target": testRetiredTarget, "stored events": testStoredEvents})
 }
 
-func skipShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("waits for servers, restarts or timeouts")
-	}
-}
-
 // A restarted instance gets its predecessor's work back, and takes none from a live instance.
 func testOwnWork(t *testing.T, w *world) {
 	live, dying, next := newGate(), newGate(), newGate()

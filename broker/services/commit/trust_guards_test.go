@@ -14,7 +14,7 @@ import (
 )
 
 func TestGuards(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"hold": testHold,
 		"obligations": testObligations, "a worker gets only what is allowed": testGuardedPool})
 }

@@ -13,7 +13,7 @@ import (
 )
 
 func TestHandlesInTheClient(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"a signed target must be the request's": testHandleTargets, "redemption confers": testConferral,
 		"revocation": testRevokedHandle, "an accepted goal goes on unless it is reauthorized": testReauthorization})

@@ -22,7 +22,7 @@ import (
 )
 
 func TestReceipts(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){
 		"each route has them": testReceiptRoutes, "a forged one fails": testForgedReceipts,
 		"the commit service stores only what it derives": testReceiptHandIn, "they outlast the key": testOldReceipts})
@@ -203,7 +203,7 @@ func testOldReceipts(t *testing.T, s *cotaltest.Space) {
 // After a handler returns, the instance sends the result and the receipt, and acknowledges. The commit service writes a record, the
 // terminal fact and the receipt. The test kills each process between these steps.
 func TestReceiptsSurviveKills(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	stop := s.Services()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -15,24 +14,6 @@ import (
 )
 
 // These tests cover the signed artifacts: handles, traits, guards, payments and receipts.
-
-// inOneSpace runs tests in one space. Each makes its own world.
-func inOneSpace(t *testing.T, tests map[string]func(*testing.T, *cotaltest.Space)) {
-	t.Parallel()
-	s := cotaltest.New(t, cotaltest.Options{})
-	s.Services()
-	var all sync.WaitGroup
-	for name, test := range tests {
-		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
-	}
-	all.Wait()
-}
-
-func notShort(t *testing.T) {
-	if testing.Short() {
-		t.Skip("registers many endpoints, or waits for evictions")
-	}
-}
 
 func TestBeforeTheEffect(t *testing.T) {
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"a handle narrows": testAttenuation,

@@ -14,7 +14,7 @@ import (
 )
 
 func TestAttachments(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"an instance verifies them": testAttachmentsAreVerified,
 		"a registration strips none": testNoStrip})
 }
@@ -118,7 +118,7 @@ func testNoStrip(t *testing.T, s *cotaltest.Space) {
 }
 
 func TestRevokedTraitAuthority(t *testing.T) {
-	notShort(t)
+	skipShort(t)
 	inOneSpace(t, map[string]func(*testing.T, *cotaltest.Space){"refuses until the next registration": func(t *testing.T, s *cotaltest.Space) {
 		w, effects := newWorld(t, s, priced("build")), new(counter)
 		w.sell(w.creds, effects.all())

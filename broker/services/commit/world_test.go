@@ -247,14 +247,29 @@ func shared(t *testing.T, tests map[string]func(*testing.T, *world)) {
 	if len(tests) == 0 {
 		t.Skip("registers an endpoint for each case")
 	}
+	cases := map[string]func(*testing.T, *cotaltest.Space){}
+	for name, test := range tests {
+		cases[name] = func(t *testing.T, s *cotaltest.Space) { test(t, newWorld(t, s)) }
+	}
+	inOneSpace(t, cases)
+}
+
+func targetOf(w *world) cotal.CallOption { return cotal.Target(ep.Any, w.alice.Self().Target()) }
+
+// inOneSpace runs tests in one space. Each makes its own world.
+func inOneSpace(t *testing.T, tests map[string]func(*testing.T, *cotaltest.Space)) {
 	t.Parallel()
 	s := cotaltest.New(t, cotaltest.Options{})
 	s.Services()
 	var all sync.WaitGroup
 	for name, test := range tests { // the cases mostly wait, so they run outside the -parallel limit
-		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, newWorld(t, s)) }) })
+		all.Go(func() { t.Run(name, func(t *testing.T) { test(t, s) }) })
 	}
 	all.Wait()
 }
 
-func targetOf(w *world) cotal.CallOption { return cotal.Target(ep.Any, w.alice.Self().Target()) }
+func skipShort(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for servers, restarts or timeouts")
+	}
+}

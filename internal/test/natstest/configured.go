@@ -12,7 +12,7 @@ import (
 // reads the file again.
 func StartConfigured(t testing.TB, path string) *server.Server {
 	t.Helper()
-	opts := must(server.ProcessConfigFile(path))(t)
+	opts := Must(server.ProcessConfigFile(path))(t)
 	opts.NoLog, opts.NoSigs = true, true
 	return runServer(t, opts, "on "+path)
 }

@@ -14,11 +14,11 @@ import (
 // Sign returns the account's JWT, changed by edit and issued at the given time. It does not store the JWT in any resolver.
 func (a *Account) Sign(t testing.TB, at time.Time, edit func(*jwt.AccountClaims)) string {
 	t.Helper()
-	claims := must(jwt.DecodeAccountClaims(a.JWT(t)))(t)
+	claims := Must(jwt.DecodeAccountClaims(a.JWT(t)))(t)
 	edit(claims)
-	token := must(claims.Encode(a.operator.key))(t)
+	token := Must(claims.Encode(a.operator.key))(t)
 	// Use a fresh id: jwt/v2 gives an account's JWTs of the same second the same id, and a resolver would ignore the second one.
-	id := must(must(nkeys.CreateUser())(t).PublicKey())(t)
+	id := Must(Must(nkeys.CreateUser())(t).PublicKey())(t)
 	return resign(t, token, a.operator.key, func(c map[string]any) { c["iat"], c["jti"] = at.Unix(), id })
 }
 
@@ -38,7 +38,7 @@ func (s *Server) SetJWT(t testing.TB, a *Account, token string) {
 // taken it.
 func Push(t testing.TB, nc *nats.Conn, token string, n int) {
 	t.Helper()
-	sub := must(nc.SubscribeSync(nc.NewInbox()))(t)
+	sub := Must(nc.SubscribeSync(nc.NewInbox()))(t)
 	defer func() { _ = sub.Unsubscribe() }()
 	if err := nc.PublishRequest("$SYS.REQ.CLAIMS.UPDATE", sub.Subject, []byte(token)); err != nil {
 		t.Fatal(err)
@@ -63,7 +63,7 @@ func Push(t testing.TB, nc *nats.Conn, token string, n int) {
 // subscription has spread there.
 func Forge(t testing.TB, nc *nats.Conn, subject string, reply func(request *nats.Msg) [][]byte) {
 	t.Helper()
-	sub := must(nc.Subscribe(subject, func(m *nats.Msg) {
+	sub := Must(nc.Subscribe(subject, func(m *nats.Msg) {
 		for _, data := range reply(m) {
 			_ = nc.Publish(m.Reply, data) // the connection may be closed by the end of the test
 		}
@@ -77,7 +77,7 @@ func Forge(t testing.TB, nc *nats.Conn, subject string, reply func(request *nats
 // Edit changes the configuration file, for the next Reload or Restart.
 func (p *Process) Edit(edit func(config string) string) {
 	p.t.Helper()
-	text := string(must(os.ReadFile(p.config))(p.t))
+	text := string(Must(os.ReadFile(p.config))(p.t))
 	if err := os.WriteFile(p.config, []byte(edit(text)), 0o600); err != nil {
 		p.t.Fatal(err)
 	}

@@ -152,7 +152,7 @@ func (f *Fleet) run(t testing.TB, name string, jetStream bool, listeners string)
 	if jetStream {
 		text += fmt.Sprintf("jetstream: { store_dir: %q }\n", filepath.Join(dir, "jetstream"))
 	}
-	text += fmt.Sprintf("operator: %q\nsystem_account: %s\n", must(f.operator.claims.Encode(f.operator.key))(t), f.System.PublicKey())
+	text += fmt.Sprintf("operator: %q\nsystem_account: %s\n", Must(f.operator.claims.Encode(f.operator.key))(t), f.System.PublicKey())
 	if f.layout.FullResolver {
 		// The long sync interval keeps a server that missed a push out of date.
 		text += fmt.Sprintf("resolver: { type: full, dir: %q, allow_delete: false, interval: \"1h\" }\n", filepath.Join(dir, "resolver"))

@@ -18,7 +18,7 @@ func LeafListener(o *server.Options) { o.LeafNode = server.LeafNodeOpts{Host: "1
 // hub.System it answers $SYS pings like any server. The hub needs LeafListener.
 func (hub *Server) StartLeaf(t testing.TB, a *Account, edit ...func(*server.Options)) *Server {
 	t.Helper()
-	port := must(hub.Varz(nil))(t).LeafNode.Port
+	port := Must(hub.Varz(nil))(t).LeafNode.Port
 	if port == 0 {
 		t.Fatalf("server %s has no leaf node listener; hint: start it with LeafListener", hub.Name())
 	}
@@ -46,7 +46,7 @@ func (hub *Server) StartLeaf(t testing.TB, a *Account, edit ...func(*server.Opti
 
 func joined(t testing.TB, s *Server, remote string, a *Account) bool {
 	t.Helper()
-	for _, l := range must(s.Leafz(nil))(t).Leafs {
+	for _, l := range Must(s.Leafz(nil))(t).Leafs {
 		if l.Name == remote && l.Account == a.PublicKey() {
 			return true
 		}

@@ -21,13 +21,13 @@ func (s *Server) WriteNscStore(t testing.TB, dir string) string {
 		return file
 	}
 	keep := func(key nkeys.KeyPair) string {
-		public := must(key.PublicKey())(t)
-		return write(string(must(key.Seed())(t)), "keys", "keys", public[:1], public[1:3], public+".nk")
+		public := Must(key.PublicKey())(t)
+		return write(string(Must(key.Seed())(t)), "keys", "keys", public[:1], public[1:3], public+".nk")
 	}
 	claims := *s.operator.claims
 	claims.OperatorServiceURLs = []string{s.URL()}
 	write(`{"name":"test","kind":"operator","version":"1"}`, "stores", "test", ".nsc")
-	write(must(claims.Encode(s.operator.key))(t), "stores", "test", "test.jwt")
+	write(Must(claims.Encode(s.operator.key))(t), "stores", "test", "test.jwt")
 	for _, a := range s.operator.accounts {
 		write(a.JWT(t), "stores", "test", "accounts", a.Claims.Name, a.Claims.Name+".jwt")
 		keep(a.Key)

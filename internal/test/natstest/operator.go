@@ -25,9 +25,9 @@ type operator struct {
 
 func newOperator(t testing.TB) *operator {
 	t.Helper()
-	key := must(nkeys.CreateOperator())(t)
+	key := Must(nkeys.CreateOperator())(t)
 	o := &operator{key: key, resolver: &server.MemAccResolver{}}
-	o.claims = jwt.NewOperatorClaims(must(key.PublicKey())(t))
+	o.claims = jwt.NewOperatorClaims(Must(key.PublicKey())(t))
 	o.claims.Name = "test"
 	o.system = o.account(t, "SYS", func(c *jwt.AccountClaims) { c.Limits.JetStreamLimits = jwt.JetStreamLimits{} })
 	o.claims.SystemAccount = o.system.PublicKey()
@@ -45,8 +45,8 @@ type Account struct {
 
 func (o *operator) account(t testing.TB, name string, edit ...func(*jwt.AccountClaims)) *Account {
 	t.Helper()
-	key := must(nkeys.CreateAccount())(t)
-	a := &Account{Key: key, Claims: jwt.NewAccountClaims(must(key.PublicKey())(t)), operator: o}
+	key := Must(nkeys.CreateAccount())(t)
+	a := &Account{Key: key, Claims: jwt.NewAccountClaims(Must(key.PublicKey())(t)), operator: o}
 	a.Claims.Name = name
 	a.Claims.Limits.JetStreamLimits = jwt.JetStreamLimits{
 		MemoryStorage: jwt.NoLimit, DiskStorage: jwt.NoLimit, Streams: jwt.NoLimit, Consumer: jwt.NoLimit,
@@ -61,7 +61,7 @@ func (o *operator) account(t testing.TB, name string, edit ...func(*jwt.AccountC
 
 func (a *Account) store(t testing.TB) {
 	t.Helper()
-	token := must(a.Claims.Encode(a.operator.key))(t)
+	token := Must(a.Claims.Encode(a.operator.key))(t)
 	if err := a.operator.resolver.Store(a.PublicKey(), token); err != nil {
 		t.Fatalf("store account %s: %v", a.Claims.Name, err)
 	}
@@ -73,13 +73,13 @@ func (a *Account) PublicKey() string { return a.Claims.Subject }
 // User signs a user of the account with these permissions; edit changes the claims before they are signed.
 func (a *Account) User(t testing.TB, perms jwt.Permissions, edit ...func(*jwt.UserClaims)) Creds {
 	t.Helper()
-	key := must(nkeys.CreateUser())(t)
-	claims := jwt.NewUserClaims(must(key.PublicKey())(t))
+	key := Must(nkeys.CreateUser())(t)
+	claims := jwt.NewUserClaims(Must(key.PublicKey())(t))
 	claims.Permissions = perms
 	for _, f := range edit {
 		f(claims)
 	}
-	return Creds{JWT: must(claims.Encode(a.Key))(t), Seed: string(must(key.Seed())(t))}
+	return Creds{JWT: Must(claims.Encode(a.Key))(t), Seed: string(Must(key.Seed())(t))}
 }
 
 // Rewrite re-signs a user after edit has changed the "nats" object of its claims. Use it for claims that jwt/v2 cannot write, such as an
@@ -97,12 +97,12 @@ func resign(t testing.TB, token string, key nkeys.KeyPair, edit func(claims map[
 		t.Fatalf("JWT: got %d parts, want 3", len(parts))
 	}
 	var claims map[string]any
-	if err := json.Unmarshal(must(base64.RawURLEncoding.DecodeString(parts[1]))(t), &claims); err != nil {
+	if err := json.Unmarshal(Must(base64.RawURLEncoding.DecodeString(parts[1]))(t), &claims); err != nil {
 		t.Fatalf("JWT: %v", err)
 	}
 	edit(claims)
-	parts[1] = base64.RawURLEncoding.EncodeToString(must(json.Marshal(claims))(t))
-	sig := must(key.Sign([]byte(parts[0] + "." + parts[1])))(t)
+	parts[1] = base64.RawURLEncoding.EncodeToString(Must(json.Marshal(claims))(t))
+	sig := Must(key.Sign([]byte(parts[0] + "." + parts[1])))(t)
 	parts[2] = base64.RawURLEncoding.EncodeToString(sig)
 	return strings.Join(parts, ".")
 }
@@ -118,31 +118,33 @@ func (c Creds) Option() nats.Option { return nats.UserJWTAndSeed(c.JWT, c.Seed) 
 // sign signs a server nonce.
 func (c Creds) sign(t testing.TB, nonce []byte) []byte {
 	t.Helper()
-	return must(must(nkeys.FromSeed([]byte(c.Seed)))(t).Sign(nonce))(t)
+	return Must(Must(nkeys.FromSeed([]byte(c.Seed)))(t).Sign(nonce))(t)
 }
 
-// must turns (value, error) into a value, failing the test on error.
-func must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-		return v
+// Must returns v, and fails the test on an error: Must(f())(t).
+func Must[T any](v T, err error) func(testing.TB) T {
+	return func(t testing.TB) T { t.Helper(); OK(t, err); return v }
+}
+
+// OK fails the test on an error.
+func OK(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
 // JWT is the account's JWT as the operator signed it.
 func (a *Account) JWT(t testing.TB) string {
 	t.Helper()
-	return must(a.operator.resolver.Fetch(a.PublicKey()))(t)
+	return Must(a.operator.resolver.Fetch(a.PublicKey()))(t)
 }
 
 // File writes the credential as a .creds file that lives as long as the test.
 func (c Creds) File(t testing.TB) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "user.creds")
-	if err := os.WriteFile(path, must(jwt.FormatUserConfig(c.JWT, []byte(c.Seed)))(t), 0o600); err != nil {
+	if err := os.WriteFile(path, Must(jwt.FormatUserConfig(c.JWT, []byte(c.Seed)))(t), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return path

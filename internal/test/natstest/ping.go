@@ -22,7 +22,7 @@ type Answer struct {
 // that is answered without the envelope.
 func Ping(t testing.TB, nc *nats.Conn, kind, body string, n int, wait time.Duration) []Answer {
 	t.Helper()
-	sub := must(nc.SubscribeSync(nc.NewInbox()))(t)
+	sub := Must(nc.SubscribeSync(nc.NewInbox()))(t)
 	defer func() { _ = sub.Unsubscribe() }()
 	if err := nc.PublishRequest("$SYS.REQ.SERVER.PING."+kind, sub.Subject, []byte(body)); err != nil {
 		t.Fatal(err)

@@ -11,8 +11,8 @@ import (
 func FullResolver(t testing.TB) func(*server.Options) {
 	t.Helper()
 	return func(o *server.Options) {
-		token := must(o.AccountResolver.Fetch(o.SystemAccount))(t)
-		dir := must(server.NewDirAccResolver(t.TempDir(), 0, time.Minute, server.NoDelete))(t)
+		token := Must(o.AccountResolver.Fetch(o.SystemAccount))(t)
+		dir := Must(server.NewDirAccResolver(t.TempDir(), 0, time.Minute, server.NoDelete))(t)
 		if err := dir.Store(o.SystemAccount, token); err != nil {
 			t.Fatal(err)
 		}
@@ -27,8 +27,8 @@ func CacheResolver(t testing.TB, name string) func(*server.Options) {
 		if o.ServerName != name {
 			return
 		}
-		token := must(o.AccountResolver.Fetch(o.SystemAccount))(t)
-		cache := must(server.NewCacheDirAccResolver(t.TempDir(), 0, time.Hour))(t)
+		token := Must(o.AccountResolver.Fetch(o.SystemAccount))(t)
+		cache := Must(server.NewCacheDirAccResolver(t.TempDir(), 0, time.Hour))(t)
 		if err := cache.Store(o.SystemAccount, token); err != nil {
 			t.Fatal(err)
 		}

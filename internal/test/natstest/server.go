@@ -48,7 +48,7 @@ func (o *operator) start(t testing.TB, app *Account, edit ...func(*server.Option
 // runServer starts a server in this process until the test ends, and waits until it is ready.
 func runServer(t testing.TB, opts *server.Options, name string) *server.Server {
 	t.Helper()
-	s := must(server.NewServer(opts))(t)
+	s := Must(server.NewServer(opts))(t)
 	s.Start()
 	t.Cleanup(func() {
 		s.Shutdown()
@@ -94,7 +94,7 @@ func (s *Server) Connect(t testing.TB, c Creds, opts ...nats.Option) *nats.Conn 
 func connect(t testing.TB, url string, c Creds, opts ...nats.Option) *nats.Conn {
 	t.Helper()
 	quiet := nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})
-	nc := must(nats.Connect(url, append([]nats.Option{c.Option(), quiet}, opts...)...))(t)
+	nc := Must(nats.Connect(url, append([]nats.Option{c.Option(), quiet}, opts...)...))(t)
 	t.Cleanup(nc.Close)
 	return nc
 }

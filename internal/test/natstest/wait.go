@@ -38,7 +38,7 @@ func AwaitLeader(t testing.TB, servers []*server.Server) {
 	Await(t, func() string {
 		for _, s := range servers {
 			if s.JetStreamIsLeader() && len(s.JetStreamClusterPeers()) == len(servers) {
-				return missingPeers(must(s.Jsz(nil))(t).Meta, len(servers))
+				return missingPeers(Must(s.Jsz(nil))(t).Meta, len(servers))
 			}
 		}
 		return fmt.Sprintf("a JetStream leader with %d peers", len(servers))
@@ -67,7 +67,7 @@ func awaitRoutes(t testing.TB, servers []*Server) {
 	Await(t, func() string {
 		for _, s := range servers {
 			remotes := map[string]bool{}
-			for _, r := range must(s.Routez(nil))(t).Routes {
+			for _, r := range Must(s.Routez(nil))(t).Routes {
 				remotes[r.RemoteID] = true
 			}
 			if len(remotes) != len(servers)-1 {
@@ -85,7 +85,7 @@ func awaitGateways(t testing.TB, clusters []Cluster, servers [][]*Server) {
 		gatewayz := make([][]server.Gatewayz, len(clusters))
 		for i, own := range servers {
 			for _, s := range own {
-				gatewayz[i] = append(gatewayz[i], *must(s.Gatewayz(nil))(t))
+				gatewayz[i] = append(gatewayz[i], *Must(s.Gatewayz(nil))(t))
 			}
 		}
 		return missingGateways(clusters, gatewayz)

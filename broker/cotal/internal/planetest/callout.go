@@ -14,22 +14,24 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // Callout starts an auth callout that admits what p verifies, and returns the function that logs in through it. The token
 // is the unsigned credential, and the user may do nothing. It needs the topology split.
 func (r *Rig) Callout(t testing.TB, p *Process) (login func(cotal.Credential) (*nats.Conn, error)) {
 	t.Helper()
-	account, curve := r.accounts["callout"], Must(nkeys.CreateCurveKeys())(t)
-	service := Must(r.sign("callout", "callout", "callout", nil, r.began))(t)
+	account, curve := r.accounts["callout"], natstest.Must(nkeys.CreateCurveKeys())(t)
+	service := natstest.Must(r.sign("callout", "callout", "callout", nil, r.began))(t)
 	token := account.Sign(t, time.Now(), func(c *jwt.AccountClaims) {
-		c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{service.PublicKey}, XKey: Must(curve.PublicKey())(t),
+		c.Authorization = jwt.ExternalAuthorization{AuthUsers: []string{service.PublicKey}, XKey: natstest.Must(curve.PublicKey())(t),
 			AllowedAccounts: []string{r.accounts["space"].PublicKey()}}
 	})
-	OK(t, provision.Push(t.Context(), r.standing(contract.SystemAccount, "claims-pusher", nil), token, r.serverIDs, nil))
-	Must(callout.Start(Must(r.Connect(service))(t), callout.Config{Account: account.PublicKey(), Timeout: time.Minute, Handler: r.admit(p),
-		SignerSeed: Must(account.Key.Seed())(t), CurveSeed: Must(curve.Seed())(t)}))(t)
-	sentinel := Must(r.sign("sentinel", "callout", "sentinel", nil, r.began))(t)
+	natstest.OK(t, provision.Push(t.Context(), r.standing(contract.SystemAccount, "claims-pusher", nil), token, r.serverIDs, nil))
+	natstest.Must(callout.Start(natstest.Must(r.Connect(service))(t), callout.Config{Account: account.PublicKey(), Timeout: time.Minute,
+		Handler:    r.admit(p),
+		SignerSeed: natstest.Must(account.Key.Seed())(t), CurveSeed: natstest.Must(curve.Seed())(t)}))(t)
+	sentinel := natstest.Must(r.sign("sentinel", "callout", "sentinel", nil, r.began))(t)
 	return func(c cotal.Credential) (*nats.Conn, error) {
 		bearer, err := json.Marshal(c)
 		if err != nil {

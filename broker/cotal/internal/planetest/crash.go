@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 // Scenario is an operation that is to be interrupted. It must write the same rows each time: use [Rig.Now] and fixed ids.
@@ -55,7 +57,7 @@ func (r *Rig) Uninterrupted(t testing.TB, s Scenario) (writes []string, end Stat
 	p := r.Prepare(t, s)
 	defer p.Kill()
 	p.Before(func(write string) { writes = append(writes, write) })
-	OK(t, s.Do(p))
+	natstest.OK(t, s.Do(p))
 	p.Before(nil)
 	if len(writes) == 0 {
 		t.Fatal("the scenario writes nothing")
@@ -79,12 +81,12 @@ func (r *Rig) Crash(t *testing.T, s Scenario, want State, kills ...int) int {
 		}
 		p.Before(func(string) { count.Add(1) })
 		if s.Durable && slices.Max(kills) > 0 {
-			OK(t, p.Resume(p.Ctx))
+			natstest.OK(t, p.Resume(p.Ctx))
 			if diff := cmp.Diff(want, r.State(t)); diff != "" {
 				t.Errorf("after Resume alone (-uninterrupted +got):\n%s", diff)
 			}
 		}
-		OK(t, s.Resume(p))
+		natstest.OK(t, s.Resume(p))
 		p.Before(nil)
 		r.Judge(t, s, p, want)
 	})

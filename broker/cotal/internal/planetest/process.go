@@ -38,7 +38,7 @@ type Process struct {
 // same sequence of UIDs. Unless edit changes it, the allowed clock skew is a year.
 func (r *Rig) Start(t testing.TB, edit ...func(*cotal.Config)) *Process {
 	t.Helper()
-	return Must(r.TryStart(t, edit...))(t)
+	return natstest.Must(r.TryStart(t, edit...))(t)
 }
 
 // TryStart is Start for a plane that may be refused. If edit sets Claim, it takes no claim of its own.
@@ -48,7 +48,7 @@ func (r *Rig) TryStart(t testing.TB, edit ...func(*cotal.Config)) (_ *Process, e
 	p.Ctx, p.cancel = context.WithCancel(t.Context())
 	t.Cleanup(p.Kill)
 	tap, timeout := nats.SetCustomDialer(dialer{p}), nats.Timeout(r.patience)
-	asker := Must(r.Dial("space", "auth", cotal.Params{"uid": SomeID}, tap))(t)
+	asker := natstest.Must(r.Dial("space", "auth", cotal.Params{"uid": SomeID}, tap))(t)
 	client := evictor.NewClient(asker, Space, wire.Principal{Owner: "local", Actor: "auth"}, SomeID)
 	p.Config = cotal.Config{Space: Space, Evictor: client, Now: r.Now, Rand: source{p}, MaxSkew: 366 * 24 * time.Hour, Patience: r.patience,
 		Provisioner: provision.Holders{Space: r.space(r.patience, tap), Lifecycle: "principal"},

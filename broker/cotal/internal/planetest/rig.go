@@ -51,27 +51,10 @@ type Rig struct {
 	clients []*nats.Conn
 }
 
-// Must returns v, and fails the test on an error: Must(f())(t).
-func Must[T any](v T, err error) func(testing.TB) T {
-	return func(t testing.TB) T {
-		t.Helper()
-		OK(t, err)
-		return v
-	}
-}
-
-// OK fails the test on an error.
-func OK(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 var loadContract = sync.OnceValues(func() (*contract.Contract, error) { return matrix.Embedded("cotal-v0.5") })
 
 func newRig(t testing.TB, topology string, patience time.Duration) *Rig {
-	r := &Rig{t: t, Contract: Must(loadContract())(t), patience: patience, began: time.Now().Truncate(time.Second),
+	r := &Rig{t: t, Contract: natstest.Must(loadContract())(t), patience: patience, began: time.Now().Truncate(time.Second),
 		accounts: map[string]*natstest.Account{}, admins: map[string]nats.JetStreamContext{}}
 	r.Topology, _ = r.Contract.Topology(topology)
 	return r
@@ -88,7 +71,7 @@ func New(t testing.TB, topology string) *Rig {
 	for _, name := range r.Topology.Accounts {
 		a := server.NewAccount(t, name)
 		r.accounts[name] = a
-		OK(t, server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
+		natstest.OK(t, server.AccountResolver().Store(a.PublicKey(), a.JWT(t)))
 		natstest.Await(t, func() string {
 			if held, err := server.LookupAccount(a.PublicKey()); err != nil || !held.JetStreamEnabled() {
 				return "JetStream in " + name
@@ -123,21 +106,21 @@ func (r *Rig) setUp() {
 	t := r.t
 	session := r.space(time.Minute).Open()
 	defer session.Close()
-	plan := Must(session.Plan(t.Context(), nil))(t)
+	plan := natstest.Must(session.Plan(t.Context(), nil))(t)
 	plan.Actions = slices.DeleteFunc(plan.Actions, func(a provision.Action) bool { return !used(a.Name) })
-	OK(t, plan.Apply(t.Context(), nil))
+	natstest.OK(t, plan.Apply(t.Context(), nil))
 	var keys []string
 	for _, name := range slices.Compact([]string{"space", r.Home("auth")}) {
 		keys = append(keys, r.accounts[name].PublicKey())
-		nc := Must(nats.Connect(r.URL, r.accounts[name].User(t, jwt.Permissions{}).Option(), nats.Timeout(time.Minute)))(t)
+		nc := natstest.Must(nats.Connect(r.URL, r.accounts[name].User(t, jwt.Permissions{}).Option(), nats.Timeout(time.Minute)))(t)
 		t.Cleanup(nc.Close)
-		r.admins[name] = Must(nc.JetStream(nats.MaxWait(r.patience)))(t)
+		r.admins[name] = natstest.Must(nc.JetStream(nats.MaxWait(r.patience)))(t)
 	}
-	e := Must(evict.New(evict.Config{Accounts: keys, Wait: time.Millisecond, Timeout: r.patience / 10,
+	e := natstest.Must(evict.New(evict.Config{Accounts: keys, Wait: time.Millisecond, Timeout: r.patience / 10,
 		Observer: r.standing(contract.SystemAccount, "membership-observer", nil),
 		Kicker:   r.standing(contract.SystemAccount, "connection-evictor", nil)}))(t)
 	nc := r.standing("space", "evictor", cotal.Params{"instance": SomeID, "epoch": "1"})
-	Must(evictor.Serve(nc, evictor.Config{Space: Space, Instance: SomeID, Epoch: 1, Evictor: e}))(t)
+	natstest.Must(evictor.Serve(nc, evictor.Config{Space: Space, Instance: SomeID, Epoch: 1, Evictor: e}))(t)
 }
 
 func (r *Rig) space(timeout time.Duration, options ...nats.Option) *provision.Space {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 var (
@@ -35,8 +36,8 @@ func (r *Rig) State(t testing.TB) State {
 	s := State{}
 	for _, resource := range buckets {
 		js, name := r.Admin(resource), bucket(resource)
-		for subject := range Must(js.StreamInfo("KV_"+name, &nats.StreamInfoRequest{SubjectsFilter: ">"}))(t).State.Subjects {
-			m, key := Must(js.GetLastMsg("KV_"+name, subject))(t), strings.TrimPrefix(subject, "$KV."+name+".")
+		for subject := range natstest.Must(js.StreamInfo("KV_"+name, &nats.StreamInfoRequest{SubjectsFilter: ">"}))(t).State.Subjects {
+			m, key := natstest.Must(js.GetLastMsg("KV_"+name, subject))(t), strings.TrimPrefix(subject, "$KV."+name+".")
 			s[key] = m.Header.Get("KV-Operation") + headRevision.ReplaceAllString(string(m.Data), `"headRevision":1`)
 			if m.Header.Get("Nats-TTL") != "" {
 				s["TTL "+key] = "set"
@@ -64,7 +65,7 @@ func (r *Rig) Put(t testing.TB, resource, key, value string) {
 	if value == "DEL" || value == "PURGE" {
 		m.Data, m.Header = nil, nats.Header{"KV-Operation": {value}}
 	}
-	Must(r.Admin(resource).PublishMsg(m))(t)
+	natstest.Must(r.Admin(resource).PublishMsg(m))(t)
 }
 
 // Reset undoes what planes and their clients have done. No plane may be running.
@@ -72,13 +73,13 @@ func (r *Rig) Reset(t testing.TB) {
 	t.Helper()
 	for _, resource := range buckets {
 		js := r.Admin(resource)
-		config := Must(js.StreamInfo("KV_" + bucket(resource)))(t).Config
-		OK(t, js.DeleteStream(config.Name))
-		Must(js.AddStream(&config))(t)
+		config := natstest.Must(js.StreamInfo("KV_" + bucket(resource)))(t).Config
+		natstest.OK(t, js.DeleteStream(config.Name))
+		natstest.Must(js.AddStream(&config))(t)
 	}
 	for _, resource := range streams {
 		for name := range r.Admin(resource).ConsumerNames(resource + "_" + Space) {
-			OK(t, r.Admin(resource).DeleteConsumer(resource+"_"+Space, name))
+			natstest.OK(t, r.Admin(resource).DeleteConsumer(resource+"_"+Space, name))
 		}
 	}
 	for _, nc := range r.clients {
@@ -88,7 +89,7 @@ func (r *Rig) Reset(t testing.TB) {
 	r.shift.Store(0)
 	if r.revoked != nil {
 		r.revoked = nil
-		OK(t, r.revokeKeys(t.Context(), nil))
+		natstest.OK(t, r.revokeKeys(t.Context(), nil))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 	"github.com/cotalctl/cotalctl/internal/mint"
 	"github.com/cotalctl/cotalctl/internal/provision"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func (r *Rig) sign(label, account, profile string, params cotal.Params, now time.Time) (*mint.Credential, error) {
@@ -54,7 +55,7 @@ func UserKey(label string) string {
 // Sign makes a static credential in the space's account. The same arguments give the same JWT.
 func (r *Rig) Sign(t testing.TB, label, profile string, params cotal.Params) *mint.Credential {
 	t.Helper()
-	return Must(r.sign(label, "space", profile, params, r.began))(t)
+	return natstest.Must(r.sign(label, "space", profile, params, r.began))(t)
 }
 
 func optionsOf(c *mint.Credential) []nats.Option {
@@ -86,9 +87,9 @@ func (r *Rig) login(account, profile string, params cotal.Params) ([]nats.Option
 		return nil, err
 	}
 	if r.Contract.Profiles[profile].Trust == contract.TrustSealed {
-		claims := Must(jwt.DecodeUserClaims(c.JWT))(r.t)
+		claims := natstest.Must(jwt.DecodeUserClaims(c.JWT))(r.t)
 		claims.Expires = 0
-		c.JWT = Must(claims.Encode(r.accounts[account].Key))(r.t)
+		c.JWT = natstest.Must(claims.Encode(r.accounts[account].Key))(r.t)
 	}
 	r.minted.Store(label, c)
 	return optionsOf(c), nil
@@ -104,7 +105,7 @@ func (r *Rig) Dial(account, profile string, params cotal.Params, options ...nats
 }
 
 func (r *Rig) standing(account, profile string, params cotal.Params) *nats.Conn {
-	nc := Must(r.Dial(account, profile, params))(r.t)
+	nc := natstest.Must(r.Dial(account, profile, params))(r.t)
 	r.t.Cleanup(nc.Close)
 	return nc
 }

@@ -14,6 +14,7 @@ import (
 	pt "github.com/cotalctl/cotalctl/broker/cotal/internal/planetest"
 	"github.com/cotalctl/cotalctl/broker/cotal/internal/rows"
 	"github.com/cotalctl/cotalctl/broker/ledger"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 const uid = pt.SomeID
@@ -23,15 +24,15 @@ const uid = pt.SomeID
 func writer(t *testing.T) func(key, old, next string) bool {
 	t.Parallel()
 	r, admitted := pt.New(t, "single"), errors.New("admitted")
-	nc := pt.Must(r.Dial("space", "auth", cotal.Params{"uid": uid}))(t)
+	nc := natstest.Must(r.Dial("space", "auth", cotal.Params{"uid": uid}))(t)
 	t.Cleanup(nc.Close)
 	stop := ledger.Intercept(func(context.Context, ledger.Row, func() error) error { return admitted })
-	s := pt.Must(ledger.Open(t.Context(), nc, "cotal_auth_"+pt.Space, append(rows.Auth(), rows.Records()...), stop))(t)
+	s := natstest.Must(ledger.Open(t.Context(), nc, "cotal_auth_"+pt.Space, append(rows.Auth(), rows.Records()...), stop))(t)
 	return func(key, old, next string) bool {
 		row := ledger.Row{Key: key}
 		if old != "" {
 			r.Put(t, "auth", key, old)
-			row = pt.Must(s.Get(t.Context(), key))(t)
+			row = natstest.Must(s.Get(t.Context(), key))(t)
 		}
 		row.Value = []byte(next)
 		_, err := s.Put(t.Context(), row)

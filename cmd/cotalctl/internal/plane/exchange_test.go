@@ -13,14 +13,15 @@ import (
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/identity"
 	"github.com/cotalctl/cotalctl/internal/login"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestExchange(t *testing.T) {
 	r := newRig(t, "split")
 	bot, ann := r.agent("bot"), r.token("ann", time.Hour)
 	person := api.Activation{Operation: api.Operation{Who: api.Who{Name: "ann", Subject: "id-ann"}}, Grants: api.Grants{Views: views[:1]}}
-	must(api.Activate.Call(t.Context(), r.admin, person))(t)
-	bearer := must(r.exchanged(bot.Secret, api.Login{}))(t)
+	natstest.Must(api.Activate.Call(t.Context(), r.admin, person))(t)
+	bearer := natstest.Must(r.exchanged(bot.Secret, api.Login{}))(t)
 	for _, c := range []struct {
 		name, token string
 		in          api.Login
@@ -44,9 +45,9 @@ func TestExchange(t *testing.T) {
 			r.admitted(withBearer(got))
 		}
 	}
-	brief := must(r.exchanged(r.token("ann", 5*time.Minute), api.Login{}))(t)
+	brief := natstest.Must(r.exchanged(r.token("ann", 5*time.Minute), api.Login{}))(t)
 	want(t, "the bearer ends with the token", time.Until(brief.Expires) <= 5*time.Minute, true)
-	if _, err := api.Show.Call(t.Context(), must(api.Holder(r.URL(), ann, nil))(t), api.Who{}); err == nil {
+	if _, err := api.Show.Call(t.Context(), natstest.Must(api.Holder(r.URL(), ann, nil))(t), api.Who{}); err == nil {
 		t.Error("a holder reached a route of the operator")
 	}
 	r.sameGrants(bot, bearer)
@@ -56,13 +57,13 @@ func TestExchange(t *testing.T) {
 // sameGrants verifies a bearer through OIDC discovery, and compares its permissions with those of the principal's credential file.
 func (r *rig) sameGrants(out api.Outcome, bearer api.Bearer) {
 	t := r.t
-	verifier := must(identity.NewVerifier([]identity.Issuer{{Name: issuerName, Kind: identity.OIDC, URL: r.URL(), Audience: "cotal-main"}},
+	verifier := natstest.Must(identity.NewVerifier([]identity.Issuer{{Name: issuerName, Kind: identity.OIDC, URL: r.URL(), Audience: "cotal-main"}},
 		identity.Options{}))(t)
 	defer verifier.Close()
 	verifier.Wait(t.Context())
-	id := must(verifier.Verify(t.Context(), identity.Presented{Token: bearer.Token}, time.Now()))(t)
-	grant := must(r.rules.Decide(&id, login.Connection{User: newID()}, time.Now()))(t)
-	file := must(jwt.DecodeUserClaims(must(jwt.ParseDecoratedJWT([]byte(out.Creds)))(t)))(t)
+	id := natstest.Must(verifier.Verify(t.Context(), identity.Presented{Token: bearer.Token}, time.Now()))(t)
+	grant := natstest.Must(r.rules.Decide(&id, login.Connection{User: newID()}, time.Now()))(t)
+	file := natstest.Must(jwt.DecodeUserClaims(natstest.Must(jwt.ParseDecoratedJWT([]byte(out.Creds)))(t)))(t)
 	if diff := cmp.Diff(slices.Sorted(slices.Values(file.Pub.Allow)), slices.Sorted(slices.Values(grant.Set.JWT().Pub.Allow))); diff != "" {
 		t.Error(diff)
 	}
@@ -74,7 +75,7 @@ func (r *rig) badBearers(good api.Bearer) {
 	present := func(b api.Bearer) (Act, error) {
 		return r.presenter(context.WithValue(t.Context(), callKey{}, &call{token: b.Token}))
 	}
-	act := must(present(good))(t)
+	act := natstest.Must(present(good))(t)
 	for _, c := range []struct {
 		name, uid, credential string
 		expires               time.Time
@@ -86,7 +87,7 @@ func (r *rig) badBearers(good api.Bearer) {
 		{"wrong UID", newID(), good.CredentialID, hour, api.Unauthenticated},
 	} {
 		act.LifecycleUID, act.CredentialID = c.uid, c.credential
-		b := must(r.bearer(agentProfile, act, r.loginParams(api.Grants{}), c.expires))(t)
+		b := natstest.Must(r.bearer(agentProfile, act, r.loginParams(api.Grants{}), c.expires))(t)
 		if want(t, c.name, code(present(b)), c.want); c.want == "ok" {
 			r.admitted(withBearer(b))
 		} else {

@@ -16,6 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/cotal/creds"
 	"github.com/cotalctl/cotalctl/cotal/exchange"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 	"github.com/cotalctl/cotalctl/wire/ep"
 )
@@ -25,25 +26,25 @@ const stopLocal = `{"name":"stop","targetOwner":"local"}`
 // issuer adds the signer acme, and returns a function that signs an artifact with the given JSON members.
 func (r *rig) issuer() func(format string, args ...any) json.RawMessage {
 	t, now := r.t, time.Now().Add(-time.Minute)
-	key, from, to := must(nkeys.CreateUser())(t), now.UnixMilli(), now.Add(23*time.Hour).UnixMilli()
-	must(api.AddSigner.Call(t.Context(), r.admin, fmt.Appendf(nil, `{"keyId":"acme","publicKey":%q,"owner":"com.acme",
+	key, from, to := natstest.Must(nkeys.CreateUser())(t), now.UnixMilli(), now.Add(23*time.Hour).UnixMilli()
+	natstest.Must(api.AddSigner.Call(t.Context(), r.admin, fmt.Appendf(nil, `{"keyId":"acme","publicKey":%q,"owner":"com.acme",
 		"roles":["handles","sessions"],"validFrom":%d,"validTo":%d,"scope":{"sessions":["com.acme.ci"],
 		"handles":[{"endpoint":"com.acme.ci","commands":[{"name":"stop","authz":"any"}],"reads":["ev","svc"]}]}}`,
-		must(key.PublicKey())(t), from, to)))(t)
+		natstest.Must(key.PublicKey())(t), from, to)))(t)
 	return func(format string, args ...any) json.RawMessage {
-		return must(wire.Sign(fmt.Appendf(nil, `{"v":1,"space":"main","issuer":{"keyId":"acme"},"iat":%d,"exp":%d,%s}`,
+		return natstest.Must(wire.Sign(fmt.Appendf(nil, `{"v":1,"space":"main","issuer":{"keyId":"acme"},"iat":%d,"exp":%d,%s}`,
 			from, to, fmt.Sprintf(format, args...)), key))(t)
 	}
 }
 
 func (r *rig) presenting(b api.Bearer) *api.Client {
-	return must(api.Holder(r.URL(), b.Token, nil))(r.t)
+	return natstest.Must(api.Holder(r.URL(), b.Token, nil))(r.t)
 }
 
 func publishes(t *testing.T, nc *nats.Conn, subject string) bool {
 	before := nc.LastError()
-	ok(t, nc.Publish(subject, nil))
-	ok(t, nc.FlushTimeout(time.Minute))
+	natstest.OK(t, nc.Publish(subject, nil))
+	natstest.OK(t, nc.FlushTimeout(time.Minute))
 	return nc.LastError() == before
 }
 
@@ -53,16 +54,16 @@ func TestRedeemedBearerLogsIn(t *testing.T) {
 	r, ctx := newRig(t, "split"), t.Context()
 	config := r.config
 	config.Commands = wire.Registry{"com.acme.ci": {"stop": {Class: "ephemeral", Rails: []string{"one"}, Targets: []string{"self", "owner"}}}}
-	ok(t, r.stop())
+	natstest.OK(t, r.stop())
 	r.start(config)
-	sign, ann := r.issuer(), must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t)
+	sign, ann := r.issuer(), natstest.Must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t)
 	redeem := func(as api.Bearer, id, grant string) (api.Bearer, error) {
 		h := sign(`"id":%q,"holder":{"id":%q,"lifecycleUid":%q},"sturdy":false,"epoch":1,"grants":[{"endpoint":"com.acme.ci",%s}]`,
 			id, ann.Principal, ann.UID, grant)
 		return api.Redeem.Call(ctx, r.presenting(as), api.Redemption{Chain: api.Chain{Links: []json.RawMessage{h}}})
 	}
 	stop := `"commands":[` + stopLocal + `]`
-	b := must(redeem(ann, "h", stop))(t)
+	b := natstest.Must(redeem(ann, "h", stop))(t)
 	nc, call := r.admitted(withBearer(b)), "cotal.main.ep.one.com_acme_ci.stop.%s."+ann.Principal+"."+ann.UID+".n"
 	want(t, "the granted call", publishes(t, nc, fmt.Sprintf(call, "owner.local")), true)
 	want(t, "another mode", publishes(t, nc, fmt.Sprintf(call, "self")), false)
@@ -70,7 +71,7 @@ func TestRedeemedBearerLogsIn(t *testing.T) {
 	want(t, "the call without the handle", publishes(t, spared[0], fmt.Sprintf(call, "owner.local")), false)
 	for _, grant := range []string{`"commands":[{"name":"stop"}],"reads":["ev.a"]`, `"commands":[],"reads":["ev"]`,
 		`"commands":[],"reads":["svc.com_acme_ci"]`} {
-		spared = append(spared, r.admitted(withBearer(must(redeem(ann, "other", grant))(t))))
+		spared = append(spared, r.admitted(withBearer(natstest.Must(redeem(ann, "other", grant))(t))))
 	}
 	var many []string
 	for i := range 100 {
@@ -80,23 +81,23 @@ func TestRedeemedBearerLogsIn(t *testing.T) {
 	want(t, "no bearer", code(redeem(api.Bearer{}, "h", stop)), api.Unauthenticated)
 	want(t, "a redeemed bearer", code(redeem(b, "h", stop)), api.PermissionDenied)
 
-	must(api.RevokeHandle.Call(ctx, r.admin, api.HandleName{KeyID: "acme", ID: "h"}))(t)
+	natstest.Must(api.RevokeHandle.Call(ctx, r.admin, api.HandleName{KeyID: "acme", ID: "h"}))(t)
 	await(t, "the eviction", nc.IsClosed)
 	r.denied(withBearer(b))
 	for _, nc := range spared {
-		ok(t, nc.FlushTimeout(time.Minute))
+		natstest.OK(t, nc.FlushTimeout(time.Minute))
 	}
 }
 
 // instance registers an instance of com.acme.ci, and returns its id and its user.
 func (r *rig) instance() (string, creds.User) {
 	t, i, op := r.t, cotal.Instance{Endpoint: "com.acme.ci", ID: newID()}, cotal.Op{ID: newID(), By: "local.manager"}
-	ok(t, r.plane.BeginRegistration(t.Context(), op, i, wire.Principal{Owner: "local", Actor: "ci"}))
-	ok(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
-	c := must(r.space.Sign(t.Context(), space.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
+	natstest.OK(t, r.plane.BeginRegistration(t.Context(), op, i, wire.Principal{Owner: "local", Actor: "ci"}))
+	natstest.OK(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
+	c := natstest.Must(r.space.Sign(t.Context(), space.Duty{Profile: "endpoint-serve", Values: cotal.Params{"actor": "ci", "endpoint": i.Endpoint,
 		"instance": i.ID, "epoch": "1", "commands": []any{cotal.Params{"name": "attach", "class": "ephemeral"}}}}))(t)
-	must(r.plane.MintInstance(t.Context(), i, 1, 1, c.JWT))(t)
-	return i.ID, must(creds.Parse(must(c.Creds())(t)))(t).Users[0]
+	natstest.Must(r.plane.MintInstance(t.Context(), i, 1, 1, c.JWT))(t)
+	return i.ID, natstest.Must(creds.Parse(natstest.Must(c.Creds())(t)))(t).Users[0]
 }
 
 // misdirected signs a different request from the one that it sends.
@@ -112,13 +113,13 @@ func (m misdirected) Authorize(route string, body []byte) (string, error) {
 func TestSessionOverTheExchange(t *testing.T) {
 	long(t)
 	r, ctx, id := newRig(t, "single"), t.Context(), "A-session_0123456789abcdef"
-	ann, rail := must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"
+	ann, rail := natstest.Must(r.exchanged(r.agent("ann").Secret, api.Login{}))(t), "cotal.main.eps.com_acme_ci."+id+".1"
 	instance, user := r.instance()
 	_, other := r.instance()
 	grant := r.issuer()(`"sessionId":%q,"nonce":%[1]q,"window":8,"holder":{"id":%q,"lifecycleUid":%q,"processEpoch":1},
 		"endpoint":"com.acme.ci","serving":{"instanceId":%q,"epoch":1},"subjects":{"in":"%s.in","out":"%[5]s.out"}`,
 		id, ann.Principal, ann.UID, instance, rail)
-	caller := must(api.OpenSession.Call(ctx, r.presenting(ann), grant))(t)
+	caller := natstest.Must(api.OpenSession.Call(ctx, r.presenting(ann), grant))(t)
 	want(t, "a replay", code(api.OpenSession.Call(ctx, r.presenting(ann), grant)), api.Conflict)
 
 	var server api.Bearer
@@ -136,20 +137,20 @@ func TestSessionOverTheExchange(t *testing.T) {
 	want(t, "its own proof", accept(own), "")
 
 	in, out := r.admitted(withBearer(caller)), r.admitted(withBearer(server))
-	frames := must(out.SubscribeSync(rail + ".in"))(t)
+	frames := natstest.Must(out.SubscribeSync(rail + ".in"))(t)
 	want(t, "the server sends out", publishes(t, out, rail+".out"), true)
 	want(t, "the caller sends out", publishes(t, in, rail+".out"), false)
 	want(t, "the caller sends in", publishes(t, in, rail+".in"), true)
-	must(frames.NextMsg(time.Minute))(t)
+	natstest.Must(frames.NextMsg(time.Minute))(t)
 
-	bob := must(r.exchanged(r.agent("bob").Secret, api.Login{}))(t)
+	bob := natstest.Must(r.exchanged(r.agent("bob").Secret, api.Login{}))(t)
 	want(t, "a stranger's close", code(api.CloseSession.Call(ctx, r.presenting(bob), api.SessionCall{ID: id})), api.PermissionDenied)
-	must(api.CloseSession.Call(ctx, r.presenting(server), api.SessionCall{ID: id}))(t)
+	natstest.Must(api.CloseSession.Call(ctx, r.presenting(server), api.SessionCall{ID: id}))(t)
 	await(t, "both evictions", func() bool { return in.IsClosed() && out.IsClosed() })
 	r.denied(withBearer(caller))
 	r.denied(withBearer(server))
-	must(api.CloseSession.Call(ctx, r.admin, api.SessionCall{ID: id}))(t)
-	want(t, "the reason", must(api.SessionEnd.Call(ctx, r.presenting(caller), api.SessionCall{ID: id}))(t).Reason, "closed")
+	natstest.Must(api.CloseSession.Call(ctx, r.admin, api.SessionCall{ID: id}))(t)
+	want(t, "the reason", natstest.Must(api.SessionEnd.Call(ctx, r.presenting(caller), api.SessionCall{ID: id}))(t).Reason, "closed")
 	want(t, "the reason for a stranger", code(api.SessionEnd.Call(ctx, r.presenting(bob), api.SessionCall{ID: id})), api.PermissionDenied)
 }
 
@@ -157,11 +158,11 @@ func TestFileProvesItsHolder(t *testing.T) {
 	long(t)
 	r, ctx := newRig(t, "single"), t.Context()
 	ann := api.Operation{Who: api.Who{Name: "ann"}, Creds: true}
-	user := must(creds.Parse([]byte(must(api.Activate.Call(ctx, r.admin, api.Activation{Operation: ann}))(t).Creds)))(t).Users[0]
+	user := natstest.Must(creds.Parse([]byte(natstest.Must(api.Activate.Call(ctx, r.admin, api.Activation{Operation: ann}))(t).Creds)))(t).Users[0]
 	open := func() ep.Code {
 		return ep.CodeOf(exchange.Client{URL: r.URL()}.Call(ctx, exchange.Prover{User: user, Now: time.Now}, string(api.OpenSession), api.Done{}, nil))
 	}
 	want(t, "the holder is known, and the grant is none", open(), ep.ContractInvalid)
-	must(api.Takeover.Call(ctx, r.admin, ann))(t)
+	natstest.Must(api.Takeover.Call(ctx, r.admin, ann))(t)
 	want(t, "after a takeover", open(), ep.PermissionDenied)
 }

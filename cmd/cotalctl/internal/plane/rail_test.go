@@ -12,21 +12,22 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 	"github.com/cotalctl/cotalctl/wire"
 )
 
 // askRail asks as local.<actor>, with the credential that a manager has for one retirement. It returns the code of the reply.
 func (r *rig) askRail(actor, target, targetUID, body string) string {
 	t, uid := r.t, newID()
-	who := must(wire.ParsePrincipal(target))(t)
-	nc := must(r.space.Dial(t.Context(), space.Duty{Profile: "retirement-requester",
+	who := natstest.Must(wire.ParsePrincipal(target))(t)
+	nc := natstest.Must(r.space.Dial(t.Context(), space.Duty{Profile: "retirement-requester",
 		Values: cotal.Params{"owner": "local", "actor": actor, "uid": uid, "tOwner": who.Owner, "tActor": who.Actor, "tUid": targetUID}}))(t)
 	defer nc.Close()
 	caller := "local." + actor + "." + uid + "." + newID()
-	replies := must(nc.SubscribeSync("cotal.main.ep.reply.auth.*.*." + caller))(t)
-	ok(t, nc.Publish(r.rail()+"retire-lifecycle.handle."+target+"."+targetUID+"."+caller, []byte(body)))
+	replies := natstest.Must(nc.SubscribeSync("cotal.main.ep.reply.auth.*.*." + caller))(t)
+	natstest.OK(t, nc.Publish(r.rail()+"retire-lifecycle.handle."+target+"."+targetUID+"."+caller, []byte(body)))
 	var reply railReply
-	ok(t, json.Unmarshal(must(replies.NextMsg(time.Minute))(t).Data, &reply))
+	natstest.OK(t, json.Unmarshal(natstest.Must(replies.NextMsg(time.Minute))(t).Data, &reply))
 	want(t, "the echoed id", reply.ID, "r1")
 	if reply.OK {
 		return "ok"
@@ -39,8 +40,9 @@ func (r *rig) askRail(actor, target, targetUID, body string) string {
 func TestRailAuthorizesEveryRequest(t *testing.T) {
 	r := newRig(t, "single")
 	ann, instance, op := r.agent("ann").Principal, newID(), cotal.Op{ID: "register", By: "local.manager"}
-	ok(t, r.plane.BeginRegistration(t.Context(), op, cotal.Instance{Endpoint: "manager", ID: instance}, must(wire.ParsePrincipal(op.By))(t)))
-	ok(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
+	natstest.OK(t, r.plane.BeginRegistration(t.Context(), op, cotal.Instance{Endpoint: "manager", ID: instance},
+		natstest.Must(wire.ParsePrincipal(op.By))(t)))
+	natstest.OK(t, r.plane.FinishRegistration(t.Context(), op, cotal.Revisions{Registration: 1}))
 	body := func(op, instance string, epoch int) string {
 		return fmt.Sprintf(`{"id": "r1", "op": "retire-lifecycle",
 			"args": {"opId": %q, "serveEndpoint": "manager", "serveInstanceId": %q, "serveEpoch": %d}}`, op, instance, epoch)
@@ -59,9 +61,9 @@ func TestRailAuthorizesEveryRequest(t *testing.T) {
 		{"its id at an old epoch", "manager", ann.UID, body("despawn", instance, 0), api.Expired, retired},
 	} {
 		want(t, c.name, r.askRail(c.actor, ann.Principal, c.uid, c.body), c.want)
-		want(t, c.name, must(r.show(t.Context(), api.Who{Name: "ann"}))(t)[0].State, c.state)
+		want(t, c.name, natstest.Must(r.show(t.Context(), api.Who{Name: "ann"}))(t)[0].State, c.state)
 	}
-	ok(t, r.plane.RetireInstance(t.Context(), cotal.Op{ID: "remove", By: op.By}, cotal.Instance{Endpoint: "manager", ID: instance}))
+	natstest.OK(t, r.plane.RetireInstance(t.Context(), cotal.Op{ID: "remove", By: op.By}, cotal.Instance{Endpoint: "manager", ID: instance}))
 	want(t, "a retired registration", r.askRail("manager", ann.Principal, ann.UID, good), api.PermissionDenied)
 	stored := &nats.Msg{Subject: r.rail() + "retire-lifecycle.handle.a.b.c.d.e.f.g", Header: nats.Header{nats.JSStream: {"CHAT_main"}}}
 	want(t, "a stored message", fmt.Sprint(r.answerRail(nil, "", stored)), "a stream sent the message, not the caller")

@@ -32,17 +32,6 @@ type rig struct {
 	stop   func() error
 }
 
-func must[T any](v T, err error) func(*testing.T) T {
-	return func(t *testing.T) T { t.Helper(); ok(t, err); return v }
-}
-
-func ok(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	natstest.Await(t, func() string {
@@ -64,16 +53,16 @@ func newRig(t *testing.T, topology string) *rig {
 	env := &space.Env{Context: t.Context(), Now: time.Now, Rand: rand.Reader, Notes: io.Discard}
 	req := space.Request{Dir: filepath.Join(t.TempDir(), "D"), Name: "main", Timeout: time.Minute,
 		Choice: space.Choice{Contract: "cotal-v0.5", Topology: topology}}
-	s := must(space.Prepare(env, req))(t)
-	ok(t, must(s.Provision())(t).Apply())
+	s := natstest.Must(space.Prepare(env, req))(t)
+	natstest.OK(t, natstest.Must(s.Provision())(t).Apply())
 	s.Close()
-	r := &rig{t: t, sso: must(local.Start())(t), admin: api.Operator(req.Dir, req.Name)}
+	r := &rig{t: t, sso: natstest.Must(local.Start())(t), admin: api.Operator(req.Dir, req.Name)}
 	t.Cleanup(r.sso.Close)
-	r.broker = must(embedded.Start(t.Context(),
-		embedded.Options{Dir: must(trust.Open(req.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1}}))(t)
-	t.Cleanup(func() { ok(t, r.broker.Shutdown()) })
+	r.broker = natstest.Must(embedded.Start(t.Context(),
+		embedded.Options{Dir: natstest.Must(trust.Open(req.Dir))(t), Announce: true, Config: trust.ServerOptions{Port: -1}}))(t)
+	t.Cleanup(func() { natstest.OK(t, r.broker.Shutdown()) })
 	req.Server = r.broker.ClientURL()
-	evictor := must(evictord.New(evictord.Config{Dir: req.Dir, AuthTimeout: time.Millisecond, Timeout: time.Minute,
+	evictor := natstest.Must(evictord.New(evictord.Config{Dir: req.Dir, AuthTimeout: time.Millisecond, Timeout: time.Minute,
 		Log: slog.New(slog.DiscardHandler)}))(t)
 	var running sync.WaitGroup
 	running.Go(func() { _ = evictor.Run(t.Context(), req.Server) }) // the tests that need the evictor fail if it does
@@ -84,9 +73,9 @@ func newRig(t *testing.T, topology string) *rig {
 }
 
 func (r *rig) start(c Config) {
-	r.Server = must(Start(c))(r.t)
+	r.Server = natstest.Must(Start(c))(r.t)
 	r.stop = sync.OnceValue(r.Server.Close)
-	r.t.Cleanup(func() { ok(r.t, r.stop()) })
+	r.t.Cleanup(func() { natstest.OK(r.t, r.stop()) })
 }
 
 func named(name string) api.Operation {
@@ -97,15 +86,15 @@ func named(name string) api.Operation {
 func (r *rig) agent(name string) api.Outcome {
 	r.t.Helper()
 	grants := api.Grants{Params: map[string]any{"subscribe": []string{"team", "ops.>"}, "allowPublish": []string{"team"}}}
-	return must(api.Activate.Call(r.t.Context(), r.admin, api.Activation{Operation: named(name), Grants: grants}))(r.t)
+	return natstest.Must(api.Activate.Call(r.t.Context(), r.admin, api.Activation{Operation: named(name), Grants: grants}))(r.t)
 }
 
 func (r *rig) token(user string, lifetime time.Duration) string {
-	return must(r.sso.Sign(r.sso.Keycloak(user, nil, time.Now(), lifetime)))(r.t)
+	return natstest.Must(r.sso.Sign(r.sso.Keycloak(user, nil, time.Now(), lifetime)))(r.t)
 }
 
 func (r *rig) exchanged(token string, in api.Login) (api.Bearer, error) {
-	return api.Exchange.Call(r.t.Context(), must(api.Holder(r.URL(), token, nil))(r.t), in)
+	return api.Exchange.Call(r.t.Context(), natstest.Must(api.Holder(r.URL(), token, nil))(r.t), in)
 }
 
 func (r *rig) connect(options ...nats.Option) (*nats.Conn, error) {

@@ -13,6 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/broker/cotal/claim"
 	"github.com/cotalctl/cotalctl/cmd/cotalctl/internal/plane/api"
 	"github.com/cotalctl/cotalctl/internal/space"
+	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
 func TestLongBarriersEndFilesAndBearers(t *testing.T) {
@@ -22,9 +23,9 @@ func TestLongBarriersEndFilesAndBearers(t *testing.T) {
 			r := newRig(t, topology)
 			bystander, old := r.admitted(withCreds(r.agent("ben"))), r.agent("ann")
 			for _, barrier := range []api.Route[api.Operation, api.Outcome]{api.Takeover, api.Retire} {
-				bearer := must(r.exchanged(old.Secret, api.Login{}))(t)
+				bearer := natstest.Must(r.exchanged(old.Secret, api.Login{}))(t)
 				byFile, byLogin := r.admitted(withCreds(old)), r.admitted(withBearer(bearer))
-				next := must(barrier.Call(t.Context(), r.admin, named("ann")))(t)
+				next := natstest.Must(barrier.Call(t.Context(), r.admin, named("ann")))(t)
 				want(t, "both connections are gone", byFile.Flush() != nil && byLogin.Flush() != nil, true)
 				if barrier == api.Retire {
 					r.admitted(withCreds(r.agent("ann")))
@@ -34,7 +35,7 @@ func TestLongBarriersEndFilesAndBearers(t *testing.T) {
 				want(t, "the old secret", code(r.exchanged(old.Secret, api.Login{})), api.Expired)
 				old = next
 			}
-			ok(t, bystander.Flush())
+			natstest.OK(t, bystander.Flush())
 		})
 	}
 }
@@ -50,7 +51,7 @@ func TestLongAskingAtOnceIsOneOperation(t *testing.T) {
 		}
 		group.Wait()
 		for _, answer := range answers {
-			want(t, "answer", answer, fmt.Sprint(must(r.show(t.Context(), api.Who{}))(t)[0].UID, epoch, nil))
+			want(t, "answer", answer, fmt.Sprint(natstest.Must(r.show(t.Context(), api.Who{}))(t)[0].UID, epoch, nil))
 		}
 	}
 	ann := named("ann")
@@ -75,14 +76,14 @@ func TestLongRestartAndFence(t *testing.T) {
 	if _, err := Start(r.config); !errors.Is(err, claim.ErrHeld) {
 		t.Fatalf("a second plane: got %v, want ErrHeld", err)
 	}
-	ok(t, r.stop())
+	natstest.OK(t, r.stop())
 	r.start(r.config)
-	r.admitted(withBearer(must(r.exchanged(ann.Secret, api.Login{}))(t)))
+	r.admitted(withBearer(natstest.Must(r.exchanged(ann.Secret, api.Login{}))(t)))
 	want(t, "/readyz", r.probe("/readyz").Code, http.StatusOK)
 	for _, line := range []string{`cotalctl_plane_calls_total{code="ok",route="/v1/exchange"} 1`, "cotalctl_callout_ready 1"} {
 		want(t, line, strings.Contains(r.probe("/metrics").Body.String(), line), true)
 	}
-	ok(t, r.broker.Shutdown())
+	natstest.OK(t, r.broker.Shutdown())
 	if err := r.Wait(t.Context()); !errors.Is(err, claim.ErrFenced) {
 		t.Errorf("without its server: got %v, want ErrFenced", err)
 	}
@@ -93,14 +94,14 @@ func TestLongRestartAndFence(t *testing.T) {
 func TestLongCredentialsAreRenewed(t *testing.T) {
 	long(t)
 	r := newRig(t, "split")
-	nc := must(r.keep(t.Context(), space.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
+	nc := natstest.Must(r.keep(t.Context(), space.Duty{Profile: readerProfile, TTL: 2 * time.Second}))(t)
 	await(t, "a read after three expiries", func() bool {
 		_, err := nc.Request("$JS.API.STREAM.INFO.KV_cotal_auth_main", nil, time.Second)
 		return err == nil && nc.Stats().Reconnects >= 3
 	})
 	file := &readerFile{server: r.Server}
-	first := string(must(file.current())(t))
-	want(t, "kept until it is due", string(must(file.current())(t)) == first, true)
+	first := string(natstest.Must(file.current())(t))
+	want(t, "kept until it is due", string(natstest.Must(file.current())(t)) == first, true)
 	file.due = time.Now()
-	want(t, "renewed when it is due", string(must(file.current())(t)) != first, true)
+	want(t, "renewed when it is due", string(natstest.Must(file.current())(t)) != first, true)
 }
