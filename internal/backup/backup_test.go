@@ -56,7 +56,7 @@ func newSite(t testing.TB) site {
 	return site{folder(t.TempDir()), must(nkeys.CreateOperator()), must(age.GenerateX25519Identity())}
 }
 
-// begin stores parts of the space main, and no manifest.
+// begin stores parts for the space main without committing a manifest.
 func (s site) begin(t testing.TB, at time.Time, text string, names ...string) *Writer {
 	w := must(Create(t.Context(), s.store, "main", at, []age.Recipient{s.identity.Recipient()}))
 	for _, name := range names {

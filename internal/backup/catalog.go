@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// idTime is the form of the time with which an id begins, so that ids sort by age.
+// idTime is the time layout at the start of an id. It makes ids sort by age.
 const idTime = "20060102T150405.000Z"
 
 var (
@@ -31,7 +31,7 @@ func checkSpace(space string) error {
 	return nil
 }
 
-// named lists what in a folder has a certain form, sorted. All else belongs to the user.
+// named returns the sorted names in a folder that match form. Other files belong to the user.
 func named(ctx context.Context, s Store, folder string, form *regexp.Regexp) ([]string, error) {
 	names, err := s.list(ctx, folder)
 	names = slices.DeleteFunc(names, func(name string) bool { return !form.MatchString(name) })
@@ -57,7 +57,7 @@ func Spaces(ctx context.Context, s Store) (spaces []string, err error) {
 	return spaces, nil
 }
 
-// List returns the ids of a space's backups, the oldest first. What has no manifest is no backup.
+// List returns the ids of a space's backups, oldest first. It ignores folders without a manifest.
 func List(ctx context.Context, s Store, space string) (whole []string, err error) {
 	if err := checkSpace(space); err != nil {
 		return nil, err
@@ -78,11 +78,11 @@ func List(ctx context.Context, s Store, space string) (whole []string, err error
 	return whole, nil
 }
 
-// abandonedAfter is the age from which parts without a manifest are taken for those of a killed backup.
+// abandonedAfter is the age at which parts without a manifest count as left by a killed backup.
 const abandonedAfter = 24 * time.Hour
 
-// Prune leaves keep backups of a space: the one with the manifest m, and the newest before it. It returns the ids that it dropped.
-// Only what m's operator signed counts or goes, so a stranger's backups cannot push out the real ones. What killed backups left goes too.
+// Prune keeps the backup m and the newest ones before it, keep in total, and returns the ids that it deleted. It counts and deletes only
+// backups signed by m's operator, so an attacker's backups cannot push out real ones. It also deletes abandoned parts.
 func Prune(ctx context.Context, s Store, m Manifest, keep int) (dropped []string, err error) {
 	ids, err := named(ctx, s, m.Space, idForm())
 	if err != nil {

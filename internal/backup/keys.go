@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// No error of this file quotes its input, which may be a private key in the wrong place.
+// Errors in this file never quote their input, which may be a misplaced private key.
 
 const recipientHint = "a recipient is a public key (age1…, ssh-ed25519 …, ssh-rsa …) or a file of them; cotalctl space key FILE makes one"
 
@@ -80,7 +80,7 @@ func parseRecipient(key string) (age.Recipient, error) {
 	return age.ParseX25519Recipient(key)
 }
 
-// Identities reads a file of private keys of age, or a private key of SSH.
+// Identities reads a file with age private keys or an SSH private key.
 func Identities(path string, read func(path string) ([]byte, error)) (all []age.Identity, err error) {
 	if strings.Contains(path, "AGE-SECRET-KEY-") || strings.Contains(path, "PRIVATE KEY") {
 		return nil, exit.Usage(errors.New("--identity takes a file, not the key itself"), "write the key to a file, or pipe it to --identity -")

@@ -14,22 +14,22 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Schema names the format of a backup: the manifest, and what the parts hold.
+// Schema identifies the format of a backup's manifest and parts.
 const Schema = "cotalctl/backup/v1"
 
 const (
 	manifestFile = "manifest.json"
 	maxManifest  = 32 << 20 // bytes; a stream takes about 500
-	maxHeader    = 1 << 20  // bytes of the age header of a part; a recipient takes 100 to 2,000
+	maxHeader    = 1 << 20  // bytes in a part's age header; a recipient takes 100 to 2,000
 )
 
-// Manifest says what a backup holds. It is stored in plain text, so it has no secret.
+// Manifest lists the contents of a backup. It is not encrypted, so it must contain no secret.
 type Manifest struct {
 	Space    string    `json:"space"`
 	ID       string    `json:"id"`
 	Contract string    `json:"contract"`
 	Operator string    `json:"operator"` // public key that signed the manifest
-	Began    time.Time `json:"began"`    // all that the space held at this time is in the backup
+	Began    time.Time `json:"began"`    // the backup has everything that the space had at this time
 	Ended    time.Time `json:"ended"`
 	Accounts []Account `json:"accounts"`
 	Parts    []Part    `json:"parts"`
@@ -57,7 +57,8 @@ type Part struct {
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`
 	Digest string `json:"sha256"`
-	// The age header fixes the key of the rest. With its digest, a part that is replaced after Verify yields no byte.
+	// The age header determines the key for the rest. Checking its digest keeps a part that is replaced after Verify from yielding any
+	// data.
 	HeaderSize   int64  `json:"header_size"`
 	HeaderDigest string `json:"header_sha256"`
 }
@@ -68,7 +69,7 @@ type Signer interface {
 	Sign(data []byte) ([]byte, error)
 }
 
-// signed is what the signature covers. The first line keeps it from being valid for anything else that an operator signs.
+// signed returns the bytes to sign. The schema prefix keeps the signature from being valid for any other kind of document.
 func signed(body []byte) []byte { return append([]byte(Schema+"\n"), body...) }
 
 func envelope(body, signature []byte) []byte {
@@ -109,7 +110,7 @@ func decode(data []byte) (m Manifest, err error) {
 
 var errVersion = errors.New("it has another format")
 
-// check refuses what no backup of this program has: a valid signature may be that of a stranger's key.
+// check rejects unsafe names and sizes. A valid signature is not enough, because an attacker can sign with an operator key of their own.
 func (m Manifest) check() error {
 	names := []string{m.Contract}
 	for _, a := range m.Accounts {

@@ -20,7 +20,7 @@ import (
 // parallel is how many parts Verify reads at a time.
 const parallel = 4
 
-// Reader reads one backup, whose manifest has the signature of the operator that it names. The caller judges that operator.
+// Reader reads one backup. Its manifest is signed by the operator that it names, and the caller decides whether to trust that operator.
 type Reader struct {
 	Manifest Manifest
 
@@ -32,7 +32,8 @@ type Reader struct {
 // ErrNotFound says that the store has no such backup.
 var ErrNotFound = errors.New("no backup")
 
-// Find reads the manifest of a backup; the id "" is the newest. If that one is damaged it is refused: only the user chooses an older one.
+// Find reads the manifest of a backup, or of the newest one if id is "". It fails if that backup is damaged, and never falls back to an
+// older one.
 func Find(ctx context.Context, s Store, space, id string) (*Reader, error) {
 	if err := checkSpace(space); err != nil {
 		return nil, err
@@ -93,7 +94,7 @@ func (r *Reader) stored(ctx context.Context, index int) (io.ReadCloser, error) {
 	return file, err
 }
 
-// Verify reads every part and compares it with the manifest. It needs no identity. After a success it reads nothing again.
+// Verify checks every part against the manifest's digests. It needs no identity, and caches a success.
 func (r *Reader) Verify(ctx context.Context) error {
 	if r.verified {
 		return nil
@@ -130,7 +131,7 @@ func (r *Reader) verify(ctx context.Context, index int) error {
 	return nil
 }
 
-// Unlock gives the identities for Part. It refuses them unless one opens the backup.
+// Unlock sets the identities for Part. It fails unless one of them decrypts the backup.
 func (r *Reader) Unlock(ctx context.Context, identities []age.Identity) error {
 	r.identities = identities
 	if len(r.Manifest.Parts) == 0 {
@@ -143,8 +144,8 @@ func (r *Reader) Unlock(ctx context.Context, identities []age.Identity) error {
 	return part.Close()
 }
 
-// Part decrypts a part as it is read. Every byte that it yields is authentic, and a part that is cut short ends in an error.
-// A name that the manifest does not have is an fs.ErrNotExist.
+// Part returns a reader that decrypts a part. All bytes read are authenticated, and a truncated part ends in an error. An unknown name is
+// an fs.ErrNotExist.
 func (r *Reader) Part(ctx context.Context, name string) (io.ReadCloser, error) {
 	index := slices.IndexFunc(r.Manifest.Parts, func(p Part) bool { return p.Name == name })
 	if index < 0 {

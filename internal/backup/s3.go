@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	chunkSize = 16 << 20 // bytes that one request uploads, and that an open part holds in memory
-	maxChunks = 10_000   // that S3 takes for one object
+	chunkSize = 16 << 20 // bytes per upload request; each open part buffers this much
+	maxChunks = 10_000   // S3's limit per object
 )
 
 // bucket is a prefix in an S3-compatible store.
@@ -34,7 +34,7 @@ func (b *bucket) String() string { return "s3://" + path.Join(b.name, b.prefix) 
 
 func (b *bucket) object(key string) string { return path.Join(b.prefix, key) }
 
-// explain says what an error of the store means to the user.
+// explain turns an S3 error into a message with a hint.
 func (b *bucket) explain(err error) error {
 	answer, _ := errors.AsType[minio.ErrorResponse](err)
 	host := b.core.EndpointURL().Host
@@ -57,7 +57,7 @@ func (b *bucket) explain(err error) error {
 	return exit.Failed(fmt.Errorf("the store at %s does not answer: %v", host, err), "check that it runs, and AWS_ENDPOINT_URL; then run it again")
 }
 
-// readChunk replaces what chunk holds by the next bytes of r, and returns the sum by which the store checks them.
+// readChunk refills chunk from r, and returns the MD5 sum that the store verifies.
 func readChunk(chunk *bytes.Buffer, r io.Reader) (sum string, err error) {
 	chunk.Reset()
 	_, err = chunk.ReadFrom(io.LimitReader(r, chunkSize))
@@ -120,7 +120,7 @@ func (b *bucket) get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return d, nil
 }
 
-// download reads an object, and goes on where it was if the connection breaks.
+// download reads an object, and resumes at its offset if the connection breaks.
 type download struct {
 	bucket   *bucket
 	key      string
@@ -128,7 +128,7 @@ type download struct {
 	cancel   context.CancelFunc
 	body     io.ReadCloser
 	offset   int64
-	failures int // since the last byte
+	failures int // failures since the last byte was read
 }
 
 func (d *download) request() error {
@@ -163,7 +163,7 @@ func (d *download) Read(p []byte) (int, error) {
 	}
 }
 
-// Close may be called during a Read. The end of the context closes the body.
+// Close may be called during a Read. Canceling the context closes the body.
 func (d *download) Close() error {
 	d.cancel()
 	return nil
@@ -177,7 +177,7 @@ func (b *bucket) list(ctx context.Context, folder string) (names []string, err e
 		}
 		names = append(names, strings.TrimSuffix(strings.TrimPrefix(object.Key, prefix), "/"))
 	}
-	return names, ctx.Err() // a listing that is interrupted just ends
+	return names, ctx.Err() // a canceled listing ends without an error
 }
 
 func (b *bucket) remove(ctx context.Context, key string) error {

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	maxAttempts = 4                // of each request
-	stallTime   = 20 * time.Second // without a byte in either direction, after which a try has failed
+	maxAttempts = 4                // per request
+	stallTime   = 20 * time.Second // an attempt fails after this long without a byte in either direction
 )
 
 // openBucket takes the endpoint, region and key from the variables and files of AWS. It never asks an instance metadata service.
@@ -61,7 +61,7 @@ func awsProfile() (map[string]string, error) {
 	home, _ := os.UserHomeDir()
 	path := cmp.Or(os.Getenv("AWS_CONFIG_FILE"), filepath.Join(home, ".aws", "config"))
 	file, err := ini.LoadSources(ini.LoadOptions{Loose: true, AllowNestedValues: true}, path)
-	if err != nil { // its text may quote a line with a secret
+	if err != nil { // the error may quote a line with a secret
 		return nil, exit.Failed(fmt.Errorf("%s cannot be read as a configuration of AWS", path), "check its permissions and its syntax")
 	}
 	name := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
@@ -73,7 +73,7 @@ func awsProfile() (map[string]string, error) {
 
 func awsEndpoint(profile map[string]string) (*url.URL, error) {
 	text := cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
-	if text == "" && profile["services"] != "" { // to ignore it would send the backup elsewhere
+	if text == "" && profile["services"] != "" { // ignoring the section could send the backup to the wrong endpoint
 		return nil, exit.Failed(errors.New("the AWS profile names a services section, which is not read"), "set AWS_ENDPOINT_URL")
 	}
 	u, err := url.Parse(cmp.Or(text, profile["endpoint_url"], "https://s3.amazonaws.com"))
@@ -116,7 +116,7 @@ func newTransport(caFile string, stall time.Duration) (*http.Transport, error) {
 	return transport, err
 }
 
-// stallConn limits silence and not duration: a large part may take hours.
+// stallConn has an idle timeout rather than a total one, because a large part may take hours.
 type stallConn struct {
 	net.Conn
 	limit time.Duration

@@ -14,9 +14,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// These tests are about faults that a real store does not show on request. TestSpaceLostBroker of cmd/cotalctl uses a real one.
+// These tests use a mock to produce faults on demand. TestSpaceLostBroker in cmd/cotalctl uses a real store.
 
-// configure points the files of AWS at a server on loopback, and clears the variables that would win over them.
+// configure points the AWS configuration files at a loopback server, and clears the variables that would override them.
 func configure(t *testing.T, serve http.HandlerFunc) {
 	server := httptest.NewServer(serve)
 	t.Cleanup(server.Close)

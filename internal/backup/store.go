@@ -27,7 +27,7 @@ type Store interface {
 	remove(ctx context.Context, key string) error
 }
 
-// Open returns the store at a location: a folder, or s3://BUCKET/PREFIX. It neither reads nor makes anything there.
+// Open returns the store at a location: a folder or s3://BUCKET/PREFIX. It does not access the store yet.
 func Open(location string) (Store, error) {
 	if rest, ok := strings.CutPrefix(location, "s3://"); ok {
 		return openBucket(rest, stallTime)
@@ -66,7 +66,7 @@ func (f folder) put(_ context.Context, key string, r io.Reader) error {
 	return trust.SyncDir(filepath.Dir(path))
 }
 
-// makeFolder makes a folder and its parents so that they outlast a loss of power.
+// makeFolder creates a folder and its parents, and syncs them to survive a power loss.
 func makeFolder(path string) error {
 	parent := filepath.Dir(path)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) || parent == path {

@@ -23,7 +23,7 @@ const abortTime = 10 * time.Second
 // Writer makes one backup. Its methods may be called from several goroutines.
 type Writer struct {
 	ID       string
-	Manifest Manifest // as it was committed
+	Manifest Manifest // set by Commit
 
 	ctx        context.Context
 	cancel     context.CancelFunc
@@ -34,7 +34,7 @@ type Writer struct {
 	uploads    sync.WaitGroup
 
 	mu    sync.Mutex
-	parts []Part // one that is open or has failed has no digest
+	parts []Part // an open or failed part has no digest
 }
 
 // Create begins a backup, which ends with Commit or Abort.
@@ -52,8 +52,8 @@ func Create(ctx context.Context, s Store, space string, now time.Time, recipient
 	return w, nil
 }
 
-// Part begins a part, which is encrypted and stored as it is written. It counts once Close has returned nil.
-// The name is a relative path with "/", and stands in the manifest in plain text.
+// Part starts a part, which is encrypted and stored as it is written. The part is complete once Close returns nil. name is a relative
+// slash-separated path, and appears unencrypted in the manifest.
 func (w *Writer) Part(name string) (io.WriteCloser, error) {
 	w.mu.Lock()
 	index := len(w.parts)
@@ -149,6 +149,6 @@ func (w *Writer) Abort() {
 	if w.Manifest.ID == "" {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(w.ctx), abortTime)
 		defer cancel()
-		_ = drop(ctx, w.store, path.Join(w.space, w.ID)) // parts without a manifest are no backup
+		_ = drop(ctx, w.store, path.Join(w.space, w.ID)) // leftover parts without a manifest are ignored
 	}
 }

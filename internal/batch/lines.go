@@ -1,5 +1,5 @@
-// Package batch reads JSON lines from a file or a stream in rounds, and reports what became of each line. It does not know what a line
-// asks for.
+// Package batch reads JSON lines from a file or stream in rounds, and reports the result of each line. The caller interprets the lines.
+// Start in lines.go.
 package batch
 
 import (
@@ -33,8 +33,8 @@ type Line struct {
 	Err  error
 }
 
-// Lines yields the lines of r, each as soon as its end is read. A byte order mark says how r is encoded, and CR, LF or both end a line.
-// An error of r is the last line.
+// Lines yields each line of r as soon as it is complete. A byte order mark selects the encoding, and CR, LF or CRLF ends a line. A read
+// error is yielded as the last line.
 func Lines(name string, r io.Reader) iter.Seq[Line] {
 	return func(yield func(Line) bool) {
 		in := bufio.NewReader(source.Decoded(r))
@@ -63,7 +63,7 @@ func Lines(name string, r io.Reader) iter.Seq[Line] {
 
 const hintLines = `write each command as one JSON object on one line, such as {"command": "provision space", "space": "main"}`
 
-// check quotes nothing of the line: the file may hold a secret, and be named by mistake.
+// check validates a line. Its errors never quote the line, because the user may have named a secret file by mistake.
 func check(pos contract.Pos, text []byte) error {
 	at := func(offset int, what, hint string) error {
 		pos.Col += utf8.RuneCount(text[:max(0, offset)])
@@ -112,13 +112,13 @@ func (r *round) add(l Line) (full bool) {
 	return len(r.lines) == roundLines || r.bytes >= roundBytes
 }
 
-// A round of a stream takes the lines that come within gatherTime of its first. After idleTime without a line the stream is idle.
+// A round takes the lines that arrive within gatherTime of its first line. A stream is idle after idleTime without a line.
 const (
 	gatherTime = 20 * time.Millisecond
 	idleTime   = 100 * time.Millisecond
 )
 
-// Stream groups the lines of a stream without waiting for more than there are. It yields an empty round when the stream has become idle.
+// Stream groups a stream's lines into rounds without waiting for a full round. It yields an empty round when the stream becomes idle.
 func Stream(ctx context.Context, lines iter.Seq[Line]) iter.Seq[[]Line] {
 	return func(yield func([]Line) bool) {
 		ctx, cancel := context.WithCancel(ctx)

@@ -16,29 +16,29 @@ import (
 // Schema names the JSON form of a result.
 const Schema = "cotalctl/batch/v1"
 
-// What became of a line.
+// The values of Result.Status.
 const (
 	Done      = "done"
 	Unchanged = "unchanged" // it was done before
 	Planned   = "planned"
-	Refused   = "refused" // the single command ends with exit code 3
+	Refused   = "refused" // on its own, the command would exit with code 3
 	Failed    = "failed"
 	Skipped   = "skipped" // it was not tried
 )
 
-// Result is what became of a line. It holds no secret.
+// Result is the outcome of one line. It contains no secret.
 type Result struct {
 	Schema    string    `json:"schema"`
 	Line      int       `json:"line"`
 	Status    string    `json:"status"`
 	Command   string    `json:"command,omitempty"`
 	Space     string    `json:"space,omitempty"`
-	Servers   []string  `json:"servers,omitzero"` // that were told; empty: only the directory and its own stores have changed
+	Servers   []string  `json:"servers,omitzero"` // servers that received the change; empty if only the directory changed
 	Principal string    `json:"principal,omitempty"`
 	UID       string    `json:"uid,omitempty"`
 	Out       string    `json:"out,omitempty"`
 	User      string    `json:"user,omitempty"`
-	Replaced  string    `json:"replaced,omitempty"` // the user whose credential the file held, which is not revoked by that
+	Replaced  string    `json:"replaced,omitempty"` // the user of the overwritten file, who is not revoked by this
 	Expires   time.Time `json:"expires,omitzero"`
 	Inbox     string    `json:"inbox,omitempty"`
 	Error     string    `json:"error,omitempty"`
@@ -82,7 +82,7 @@ func (r *Report) Add(n int, result Result) {
 type Tally struct {
 	Counts map[string]int // by status
 	Untold bool           // a change has reached no running server
-	Err    error          // of printing
+	Err    error          // the first error from printing
 }
 
 // Tally returns the state so far.
@@ -92,7 +92,7 @@ func (r *Report) Tally() Tally {
 	return Tally{maps.Clone(r.counts), r.untold, r.err}
 }
 
-// Lines is how many have a result.
+// Lines returns the number of lines that have a result.
 func (t Tally) Lines() (n int) {
 	for _, count := range t.Counts {
 		n += count
@@ -122,7 +122,7 @@ func (t Tally) Summary(took time.Duration) string {
 	return fmt.Sprintf("%s in %.1fs: %s", describe.Count(t.Lines(), "line"), took.Seconds(), t)
 }
 
-// Exit has the exit code of the run: 1 if a line failed, else 3 if one was refused.
+// Exit returns the run's exit error: code 1 if a line failed, else 3 if one was refused, else nil.
 func (t Tally) Exit() error {
 	switch {
 	case t.Counts[Failed] > 0:

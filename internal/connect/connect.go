@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Interruptible ends the wait for a dial when ctx ends. A connection that comes later is closed.
+// Interruptible calls dial, but returns early if ctx ends. A connection that arrives later is closed.
 func Interruptible[C interface{ Close() }](ctx context.Context, dial func() (C, error)) (C, error) {
 	type outcome struct {
 		conn C
@@ -45,10 +45,10 @@ func Interruptible[C interface{ Close() }](ctx context.Context, dial func() (C, 
 	}
 }
 
-// Quiet keeps asynchronous errors off the terminal: what they mean for a command is in its own result.
+// Quiet suppresses asynchronous errors. A command reports their effects in its own result.
 func Quiet() nats.Option { return nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {}) }
 
-// User connects with a credential in memory, under an inbox prefix that it hears.
+// User returns the options to connect with an in-memory credential, using an inbox prefix that it may subscribe to.
 func User(cred *mint.Credential) ([]nats.Option, error) {
 	text, err := cred.Creds()
 	if err != nil {
@@ -61,13 +61,13 @@ func User(cred *mint.Credential) ([]nats.Option, error) {
 	return []nats.Option{nats.UserCredentialBytes(text), inboxOf(claims)}, nil
 }
 
-// File connects with a .creds file as User does, and measures the CONNECT line of a client without a name.
+// File is User for a .creds file. It also returns the size of the CONNECT line for a client without a name.
 func File(path string) ([]nats.Option, int, error) {
 	data, err := source.ReadFile(path)
 	if err != nil {
 		return nil, 0, err
 	}
-	data = mint.SplitUsers(data)[0] // as every client does
+	data = mint.SplitUsers(data)[0] // clients use the first user in a file
 	parsed, err := mint.ReadCreds(data)
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", show.Path(path), err)
@@ -80,7 +80,7 @@ func Redacted(urls string) string {
 	parts := strings.Split(urls, ",")
 	for i, u := range parts {
 		scheme, rest, ok := strings.Cut(u, "://")
-		if !ok { // nats.go takes it for nats://
+		if !ok { // nats.go assumes nats://
 			scheme, rest = "", u
 		}
 		if at := strings.LastIndex(rest, "@"); at >= 0 {
@@ -90,8 +90,8 @@ func Redacted(urls string) string {
 	return strings.Join(parts, ",")
 }
 
-// NotConnected is Explained for a connect whose CONNECT line has so many bytes: where the server's bound is what refused it, it says what
-// the bound must be. What the bound is, no server tells before a login (§13.12).
+// NotConnected is Explained for a failed connect whose CONNECT line has line bytes. If the line was too long, the error names the
+// max_control_line that is needed. A server does not reveal its limit before login (§13.12).
 func NotConnected(what string, err error, line, margin int) error {
 	want := line + margin
 	hint := fmt.Sprintf("set max_control_line to at least %d on every server, and max_connect_line where it is set, or mint a smaller credential; "+
@@ -108,12 +108,12 @@ func NotConnected(what string, err error, line, margin int) error {
 	return Explained(what, err)
 }
 
-// Explained turns an error of a connect or a request into one line and what to do about it.
+// Explained turns a connect or request error into a one-line message with a hint.
 func Explained(what string, err error) error {
 	if errors.Is(err, context.Canceled) {
 		return err
 	}
-	if refused := (*url.Error)(nil); errors.As(err, &refused) && refused.Op == "parse" { // its text has the password, or a part of it
+	if refused := (*url.Error)(nil); errors.As(err, &refused) && refused.Op == "parse" { // the error text may contain the password
 		return exit.Failed(fmt.Errorf("%s: this is no URL", what), "want nats://HOST:PORT; in a name or password write special characters as %XX")
 	}
 	text, hint, _ := strings.Cut(doctor.Explain(err), "; hint: ")
@@ -127,7 +127,7 @@ type explained struct {
 
 func (e *explained) Error() string { return e.text }
 
-// Cause returns the error that [Explained] has put into words, or else err. Its text may hold a password.
+// Cause returns the original error behind [Explained], or else err. Its text may contain a password.
 func Cause(err error) error {
 	if e, ok := errors.AsType[*explained](err); ok {
 		return e.cause
@@ -141,7 +141,7 @@ func Unreachable(err error) bool {
 	return ok && op.Op == "dial" || errors.Is(err, nats.ErrNoServers) || errors.Is(err, io.EOF)
 }
 
-// CheckVersion refuses a server below the contract's floor.
+// CheckVersion refuses a server version below the contract's floor.
 func CheckVersion(got, floor string) error {
 	if floor != "" && semver.Compare("v"+got, "v"+floor) < 0 {
 		return exit.Refused(fmt.Errorf("server version, got %s, want at least %s", got, floor),

@@ -25,8 +25,8 @@ import (
 
 const patience = 30 * time.Second
 
-// TestEachServerIsProven: servers that want a client's certificate before they greet, and whose own certificate names a host while they tell
-// IP addresses, are each found at their address.
+// The doctor reaches each server at its own address. The servers require a client certificate before INFO, and advertise IP addresses
+// although their certificates name a host.
 func TestEachServerIsProven(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -79,7 +79,7 @@ func TestEachServerIsProven(t *testing.T) {
 	}
 }
 
-// recorder is a dialer that keeps where it was asked to go.
+// recorder is a dialer that records the addresses it dials.
 type recorder struct {
 	mu        sync.Mutex
 	addresses []string
@@ -98,7 +98,7 @@ func (r *recorder) dialed(address string) bool {
 	return slices.Contains(r.addresses, address)
 }
 
-// proven has the doctor look at each server's address, with what the connection has and without.
+// proven runs the doctor's check of each server's address, with and without the connection's settings.
 func proven(t *testing.T, nc *nats.Conn) {
 	t.Helper()
 	way, err := connect.Way(nc)
@@ -132,15 +132,15 @@ func proven(t *testing.T, nc *nats.Conn) {
 	}
 }
 
-// TestInbox: what a credential hears answers on is what its JWT lets it hear.
+// The inbox prefix is chosen from the JWT's subscribe permissions.
 func TestInbox(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
 	for _, tt := range []struct {
 		name  string
 		allow []string
-		file  string // the prefix that a .creds file gets; KEY is its user
-		other string // the one that a context without a prefix gets
+		file  string // the prefix for a .creds file; KEY stands for the user's key
+		other string // the prefix for a context that sets none
 	}{
 		{"everything", nil, "_INBOX_KEY", "_INBOX"},
 		{"the inbox of every client", []string{"_INBOX.>"}, "_INBOX", "_INBOX"},

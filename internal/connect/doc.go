@@ -1,3 +1,3 @@
-// Package connect opens client connections to a broker: with a credential under its own inbox, for no longer than a command waits, and
-// with errors that say what to do.
+// Package connect opens client connections to a broker. It picks the credential's inbox prefix, limits the wait, and explains errors. Start
+// in connect.go.
 package connect

@@ -11,14 +11,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// SharedInbox is the prefix of inboxes of every client that names no other.
+// SharedInbox is the default inbox prefix of NATS clients.
 const SharedInbox = "_INBOX"
 
-// OwnInbox is the prefix of inboxes that only the user with a public key hears.
+// OwnInbox returns the private inbox prefix of the user with the given public key.
 func OwnInbox(key string) string { return "_INBOX_" + key }
 
-// Inbox is the prefix below which a user hears answers: the first such of the given prefixes, else one that its permissions name. An entry
-// names an inbox if it has _INBOX in it, or id, which is the user's key or the value given in its place. It is "" where the user hears no answers.
+// Inbox returns an inbox prefix that sub allows, or "" if there is none. It tries the given prefixes, then those of allow entries that
+// contain _INBOX or id. id is the user's key, or the value given in its place.
 func Inbox(sub jwt.Permission, id string, prefixes ...string) string {
 	named := slices.Clone(prefixes)
 	for _, entry := range sub.Allow {
@@ -35,7 +35,7 @@ func Inbox(sub jwt.Permission, id string, prefixes ...string) string {
 	return ""
 }
 
-// What a client subscribes to below its inbox prefix: once for all its requests, or for the answers to a single one.
+// Samples of a client's subscriptions below its inbox prefix: the shared one for all requests, and that of a single inbox.
 const (
 	requestTail = ".nuid.*"
 	singleTail  = ".nuid"
@@ -44,7 +44,7 @@ const (
 // InboxHint says how a profile gets an inbox.
 const InboxHint = `grant it "subscribe" of an inbox of its own, such as _INBOX_{connId}.>`
 
-// Hears reports which answers a connection of [User] or [File] receives: those to Conn.Request, and those to a subject of Conn.NewInbox.
+// Hears reports whether a connection from [User] or [File] can receive replies to Conn.Request, and replies on a Conn.NewInbox subject.
 func Hears(sub jwt.Permission, key string) (requests, single bool) {
 	prefix := Inbox(sub, key, OwnInbox(key), SharedInbox)
 	if prefix == "" {
@@ -58,15 +58,14 @@ func subscribes(sub jwt.Permission, pattern string) bool {
 	return held.CanSubscribe(pattern, "").Allowed
 }
 
-// inboxOf is where the holder of a JWT waits for answers: below its own prefix, unless it hears another one alone. One that hears none gets the
-// broker's refusal there.
+// inboxOf sets the user's own inbox prefix, unless the JWT allows only another one. If it allows none, the server rejects the subscription.
 func inboxOf(claims *jwt.UserClaims) nats.Option {
 	own := OwnInbox(claims.Subject)
 	return nats.CustomInboxPrefix(cmp.Or(Inbox(claims.Sub, claims.Subject, own, SharedInbox), own))
 }
 
-// AllowedInbox gives a connection without an inbox prefix the one that its user's JWT lets it hear. Where the JWT does not say, it is that of
-// every client, as for the nats command.
+// AllowedInbox is an option that derives the inbox prefix from the user's JWT, unless a prefix is already set. Like the nats command, it
+// defaults to _INBOX.
 func AllowedInbox(o *nats.Options) error {
 	if o.InboxPrefix != "" || o.UserJWT == nil {
 		return nil
@@ -75,7 +74,7 @@ func AllowedInbox(o *nats.Options) error {
 	if err != nil {
 		return err
 	}
-	if claims, err := jwt.DecodeUserClaims(token); err == nil { // else the server says what is wrong with it
+	if claims, err := jwt.DecodeUserClaims(token); err == nil { // the server reports an invalid JWT
 		o.InboxPrefix = cmp.Or(Inbox(claims.Sub, claims.Subject, SharedInbox, OwnInbox(claims.Subject)), SharedInbox)
 	}
 	return nil

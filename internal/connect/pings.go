@@ -8,13 +8,13 @@ import (
 	"github.com/nats-io/nats.go"
 )
 
-// ownPing is how often a connection under [Pings] still pings by itself, in case it alone is cut off.
+// ownPing is the interval at which a connection under [Pings] still pings on its own, in case only that connection is cut off.
 const ownPing = time.Minute
 
-// Pings lets the connections of a process find a silent server together. They ping it in turn. If one gets no answer, each pings,
-// and leaves after two of its own intervals, as it would have alone. It is safe for concurrent use.
+// Pings lets a process's connections share the work of detecting a silent server. They take turns to ping it. If a ping times out, every
+// connection pings, and reconnects after two of its own intervals without a reply. It is safe for concurrent use.
 type Pings struct {
-	Every time.Duration // between two pings of a server, and the wait for the answer
+	Every time.Duration // the ping interval per server, and the timeout for the reply
 
 	mu      sync.Mutex
 	servers map[string]*pinged // by id
@@ -27,7 +27,7 @@ type pinged struct {
 	users   int
 }
 
-// Share is an option that must follow [nats.PingInterval]. It leaves a connection alone that pings seldom or does not reconnect.
+// Share is an option that must follow [nats.PingInterval]. It ignores a connection that rarely pings or does not reconnect.
 func (p *Pings) Share(o *nats.Options) error {
 	if patience := 2 * o.PingInterval; o.AllowReconnect && o.PingInterval < ownPing {
 		o.PingInterval, o.ConnectedCB = ownPing, func(nc *nats.Conn) { go p.watch(nc, patience) }
@@ -45,7 +45,7 @@ func (p *Pings) watch(nc *nats.Conn, patience time.Duration) {
 	}
 }
 
-// awaitDoubt takes turns at a server until a ping gets no answer, or the connection changes.
+// awaitDoubt takes its turns to ping a server. It returns true when any ping fails, and false when the connection's status changes.
 func (p *Pings) awaitDoubt(nc *nats.Conn, id string, changed <-chan nats.Status) bool {
 	server, leave := p.join(id)
 	defer leave()

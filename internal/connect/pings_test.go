@@ -50,7 +50,7 @@ func TestPingsFindASilentServerForAll(t *testing.T) {
 	if alone := s.Connect(t, user, nats.NoReconnect(), nats.PingInterval(time.Second), pings.Share); alone.Opts.PingInterval != time.Second {
 		t.Errorf("a connection that does not reconnect pings every %v", alone.Opts.PingInterval)
 	}
-	for range 2 { // they are watched again after a reconnect
+	for range 2 { // the second round checks that watching resumes after a reconnect
 		var before []uint64
 		for _, nc := range conns {
 			before = append(before, nc.Stats().Reconnects)

@@ -16,28 +16,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/greeting"
 )
 
-// maxFirstLine bounds the INFO line of a server, in bytes: the client library would read one that does not end for as long as it waits.
+// maxFirstLine limits a server's INFO line, in bytes. nats.go would buffer an endless line until its timeout.
 const maxFirstLine = 1 << 20
 
-// Reach has a connection find out whether a server wants the TLS handshake before it sends INFO, and hang up on what listens at an address
-// and does not end its first line. It is the last option that says how servers are reached.
+// Reach is an option that detects servers that want the TLS handshake before INFO, and drops a peer whose first line is too long. It must
+// follow all other dialer options.
 func Reach(timeout time.Duration) nats.Option {
 	return func(o *nats.Options) error {
 		d := &dialer{options: o, timeout: timeout, through: proxy(o)}
 		if d.through == nil {
-			o.SkipHostLookup = true // the certificate is for the name, and the library would hand over an address
+			o.SkipHostLookup = true // nats.go would pass an IP address, but the certificate is for the host name
 		}
 		o.CustomDialer = d
 		return nil
 	}
 }
 
-// Like reaches an address as a connection reaches its server: through its proxy and with its TLS. It takes no credential from it.
+// Like is an option to reach address with the proxy and TLS settings of nc. It does not copy the credential.
 func Like(nc *nats.Conn, address string) nats.Option {
 	return func(o *nats.Options) error {
 		from := &nc.Opts
 		o.CustomDialer = proxy(from)
-		if webSocket(from) != webSocket(o) || webSocket(o) && !from.Secure { // what one listener wants says nothing of the other
+		if webSocket(from) != webSocket(o) || webSocket(o) && !from.Secure { // the TLS settings of one kind of listener do not apply to another
 			return nil
 		}
 		config, err := tlsOf(from)
@@ -50,10 +50,10 @@ func Like(nc *nats.Conn, address string) nats.Option {
 	}
 }
 
-// Way is how a connection reaches servers, for dials beside it.
+// Way returns the proxy and TLS settings of nc, for separate dials.
 func Way(nc *nats.Conn) (greeting.Way, error) { return WayOf(&nc.Opts) }
 
-// WayOf is how a connection with these options would reach servers.
+// WayOf returns the proxy and TLS settings in o.
 func WayOf(o *nats.Options) (greeting.Way, error) {
 	config, err := tlsOf(o)
 	way := greeting.Way{TLS: config, Name: greeting.HostName(o.Servers)}
@@ -69,13 +69,13 @@ func WayOf(o *nats.Options) (greeting.Way, error) {
 	return way, err
 }
 
-// closer is a connection as Interruptible closes it.
+// closer adapts a net.Conn to Interruptible.
 type closer struct{ net.Conn }
 
 // Close closes the connection.
 func (c closer) Close() { _ = c.Conn.Close() }
 
-// proxy is the dialer that somebody gave to a connection, or nil.
+// proxy returns the caller's custom dialer, or nil.
 func proxy(o *nats.Options) nats.CustomDialer {
 	if d, ok := o.CustomDialer.(*dialer); ok {
 		return d.through
@@ -83,7 +83,7 @@ func proxy(o *nats.Options) nats.CustomDialer {
 	return o.CustomDialer
 }
 
-// tlsOf is what the client library makes of the options for a handshake.
+// tlsOf builds the TLS configuration that nats.go would use for o.
 func tlsOf(o *nats.Options) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if o.TLSConfig != nil {
@@ -105,15 +105,15 @@ func tlsOf(o *nats.Options) (*tls.Config, error) {
 	return config, nil
 }
 
-// dialer is that of one connection, which dials one server at a time.
+// dialer serves one connection, which dials one server at a time.
 type dialer struct {
-	options *nats.Options // of the connection
+	options *nats.Options
 	timeout time.Duration
-	through nats.CustomDialer // nil: directly
-	secured atomic.Bool       // the handshake was done on the connection that was dialed last
+	through nats.CustomDialer // nil: dial directly
+	secured atomic.Bool       // the last Dial completed a TLS handshake
 }
 
-// Dial is that of nats.CustomDialer.
+// Dial implements nats.CustomDialer.
 func (d *dialer) Dial(network, address string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), d.timeout)
 	defer cancel()
@@ -123,7 +123,7 @@ func (d *dialer) Dial(network, address string) (net.Conn, error) {
 		return nil, err
 	}
 	open := way.Open
-	if d.options.TLSHandshakeFirst || webSocket(d.options) { // the library begins, and the server answers
+	if d.options.TLSHandshakeFirst || webSocket(d.options) { // the client speaks first, so there is no INFO to wait for
 		open = way.Connect
 	}
 	conn, err := open(ctx, address)
@@ -144,13 +144,13 @@ func webSocket(o *nats.Options) bool {
 // SkipTLSHandshake tells the client library that the handshake was done.
 func (d *dialer) SkipTLSHandshake() bool { return d.secured.Load() }
 
-// firstLineConn has one reader at a time.
+// firstLineConn limits the length of the first line. It is not safe for concurrent reads.
 type firstLineConn struct {
 	net.Conn
-	left int // bytes that the first line may still have; 0: it has ended
+	left int // bytes left for the first line; 0 once it has ended
 }
 
-// Read is that of net.Conn.
+// Read implements net.Conn.
 func (c *firstLineConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	switch {

@@ -10,16 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// TLS is what a connection needs beside its credential; "" is no file.
+// TLS names the TLS files of a connection. Empty fields are unused.
 type TLS struct {
-	CA        string // certificates that the server is checked against
-	Cert, Key string // of the client
-	First     bool   // the handshake comes before the server's INFO; it is found out where this is not set
+	CA        string // CA certificates that verify the server
+	Cert, Key string // the client's certificate and key
+	First     bool   // do the handshake before INFO; detected if not set
 }
 
-// Options are those of a connection.
+// Options checks the files and returns the connection options.
 func (f TLS) Options() ([]nats.Option, error) {
-	for _, path := range []string{f.CA, f.Cert, f.Key} { // nats.go reads them at each connect, with no bound and no end
+	for _, path := range []string{f.CA, f.Cert, f.Key} { // nats.go reads them on each connect, without a size limit or timeout
 		if _, err := source.ReadFileUpTo(path, source.MaxBytes); path != "" && err != nil {
 			return nil, err
 		}
@@ -40,7 +40,7 @@ func (f TLS) Options() ([]nats.Option, error) {
 	return opts, nil
 }
 
-// Way reaches a server with these settings, without a client library.
+// Way returns these settings for dials without nats.go.
 func (f TLS) Way() (greeting.Way, error) {
 	opts, err := f.Options()
 	if err != nil {

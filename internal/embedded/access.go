@@ -10,12 +10,12 @@ import (
 	"strconv"
 )
 
-// AccessError says that nats-server could not open a file of its stores, as after a server that ran as another user. It would start without
-// that stream, consumer or account, and say so in its log alone.
+// AccessError reports a store file that nats-server cannot open, for example after a server ran as another user. The server would start
+// without that stream, consumer or account, and only log a warning.
 type AccessError struct {
 	Dir   string // space directory
 	Path  string
-	Owner int // user id; that of this process where the mode alone is wrong
+	Owner int // user id; this process's if only the mode is wrong
 	Mode  fs.FileMode
 }
 
@@ -47,20 +47,20 @@ const (
 	resolverDir  = "resolver"
 )
 
-// What nats-server does with a file or directory of its stores.
+// Permission bits for access(2).
 const (
 	reads  = 4
 	writes = 2
 	enters = 1
 )
 
-// opened is how nats-server opens the files of its stores, by their ending (filestore.go and dirstore.go of the server). A file that it
-// replaces as a whole is only read. It opens no others.
+// opened maps a file extension to the access that nats-server needs (see its filestore.go and dirstore.go). A file that it replaces as a
+// whole only needs to be readable. It opens no other files.
 var opened = map[string]uint32{".inf": reads, ".sum": reads, ".key": reads, ".dat": reads, ".db": reads | writes, ".blk": reads | writes,
 	".jwt": reads | writes, ".tmp": writes}
 
-// list returns the directories in a directory of the stores. It fails where nats-server could not open that directory or a file in it. An
-// absent directory has none.
+// list returns the subdirectories of a store directory, or none if it is missing. It fails if nats-server could not open the directory or a
+// file in it.
 func list(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	if err == nil {
@@ -89,7 +89,7 @@ func list(dir string) ([]string, error) {
 	return out, nil
 }
 
-// denied is the error of a path that cannot be opened; one that is absent is none.
+// denied converts the error from opening a path. It returns nil for a missing path.
 func denied(path string, err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil

@@ -7,7 +7,7 @@ import (
 	"os"
 )
 
-// access is for the server to find out: the mode of a file says nothing here.
+// access leaves the check to the server, because file modes mean nothing on this system.
 func access(string, uint32) error { return nil }
 
 func owner(fs.FileInfo) int { return os.Geteuid() }

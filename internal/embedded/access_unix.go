@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// access asks the system, which knows more than owner and mode: groups, access lists, a file system that may only be read.
+// access calls access(2), which also considers groups, ACLs and read-only file systems.
 func access(path string, how uint32) error { return syscall.Access(path, how) }
 
 func owner(info fs.FileInfo) int {

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// anyPort writes a configuration outside the directory, so that nothing in it says where its server listens.
+// anyPort writes a configuration outside the directory, so that server.conf does not reveal the server's port.
 func anyPort(t *testing.T, d *trust.Dir) string {
 	t.Helper()
 	text, err := d.ServerConfig(trust.ServerOptions{Port: -1, ServerName: "site-1"})
@@ -30,8 +30,8 @@ func anyPort(t *testing.T, d *trust.Dir) string {
 	return path
 }
 
-// TestStockServerHoldsDirectory: wherever a stock server listens, no second broker starts on its stores; killed, it leaves
-// them to the next, and it does not start beside an embedded one.
+// No second broker starts while a stock server runs on the directory, whatever its port. Killing that server frees the stores. A stock
+// server does not start while an embedded one runs.
 func TestStockServerHoldsDirectory(t *testing.T) {
 	d := newDir(t)
 	account(t, d, "main", nil)
@@ -56,7 +56,7 @@ func TestStockServerHoldsDirectory(t *testing.T) {
 	}
 }
 
-// found waits until the server is known by its files: it writes the ports file a moment after it is ready.
+// found waits for the server's ports file, which it writes shortly after it is ready.
 func found(t *testing.T, d *trust.Dir, s *natstest.Process) {
 	t.Helper()
 	held, running, err := d.AcquireBroker(bounded(t), patience)
@@ -65,7 +65,7 @@ func found(t *testing.T, d *trust.Dir, s *natstest.Process) {
 	}
 }
 
-// beside runs an embedded broker for a while, and shows that no stock server starts beside it.
+// beside runs an embedded broker and checks that no stock server starts meanwhile.
 func beside(t *testing.T, config string, d *trust.Dir, me nats.Option) {
 	t.Helper()
 	e, err := embedded.Start(bounded(t), embedded.Options{Dir: d, Config: trust.ServerOptions{Port: -1}})

@@ -23,8 +23,7 @@ func (s *Server) LookupAccount(_ context.Context, account string) (string, error
 	return text, err
 }
 
-// PushAccount gives the broker an account JWT, as a claims update over the system account would: one that is not newer than
-// what it holds is ignored.
+// PushAccount stores an account JWT, like a claims update over the system account. A JWT that is not newer than the stored one is ignored.
 func (s *Server) PushAccount(_ context.Context, accountJWT string) error {
 	claims, err := jwt.DecodeAccountClaims(accountJWT)
 	if err != nil {

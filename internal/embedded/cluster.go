@@ -21,10 +21,10 @@ type Cluster struct {
 	nodes  []*server.Server
 	places []place
 	dir    *trust.Dir
-	silent net.Listener // the route of the first server
+	silent net.Listener // the first server's route, which never answers
 }
 
-// place is what a server needs to start again as itself.
+// place has the name, store and ports that a server keeps across restarts.
 type place struct {
 	options   trust.ServerOptions
 	routePort int
@@ -32,7 +32,7 @@ type place struct {
 
 // StartCluster runs n servers with their stores below a folder, and returns once JetStream has a leader that knows them all.
 func StartCluster(ctx context.Context, dir *trust.Dir, stores string, n int) (*Cluster, error) {
-	// JetStream wants a route in every configuration. The first server has no peer yet, so it gets an address that says nothing.
+	// Clustered JetStream needs at least one route. The first server has no peer yet, so it gets a listener that never answers.
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err

@@ -1,5 +1,5 @@
-// Package embedded runs a nats-server inside the process on a space directory. The server reads the very configuration that
-// a stock nats-server is given, so that the two cannot differ. It refuses a directory whose stores another broker uses.
+// Package embedded runs a nats-server in this process on a space directory. It uses the same configuration as a stock nats-server, and
+// refuses stores that another broker uses or that are damaged. Start in embedded.go.
 package embedded
 
 import (
@@ -17,18 +17,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Options are the choices of [Start].
+// Options configure [Start].
 type Options struct {
 	Dir    *trust.Dir
 	Config trust.ServerOptions // port -1: any free port
 	// Announce records the broker in the directory, so that other commands connect to it while it runs.
 	Announce bool
 	Logger   server.Logger // nil: nothing is logged
-	// Stopping hears that Shutdown begins, and how many consumers there are to close. It may be nil.
+	// Stopping is called when Shutdown begins, with the number of consumers to close. It may be nil.
 	Stopping func(consumers int)
 }
 
-// RunningError says that another process already runs, and announced, the broker of the directory; connect to its URL.
+// RunningError reports that another process already runs the directory's broker. Connect to its URL instead.
 type RunningError struct {
 	Dir     string
 	Running trust.Running
@@ -55,8 +55,8 @@ type Server struct {
 	stopping func(consumers int)
 }
 
-// Start runs the broker of a directory until Shutdown. It returns once clients can connect. ctx bounds the start only. A
-// broker that is announced elsewhere is a *RunningError; stores that another process holds are trust.ErrLocked.
+// Start runs a directory's broker until Shutdown, and returns once clients can connect. ctx applies only to the start. It returns a
+// *RunningError if a broker already runs there, and trust.ErrLocked if another process has the stores.
 func Start(ctx context.Context, o Options) (*Server, error) {
 	lock, running, err := o.Dir.AcquireBroker(ctx, 0)
 	if err != nil {
@@ -77,7 +77,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	if err := checkStores(o.Dir.Path()); err != nil { // before the configuration is read, which opens the resolver's
+	if err := checkStores(o.Dir.Path()); err != nil { // parsing the configuration already opens the resolver's store
 		return err
 	}
 	opts := &server.Options{}
@@ -88,7 +88,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 		return fmt.Errorf("server configuration: %w", err)
 	}
 	opts.NoSigs = true
-	opts.PidFile, opts.PortsFileDir = "", "" // they say that a server without the lock runs
+	opts.PidFile, opts.PortsFileDir = "", "" // these files would suggest a stock server
 	if s.srv, err = server.NewServer(opts); err != nil {
 		opts.AccountResolver.Close()
 		return fmt.Errorf("server: %w", err)
@@ -104,7 +104,7 @@ func (s *Server) start(ctx context.Context, o Options) error {
 	return s.Announce()
 }
 
-// Announce records the broker in the directory, as the option does at its start.
+// Announce records the broker in the directory, like Options.Announce.
 func (s *Server) Announce() error {
 	l, err := s.Listeners()
 	if err != nil {
@@ -113,11 +113,11 @@ func (s *Server) Announce() error {
 	return s.lock.Announce(trust.Running{PID: os.Getpid(), URL: s.ClientURL(), ServerID: s.srv.ID(), WebSocket: l.WebSocket})
 }
 
-// Broken yields the first failure after which a store takes no more writes, as on a full disk. The server then answers no write
-// to that store, also when the cause is gone; only a new start mends it.
+// Broken delivers the first error that disables a store, such as a full disk. The store then accepts no writes until the server restarts,
+// even if the cause is gone.
 func (s *Server) Broken() <-chan error { return s.broken }
 
-// readyPoll is how long one look for readiness takes.
+// readyPoll is the interval between readiness checks.
 const readyPoll = 250 * time.Millisecond
 
 // ready waits until clients can connect, the server reports a fatal error, or ctx ends.
@@ -133,14 +133,14 @@ func (s *Server) ready(ctx context.Context, failed <-chan error) error {
 		}
 	}
 	select {
-	case err := <-failed: // such as JetStream, which fails before the listener opens
+	case err := <-failed: // e.g. JetStream, which fails before the listener opens
 		return err
 	default:
 		return nil
 	}
 }
 
-// ClientURL is where clients on this machine connect: nats://host:port. A silent broker has none that works.
+// ClientURL returns nats://host:port for clients on this machine.
 func (s *Server) ClientURL() string {
 	addr, ok := s.srv.Addr().(*net.TCPAddr)
 	if !ok {
@@ -149,8 +149,7 @@ func (s *Server) ClientURL() string {
 	return localURL("nats", addr.IP.String(), addr.Port)
 }
 
-// Shutdown closes connections and stores, waits until that is done, and leaves the directory to others. Later calls return
-// what the first did.
+// Shutdown closes connections and stores, waits for that, and releases the broker lock. Later calls return the same result.
 func (s *Server) Shutdown() error {
 	s.once.Do(func() {
 		if s.srv != nil {
@@ -175,14 +174,14 @@ func (s *Server) notifyStopping() {
 	s.stopping(consumers)
 }
 
-// serverLog passes log lines on and keeps the first fatal one: the server's own habit is to end the process.
+// serverLog forwards log lines and captures the first fatal one. The server's default logger would exit the process.
 type serverLog struct {
 	server.Logger
 	failed chan error
 	broken chan error // may be nil
 }
 
-// brokenStore matches the server's log lines about a store that it has given up. It has no other way to tell.
+// brokenStore matches the log lines in which the server disables a store. The server has no API that reports this.
 var brokenStore = regexp.MustCompile(`^(?:Filestore|JetStream) .*?(?:[Cc]ritical write error: |will be DISABLED)`)
 
 func (f *serverLog) Fatalf(format string, v ...any) {
@@ -218,8 +217,7 @@ func (f *serverLog) Errorf(format string, v ...any) {
 	}
 }
 
-// Debugf and Tracef are off: a trace shows messages.
+// Debugf and Tracef do nothing, because a trace would show message contents.
 func (f *serverLog) Debugf(string, ...any) {}
 
-// Tracef does nothing.
 func (f *serverLog) Tracef(string, ...any) {}

@@ -60,11 +60,11 @@ func TestSecondStartIsRefused(t *testing.T) {
 		if err := first.Shutdown(); err != nil {
 			t.Fatal(err)
 		}
-		start(t, second) // control
+		start(t, second) // control: it starts once the first has stopped
 	}
 }
 
-// What the server itself would end the process for is an error, and the directory is free again.
+// A fatal server error is returned instead of exiting the process, and the directory is free again.
 func TestFailedStart(t *testing.T) {
 	d := newDir(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -89,5 +89,5 @@ func TestFailedStart(t *testing.T) {
 	if err := os.Remove(filepath.Join(d.Path(), "jetstream")); err != nil {
 		t.Fatal(err)
 	}
-	start(t, embedded.Options{Dir: d}) // control
+	start(t, embedded.Options{Dir: d}) // control: it starts once the causes are gone
 }

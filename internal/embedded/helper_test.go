@@ -25,7 +25,7 @@ func bounded(t *testing.T) context.Context {
 	return ctx
 }
 
-// newUser is a user of an account with plain permissions, as connection options and as a credentials file.
+// newUser creates an unscoped user of an account, as a connect option and as a .creds file.
 func newUser(account string, key nkeys.KeyPair, allow ...string) (nats.Option, []byte, error) {
 	user, err := nkeys.CreateUser()
 	if err != nil {
@@ -118,7 +118,7 @@ func connect(t *testing.T, url string, options ...nats.Option) *nats.Conn {
 	return nc
 }
 
-// store publishes one message to the stream S, which it makes where it is missing, and returns the count stored.
+// store publishes one message to the stream S, creating it if needed, and returns the stream's message count.
 func store(t *testing.T, nc *nats.Conn) uint64 {
 	t.Helper()
 	js, err := jetstream.New(nc)

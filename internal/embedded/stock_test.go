@@ -40,7 +40,7 @@ func pushAndKill(t *testing.T) {
 	push(t, pusher, updated.JWT)
 
 	s.Kill()
-	s.Restart() // the very configuration, which knows nothing of the pushed account
+	s.Restart() // with the same configuration, which lacks the pushed account
 	for space, want := range map[string]uint64{"main": 2, "late": 2} {
 		if n := store(t, connect(t, s.URL(), user(t, d, space))); n != want {
 			t.Errorf("%s after kill and restart: %d messages, want %d", space, n, want)
@@ -89,7 +89,7 @@ func systemConn(t *testing.T, d *trust.Dir, url string) *nats.Conn {
 	return connect(t, url, nats.UserCredentials(path))
 }
 
-// push is the bare request, without the helper of provisioning.
+// push sends the raw claims update, without package provision.
 func push(t *testing.T, nc *nats.Conn, token string) {
 	t.Helper()
 	msg, err := nc.RequestWithContext(bounded(t), "$SYS.REQ.CLAIMS.UPDATE", []byte(token))

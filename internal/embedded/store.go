@@ -16,10 +16,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// StoreError says that a store holds something that nats-server would pass over at its start, with the data in it.
+// StoreError reports a stream or consumer that nats-server would skip at startup, along with its data.
 type StoreError struct {
-	Path      string // of the directory
-	Encrypted bool   // else its metadata is missing or damaged
+	Path      string // the stream's or consumer's directory
+	Encrypted bool   // if false, its metadata is missing or damaged
 }
 
 // Error names the directory.
@@ -39,8 +39,8 @@ func (e *StoreError) Hint() string {
 	return "restore the two files from a backup, or move the directory away" + after
 }
 
-// checkStores refuses what nats-server would pass over at its start, with a warning in its log: files that it cannot open, and streams and
-// consumers whose metadata is not whole. What can be made whole is. It reads no messages.
+// checkStores finds files that nats-server cannot open, and streams and consumers with incomplete metadata. The server would skip them with
+// only a logged warning. It repairs what it can, and reads no messages.
 func checkStores(dir string) error {
 	_, err := list(filepath.Join(dir, resolverDir))
 	if err == nil {
@@ -53,8 +53,8 @@ func checkStores(dir string) error {
 	return err
 }
 
-// sweep makes the store of JetStream whole. nats-server writes the meta.inf of a stream or consumer and then its meta.sum. Killed in
-// between, it leaves a directory that every later start passes over, while a stream that is created over it works until the next one.
+// sweep repairs the JetStream store. nats-server writes meta.inf and then meta.sum. A kill in between leaves a directory that every later
+// start skips, so a stream created over it is lost at the next restart.
 func sweep(jetstream string) error {
 	accounts, err := list(jetstream)
 	if err != nil {
@@ -117,13 +117,13 @@ func sweepStream(dir, name string) error {
 
 // asset is the directory of a stream or consumer.
 type asset struct {
-	dir, key     string // key of its checksum
-	data, ending string // where its data would be, and how those files end
-	summed       bool   // nats-server compares the checksum; else it must only be there
+	dir, key     string // key is the key of its checksum
+	data, ending string // folder and extension of its data files
+	summed       bool   // nats-server verifies the checksum; otherwise it only has to exist
 }
 
-// repair writes a checksum that is missing, or of the configuration before, where the configuration itself is whole. Where it is not, a
-// directory without data is removed, and one with data is refused.
+// repair rewrites a missing or outdated checksum if meta.inf is intact. Otherwise it removes the directory if that has no data, and fails
+// if it has.
 func (a asset) repair() error {
 	if _, err := os.Lstat(filepath.Join(a.dir, "meta.key")); err == nil {
 		return &StoreError{Path: a.dir, Encrypted: true}
@@ -177,7 +177,7 @@ func readMeta(dir, name string) ([]byte, error) {
 	return data, nil
 }
 
-// hasData reports whether a file with the ending has any content.
+// hasData reports whether any file with the given extension is not empty.
 func hasData(dir, ending string) (bool, error) {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -7,5 +7,5 @@ import (
 	"os"
 )
 
-// Keep does nothing where a new file takes its rights from its folder.
+// Keep does nothing on systems where a new file inherits its permissions from its folder.
 func Keep(*os.File, fs.FileInfo) error { return nil }

@@ -1,5 +1,4 @@
-// Package greeting reads the INFO with which a nats-server greets a client: at once, or after the TLS handshake where the server wants that
-// first.
+// Package greeting reads the INFO line that a nats-server sends to a new client, either immediately or after a TLS handshake.
 package greeting
 
 import (
@@ -22,19 +21,19 @@ import (
 // 50 ms with tls { handshake_first: auto }.
 const quiet = 100 * time.Millisecond
 
-// maxInfo bounds an INFO line, in bytes: what listens at an address may send anything.
+// maxInfo limits an INFO line, in bytes. The peer may not be a nats-server.
 const maxInfo = 1 << 20
 
-// Way is how an address is reached.
+// Way holds the dialer and TLS settings for reaching servers.
 type Way struct {
-	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil: directly
-	TLS  *tls.Config                                                          // of a handshake; nil: the system's certificate authorities
-	Name string                                                               // host that certificates of the servers may name; "": none
+	Dial func(ctx context.Context, network, address string) (net.Conn, error) // nil: dial directly
+	TLS  *tls.Config                                                          // nil: verify with the system's certificate authorities
+	Name string                                                               // a host name that server certificates may have, if any
 }
 
-// Open connects to an address and returns when the server there has spoken, which ends with ctx at the latest. The connection is a
-// *tls.Conn where the server wants the handshake before it sends INFO. Such a server says nothing, and neither does a slow one: the
-// handshake is tried on a second connection, and the first that gets an answer is returned.
+// Open connects to an address, and returns once the server has answered or ctx ends. It returns a *tls.Conn if the server wants the TLS
+// handshake before INFO. Such a server is silent at first, but so is a slow one. Open therefore tries a handshake on a second connection,
+// and returns whichever gets an answer first.
 func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 	plain, err := w.Connect(ctx, address)
 	if err != nil {
@@ -61,7 +60,7 @@ func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 		return c, nil
 	case a := <-secured:
 		cancel()
-		if errors.As(a.err, new(tls.RecordHeaderError)) { // it does greet first, and is slow
+		if errors.As(a.err, new(tls.RecordHeaderError)) { // a plain server that was slow to send INFO
 			return <-greeted, nil
 		}
 		_ = plain.Close()
@@ -69,8 +68,7 @@ func (w Way) Open(ctx context.Context, address string) (net.Conn, error) {
 	}
 }
 
-// Ask reads the INFO at an address and hangs up. That line proves nothing, so that a server which sends it after a TLS handshake need not show
-// a certificate that is trusted here.
+// Ask reads the INFO at an address and disconnects. It does not verify a TLS certificate, because an INFO line is not trusted anyway.
 func (w Way) Ask(ctx context.Context, address string) (Info, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if w.TLS != nil {
@@ -90,7 +88,7 @@ func (w Way) Ask(ctx context.Context, address string) (Info, error) {
 	return Read(conn)
 }
 
-// Connect makes a connection and says nothing on it.
+// Connect opens a TCP connection without sending or reading anything.
 func (w Way) Connect(ctx context.Context, address string) (net.Conn, error) {
 	if w.Dial != nil {
 		return w.Dial(ctx, "tcp", address)
@@ -98,9 +96,9 @@ func (w Way) Connect(ctx context.Context, address string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
-// attempt is what became of a handshake.
+// attempt is the result of a TLS handshake.
 type attempt struct {
-	conn net.Conn // nil with an error
+	conn net.Conn // nil if err is set
 	err  error
 }
 
@@ -123,14 +121,14 @@ func (w Way) handshakeFirst(ctx context.Context, address string) attempt {
 	return attempt{conn: secure}
 }
 
-// Handshake verifies the certificate for the address, as Config says.
+// Handshake runs a TLS handshake on conn with [Way.Config].
 func (w Way) Handshake(ctx context.Context, conn net.Conn, address string) (*tls.Conn, error) {
 	secure := tls.Client(conn, w.Config(address))
 	return secure, secure.HandshakeContext(ctx)
 }
 
-// Config is that of a handshake with an address. Servers tell each other's clients IP addresses, while most certificates name hosts: at an IP
-// address a certificate for either is taken, as client libraries do.
+// Config returns the TLS configuration for an address. Clusters advertise IP addresses, but most certificates name hosts. As in client
+// libraries, a certificate for either the IP address or w.Name is accepted.
 func (w Way) Config(address string) *tls.Config {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if w.TLS != nil {
@@ -144,7 +142,7 @@ func (w Way) Config(address string) *tls.Config {
 	if w.Name == "" || net.ParseIP(host) == nil {
 		return config
 	}
-	config.ServerName, config.InsecureSkipVerify = w.Name, true // VerifyConnection is what verifies
+	config.ServerName, config.InsecureSkipVerify = w.Name, true // VerifyConnection verifies instead
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		chain := x509.NewCertPool()
 		for _, c := range state.PeerCertificates[1:] {
@@ -162,7 +160,7 @@ func (w Way) Config(address string) *tls.Config {
 	return config
 }
 
-// HostName is the first host in a list of URLs that is no IP address, or "".
+// HostName returns the first host in urls that is not an IP address, or "".
 func HostName(urls []string) string {
 	for _, text := range urls {
 		if !strings.Contains(text, "://") {
@@ -175,11 +173,11 @@ func HostName(urls []string) string {
 	return ""
 }
 
-// peekedConn is a connection of which the beginning was read.
+// peekedConn replays the first bytes that were read from a connection.
 type peekedConn struct {
 	net.Conn
 	text []byte
-	err  error // that followed the text
+	err  error // the error of that first read
 }
 
 func peek(conn net.Conn) *peekedConn {
@@ -188,7 +186,7 @@ func peek(conn net.Conn) *peekedConn {
 	return &peekedConn{Conn: conn, text: text[:n], err: err}
 }
 
-// Read is that of net.Conn.
+// Read implements net.Conn.
 func (c *peekedConn) Read(p []byte) (int, error) {
 	if len(c.text) > 0 {
 		n := copy(p, c.text)
@@ -209,7 +207,7 @@ func (c *peekedConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// Info is the part of a server's INFO that tells who it is.
+// Info is the part of a server's INFO that identifies it.
 type Info struct {
 	ID      string `json:"server_id"`
 	Name    string `json:"server_name"`

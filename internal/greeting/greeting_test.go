@@ -20,7 +20,7 @@ import (
 
 const patience = 30 * time.Second
 
-// secured is the TLS of a listener for these hosts, and what trusts it.
+// secured returns a listener's TLS configuration for hosts, and a client's that trusts it.
 func secured(t *testing.T, hosts ...string) (listener, client *tls.Config) {
 	t.Helper()
 	dir := t.TempDir()
@@ -40,14 +40,14 @@ func secured(t *testing.T, hosts ...string) (listener, client *tls.Config) {
 	return &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{pair}}, &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 }
 
-// TestOpen asks real servers who they are, whenever they want the handshake.
+// Open works with real servers that want TLS before INFO, after it, or not at all.
 func TestOpen(t *testing.T) {
 	t.Parallel()
 	listener, client := secured(t, "127.0.0.1")
 	for _, tt := range []struct {
 		name string
 		edit func(*server.Options)
-		want string // what came first; "": either
+		want string // which the server wants first; "": either
 	}{
 		{"without TLS", func(*server.Options) {}, "INFO"},
 		{"INFO first", func(o *server.Options) { o.TLSConfig = listener }, "INFO"},
@@ -87,7 +87,7 @@ func TestOpen(t *testing.T) {
 	}
 }
 
-// TestOpenSlow: a server that greets late, and only after a handshake was tried elsewhere, is still heard.
+// Open still returns a server that sends INFO only after a handshake was tried on a second connection.
 func TestOpenSlow(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -127,7 +127,7 @@ func TestOpenSlow(t *testing.T) {
 	}
 }
 
-// TestConfig: at an IP address a certificate may also be for the host that the connection was given.
+// At an IP address, a certificate for the connection's host name is accepted too.
 func TestConfig(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
@@ -152,7 +152,7 @@ func TestConfig(t *testing.T) {
 			if (err == nil) != tt.want {
 				t.Errorf("got %v, want it trusted: %t", err, tt.want)
 			}
-			client.RootCAs = x509.NewCertPool() // the control: no name makes up for the authority
+			client.RootCAs = x509.NewCertPool() // control: an unknown authority still fails
 			again, near := net.Pipe()
 			defer again.Close()
 			defer near.Close()

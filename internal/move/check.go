@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// check refuses a move that would stop on its way, and says how much there is to move. It changes nothing.
+// check fails if the move could not finish, and otherwise returns a summary of the data to move. It changes nothing.
 func (m *Move) check() (string, error) {
 	if err := m.checkDirs(); err != nil {
 		return "", err
@@ -73,7 +73,7 @@ func (m *Move) checkDirs() error {
 		"choose another target; if the space has come from there, end that move first")
 }
 
-// oldCopy reports whether the target has this very space from before it moved away.
+// oldCopy reports whether the target has an old copy of this space from an earlier move.
 func (m *Move) oldCopy() (bool, error) {
 	if r, err := (files{m.To.Dir, m.name}).current(); err != nil || !r.past(stepMark) {
 		return false, err
@@ -85,7 +85,7 @@ func (m *Move) oldCopy() (bool, error) {
 			return false, err
 		}
 		account, err := d.Account(m.name, "")
-		if errors.Is(err, trust.ErrNotFound) && dir == m.To.Dir { // it is half dropped
+		if errors.Is(err, trust.ErrNotFound) && dir == m.To.Dir { // a drop of the old copy was interrupted
 			return true, nil
 		} else if err != nil {
 			return false, err

@@ -12,16 +12,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// folder holds the copy and nothing else. Its name is none that a space has, so --via may be a folder of backups.
+// folder returns the folder that contains only the copy. Its name is not a valid space name, so --via may be a folder of backups.
 func (m *Move) folder() string { return filepath.Join(m.record.Via, m.name+".moving") }
 
 func (m *Move) removeCopy() error {
 	return errors.Join(os.RemoveAll(m.folder()), remove(m.files.path(".key")))
 }
 
-// copy goes on with the backup of an earlier run, if that is whole: the source has been shut since.
+// copy backs up the source and restores it at the target. It reuses an earlier run's complete backup, because the source has been shut
+// since.
 func (m *Move) copy() error {
-	if m.Via != "" && m.Via != m.record.Via { // after a full disk
+	if m.Via != "" && m.Via != m.record.Via { // --via changed, e.g. after a full disk
 		err := m.removeCopy()
 		m.record.Via = m.Via
 		if err = errors.Join(err, m.removeCopy(), m.goTo(stepCopy)); err != nil {
@@ -52,7 +53,7 @@ func (m *Move) copy() error {
 	return change.Apply()
 }
 
-// readCopy proves by the key that the copy is this move's: nobody else knows its recipient.
+// readCopy opens and verifies the copy. Decrypting it proves that this move wrote it, because only this move knows the recipient.
 func (m *Move) readCopy(store backup.Store) (*backup.Reader, error) {
 	identities, err := backup.Identities(m.files.path(".key"), source.ReadFile)
 	if err != nil {
@@ -85,8 +86,8 @@ func (m *Move) export(store backup.Store) error {
 	return m.on(m.From, func(s *space.Space) error { _, err := s.Export(w); return err })
 }
 
-// asCopied takes out of the source's inventory what its server has written by itself since the copy, such as scheduled messages, and
-// what an old server keeps in memory and puts into no snapshot. Any other message that the copy lacks stays, and fails the proof.
+// asCopied removes from the source's inventory the messages that the copy may rightly lack: those that the server wrote itself since, such
+// as scheduled messages, and memory streams that an old server cannot snapshot. Any other missing message fails the comparison.
 func (m *Move) asCopied(held space.Inventory) error {
 	store, err := backup.Open(m.folder())
 	if err != nil {

@@ -20,15 +20,15 @@ import (
 // Request describes a move. Its paths are absolute.
 type Request struct {
 	From, To space.Request // From names the space; To.Fit is set
-	URL      string        // by which clients know the space
-	Via      string        // folder for the copy; "" is in the source's directory
-	Wait     time.Duration // for the name, and again for the plane at the target
+	URL      string        // the URL that clients connect to
+	Via      string        // folder for the copy; "": in the source's directory
+	Wait     time.Duration // timeout for URL to switch, and again for the target's plane to start
 
-	Switch func(context.Context) error // leads the name to the target; nil: the user does
+	Switch func(context.Context) error // points URL at the target; nil: the user does it
 	Served func(dir string) bool       // reports whether a plane runs for the space in a directory
 }
 
-// Move is the move of one space, which no other command works on until Close.
+// Move is the move of one space. It is locked against other commands until Close.
 type Move struct {
 	Request
 	env    *space.Env
@@ -40,7 +40,7 @@ type Move struct {
 	shutAt time.Time // zero if another run has shut the source
 }
 
-// Open reads how far the move of a space has come.
+// Open locks a space's move and reads its progress.
 func Open(env *space.Env, req Request) (m *Move, err error) {
 	m = &Move{Request: req, env: env, name: req.From.Name, files: files{req.From.Dir, req.From.Name}, unlock: func() {}}
 	m.To.Name, m.From.Away, m.To.Away = m.name, true, true
@@ -56,11 +56,11 @@ func Open(env *space.Env, req Request) (m *Move, err error) {
 		m.Close()
 		return nil, err
 	}
-	m.To.Dir = cmp.Or(m.To.Dir, m.record.To) // an undo need not name it
+	m.To.Dir = cmp.Or(m.To.Dir, m.record.To) // an undo need not name the target
 	return m, nil
 }
 
-// current is the record, unless it is of an earlier space of that name.
+// current reads the move's record. It ignores the record of an earlier space of the same name.
 func (f files) current() (record, error) {
 	r, err := f.read()
 	if err != nil || !r.past(stepMark) {
@@ -72,15 +72,15 @@ func (f files) current() (record, error) {
 	return r, nil
 }
 
-// Close leaves the move to other commands.
+// Close unlocks the move.
 func (m *Move) Close() { m.unlock() }
 
-// The marks Away of the source, and of the target until it is opened.
+// The Away marks of the source, and of the target until it is opened.
 func movingTo(dir string) string   { return "it is being moved to " + dir }
 func movedTo(dir string) string    { return "it has moved to " + dir }
 func movingFrom(dir string) string { return "it is being moved here from " + dir }
 
-// Plan lists the steps. It checks the target of a move that has not begun, which disturbs nobody.
+// Plan lists the steps. For a new move it first checks the target, without affecting clients.
 func (m *Move) Plan() (*space.Change, error) {
 	if err := m.sameTarget(); err != nil {
 		return nil, err
@@ -132,7 +132,7 @@ func (m *Move) change(apply func() error, actions ...provision.Action) *space.Ch
 		Told: func() []string { return m.told }}
 }
 
-// run takes the steps that are left.
+// run runs the remaining steps.
 func (m *Move) run() error {
 	if m.record.Next == steps()[0].name {
 		if err := errors.Join(m.removeCopy(), m.goTo(m.record.Next)); err != nil {
@@ -169,7 +169,7 @@ func (m *Move) goTo(next string) error {
 	return m.observe(next + " is next")
 }
 
-// observe tells the observer of writes, so that a test can kill the process here.
+// observe reports an event to Env.Wrote, so that a test can kill the process here.
 func (m *Move) observe(event string) error {
 	if m.env.Wrote == nil {
 		return nil
@@ -177,7 +177,7 @@ func (m *Move) observe(event string) error {
 	return m.env.Wrote("moves/" + m.name + ".json: " + event)
 }
 
-// stopped says what clients meet now. The error keeps its own hint.
+// stopped prints how a failed step affects clients, and returns err unchanged.
 func (m *Move) stopped(step string, err error) error {
 	switch {
 	case m.record.past(stepOpen):
@@ -196,7 +196,7 @@ func (m *Move) note(format string, args ...any) {
 	fmt.Fprintf(m.env.Notes, "cotalctl: "+format+"\n", args...)
 }
 
-// await repeats try until it succeeds, and returns its last error when the time is over.
+// await repeats try until it succeeds, and returns its last error after wait. It prints a note if this takes more than two seconds.
 func (m *Move) await(wait time.Duration, try func() error) error {
 	const quiet, maxPause = 2 * time.Second, 100 * time.Millisecond
 	began, noted := time.Now(), false
@@ -210,7 +210,7 @@ func (m *Move) await(wait time.Duration, try func() error) error {
 	})
 }
 
-// on works on the space at one of the two brokers. Only one directory is locked at a time, so opposite moves do not block each other.
+// on opens the space on the source or the target and calls work. Only one directory is locked at a time, so opposite moves cannot deadlock.
 func (m *Move) on(req space.Request, work func(*space.Space) error) error {
 	servers := req.StatedServers()
 	req.Fit = nil

@@ -18,32 +18,32 @@ import (
 
 const schema = "cotalctl/move/v1"
 
-// What a record names in place of a step.
+// Values of record.Next that are not steps.
 const (
 	done    = "done"
 	undoing = "undo"
 )
 
-// record is how far a move has come. The zero record is of none.
+// record stores the progress of a move. The zero value means that there is no move.
 type record struct {
 	Schema string `json:"schema"`
-	To     string `json:"to"`     // directory
+	To     string `json:"to"`     // the target's directory
 	Via    string `json:"via"`    // folder of the copy
-	Next   string `json:"next"`   // step
+	Next   string `json:"next"`   // the next step
 	Served bool   `json:"served"` // a plane ran for the space
 
-	Servers []string `json:"servers"` // of the target, by name
+	Servers []string `json:"servers"` // names of the target's servers
 }
 
 // past reports whether a step has ended.
 func (r record) past(name string) bool { return r.Next == done || index(r.Next) > index(name) }
 
-// files are those of the moves of one space in a directory.
+// files locates the move files of one space in a directory.
 type files struct{ dir, space string }
 
 func (f files) path(suffix string) string { return filepath.Join(f.dir, "moves", f.space+suffix) }
 
-// lock refuses a second command at once: the first may wait for minutes.
+// lock fails immediately if another command has the lock, because that command may run for minutes.
 func (f files) lock() (unlock func(), err error) {
 	if err := os.MkdirAll(filepath.Dir(f.path("")), 0o700); err != nil {
 		return nil, err

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// The steps that others ask about.
+// The steps that other code refers to.
 const (
 	stepRelease = "release"
 	stepCopy    = "copy"
@@ -59,7 +59,7 @@ func (m *Move) clear() error {
 	return m.drop(m.To)
 }
 
-// arriving reports whether the target has the space from this source, and has not opened it.
+// arriving reports whether the target has an unopened copy of the space from this source.
 func (m *Move) arriving() (bool, error) {
 	if m.To.Dir == "" {
 		return false, nil
@@ -95,7 +95,8 @@ func (m *Move) shut() error {
 	})
 }
 
-// prove goes back to the copy if the target lacks something, as after the loss of its store.
+// prove compares the target with the source. If the target lacks data, for example after losing its store, the move returns to the copy
+// step.
 func (m *Move) prove() error {
 	var want, got space.Inventory
 	if err := m.on(m.From, func(s *space.Space) (err error) { want, err = s.Inventory(); return err }); err != nil {
@@ -114,7 +115,7 @@ func (m *Move) prove() error {
 	return nil
 }
 
-// open leaves a space that is no longer arriving as it is: it was opened, and may be on its way to a third broker.
+// open admits clients at the target. It does nothing if the space is already open there, or is moving on to a third broker.
 func (m *Move) open() error {
 	found, err := space.Recorded(m.To.Dir, m.name)
 	if err == nil && found.Contract == "" {

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// switchName runs the user's command, and waits until the name leads to the target.
+// switchName runs the user's --switch command, and waits until URL leads to the target.
 func (m *Move) switchName() error {
 	var servers map[string]string
 	var asked time.Time
@@ -47,7 +47,7 @@ func (m *Move) switchName() error {
 	return m.await(m.Wait, leads)
 }
 
-// leadsTo fails unless a server greets at the name, and all that do are among these.
+// leadsTo fails unless at least one server answers at URL, and all that answer are in servers.
 func (m *Move) leadsTo(servers map[string]string, broker string) error {
 	greeted, err := m.greeters()
 	if len(greeted) == 0 {
@@ -59,7 +59,7 @@ func (m *Move) leadsTo(servers map[string]string, broker string) error {
 	return nil
 }
 
-// greeters are the ids of the servers at every address of the name. The error is of an address at which none greets.
+// greeters returns the ids of the servers at all addresses of URL. failure is the error of an address that did not answer.
 func (m *Move) greeters() (ids []string, failure error) {
 	options := nats.GetDefaultOptions()
 	for _, option := range m.To.Options {
@@ -79,7 +79,7 @@ func (m *Move) greeters() (ids []string, failure error) {
 		failure = cmp.Or(err, failure)
 		port := cmp.Or(u.Port(), "4222")
 		for _, address := range addresses {
-			way.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) { // TLS still names the host
+			way.Dial = func(ctx context.Context, network, _ string) (net.Conn, error) { // dial the IP address, but keep the host name for TLS
 				return new(net.Dialer).DialContext(ctx, network, net.JoinHostPort(address, port))
 			}
 			ctx, cancel := context.WithTimeout(m.env.Context, m.To.Timeout)
@@ -93,7 +93,7 @@ func (m *Move) greeters() (ids []string, failure error) {
 	return ids, errors.Join(err, failure)
 }
 
-// Hosts reads the URLs of a name, as a client takes them.
+// Hosts parses a comma-separated list of client URLs.
 func Hosts(urls string) (hosts []*url.URL, err error) {
 	for text := range strings.SplitSeq(urls, ",") {
 		if text = strings.TrimSpace(text); !strings.Contains(text, "://") {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/space"
 )
 
-// Undo plans to open the source again. It needs no answer of the target, which was never opened.
+// Undo plans to reopen the source. It works without the target, which was never opened.
 func (m *Move) Undo() (*space.Change, error) {
 	if err := m.sameTarget(); err != nil {
 		return nil, err

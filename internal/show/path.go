@@ -1,4 +1,4 @@
-// Package show writes values as messages for people name them.
+// Package show formats paths for messages.
 package show
 
 import (
@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Path is a path as a user would type it: below the working directory relative to it.
+// Path makes a path relative if it is below the working directory.
 func Path(path string) string {
 	wd, err := os.Getwd()
 	if err != nil {

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The server gives a snapshot up when no chunk is acknowledged for five seconds. So while the store takes nothing, a chunk is put aside
-// and acknowledged at a slow pace. With chunks of 128 KiB that is 16 MiB, which last four minutes.
+// The server aborts a snapshot if no chunk is acknowledged for five seconds. While the store stalls, chunks are therefore buffered and
+// acknowledged slowly. With 128 KiB chunks the buffer is 16 MiB and lasts four minutes.
 const (
 	bufferedChunks = 128
 	stallPace      = 2 * time.Second
@@ -19,7 +19,7 @@ type buffer struct {
 	written chan struct{} // a token for each chunk
 	pending int
 	done    chan struct{}
-	err     error // once done
+	err     error // valid once done is closed
 }
 
 func newBuffer(w io.Writer, size int, pace time.Duration) *buffer {
@@ -36,7 +36,7 @@ func newBuffer(w io.Writer, size int, pace time.Duration) *buffer {
 	return b
 }
 
-// add returns when all chunks are written, or when the pace is over and there is room for one more.
+// add queues a chunk. It returns when all chunks are written, or after b.pace if the buffer has room for another.
 func (b *buffer) add(chunk []byte) error {
 	b.chunks <- chunk
 	b.pending++

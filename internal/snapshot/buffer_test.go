@@ -17,7 +17,7 @@ func TestBufferKeepsThePaceWhileTheStoreStalls(t *testing.T) {
 			stored <- all
 		})
 		b, began := newBuffer(w, 3, time.Second), time.Now()
-		for n, want := range []time.Duration{time.Second, 2 * time.Second, time.Minute, time.Minute} { // the third fills it
+		for n, want := range []time.Duration{time.Second, 2 * time.Second, time.Minute, time.Minute} { // the third chunk fills the buffer
 			if err := b.add([]byte{'a' + byte(n)}); err != nil || time.Since(began) != want {
 				t.Errorf("chunk %d, got %v after %s, want it taken after %s", n, err, time.Since(began), want)
 			}

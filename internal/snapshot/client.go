@@ -1,5 +1,5 @@
-// Package snapshot takes the streams of an account out of JetStream and puts them back, with the server's own snapshot and restore,
-// and tells whether a stream that was put back holds what was taken.
+// Package snapshot copies an account's streams out of JetStream and back with the server's snapshot and restore API, and verifies the copy.
+// Start in take.go and restore.go.
 package snapshot
 
 import (
@@ -18,22 +18,22 @@ import (
 // The subjects that a client works with.
 const (
 	API      = "$JS.API.>"
-	Acks     = "$JS.SNAPSHOT.ACK.>"     // of the chunks of a snapshot
-	Chunks   = "$JS.SNAPSHOT.RESTORE.>" // of a restore; the server would take a header for data, so no service import can carry them
-	Delivery = delivery + ">"           // chunks of a snapshot, and answers to those of a restore; users may be allowed to read an inbox
+	Acks     = "$JS.SNAPSHOT.ACK.>"     // acknowledgements of snapshot chunks
+	Chunks   = "$JS.SNAPSHOT.RESTORE.>" // restore chunks; a service import would add a header, which the server would read as data
+	Delivery = delivery + ">"           // snapshot chunks and restore replies; not an inbox, which users may be allowed to read
 
 	delivery = "$COTALCTL.SNAPSHOT."
 )
 
-// Reading are the subjects that a client publishes to in order to list and take streams.
+// Reading returns the subjects needed to list streams and take snapshots.
 func Reading() []string {
 	return []string{"$JS.API.STREAM.NAMES", "$JS.API.STREAM.INFO.*", "$JS.API.CONSUMER.LIST.*", "$JS.API.STREAM.SNAPSHOT.*", Acks}
 }
 
-// Deleting are those that it needs to delete streams as well.
+// Deleting returns Reading and the subject for deleting streams.
 func Deleting() []string { return append(Reading(), "$JS.API.STREAM.DELETE.*") }
 
-// Restoring are those that it needs to put streams back as well.
+// Restoring returns Deleting and the subjects for restoring streams.
 func Restoring() []string {
 	return append(Deleting(), "$JS.API.STREAM.RESTORE.*", "$JS.API.STREAM.CREATE.*", "$JS.API.CONSUMER.CREATE.*.*", "$JS.API.CONSUMER.RESET.*.*", Chunks)
 }
@@ -44,11 +44,11 @@ const maxPause = 500 * time.Millisecond
 // Client works on the streams of one account. It is safe for concurrent use.
 type Client struct {
 	Conn    *nats.Conn
-	Prefix  string        // before the subjects of API and Acks, where the connection's account imports them
-	Timeout time.Duration // longest wait for an answer, where the server has no long work to do
+	Prefix  string        // prefix for API and Acks, if the connection's account imports them
+	Timeout time.Duration // timeout of a short request
 }
 
-// apiError is a refusal by JetStream.
+// apiError is an error reply from JetStream.
 type apiError struct {
 	Status      int    `json:"code"`
 	Code        int    `json:"err_code"`
@@ -60,7 +60,7 @@ func (e *apiError) Error() string { return fmt.Sprintf("%q (%d)", e.Description,
 // ErrGone is the error for a stream that is not there.
 var ErrGone = errors.New("no such stream")
 
-// Is tells ErrGone.
+// Is matches ErrGone to JetStream's "stream not found".
 func (e *apiError) Is(target error) bool { return target == ErrGone && e.Code == 10059 }
 
 // decode reads an answer of JetStream.
@@ -88,7 +88,7 @@ func (c *Client) send(ctx context.Context, subject string, data []byte, wait tim
 	return msg.Data, nil
 }
 
-// request asks JetStream, and again while nobody listens or no leader is elected.
+// request calls the JetStream API. It retries while there is no responder or no leader.
 func (c *Client) request(ctx context.Context, api string, body, into any, wait time.Duration) error {
 	var data []byte
 	if body != nil {

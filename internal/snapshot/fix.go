@@ -12,10 +12,10 @@ import (
 	"github.com/nats-io/nats-server/v2/server/archive"
 )
 
-// maxEntry bounds what is read at once of a snapshot: the header of a message, or a durable with all that it has pending.
+// maxEntry limits the size of a snapshot entry that is read into memory: a message header, or a durable with its pending state.
 const maxEntry = 64 << 20
 
-// fixSnapshot copies an unpacked snapshot of 2.15, and puts right the two things that a server would get wrong after a restore.
+// fixSnapshot copies a decompressed 2.15 snapshot, and corrects two things that would go wrong after a restore: see keepStart and originID.
 func fixSnapshot(to io.Writer, from io.Reader, s Stream) error {
 	r, w := archive.NewReader(from), archive.NewWriter(to)
 	sourced, buffer := len(s.Settings().Sources) > 0, make([]byte, 32<<10)
@@ -62,12 +62,12 @@ func readEntry(r io.Reader, size int64) ([]byte, error) {
 	return data, err
 }
 
-// originID finds when the origin of a message was made. A restored origin is made anew, so a stream that remembers this would take all
-// its messages a second time.
+// originID matches the origin stream's creation id in a Nats-Stream-Source header. A restored origin gets a new id, so a stream that kept
+// the old one would source all messages again.
 var originID = sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(`(\nNats-Stream-Source: (?:\S+ ){4}\S+) \S+\r\n`) })
 
-// keepStart has a durable stand where it was made to start. A cluster writes one whose first message is not acknowledged yet as standing
-// at zero, and it would then deliver what it must never see.
+// keepStart moves a durable back to its configured start. A cluster saves a durable with no acknowledged message as being at zero. It would
+// then deliver messages from before its start, which it must never see.
 func keepStart(durable []byte, lastSeq uint64) ([]byte, error) {
 	var d struct {
 		Config struct {

@@ -16,8 +16,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/retry"
 )
 
-// Restore makes a stream from its snapshot, and returns once every replica holds what was taken. A restore that fails may leave a part
-// of the stream. It returns the durables that the snapshot lacked and that deliver again what was acknowledged.
+// Restore creates a stream from its snapshot, and returns once every replica has the data. A failed restore may leave a partial stream.
+// rewound names the durables that the snapshot lacked and that will redeliver acknowledged messages.
 func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rewound []string, err error) {
 	if s = s.Kept(); s.Bare {
 		err = c.request(ctx, "STREAM.CREATE."+s.Name, s.Config, nil, c.Timeout)
@@ -33,7 +33,7 @@ func (c *Client) Restore(ctx context.Context, s Stream, snapshot io.Reader) (rew
 	return rewound, c.prove(ctx, s)
 }
 
-// prove waits until the stream that the servers have holds what was taken: replicas and durables come after a restore has ended.
+// prove waits until the restored stream matches s. Replicas and durables appear only after the restore request ends.
 func (c *Client) prove(ctx context.Context, s Stream) error {
 	return retry.For(ctx, c.stepTimeout(s), maxPause, func() (bool, error) {
 		got, err := c.Inspect(ctx, s.Name)
@@ -47,12 +47,12 @@ func (c *Client) prove(ctx context.Context, s Stream) error {
 	})
 }
 
-// Sizes of the chunks of a restore, before compression. The server gives up when it works five seconds on one chunk, and it makes the
-// durables, which come first, one after another.
+// Sizes of restore chunks, before compression. The server aborts if one chunk takes five seconds. Durables come first and are created one
+// at a time, so their chunks are small.
 const (
 	durableChunk = 8 << 10
 	messageChunk = 256 << 10
-	durableSize  = 1 << 10 // about
+	durableSize  = 1 << 10 // an estimate
 )
 
 func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) error {
@@ -81,10 +81,10 @@ func (c *Client) restore(ctx context.Context, s Stream, snapshot io.Reader) erro
 	})
 }
 
-// chunker packs a snapshot anew, so that the server can unpack each chunk by itself.
+// chunker recompresses a snapshot so that the server can decompress each chunk on its own.
 type chunker struct {
 	send        func([]byte) error
-	small, size int // how many chunks are still to be small, and the size of the others
+	small, size int // number of small chunks left, and the size of the others
 
 	plain  []byte
 	chunk  bytes.Buffer
@@ -139,11 +139,11 @@ func inChunks(snapshot io.Reader, s Stream, maxPayload int, send func([]byte) er
 	return send(nil)
 }
 
-// complete makes the durables that a snapshot lacks. Before 2.15 it has only those that the stream's leader keeps on its disk.
+// complete creates the durables that a snapshot lacks. Before 2.15, a snapshot has only the durables stored on the stream's leader.
 func (c *Client) complete(ctx context.Context, s Stream) (rewound []string, err error) {
 	var got Stream
 	count := -1
-	_ = retry.For(ctx, c.stepTimeout(s), maxPause, func() (bool, error) { // a cluster takes up those of the snapshot one by one
+	_ = retry.For(ctx, c.stepTimeout(s), maxPause, func() (bool, error) { // a cluster adds the snapshot's durables one by one
 		before := count
 		got, err = c.Inspect(ctx, s.Name)
 		if count = len(got.Durables); err != nil || count >= len(s.Durables) || count == before {
@@ -170,13 +170,13 @@ func (c *Client) complete(ctx context.Context, s Stream) (rewound []string, err 
 	return rewound, nil
 }
 
-// remake makes a durable from its configuration, and reports whether it goes on behind what was acknowledged.
+// remake creates a durable from its configuration, and reports whether it resumes after its acknowledged messages.
 func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, err error) {
 	from := d.AckFloor + 1
 	if s.Bare {
 		from = 1
 	}
-	if slices.Contains([]string{"new", "last"}, settingsOf(d.Config).Deliver) { // it would pass over what waits for it
+	if slices.Contains([]string{"new", "last"}, settingsOf(d.Config).Deliver) { // these policies would skip the pending messages
 		if d.Config, err = with(d.Config, map[string]any{"deliver_policy": "by_start_sequence", "opt_start_seq": from}); err != nil {
 			return false, err
 		}
@@ -193,11 +193,11 @@ func (c *Client) remake(ctx context.Context, s Stream, d Durable) (placed bool, 
 		c.request(ctx, "CONSUMER.RESET."+id, map[string]uint64{"seq": from}, nil, c.Timeout) == nil, nil
 }
 
-// stallTime is after how long a server has given up a restore whose client was killed.
+// stallTime is the time after which a server has aborted a restore whose client was killed.
 const stallTime = 7 * time.Second
 
-// Settle waits until a cluster has given up the restores of these streams, whose client may have been killed a moment ago. It then removes
-// such a stream by its name, and must not meet the next one.
+// Settle waits until a cluster has aborted any interrupted restores of these streams. An abort deletes the stream by name, and would
+// otherwise delete a new restore of it.
 func (c *Client) Settle(ctx context.Context, cutOff []string) {
 	if c.Conn.ConnectedClusterName() == "" {
 		return

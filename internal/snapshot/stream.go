@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/retry"
 )
 
-// Stream is a stream or bucket at one time. Configurations are kept as the server wrote them, with what this release does not know.
+// Stream is the state of a stream or bucket at one time. Configurations stay raw JSON, to preserve unknown fields.
 type Stream struct {
 	Name     string          `json:"name"`
 	Config   json.RawMessage `json:"config"`
@@ -21,8 +21,8 @@ type Stream struct {
 	Durables []Durable       `json:"durables"` // by name
 	At       time.Time       `json:"at"`       // by the server's clock
 
-	Server  string `json:"server,omitempty"`  // version of the one that took it
-	Changed bool   `json:"changed,omitempty"` // clients worked with it while it was taken
+	Server  string `json:"server,omitempty"`  // version of the server that took the snapshot
+	Changed bool   `json:"changed,omitempty"` // clients changed the stream during the snapshot
 	Bare    bool   `json:"bare,omitempty"`    // there is no snapshot, only its configuration
 
 	lagging bool // a replica is not current
@@ -41,11 +41,11 @@ type State struct {
 type Durable struct {
 	Name     string          `json:"name"`
 	Config   json.RawMessage `json:"config"`
-	AckFloor uint64          `json:"ack_floor"` // sequence of the stream
-	Waiting  uint64          `json:"waiting"`   // messages that are not delivered, or not acknowledged
+	AckFloor uint64          `json:"ack_floor"` // a stream sequence
+	Waiting  uint64          `json:"waiting"`   // undelivered and unacknowledged messages
 }
 
-// Settings are what this package reads of the configuration of a stream or durable.
+// Settings are the fields of a stream or durable configuration that this package uses.
 type Settings struct {
 	Replicas int    `json:"num_replicas"`
 	Storage  string `json:"storage"`
@@ -64,14 +64,14 @@ type Settings struct {
 }
 
 func settingsOf(config json.RawMessage) (s Settings) {
-	_ = json.Unmarshal(config, &s) // the server judges a configuration
+	_ = json.Unmarshal(config, &s) // the server validates configurations
 	return s
 }
 
 // Settings reads the configuration.
 func (s Stream) Settings() Settings { return settingsOf(s.Config) }
 
-// Kept is the stream as its backup has it.
+// Kept returns the stream as its backup has it: a Bare stream has no messages.
 func (s Stream) Kept() Stream {
 	if s.Bare {
 		s.State, s.Changed = State{}, true
@@ -79,13 +79,13 @@ func (s Stream) Kept() Stream {
 	return s
 }
 
-// Copies reports whether the stream takes its messages from others.
+// Copies reports whether the stream is a mirror or has sources.
 func (s Stream) Copies() bool {
 	set := s.Settings()
 	return set.Mirror != nil || len(set.Sources) > 0
 }
 
-// with is a configuration with some fields set.
+// with returns config with the given fields set.
 func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error) {
 	var all map[string]json.RawMessage
 	if err := json.Unmarshal(config, &all); err != nil {
@@ -99,7 +99,7 @@ func with(config json.RawMessage, fields map[string]any) (json.RawMessage, error
 	return json.Marshal(fields)
 }
 
-// WithReplicas is the stream with another number of replicas.
+// WithReplicas returns the stream with n replicas. It fails if a durable's own number conflicts with n.
 func (s Stream) WithReplicas(n int) (_ Stream, err error) {
 	for _, d := range s.Durables {
 		if own := settingsOf(d.Config).Replicas; own > n || own != 0 && own != n && s.Settings().Retention != "limits" {
@@ -192,7 +192,7 @@ func (s Stream) durable(name string) (Durable, bool) {
 	return s.Durables[i], true
 }
 
-// In fails unless a copy holds all that the stream held, but for what has expired since, and no durable of it passes over a message.
+// In fails unless got has all messages and durables of s, except expired ones, and none of its durables skips a message.
 func (s Stream) In(got Stream) error {
 	set, was, is := s.Settings(), s.State, got.State
 	grows := s.Changed || s.Copies() || set.Schedules || set.TTL // the server itself writes markers and scheduled messages

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// formatSince is the first version whose snapshots hold messages, not the files of one server: they have every durable of a cluster,
-// and streams in memory. No earlier version reads them.
+// formatSince is the first server version whose snapshots contain messages rather than one server's files. These snapshots include all
+// durables of a cluster and memory streams. Earlier versions cannot read them.
 const formatSince = "2.15"
 
 // resetSince is the first version that can move a durable to a sequence.
@@ -36,10 +36,10 @@ func (s Stream) ReadBy(version string) error {
 	return nil
 }
 
-// ErrStalled says that the server gave a snapshot up because it was not taken.
+// ErrStalled reports that the server aborted a snapshot because it was read too slowly.
 var ErrStalled = errors.New("the server gave up: the store or this machine stalled")
 
-// Take writes the snapshot of a stream. It fails with ErrStalled when w takes nothing for minutes.
+// Take writes a stream's snapshot to w. It fails with ErrStalled if w blocks for minutes.
 func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, error) {
 	s, err := c.Inspect(ctx, name)
 	if err != nil {
@@ -61,7 +61,7 @@ func (c *Client) Take(ctx context.Context, name string, w io.Writer) (Stream, er
 		_, found := after.durable(d.Name)
 		return !found
 	})
-	for i, d := range s.Durables { // the snapshot has it somewhere between
+	for i, d := range s.Durables { // the snapshot's count lies between the two
 		later, _ := after.durable(d.Name)
 		s.Durables[i].Waiting = min(d.Waiting, later.Waiting)
 	}
@@ -100,7 +100,7 @@ func (c *Client) receive(ctx context.Context, s *Stream, out *buffer) error {
 	}
 }
 
-// ending is what the last message of a snapshot says.
+// ending returns the error in a snapshot's final message, if any.
 func ending(h nats.Header) error {
 	switch status := h.Get("Status") + " " + h.Get("Description"); {
 	case h.Get("Status") == "" || h.Get("Status") == "204":
@@ -118,10 +118,10 @@ func next(ctx context.Context, sub *nats.Subscription, wait time.Duration) (*nat
 	return sub.NextMsgWithContext(ctx)
 }
 
-// Work is the longest that slow servers should need for a stream: a megabyte, or ten durables, a second.
+// Work estimates how long a slow server needs to transfer the stream, at one megabyte or ten durables per second.
 func (s Stream) Work() time.Duration {
 	return time.Duration(s.State.Bytes>>20+uint64(len(s.Durables)/10)) * time.Second
 }
 
-// stepTimeout is the longest wait for a step that may go over the whole stream.
+// stepTimeout is the timeout of a step that may process the whole stream.
 func (c *Client) stepTimeout(s Stream) time.Duration { return 3*c.Timeout + s.Work() }

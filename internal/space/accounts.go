@@ -18,16 +18,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// accountState is what one account of the space is, in the directory and at the broker.
+// accountState compares one account in the directory with the broker's copy.
 type accountState struct {
 	name   string
 	spec   trust.AccountSpec
 	change trust.Change
 	diff   []string
-	kept   []string // lines about what other programs put into it
+	kept   []string // plan lines for the claims that other programs added
 	had    *trust.Account
-	fresh  bool // no broker knows it yet
-	stale  bool // some server holds another JWT than the directory, or none
+	fresh  bool // no server knows the account yet
+	stale  bool // some server has a different JWT than the directory, or none
 }
 
 func (s *Space) accountActions(acc *accountState) []provision.Action {
@@ -39,7 +39,7 @@ func (s *Space) accountActions(acc *accountState) []provision.Action {
 	if action.Action != provision.None {
 		action.Diff = append(action.Diff, acc.kept...)
 	}
-	action.Diff = append([]string{}, action.Diff...) // present also where nothing differs
+	action.Diff = append([]string{}, action.Diff...) // never nil, so the JSON has an array
 	key := provision.Action{Kind: provision.KindKey, Name: name + " signing key", Account: acc.name, Action: provision.None, Diff: []string{}}
 	if acc.change == trust.Create {
 		key.Action = provision.Create
@@ -47,7 +47,7 @@ func (s *Space) accountActions(acc *accountState) []provision.Action {
 	return []provision.Action{action, key}
 }
 
-// behind are lines about what servers hold other than the directory.
+// behind returns plan lines that show how the servers' JWTs differ from the directory's.
 func (acc *accountState) behind() []string {
 	var out []string
 	for _, token := range acc.spec.Held {
@@ -65,12 +65,13 @@ func (acc *accountState) behind() []string {
 	return slices.Compact(out)
 }
 
-// outdated reports whether a server lets nobody in whom this directory signs for now: the signing key was replaced, and it was not told.
+// outdated reports whether a server lacks the account's current signing key, and so rejects all new credentials.
 func (acc *accountState) outdated() bool {
 	return acc.had != nil && slices.ContainsFunc(acc.spec.Held, func(token string) bool { return token != "" && !trust.SignedBy(token, acc.had.Signing) })
 }
 
-// catchUp tells the servers of a signing key that was replaced without them, without which they let none in who would look at the rest.
+// catchUp pushes a signing key that was rotated while the servers were not reached. Until then they reject the credentials that
+// provisioning needs to inspect the streams.
 func (s *Space) catchUp() error {
 	if !slices.ContainsFunc(s.accounts, func(acc accountState) bool { return acc.outdated() }) {
 		return nil
@@ -85,7 +86,7 @@ func (s *Space) catchUp() error {
 	return s.inspectAccounts()
 }
 
-// inspectAccounts compares each account with the directory and, where a broker runs, with what it holds.
+// inspectAccounts compares the spec of each account with the directory and with the running broker.
 func (s *Space) inspectAccounts() error {
 	if err := s.checkCalloutName(); err != nil {
 		return err
@@ -103,7 +104,7 @@ func (s *Space) inspectAccounts() error {
 	return nil
 }
 
-// inspect plans one account beside what the servers hold of it.
+// inspect plans the change of one account.
 func (s *Space) inspect(acc *accountState) error {
 	held, err := s.dir.Account(s.name, acc.spec.Account)
 	switch {
@@ -123,7 +124,7 @@ func (s *Space) inspect(acc *accountState) error {
 	switch {
 	case plan.Change == trust.Create:
 		return s.checkNeverCreated(acc.name)
-	case plan.Adopt: // the servers need nothing
+	case plan.Adopt: // the servers already have the right JWT
 		acc.stale = len(acc.spec.Held) > 1
 	}
 	for _, path := range plan.Kept {
@@ -132,7 +133,7 @@ func (s *Space) inspect(acc *accountState) error {
 	return nil
 }
 
-// lookUp asks what the servers hold of an account.
+// lookUp fetches the JWTs that the servers have for an account.
 func (s *Space) lookUp(acc *accountState, held *trust.Account) error {
 	var err error
 	if acc.spec.Held, err = s.heldByServers(held.Public); err != nil {
@@ -148,8 +149,8 @@ func (s *Space) lookUp(acc *accountState, held *trust.Account) error {
 	return nil
 }
 
-// checkNeverCreated refuses to make an account anew for a space that was provisioned: its record is written after its accounts, so the
-// JWT was lost, and another account would orphan the data while old credentials went on working.
+// checkNeverCreated refuses to create an account for a space that is already provisioned. The record is written after the accounts, so the
+// JWT must have been lost. A new account would orphan the data while the old credentials kept working.
 func (s *Space) checkNeverCreated(account string) error {
 	if !s.known || slices.Contains(s.edit.added, account) {
 		return nil
@@ -158,17 +159,17 @@ func (s *Space) checkNeverCreated(account string) error {
 		"restore it from a backup; the broker's copy is in "+filepath.Join(show.Path(s.req.Dir), "resolver"))
 }
 
-// accountEdit is what a change of trust does to the accounts of a space; the zero edit does nothing.
+// accountEdit lists the rotations and revocations to apply to a space's accounts. The zero value changes nothing.
 type accountEdit struct {
 	rotations map[string]*trust.Rotation // by account
 	dropOld   bool
 	revoke    map[string][]revocation // by account
-	untrust   map[string][]string     // signing keys to take out, by account
+	untrust   map[string][]string     // signing keys to remove, by account
 	outdated  []trust.Issued          // credentials that apply revokes
 	added     []string                // accounts that a policy adds to its space
 }
 
-// accountSpec is an account as the contract's cross-account rows want it, edited.
+// accountSpec returns the desired state of an account: the contract's settings with s.edit applied.
 func (s *Space) accountSpec(name string) trust.AccountSpec {
 	rotation := s.edit.rotations[name]
 	return trust.AccountSpec{Space: s.name, Account: trust.AccountID(s.topology.Accounts, name), Now: s.env.Now(), Rand: s.env.Rand,
@@ -190,13 +191,13 @@ func (s *Space) accountSpec(name string) trust.AccountSpec {
 		}}
 }
 
-// ensureAccount brings the JWT of an account to its spec.
+// ensureAccount writes the account's JWT if it differs from the spec.
 func (s *Space) ensureAccount(spec trust.AccountSpec) (trust.Change, error) {
 	_, change, err := s.dir.EnsureAccount(spec)
 	return change, errors.Join(err, s.shareErr)
 }
 
-// chosen is the accounts of the space that a command is about: the named one, or all.
+// chosen returns the accounts that a command acts on: the named account, or all for "".
 func (s *Space) chosen(account string) ([]string, error) {
 	switch {
 	case account == "":
@@ -212,7 +213,7 @@ func (s *Space) chosen(account string) ([]string, error) {
 	return []string{account}, nil
 }
 
-// accountLabel is how plans name one of the space's accounts.
+// accountLabel returns the name of an account as plans print it.
 func (s *Space) accountLabel(account string) string {
 	if len(s.topology.Accounts) > 1 && account != "" {
 		return s.name + "/" + account
@@ -220,7 +221,7 @@ func (s *Space) accountLabel(account string) string {
 	return s.name
 }
 
-// accountUpdates are the updates of the space's accounts that inspectAccounts found, and what the broker lacks.
+// accountUpdates returns the plan actions for the inspected accounts, including a push of those that the broker lacks.
 func (s *Space) accountUpdates() []provision.Action {
 	var out []provision.Action
 	for _, acc := range s.accounts {
@@ -233,7 +234,7 @@ func (s *Space) accountUpdates() []provision.Action {
 	return out
 }
 
-// account reads an account of the topology once for all users of a revocation.
+// account reads an account by its name in the topology. It is cached only while findTargets runs.
 func (s *Space) account(name string) (*trust.Account, error) {
 	return s.read.get(name, func() (*trust.Account, error) {
 		return s.dir.Account(s.name, trust.AccountID(s.topology.Accounts, name))

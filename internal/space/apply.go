@@ -78,10 +78,10 @@ func (r *Rollout) Close() {
 	r.s.Close()
 }
 
-// applied reports whether the space is kept by apply. Its record then names the copy of the policy, relative to the directory.
+// applied reports whether apply manages the space. The record then names the directory's copy of the policy by a relative path.
 func (r Record) applied() bool { return r.Contract == filepath.ToSlash(trust.PolicyFile(r.Space)) }
 
-// readRecord reads what was applied before. The directory is locked, so another run cannot change it any more.
+// readRecord reads the previously applied policy. The directory is locked by now, so no other run can change it.
 func (r *Rollout) readRecord() error {
 	s := r.s
 	rec, err := Recorded(s.req.Dir, s.name)
@@ -108,7 +108,8 @@ func (r *Rollout) readRecord() error {
 	return r.keepAccounts()
 }
 
-// keepAccounts refuses a policy that drops an account, whose users would stay in force, or moves the first, which is stored by position.
+// keepAccounts refuses a policy that drops an account, because the account's users would stay valid. It also refuses to move the first
+// account, whose file is named by position.
 func (r *Rollout) keepAccounts() error {
 	if r.old == nil {
 		return nil
@@ -125,7 +126,7 @@ func (r *Rollout) keepAccounts() error {
 	return nil
 }
 
-// noteOthers tells the author of a renamed policy that the old one stays in force.
+// noteOthers warns that other spaces stay in force, in case the user has renamed a policy.
 func (r *Rollout) noteOthers() error {
 	s := r.s
 	if s.known || s.dir == nil {
@@ -167,7 +168,7 @@ func (r *Rollout) planStores() (err error) {
 	return err
 }
 
-// planRecord adds what changes in the directory alone.
+// planRecord plans changes that affect only the directory.
 func (r *Rollout) planRecord() error {
 	if r.plan.Pending() {
 		return nil
@@ -182,8 +183,8 @@ func (r *Rollout) planRecord() error {
 	return err
 }
 
-// Apply carries out the plan. The order lets the next run finish one that was killed: revocations are in the accounts before the old
-// policy is replaced, and a key is on record, where mint finds it, only after its account and seed are written.
+// Apply carries out the plan, in an order that lets the next run finish a killed one. Revocations reach the accounts before the old policy
+// is replaced. A key is recorded, and so usable by mint, only after its account and seed are written.
 func (r *Rollout) Apply() error {
 	s := r.s
 	begin := func() error { return r.state.Begin(r.req) }
@@ -235,8 +236,8 @@ func (r *Rollout) push() error {
 	return r.s.uncached
 }
 
-// Conclude names the servers in a plan that was applied or has nothing to do. It fails if another server of the directory runs,
-// or if a consumer delivers more than the policy grants.
+// Conclude adds the servers' names to a plan that was applied or is empty. It fails if a running server of the directory was missed, or if
+// a consumer delivers more than the policy grants.
 func (r *Rollout) Conclude() error {
 	s := r.s
 	if r.plan.Applied {

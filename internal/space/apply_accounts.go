@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// planAccounts compares the accounts with what the servers hold.
+// planAccounts compares the accounts with the servers' copies.
 func (r *Rollout) planAccounts() error {
 	s := r.s
 	if err := s.inspectAccounts(); err != nil {
@@ -69,7 +69,7 @@ func (r *Rollout) planSystem() (err error) {
 	return nil
 }
 
-// heldClaims decodes what the servers hold of an account, and notes where it is not what this directory wrote.
+// heldClaims decodes the servers' JWTs of an account, and warns where they differ from the directory's.
 func (r *Rollout) heldClaims(acc *accountState) []*jwt.AccountClaims {
 	var out []*jwt.AccountClaims
 	for _, token := range acc.spec.Held {

@@ -66,7 +66,7 @@ func (r *Rollout) readAccounts() error {
 	return nil
 }
 
-// planUsers decides who gets a credential and whose are revoked.
+// planUsers decides which users get a new credential and which credentials are revoked.
 func (r *Rollout) planUsers() error {
 	if err := r.readRoster(); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (r *Rollout) planUsers() error {
 	return err
 }
 
-// readRoster also asks the servers, which may know of revocations that the directory lacks.
+// readRoster reads the roster and the servers' account JWTs, which may have revocations that the directory lacks.
 func (r *Rollout) readRoster() (err error) {
 	s, p := r.s, r.planner
 	if s.dir == nil {
@@ -95,7 +95,7 @@ func (r *Rollout) readRoster() (err error) {
 			return err
 		}
 		for _, token := range held {
-			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports the others
+			if claims, err := jwt.DecodeAccountClaims(token); err == nil { // planAccounts reports JWTs that do not decode
 				acc.Held = append(acc.Held, claims)
 			}
 		}

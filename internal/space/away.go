@@ -9,10 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// ErrAway is in the refusal of a space that has the mark Away.
+// ErrAway is wrapped by the error for a space that is being moved or restored, or has moved.
 var ErrAway = errors.New("away")
 
-// Here refuses a space that is away: what is written for it in this directory would not arrive where it goes.
+// Here fails if the space is away, because changes made in this directory would not reach its new location.
 func (r Record) Here() error {
 	if r.Away == "" {
 		return nil
@@ -21,7 +21,7 @@ func (r Record) Here() error {
 		"work in the directory that has it; a move or restore that has not ended goes on when its command is run again")
 }
 
-// stillHere reads the mark with the directory locked: a move may have begun while this command waited.
+// stillHere checks the Away mark again under the lock. A move may have begun while this command waited.
 func (s *Space) stillHere() error {
 	if s.req.Away || s.name == "" {
 		return nil
@@ -36,7 +36,7 @@ func (s *Space) stillHere() error {
 	return Record{info, s.req.Dir, s.name}.Here()
 }
 
-// SetAway writes the mark of a space; "" takes it off. The directory is locked.
+// SetAway sets the Away mark of a space, or clears it if why is "". The caller holds the directory's lock.
 func SetAway(d *trust.Dir, name, why string) error {
 	info, err := d.Space(name)
 	if err != nil {
@@ -47,7 +47,7 @@ func SetAway(d *trust.Dir, name, why string) error {
 	return err
 }
 
-// Mark changes the mark Away of a space, and refuses one that has a third.
+// Mark changes a space's Away mark from was to why. It fails if the space has any other mark.
 func Mark(env *Env, req Request, was, why string) error {
 	d, err := trust.Open(req.Dir)
 	if err != nil {
@@ -68,11 +68,11 @@ func Mark(env *Env, req Request, was, why string) error {
 	return SetAway(d, req.Name, why)
 }
 
-// allHere refuses to sign the accounts of a directory anew: servers would take them in place of those that shut a space.
+// allHere fails if any space is away. Signing its accounts again would replace the JWTs that keep it shut on the servers.
 func allHere(d *trust.Dir) error {
 	names, err := d.Spaces()
 	for _, name := range names {
-		if info, _ := d.Space(name); info.Away != "" { // a record that cannot be read has no mark
+		if info, _ := d.Space(name); info.Away != "" { // an unreadable record counts as unmarked
 			return exit.Refused(fmt.Errorf("space %s is away, and its accounts would be opened: %s", name, info.Away),
 				"end its move or restore; drop an old copy with cotalctl space move "+name+" --drop")
 		}

@@ -24,7 +24,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// contents is the part of a backup that says what the others are. Each stream has a part of its own.
+// contents is the backup part with the space's files and the list of its streams. Each stream has a part of its own.
 type contents struct {
 	Bundle  *trust.Bundle `json:"space"`
 	Streams Inventory     `json:"streams"`
@@ -34,10 +34,10 @@ const (
 	contentsPart = "space.json"
 	maxContents  = 512 << 20 // bytes; an agent takes about 2,000
 
-	// streamsAtOnce bounds the memory as well: a server sends up to 8 MiB of a snapshot ahead.
+	// streamsAtOnce also bounds memory use: a server sends up to 8 MiB of each snapshot ahead.
 	streamsAtOnce = 4
 
-	// ownContract is the folder beside the record of a restored space that holds its contract, unless that ships with the tool.
+	// ownContract is the folder next to a restored space's record that contains its contract, unless the contract is embedded.
 	ownContract = "contract"
 )
 
@@ -46,7 +46,7 @@ func streamPart(account string, i int) string { return fmt.Sprintf("streams/%s/%
 // Inventory is the streams of a space with their durables, by the name of the account.
 type Inventory map[string][]snapshot.Stream
 
-// In fails unless a copy has every stream, message and durable, but for what has expired since.
+// In fails unless got has every stream, message and durable of i, except those that have expired since.
 func (i Inventory) In(got Inventory) error {
 	for _, account := range contract.SortedKeys(i) {
 		for _, want := range i[account] {
@@ -79,7 +79,8 @@ func (s *Space) Inventory() (Inventory, error) {
 	})
 }
 
-// eachAccount connects to the accounts that have JetStream, one after another, for as long as the work on these streams may take.
+// eachAccount calls do for each account that has JetStream, in turn. The connection may publish to subjects, and its credential lasts long
+// enough to transfer streams.
 func (s *Space) eachAccount(subjects []string, streams Inventory, do func(*trust.Account, *snapshot.Client) error) error {
 	accounts, err := s.ownAccounts()
 	if err != nil {
@@ -119,7 +120,7 @@ func (s *Space) atOnce(n int, do func(ctx context.Context, i int) error) error {
 	return group.Wait()
 }
 
-// inRounds works on the streams of one round after those of another.
+// inRounds calls do for every stream, in ascending order of round. Streams of the same round and account run concurrently.
 func (s *Space) inRounds(streams Inventory, subjects []string, round func(snapshot.Stream) int,
 	do func(ctx context.Context, c *snapshot.Client, part string, stream *snapshot.Stream) error,
 ) error {
@@ -144,8 +145,8 @@ func (s *Space) inRounds(streams Inventory, subjects []string, round func(snapsh
 	return nil
 }
 
-// backupRound is the order in which a running space is taken: what refers to messages comes before them, so that nothing in a backup points
-// past the end of a stream.
+// backupRound orders the snapshots of a running space. Streams that refer to messages come before the streams with those messages, so
+// nothing in a backup points past the end of a stream.
 func backupRound(s snapshot.Stream) int {
 	switch {
 	case s.Copies():
@@ -170,7 +171,7 @@ func (s *Space) Export(w *backup.Writer) (backup.Manifest, error) {
 		return backup.Manifest{}, err
 	}
 	m := backup.Manifest{Space: s.name, ID: w.ID, Contract: s.contract.Name}
-	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // last, so that it has every revocation and key that the streams know
+	if all.Bundle, m.Accounts, err = s.bundle(all.Streams); err != nil { // last, to include revocations and keys from while the streams were copied
 		return m, err
 	}
 	text, err := json.Marshal(all)
@@ -226,7 +227,7 @@ func (s *Space) takeStreams(w *backup.Writer) (Inventory, error) {
 	return streams, err
 }
 
-// bundle reads the space from the directory, with its accounts as the servers hold them, and lists these for the manifest.
+// bundle reads the space's files after merging in the servers' account JWTs. It also lists the accounts for the manifest.
 func (s *Space) bundle(streams Inventory) (*trust.Bundle, []backup.Account, error) {
 	accounts, err := s.ownAccounts()
 	if err != nil {
@@ -261,8 +262,8 @@ func (s *Space) listed(streams []snapshot.Stream) []backup.Stream {
 	return out
 }
 
-// addContract puts the policy file or contract directory that the record names among the files, and has the record name it there. Of a
-// directory it takes only what is read as a contract: keys may lie beside that.
+// addContract adds the space's policy file or contract directory to the bundle, and points the record at that copy. From a directory it
+// takes only contract files, because keys may be stored next to them.
 func addContract(b *trust.Bundle) error {
 	from, to := b.Info.Contract, ownContract
 	files := map[string]string{}
@@ -273,7 +274,7 @@ func addContract(b *trust.Bundle) error {
 		files[to] = from
 	}
 	for _, folder := range []string{".", "profiles"} {
-		entries, _ := source.ReadDir(filepath.Join(from, folder)) // it was loaded, so what cannot be read is not there
+		entries, _ := source.ReadDir(filepath.Join(from, folder)) // the contract has loaded, so an error means that the folder is absent
 		for _, e := range entries {
 			if path.Ext(e.Name()) == ".yaml" && !source.Junk(e.Name()) {
 				files[path.Join(to, folder, e.Name())] = filepath.Join(from, folder, e.Name())

@@ -10,16 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Batch is what many commands on one directory and its servers share: contracts, what the doctor found, and the broker of this process.
-// Several spaces may be worked on at a time.
+// Batch lets many commands on one directory share loaded contracts, doctor results and the embedded broker. Several spaces may be worked on
+// concurrently.
 type Batch struct {
 	env       Env
 	contracts *memo[[3]string, loaded]
 	fitness   *memo[[2]any, *Fitness] // by contract and topology
 
-	editing sync.Mutex // waiting here has no timeout, unlike waiting for the directory
+	editing sync.Mutex // unlike the directory's lock, this one has no timeout
 
-	// Where no server runs, the batch starts one, and keeps the directory locked as long as that runs.
+	// If no server runs, the batch starts an embedded one and keeps the directory locked while it runs.
 	broker *embedded.Server
 	dir    *trust.Dir
 	unlock func()
@@ -38,12 +38,12 @@ func NewBatch(env *Env) *Batch {
 	return b
 }
 
-// Forget has contracts read and the doctor asked anew. Nothing may be at work.
+// Forget drops the cached contracts and doctor results. No command of the batch may be running.
 func (b *Batch) Forget() {
 	b.contracts, b.fitness = &memo[[3]string, loaded]{}, &memo[[2]any, *Fitness]{}
 }
 
-// Rest stops the broker of this process, and leaves the directory to others. Nothing may be at work; later the batch can go on.
+// Rest stops the embedded broker and unlocks the directory. No command of the batch may be running. The batch stays usable.
 func (b *Batch) Rest() {
 	if !b.holds() {
 		return
@@ -57,7 +57,7 @@ func (b *Batch) Rest() {
 
 func (b *Batch) holds() bool { return b != nil && b.broker != nil }
 
-// keep takes over the broker that a space has started, with its lock.
+// keep takes over the embedded broker that a space started, and the directory's lock.
 func (b *Batch) keep(s *Space) {
 	if b != nil {
 		b.broker, b.dir, b.unlock, s.unlock = s.broker, s.dir, s.unlock, nil
@@ -75,7 +75,7 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 	b.editing.Lock()
 	defer b.editing.Unlock()
 	env := b.forSpace()
-	env.keys = nil // it may change them
+	env.keys = nil // do may replace the keys, so do not cache them
 	s, err := open(env)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (b *Batch) Edit(open func(*Env) (*Space, error), do func(*Space) error) err
 	return do(s)
 }
 
-// Holders opens a space for [Space.ProvisionHolder] alone, which needs no lock. The caller closes it.
+// Holders opens a space without keeping the lock. Only [Space.ProvisionHolder] may be called on it. The caller closes it.
 func (b *Batch) Holders(req Request) (*Space, error) {
 	b.editing.Lock()
 	defer b.editing.Unlock()
@@ -105,7 +105,7 @@ func (b *Batch) Holders(req Request) (*Space, error) {
 	return s, nil
 }
 
-// Load is [Choice.Load], once for all spaces of a contract.
+// Load is [Choice.Load] with a cache shared by all spaces of a contract.
 func (b *Batch) Load(f Choice, rec Record) (*contract.Contract, *contract.Topology, error) {
 	return b.env.load(f, rec)
 }
@@ -119,13 +119,13 @@ func (e *Env) load(f Choice, rec Record) (*contract.Contract, *contract.Topology
 		l.contract, l.topology, err = f.Load(rec)
 		return l, err
 	})
-	if err != nil { // it names the space
+	if err != nil { // the cached error may name another space
 		return f.Load(rec)
 	}
 	return l.contract, l.topology, nil
 }
 
-// memo keeps the first result for each key. A nil memo keeps none.
+// memo caches the first result for each key. A nil memo caches nothing.
 type memo[K comparable, V any] struct{ results sync.Map }
 
 func (m *memo[K, V]) get(key K, compute func() (V, error)) (V, error) {

@@ -49,7 +49,7 @@ func (t Target) PlanCallout(req setup.Request) (setup.Rollout, error) {
 // Plan implements setup.Rollout.
 func (r *calloutRollout) Plan() *setup.Plan { return r.plan }
 
-// check also reads the space's record again, now that the directory is locked.
+// check compares the rules with the space, and rereads the space's record now that the directory is locked.
 func (r *calloutRollout) check() (err error) {
 	if r.want.Policy.Name != r.contract.Name || r.want.Topology.Name != r.topology.Name {
 		return exit.Refused(fmt.Errorf("space %s has contract %s in topology %s, but the rules use %s in %s", r.name,
@@ -97,7 +97,7 @@ func (r *calloutRollout) planKeys() (err error) {
 	return err
 }
 
-// spec changes only the service's signing key in an account of the contract.
+// spec returns the spec of an account. In the contract's accounts it changes only the service's signing key.
 func (r *calloutRollout) spec(name string) trust.AccountSpec {
 	spec, own := r.accountSpec(name), name == trust.CalloutAccount
 	spec.Keep, spec.Reclaim = !own, false

@@ -4,22 +4,22 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// Change is what a command would do to a space, and the function that does it.
+// Change is the plan of a command and the function that applies it.
 type Change struct {
 	Plan  *provision.Plan
 	Apply func() error
-	// Told names the servers that heard of it, once it is applied. None: only the directory and its own stores have changed.
+	// Told returns the servers that received the applied change. It is empty if only the directory and its own stores changed.
 	Told func() []string
 }
 
 func newPlan(space string, actions ...provision.Action) *provision.Plan {
 	for i := range actions {
-		actions[i].Diff = append([]string{}, actions[i].Diff...) // every array is present
+		actions[i].Diff = append([]string{}, actions[i].Diff...) // never nil, so the JSON has an array
 	}
 	return &provision.Plan{Schema: provision.PlanSchema, Space: space, Actions: actions}
 }
 
-// newChange is a change whose servers are on record once it is applied.
+// newChange returns a Change that also records the named servers after it is applied.
 func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
 	return &Change{Plan: plan, Told: s.told, Apply: func() error {
 		if err := apply(); err != nil {
@@ -29,7 +29,7 @@ func (s *Space) newChange(plan *provision.Plan, apply func() error) *Change {
 	}}
 }
 
-// change is the change of a plan that is all there is to do.
+// change returns a Change that only applies plan, or err if that is not nil.
 func (s *Space) change(plan *provision.Plan, err error) (*Change, error) {
 	if err != nil {
 		return nil, err

@@ -15,7 +15,7 @@ import (
 // Logins are the kinds of login that an account refuses unless one of its profiles needs them.
 type Logins struct{ MQTT, Leaf bool }
 
-// LoginsOf returns what the profiles of an account need; for "", those of any account.
+// LoginsOf returns the kinds of login that an account's profiles need. An empty account means all accounts.
 func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins {
 	var l Logins
 	for _, p := range c.Profiles {
@@ -26,7 +26,7 @@ func LoginsOf(c *contract.Contract, t *contract.Topology, account string) Logins
 	return l
 }
 
-// allow opens an account for these logins. Claims start closed each time, so what no profile needs any more is taken back.
+// allow enables these logins in the claims. Claims are rebuilt with both disabled, so a kind that no profile needs is disabled again.
 func (l Logins) allow(claims *jwt.AccountClaims) {
 	if l.MQTT {
 		claims.Limits.DisallowBearer = false
@@ -36,7 +36,7 @@ func (l Logins) allow(claims *jwt.AccountClaims) {
 	}
 }
 
-// checkLogins refuses to mint for an account that has not been opened for the profile's connection types yet.
+// checkLogins fails if the account does not allow the profile's connection types yet.
 func checkLogins(p *contract.Profile, acc *trust.Account) error {
 	if l := acc.Claims.Limits; p.Bearer() && l.DisallowBearer || p.Leaf() && l.LeafNodeConn == 0 {
 		return exit.Refused(fmt.Errorf("account %s does not allow the connection types of profile %s", acc.Name, p.Name),
@@ -45,7 +45,7 @@ func checkLogins(p *contract.Profile, acc *trust.Account) error {
 	return nil
 }
 
-// NoteListeners names each profile that needs a listener which the options do not open.
+// NoteListeners prints a note for each profile that needs a listener which o does not open.
 func (h *Hosted) NoteListeners(env *Env, o trust.ServerOptions) {
 	for _, s := range h.spaces {
 		for _, p := range contract.Sorted(s.contract.Profiles) {

@@ -14,11 +14,11 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Choice names a contract and a topology of it; what is "" the space's record says.
+// Choice names a contract and its topology. Empty fields default to the space's record.
 type Choice struct {
 	Contract string // an embedded name, a policy file or a directory
 	Topology string
-	Default  string // contract where neither this nor a record names one
+	Default  string // contract to use if neither Contract nor the record names one
 }
 
 // LoadContract loads an embedded contract by name, a policy file, or a contract directory.
@@ -41,14 +41,14 @@ func LoadContract(name string) (*contract.Contract, error) {
 	if err != nil {
 		return nil, err
 	}
-	// What an overlay gives is judged whole: also a command that compiles other profiles must not work with it.
+	// Check the whole overlay, so that a faulty one also fails commands that compile only other profiles.
 	if err := compile.CheckOverlay(c, compile.SampleText(c.Grammars[compile.SpaceParam], 0)); err != nil {
 		return nil, err
 	}
 	return c, nil
 }
 
-// FindProfile is a profile by name.
+// FindProfile returns the named profile, or a usage error with a suggestion.
 func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	p, ok := c.Profiles[name]
 	if !ok {
@@ -59,7 +59,8 @@ func FindProfile(c *contract.Contract, name string) (*contract.Profile, error) {
 	return p, nil
 }
 
-// AccountOf is the account to compile or mint a profile for: the named one, where the profile has rows, else its own.
+// AccountOf returns the account to compile or mint a profile for. An empty name selects the profile's own account. Any other must be an
+// account in which the profile has rows.
 func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, name string) (string, error) {
 	accounts := compile.Accounts(c, t, p)
 	if name == "" {
@@ -72,7 +73,7 @@ func AccountOf(c *contract.Contract, t *contract.Topology, p *contract.Profile, 
 	return name, nil
 }
 
-// CheckName holds a name against the contract's grammar, before any directory is touched.
+// CheckName validates a space name against the contract's grammar and as a folder name.
 func CheckName(c *contract.Contract, name string) error {
 	g := c.Grammars[compile.SpaceParam]
 	if err := compile.CheckGrammar(g, name); err != nil {
@@ -84,8 +85,8 @@ func CheckName(c *contract.Contract, name string) error {
 	return nil
 }
 
-// Load returns the contract and topology that the flags, the space's record, or the default name. Where the flags name a contract,
-// the recorded one is not looked at: it may have moved.
+// Load returns the contract and topology named by f, or else by the record, or else the default. If f names a contract, the recorded one is
+// not read, since it may have moved.
 func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error) {
 	var c *contract.Contract
 	var err error
@@ -104,7 +105,7 @@ func (f Choice) Load(rec Record) (*contract.Contract, *contract.Topology, error)
 func (f Choice) topology(c *contract.Contract, rec Record) (*contract.Topology, error) {
 	topology, ok := c.Topology(cmp.Or(f.Topology, rec.Topology))
 	if !ok && f.Topology == "" && f.Contract != "" && f.Contract != rec.Contract {
-		topology, ok = c.Topology("") // the record is of another contract, which provisioning refuses
+		topology, ok = c.Topology("") // the record's topology is of another contract; provisioning reports that later
 	}
 	switch {
 	case ok:

@@ -11,18 +11,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// A directory that was copied, restored or moved records absolute paths of where it was: server.conf those of the keys and stores, and the
-// records of its spaces those of their contracts.
-
-// copied is such a directory, until a server.conf of its own is written.
+// copied is a directory that was copied, restored or moved, and still has absolute paths of its old location: those of keys and stores in
+// server.conf, and those of contracts in the records. Rewriting server.conf ends this state.
 type copied struct {
 	dir   *trust.Dir
-	from  string          // where it was
-	named string          // space whose contract the command line names; "": none
-	holds map[string]bool // whether a contract of that name lies at a path; "path\x00name" → answer
+	from  string          // the old location
+	named string          // the space whose contract was given on the command line, or ""
+	holds map[string]bool // cached results of has, by "path\x00name"
 }
 
-// copyOf is nil where a directory is where it was made, or is not made.
+// copyOf returns nil if the directory is at its original location or does not exist.
 func copyOf(d *trust.Dir) *copied {
 	if d == nil {
 		return nil
@@ -42,7 +40,7 @@ func (s *Space) copyOf() *copied {
 	return c
 }
 
-// inCopy is a record with the contract where it lies now.
+// inCopy returns rec with the contract's current path.
 func inCopy(rec Record) (Record, error) {
 	if !filepath.IsAbs(rec.Contract) {
 		return rec, nil
@@ -57,8 +55,8 @@ func inCopy(rec Record) (Record, error) {
 	return rec, nil
 }
 
-// contract is where the contract of a record lies now: one that lay inside the original or beside it, and was copied with it. "" where the
-// record is right.
+// contract returns the new path of a contract that was inside or next to the original directory and was copied with it. It returns "" if
+// the record needs no change.
 func (c *copied) contract(rec Record) string {
 	if !filepath.IsAbs(rec.Contract) {
 		return ""
@@ -76,7 +74,7 @@ func (c *copied) contract(rec Record) string {
 	return ""
 }
 
-// contractNow names the new place of a contract that is not where its record says: DIR, with the place behind it where that is known.
+// contractNow returns the placeholder DIR for a hint, followed by the contract's new path if that is known.
 func (r Record) contractNow() string {
 	if now, err := inCopy(r); err == nil && now.Contract != r.Contract {
 		return "DIR (" + show.Path(now.Contract) + ")"
@@ -84,7 +82,8 @@ func (r Record) contractNow() string {
 	return "DIR"
 }
 
-// has reports whether the contract of a record lies at a path: another one may stand there. Many spaces may have one contract.
+// has reports whether path contains the record's contract rather than another one. Results are cached, because many spaces may share a
+// contract.
 func (c *copied) has(path string, rec Record) bool {
 	key := path + "\x00" + rec.Name
 	if _, known := c.holds[key]; !known {
@@ -98,7 +97,7 @@ func (c *copied) has(path string, rec Record) bool {
 	return c.holds[key]
 }
 
-// moved are the records that are to name a contract in the copy, as they stand.
+// moved returns the records whose contract path needs updating.
 func (c *copied) moved() ([]Record, error) {
 	names, err := c.dir.Spaces()
 	if err != nil {
@@ -117,7 +116,7 @@ func (c *copied) moved() ([]Record, error) {
 	return out, nil
 }
 
-// actions are what provisioning does to a copied directory beside what its contract asks for.
+// actions returns the plan actions that update the paths in a copied directory.
 func (c *copied) actions() ([]provision.Action, error) {
 	if c == nil {
 		return nil, nil
@@ -136,7 +135,7 @@ func (c *copied) actions() ([]provision.Action, error) {
 	return out, nil
 }
 
-// record writes down where the contracts lie now. It comes before server.conf is written, which alone says where they were.
+// record writes the new contract paths. It must run before server.conf is rewritten, because only that file names the old location.
 func (c *copied) record() error {
 	if c == nil {
 		return nil
@@ -154,7 +153,7 @@ func (c *copied) record() error {
 	return nil
 }
 
-// WarnCopied says that server.conf names the files of another directory. space is one that the command works on, "" any.
+// WarnCopied warns if server.conf names the files of another directory. The hint names the given space, or the first one for "".
 func (e *Env) WarnCopied(d *trust.Dir, space string) {
 	from := d.CopiedFrom()
 	if from == "" {

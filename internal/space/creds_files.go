@@ -11,17 +11,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// HeldFile is a credential file that a directory holds; Parsed is nil where it is none, and Err says why.
+// HeldFile is a .creds file in a directory. If it does not parse, Parsed is nil and Err is set.
 type HeldFile struct {
-	Name   string // as a person finds it
+	Name   string // the path to show to the user
 	Parsed *mint.Parsed
 	Err    error
 }
 
-// withoutCreds are the parts of a space directory that hold no credentials, and many files.
+// withoutCreds are large folders of a space directory that never contain credentials.
 var withoutCreds = []string{"jetstream", "resolver", "keys", "issued"}
 
-// HeldFiles reads the .creds files below a directory, by path; an absent directory holds none.
+// HeldFiles reads the .creds files below a directory, sorted by path. A missing directory is not an error.
 func HeldFiles(dir string) ([]HeldFile, error) {
 	var out []HeldFile
 	err := filepath.WalkDir(dir, func(path string, e os.DirEntry, err error) error {
@@ -45,7 +45,7 @@ func HeldFiles(dir string) ([]HeldFile, error) {
 	return out, err
 }
 
-// ReadHeld reads one file, under a name that a person finds it by.
+// ReadHeld reads one .creds file. name is the path to show to the user.
 func ReadHeld(path, name string) (HeldFile, error) {
 	f := HeldFile{Name: name}
 	data, err := source.ReadFile(path)
@@ -56,7 +56,7 @@ func ReadHeld(path, name string) (HeldFile, error) {
 	return f, nil
 }
 
-// largestHeld is the largest CONNECT line of the .creds files below a directory. Files that hold no credential do not count.
+// largestHeld returns the size of the largest CONNECT line among the valid .creds files below a directory.
 func largestHeld(dir string) (int, error) {
 	files, err := HeldFiles(dir)
 	largest := 0

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// share adds the exports and imports that the contract's cross-account rows declare for one account. Exports are private: an
-// importer needs an activation token of the exporter. An exporter that does not exist yet is left for the next pass.
+// share adds an account's exports and imports from the contract's cross-account rows. Exports are private, so an import needs the
+// exporter's activation token. An import from an account that does not exist yet is left for the next pass.
 func (s *Space) share(account string, claims *jwt.AccountClaims) error {
 	all, err := jwtplan.Passages(s.contract, s.topology, s.name)
 	if err != nil {
@@ -56,7 +56,8 @@ func (s *Space) addImport(claims *jwt.AccountClaims, x jwtplan.Passage) error {
 	return nil
 }
 
-// DeclaredClaims are what the contract lets through from and into an account, and what provisioning gives who has no permissions: none.
+// DeclaredClaims returns the claims that provisioning would give an account: the contract's exports and imports, and default permissions
+// that deny everything.
 func DeclaredClaims(all []jwtplan.Passage, accounts map[string]*trust.Account, name string) *jwt.AccountClaims {
 	out := jwt.NewAccountClaims(accounts[name].Public)
 	none := jwt.Permission{Deny: jwt.StringList{">"}}

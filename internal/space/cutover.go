@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/shape"
 )
 
-// Is reports whether the space has the contract of that name.
+// Is reports whether the space uses the named contract.
 func (r Record) Is(name string) bool { return r.named() == name }
 
 // cutAt checks a change of contract, and returns the time of the space's cut in Unix seconds, or 0.
@@ -26,7 +26,7 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	case cut == nil || cut.From != from:
 		return 0, exit.Refused(fmt.Errorf("contract %s declares no cut from %s", s.contract.Name, from),
 			"name the new contract with --contract")
-	case old.CutAt != 0 && !old.Is(from): // a second run
+	case old.CutAt != 0 && !old.Is(from): // the cut was already made
 		return old.CutAt, s.sameContract(old)
 	case !old.Is(from):
 		return 0, exit.Refused(fmt.Errorf("there is no space %s of contract %s", s.name, from), "check the name, or leave --cut-from out")
@@ -37,10 +37,10 @@ func (s *Space) cutAt(old Record) (int64, error) {
 	return s.env.Now().Unix(), nil
 }
 
-// InTheWay is the reason why a cut is refused while an old durable exists.
+// InTheWay is the reason given for refusing a cut while an old durable exists.
 const InTheWay = "of the old contract: run cotalctl cutover delete first"
 
-// cutRefusals are the old durables that a cut in place cannot go on with.
+// cutRefusals returns a refusal for each old durable that blocks a cut in place.
 func (s *Space) cutRefusals() ([]provision.Action, error) {
 	if s.req.CutFrom == "" {
 		return nil, nil
@@ -52,7 +52,7 @@ func (s *Space) cutRefusals() ([]provision.Action, error) {
 	return actions, err
 }
 
-// DeleteOld deletes the durables that are in the way of a cut. The space must be opened with the old contract.
+// DeleteOld deletes the durables that block a cut. The space must be opened with the old contract.
 func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
@@ -62,7 +62,7 @@ func (s *Space) DeleteOld(cut *contract.Cutover) (*Change, error) {
 	return s.newChange(plan, func() error { return plan.Apply(s.env.Context, s.env.applied) }), err
 }
 
-// oldDurables finds durables by name and filter: a new one may have the same name.
+// oldDurables plans to delete the old contract's durables. It matches name and filter, because a new durable may have the same name.
 func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 	old, topology, err := Choice{Contract: cut.From, Topology: s.topology.Name}.Load(Record{})
 	if err != nil {
@@ -97,12 +97,12 @@ func (s *Space) oldDurables(cut *contract.Cutover) ([]provision.Action, error) {
 
 // Enforced is the JWT that each server applies to an account.
 type Enforced struct {
-	provision.Census                   // Silent also has the URLs that do not answer
+	provision.Census                   // its Silent also lists the URLs that did not answer
 	JWTs             map[string]string // by server id
-	Unasked          []string          // servers of the directory's list that run and were not reached
+	Unasked          []string          // recorded servers that are running but were not reached
 }
 
-// Enforced asks the named servers, and all that they are joined to, about an account. It is empty if no server runs.
+// Enforced asks the named servers and their cluster peers for an account's JWT. The result is empty if no server runs.
 func (s *Space) Enforced(account string) (*Enforced, error) {
 	e := &Enforced{Census: provision.Census{Names: map[string]string{}}, JWTs: map[string]string{}}
 	if s.broker != nil {

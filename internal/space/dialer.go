@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// dialer reaches the broker of a space with credentials minted for the purpose.
+// dialer connects to a space's broker with the tool's own credentials.
 type dialer struct {
 	env      *Env
 	dir      *trust.Dir
@@ -28,11 +28,11 @@ type dialer struct {
 	url      string
 	opts     []nats.Option
 	timeout  time.Duration
-	fitIDs   []string          // servers that the doctor found fit; nil: it was not asked
-	reached  map[string]string // names of the servers that were connected to, by id
+	fitIDs   []string          // servers that passed the doctor; nil if the doctor did not run
+	reached  map[string]string // names of the servers connected to so far, by id
 }
 
-// connect compiles, mints and uses a one-time credential of a profile.
+// connect mints a one-time credential of a profile and connects with it.
 func (d *dialer) connect(ctx context.Context, account, profile string, in compile.Input) (*provision.Conn, error) {
 	p, err := FindProfile(d.contract, profile)
 	if err != nil {
@@ -64,7 +64,7 @@ func (d *dialer) connect(ctx context.Context, account, profile string, in compil
 	return conn, nil
 }
 
-// system connects with the credential that the directory keeps for a role.
+// system connects with the directory's system credential for a role.
 func (d *dialer) system(role string) (*nats.Conn, error) {
 	path, err := SystemCreds(d.dir, d.contract, role)
 	if err != nil {
@@ -81,7 +81,7 @@ func (d *dialer) systemFile(path string) (*nats.Conn, error) {
 	return d.dial(line, opts...)
 }
 
-// dial connects with a credential whose CONNECT line has so many bytes.
+// dial connects with opts. line is the size of the CONNECT line in bytes, for the error message.
 func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 	nc, err := connect.Interruptible(d.env.Context, func() (*nats.Conn, error) { return nats.Connect(d.url, append(opts, d.options()...)...) })
 	if err != nil {
@@ -94,8 +94,8 @@ func (d *dialer) dial(line int, opts ...nats.Option) (*nats.Conn, error) {
 	return nc, nil
 }
 
-// checkExamined refuses a server that the doctor has not looked at: one of several URLs may lead elsewhere, and a server that was started
-// anew may have other settings.
+// checkExamined refuses a server that the doctor has not examined. One of several URLs may lead to another broker, and a restarted server
+// may have other settings.
 func (d *dialer) checkExamined(nc *nats.Conn) error {
 	id := nc.ConnectedServerId()
 	if d.reached == nil {
@@ -110,7 +110,7 @@ func (d *dialer) checkExamined(nc *nats.Conn) error {
 		"run it again; --server is to name servers of one deployment")
 }
 
-// clientName is what the servers know the tool by.
+// clientName is the connection name that servers see.
 const clientName = "cotalctl"
 
 func (d *dialer) options() []nats.Option {

@@ -1,9 +1,6 @@
-// Package space is the life of a space: its record in a space directory, the accounts, streams and durables that provisioning makes
-// for it, the credentials that its keys sign, and how keys and users are taken back. Commands call it and print what it returns.
+// Package space provisions spaces, mints their credentials, rotates keys, revokes users, and makes and restores backups.
 //
-// [Open] and [Prepare] return a [Space] with its contract, its directory locked for editing, and the broker that it is worked on with:
-// the servers that were named, the broker that runs on the directory, or one in this process. What a command would do is a [Change]: a
-// plan, and the function that carries it out.
-//
-// The package reads no command line and prints nothing but notes and warnings, to [Env].Notes.
+// Start in space.go. [Open] and [Prepare] return a [Space] with its contract, its locked directory and its broker: the named servers, the
+// broker that runs on the directory, or an embedded one. Each operation has a file of its name and returns a [Change]: a plan and the
+// function that applies it. The package prints only notes and warnings, to [Env].Notes.
 package space

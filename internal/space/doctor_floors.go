@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 )
 
-// FloorsFor are the contract's version floors and the control line of its largest credential: of its fixtures (§13.12), and of every
-// credential that the directory holds.
+// FloorsFor returns the doctor's floors for a contract. The control line must fit the largest credential among the contract's fixtures
+// (§13.12) and the directory's files.
 func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.Floors, error) {
 	largest, declared, err := fixtures.LargestConnect(ct)
 	if err == nil && !declared {
@@ -28,13 +28,13 @@ func FloorsFor(dir string, ct *contract.Contract, t *contract.Topology) (doctor.
 		Payload: ct.Broker.MaxPayload, Sync: syncs(ct)}, nil
 }
 
-// These checks ask the servers what only some contracts ask for.
+// Checks that only some contracts need.
 const (
 	payloadCheck = "D005"
 	syncCheck    = "D028"
 )
 
-// gateChecksOf are the checks of the gate that a contract needs.
+// gateChecksOf returns the gate checks that apply to a contract.
 func gateChecksOf(ct *contract.Contract) []string {
 	if syncs(ct) {
 		return gateChecks
@@ -42,8 +42,8 @@ func gateChecksOf(ct *contract.Contract) []string {
 	return slices.DeleteFunc(slices.Clone(gateChecks), func(id string) bool { return id == syncCheck })
 }
 
-// largestSample is the largest CONNECT line of a contract without fixtures: of every profile with sample parameters, in every account
-// where it has rows.
+// largestSample estimates the largest CONNECT line of a contract that has no fixtures. It compiles every profile with sample parameters, in
+// each of its accounts.
 func largestSample(ct *contract.Contract, t *contract.Topology) (int, error) {
 	largest := 0
 	err := compile.EachSample(ct, t, func(p *contract.Profile, scope *compile.Scope, err error) error {

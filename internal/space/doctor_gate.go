@@ -22,30 +22,30 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// FitRequest asks for the doctor before a command writes.
+// FitRequest makes a command run the doctor before it writes anything.
 type FitRequest struct {
-	Command    string         // as the log names it
-	Servers    int            // of the cluster, that must answer; 0: as many as two agreeing sources say
+	Command    string         // the command's name in the log
+	Servers    int            // number of servers that must answer; 0: the number on which two sources agree
 	Cluster    map[string]int // servers of further clusters, by name
-	SkipDoctor string         // why the doctor is not asked
-	Wait       time.Duration  // longest wait for the doctor's answers; 0 is its own default
+	SkipDoctor string         // the user's reason for skipping the doctor
+	Wait       time.Duration  // timeout of the doctor; 0: its default
 }
 
-// Fitness is what the doctor found before anything was written, or that it was not asked. Nil: there is no server to ask about.
+// Fitness is the result of the doctor's run before a write, or of skipping it. A nil *Fitness means that there was no server to check.
 type Fitness struct {
 	dialer *dialer
 	floors doctor.Floors
-	judge  func(doctor.Floors) *doctor.Report // nil: it was not asked
+	judge  func(doctor.Floors) *doctor.Report // nil if the doctor was skipped
 	entry  trust.LogEntry
 
-	servers []doctor.ReportServer // that were found fit; none: it was not asked
+	servers []doctor.ReportServer // the servers that passed; empty if the doctor was skipped
 }
 
-// gateChecks are the checks of which each must pass: the answers are of every server, and each has what the contract needs. What else
-// the doctor finds is for the operator to weigh.
+// gateChecks must all pass: they verify that every server answered and meets the contract's needs. The doctor's other findings are only
+// warnings.
 var gateChecks = []string{"D001", "D002", "D003", "D004", payloadCheck, "D006", syncCheck}
 
-// fit has the doctor look at every server and refuses those that are not fit. It writes nothing.
+// fit runs the doctor, once per batch, and fails unless every server is fit. It writes nothing.
 func (d *dialer) fit(r FitRequest) (*Fitness, error) {
 	b := d.env.batch
 	if b == nil {
@@ -96,8 +96,8 @@ func (d *dialer) askDoctor(r FitRequest) (*Fitness, error) {
 	return f, nil
 }
 
-// checkFitness has the doctor look at the broker that a space is worked on with. One in this process has its settings from the directory and
-// is not asked; one that was found running on the directory may be of an older contract or an edited configuration, and is.
+// checkFitness runs the doctor on the space's broker. An embedded broker is skipped, because it takes its settings from the directory. A
+// broker that was already running is checked, because its configuration may be old or edited.
 func (s *Space) checkFitness() (err error) {
 	r := s.req.Fit
 	switch {
@@ -106,13 +106,13 @@ func (s *Space) checkFitness() (err error) {
 	case s.broker != nil && (r.Servers > 1 || len(r.Cluster) > 0):
 		return exit.Usage(fmt.Errorf("--servers or --cluster, and no server runs on %s: got more than the embedded broker", show.Path(s.req.Dir)),
 			"name a server with --server URL")
-	case s.broker != nil && s.info.Replicas > 1 && !s.applying: // it would refuse the first stream, or hold a space beside that of the cluster
+	case s.broker != nil && s.info.Replicas > 1 && !s.applying: // it would reject the first stream, or create a second copy of the cluster's space
 		return exit.Usage(fmt.Errorf("space %s is to have %d replicas, and no server runs on %s: got the embedded broker, which holds one",
 			s.name, s.info.Replicas, show.Path(s.req.Dir)), "name the servers of the cluster with --server URL[,URL…]; cotalctl explain cluster shows how to make one")
 	case s.broker != nil:
 		return nil
 	case s.req.Server == "" && r.SkipDoctor == "" && s.requireRole(contract.RoleDoctor) != nil:
-		return nil // a contract without a doctor, on the directory's own broker
+		return nil // the directory's own broker, and the contract has no doctor role
 	}
 	if s.fitness, err = s.dialer.fit(*r); err == nil {
 		s.servers = s.fitness.servers
@@ -120,7 +120,7 @@ func (s *Space) checkFitness() (err error) {
 	return err
 }
 
-// begin is the first step of a plan that changes something.
+// begin logs the doctor's result before the first change of a plan.
 func (s *Space) begin(plan *provision.Plan) error {
 	if plan.Pending() == 0 || s.logged {
 		return nil
@@ -130,7 +130,7 @@ func (s *Space) begin(plan *provision.Plan) error {
 	return err
 }
 
-// consult asks the doctor once; what it returns judges the answers as often as there are floors.
+// consult gathers the doctor's facts once, and returns a function that judges them against given floors.
 func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) (func(doctor.Floors) *doctor.Report, error) {
 	ctx, cancel := context.WithTimeout(env.Context, 2*wait)
 	defer cancel()
@@ -141,7 +141,7 @@ func consult(env *Env, nc *nats.Conn, wait time.Duration, expect doctor.Expect) 
 	return func(f doctor.Floors) *doctor.Report { return doctor.Judge(snapshot, f, expect) }, nil
 }
 
-// doctor connects with the doctor's credential of the directory. otherwise ends each hint.
+// doctor connects with the directory's doctor credential. otherwise is appended to each hint.
 func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
 	remedy := "make the system credentials anew: cotalctl rotate system --dir " + show.Arg(d.dir.Path()) + otherwise
 	if d.contract.Roles[contract.RoleDoctor] == "" {
@@ -166,7 +166,7 @@ func (d *dialer) doctor(otherwise string) (*nats.Conn, error) {
 	return d.systemFile(path)
 }
 
-// refuseUnfit is nil where every check of the gate passed; else the others are printed as the doctor prints them.
+// refuseUnfit prints the checks that did not pass, and returns an error if any of them is in gateChecks.
 func (e *Env) refuseUnfit(report *doctor.Report) error {
 	gate, rest := *report, *report
 	gate.Checks, rest.Checks = []doctor.Result{}, []doctor.Result{}
@@ -197,7 +197,7 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 		gate.Count(doctor.Skip), all), hint)
 }
 
-// quote prints what is left of a report under a title.
+// quote prints a report's checks under a title, if there are any.
 func (e *Env) quote(r doctor.Report, title string) error {
 	if len(r.Checks) == 0 {
 		return nil
@@ -215,13 +215,13 @@ func (e *Env) quote(r doctor.Report, title string) error {
 	return nil
 }
 
-// maxLoggedVersions and mostURLs bound what the log takes from a network and a command line.
+// Limits for the log fields that come from the network or the command line.
 const (
 	maxLoggedVersions = 8
 	maxLoggedURLs     = 1024
 )
 
-// passed fills the line of the log.
+// passed fills the log entry from a report.
 func (f *Fitness) passed(report *doctor.Report) {
 	f.entry.Event, f.entry.Servers = trust.LogDoctorPassed, len(report.Servers)
 	f.entry.Floors = &trust.LogFloors{Version: f.floors.Version, ControlLine: f.floors.ControlLine, Payload: f.floors.Payload}
@@ -238,7 +238,7 @@ func loggedURLs(urls string) string {
 	return truncate(contract.Redact(connect.Redacted(urls)), maxLoggedURLs)
 }
 
-// truncate is the beginning of a text, as valid UTF-8.
+// truncate cuts s to at most the given number of bytes of valid UTF-8.
 func truncate(s string, most int) string {
 	if len(s) > most {
 		s = s[:most]
@@ -246,7 +246,7 @@ func truncate(s string, most int) string {
 	return strings.ToValidUTF8(s, "")
 }
 
-// checkConnectSize refuses a credential that is larger than what the floors were measured for, and that some server would not take.
+// checkConnectSize judges the servers again if a credential is larger than the floors assumed, and fails if a server would reject it.
 func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 	if f == nil || f.judge == nil {
 		return nil
@@ -261,7 +261,7 @@ func (f *Fitness) checkConnectSize(cred *mint.Credential) error {
 	return f.dialer.env.refuseUnfit(f.dialer.withoutNeededListeners(report))
 }
 
-// record writes the line of the log, before what it is about: what is not in the log is not done.
+// record writes the log entry. Call it before the change, so that no change goes unlogged.
 func (f *Fitness) record() error {
 	if f == nil {
 		return nil
@@ -285,8 +285,8 @@ func (r Request) StatedServers() int {
 	return r.Fit.Servers
 }
 
-// withoutNeededListeners is the gate's report without the checks of listeners that the contract needs. The gate looks into no account, so it
-// could only warn that they are open.
+// withoutNeededListeners drops the checks of listeners that the contract needs. The gate inspects no accounts, so these checks could only
+// warn that the listeners are open.
 func (d *dialer) withoutNeededListeners(report *doctor.Report) *doctor.Report {
 	const leafCheck, mqttCheck = "D012", "D013"
 	l, out := LoginsOf(d.contract, d.topology, ""), *report

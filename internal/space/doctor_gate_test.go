@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestGateJudges: what is no floor refuses nothing, and is said; what could not look is no pass; every id is one of the doctor's.
+// Only the gate's checks refuse, and other failures are printed. A skipped check is not a pass. The gate names only checks that exist.
 func TestGateJudges(t *testing.T) {
 	t.Parallel()
 	known := map[string]bool{}
@@ -56,7 +56,7 @@ func TestGateJudges(t *testing.T) {
 	}
 }
 
-// TestLoggedURLs: no user information, no key material, bounded.
+// Logged URLs have no user information or keys, and are limited in length.
 func TestLoggedURLs(t *testing.T) {
 	t.Parallel()
 	for in, want := range map[string]string{
@@ -75,7 +75,7 @@ func TestLoggedURLs(t *testing.T) {
 	}
 }
 
-// TestOnlyLookedAt: once the doctor was asked, no server is worked with but those that it found fit.
+// After the doctor has run, connections to servers that it did not examine are refused.
 func TestOnlyLookedAt(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)

@@ -16,13 +16,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// storageWait is the longest that a server which is down delays a service's start.
+// storageWait limits how long a stopped server delays a service's start.
 const storageWait = 5 * time.Second
 
-// CheckStorage refuses servers that do not sync or take messages as the contract asks. A service calls it before it acknowledges
-// anything. nc has the credential of the contract's role doctor.
+// CheckStorage fails if the servers' sync interval or max_payload do not meet the contract. A service calls it before it acknowledges
+// anything. nc uses the doctor role's credential.
 //
-// Only servers that answer are judged, so that a service can start while one server of a cluster is down.
+// Only servers that answer are judged, so a service can start while one server of a cluster is down.
 func CheckStorage(ctx context.Context, nc *nats.Conn, c *contract.Contract) error {
 	floors := doctor.Floors{Payload: c.Broker.MaxPayload, Sync: syncs(c)}
 	if floors == (doctor.Floors{}) {

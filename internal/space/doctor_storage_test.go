@@ -76,7 +76,7 @@ func TestCheckStorageOnThreeReplicas(t *testing.T) {
 	must(t, checkStorageOf(t, env, req))
 
 	cluster.Stop(2)
-	req.Timeout = 2 * time.Second // it may wait so long for the server that is down
+	req.Timeout = 2 * time.Second // the check may wait this long for the stopped server
 	must(t, checkStorageOf(t, env, req))
 }
 

@@ -9,20 +9,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// Env is what a run takes from the program around it.
+// Env holds the clock, randomness and output that the calling program provides.
 type Env struct {
-	Context context.Context // its end interrupts every wait
+	Context context.Context // cancels every wait
 	Now     func() time.Time
 	Rand    io.Reader              // source of keys
 	Notes   io.Writer              // notes and warnings for the user
-	Applied func(provision.Action) // hears of every step that was applied; may be nil
-	Wrote   func(rel string) error // hears of every file that was written in the directory, see trust.Dir.Observe; may be nil
+	Applied func(provision.Action) // called after each applied step; may be nil
+	Wrote   func(rel string) error // called after each file write, see trust.Dir.Observe; may be nil
 
-	Stopping func(consumers int) // hears that a broker in this process begins to stop; may be nil
+	Stopping func(consumers int) // called when the embedded broker begins to stop; may be nil
 
-	batch *Batch                // nil: a single command
-	judge *issue.Judge          // of a batch or a resident, for one space
-	keys  map[string]signingKey // of a batch, by account; nil: each is read anew
+	batch *Batch                // nil for a single command
+	judge *issue.Judge          // shared by all mints of one space in a batch or a Resident
+	keys  map[string]signingKey // a batch's cache, by account; nil disables it
 }
 
 func (e *Env) applied(a provision.Action) {

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// codeOf is the exit code that an error carries.
+// codeOf returns the exit code of err.
 func codeOf(t *testing.T, err error) int {
 	t.Helper()
 	var coded *exit.Error

@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Hosted are the provisioned spaces of a directory, which its broker runs all together.
+// Hosted is the set of provisioned spaces that a directory's broker serves.
 type Hosted struct {
 	dir    *trust.Dir
 	spaces []hosted
@@ -21,11 +21,10 @@ type hosted struct {
 	contract *contract.Contract
 }
 
-// Host reads the spaces of a directory. A directory may have a hundred spaces of one contract, which is loaded once. anyway is
-// for a broker that is to start: a contract that cannot be loaded, perhaps since somebody edits it, does not stop it, and its space is served
-// as it was provisioned.
+// Host reads the spaces of a directory, loading each contract once. With anyway, a contract that fails to load is only a warning, and its
+// space is served as provisioned. A half-edited file must not keep a broker from starting.
 func Host(env *Env, d *trust.Dir, anyway bool) (*Hosted, error) {
-	loaded := map[string]*contract.Contract{} // by the place that records name
+	loaded := map[string]*contract.Contract{} // by the contract name or path in the record
 	names, err := d.Spaces()
 	if err != nil {
 		return nil, err
@@ -34,7 +33,7 @@ func Host(env *Env, d *trust.Dir, anyway bool) (*Hosted, error) {
 	for _, name := range names {
 		info, err := d.Space(name)
 		if errors.Is(err, trust.ErrNotFound) {
-			continue // an account without a record: provisioning was killed, and will go on
+			continue // no record yet: provisioning was killed
 		}
 		if err != nil {
 			return nil, err
@@ -60,10 +59,10 @@ func Host(env *Env, d *trust.Dir, anyway bool) (*Hosted, error) {
 	return h, nil
 }
 
-// Options are what the contracts of all spaces ask of a server: the largest of each.
+// Options returns server options that satisfy the contracts of all spaces.
 func (h *Hosted) Options() trust.ServerOptions {
 	var out trust.ServerOptions
-	if h.unread { // provisioning wrote there what the contract asked for
+	if h.unread { // server.conf still has the limits of the contract that failed to load
 		out = h.dir.ConfigOptions()
 	}
 	for _, s := range h.spaces {
@@ -72,20 +71,20 @@ func (h *Hosted) Options() trust.ServerOptions {
 	return out
 }
 
-// larger are options that do for both.
+// larger returns options that satisfy both a and b.
 func larger(a, b trust.ServerOptions) trust.ServerOptions {
 	a.MaxControlLine, a.MaxPayload = max(a.MaxControlLine, b.MaxControlLine), max(a.MaxPayload, b.MaxPayload)
 	a.SyncAlways = a.SyncAlways || b.SyncAlways
 	return a
 }
 
-// serverOptions are what one contract asks of a server. A larger limit refuses nothing, so that none goes below the default.
+// serverOptions returns the options that a contract needs. No limit is set below its default, since a larger limit does no harm.
 func serverOptions(c *contract.Contract) trust.ServerOptions {
 	return trust.ServerOptions{MaxControlLine: max(trust.DefaultMaxControlLine, c.Broker.MaxControlLine),
 		MaxPayload: max(trust.DefaultMaxPayload, c.Broker.MaxPayload), SyncAlways: syncs(c)}
 }
 
-// syncs reports whether a resource asks that its messages are on the disk before they are acknowledged.
+// syncs reports whether any resource needs its messages synced to disk before they are acknowledged.
 func syncs(c *contract.Contract) bool {
 	for _, r := range c.Resources {
 		if r.Sync == contract.SyncAlways {

@@ -11,15 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 )
 
-// Lifecycles of a contract that have commands.
+// The contract lifecycles that have their own commands.
 const (
-	Principal = "principal" // of one (owner, actor, uid, role)
-	Endpoint  = "endpoint"  // of one endpoint and an instance of it
-	Instance  = "instance"  // of that instance alone
+	Principal = "principal" // one (owner, actor, uid, role)
+	Endpoint  = "endpoint"  // an endpoint with one instance
+	Instance  = "instance"  // an instance without its endpoint
 )
 
-// ProvisionHolder plans the durables and records of one holder of a lifecycle. Who could get no credential is refused.
-// The change of an earlier holder can no longer be applied.
+// ProvisionHolder plans the durables and records of one holder of a lifecycle. It refuses a holder for which no credential could be minted.
+// Changes returned by earlier calls become invalid.
 func (s *Space) ProvisionHolder(lifecycle string, params Params) (*Change, error) {
 	s.session.CloseHolders()
 	in, err := s.holder(lifecycle, params)
@@ -32,7 +32,7 @@ func (s *Space) ProvisionHolder(lifecycle string, params Params) (*Change, error
 	return s.ProvisionInput(lifecycle, in)
 }
 
-// ProvisionInput is ProvisionHolder for parameters that were read.
+// ProvisionInput is ProvisionHolder for parameters that are already parsed.
 func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, error) {
 	if err := s.restoreMemory(); err != nil {
 		return nil, err
@@ -44,7 +44,7 @@ func (s *Space) ProvisionInput(lifecycle string, in compile.Input) (*Change, err
 	return s.change(plan, issue.BadInput(err))
 }
 
-// RemoveHolder plans the exact removal of what one holder owns. Whatever was once provisioned can go.
+// RemoveHolder plans to remove exactly the resources of one holder. It works even if the holder could no longer get a credential.
 func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	in, err := s.holder(lifecycle, params)
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *Space) RemoveHolder(lifecycle string, params Params) (*Change, error) {
 	return s.change(plan, issue.BadInput(err))
 }
 
-// KeepsRecords reports whether a declared lifecycle writes records, which keep a removed holder from being provisioned again.
+// KeepsRecords reports whether a lifecycle writes records. These prevent a removed holder from being provisioned again.
 func (s *Space) KeepsRecords(lifecycle string) bool {
 	return len(s.contract.Lifecycles[lifecycle].Records) > 0
 }
@@ -89,7 +89,7 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 	return in, err
 }
 
-// mintable refuses a holder that could get no credential: everything that compile and mint refuse of its parameters.
+// mintable fails if compile or mint would reject the holder's parameters.
 func (s *Space) mintable(lifecycle string, in compile.Input) error {
 	profile := s.contract.Profiles[s.contract.Lifecycles[lifecycle].Profile]
 	scope, err := issue.NewScope(s.contract, s.topology, profile, in)

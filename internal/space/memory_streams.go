@@ -12,9 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// What a contract has the broker keep in memory ends with the broker's process.
-
-// keepsMemory reports whether anything that stands with a space is in memory.
+// keepsMemory reports whether a contract has a memory stream or a standing memory durable. These are lost when the broker stops.
 func keepsMemory(c *contract.Contract) bool {
 	for _, r := range c.Resources {
 		if r.Config["storage"] == "memory" {
@@ -29,8 +27,8 @@ func keepsMemory(c *contract.Contract) bool {
 	return false
 }
 
-// inMemory tells the actions on what the broker keeps in memory: streams and buckets, what stands on them or in them, and standing durables
-// that are in memory on a stream that is not.
+// inMemory returns a predicate for plan actions on things that the broker keeps in memory: memory streams and buckets with their durables
+// and records, and standing memory durables on file streams.
 func (s *Space) inMemory() (func(provision.Action) bool, error) {
 	scope, err := compile.NewScope(s.contract, s.topology, nil, compile.Input{Values: map[string]any{compile.SpaceParam: s.name}})
 	if err != nil {
@@ -48,7 +46,7 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 		account := scope.Account(id)
 		whole[[2]string{account, stream}], within[[2]string{account, stream}] = true, true
 		if r.Bucket {
-			within[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // of its records
+			within[[2]string{account, strings.TrimPrefix(stream, "KV_")}] = true // actions on records name the bucket
 		}
 	}
 	for _, d := range s.contract.Consumers {
@@ -71,8 +69,8 @@ func (s *Space) inMemory() (func(provision.Action) bool, error) {
 	}, nil
 }
 
-// restoreMemory makes anew what the broker of this process began without. Another broker has what it was given, or was provisioned since.
-// fresh are accounts that are yet to be made.
+// restoreMemory recreates the memory streams and durables in the embedded broker, which starts without them. It skips the accounts in
+// fresh, which do not exist yet.
 func (s *Space) restoreMemory(fresh ...string) error {
 	if s.broker == nil || s.restored || !keepsMemory(s.contract) {
 		return nil
@@ -93,13 +91,13 @@ func (s *Space) restoreMemory(fresh ...string) error {
 	return err
 }
 
-// Notes of a plan on what is made in the broker of this process, and ends with it.
+// Plan notes for things that are created in the embedded broker's memory.
 const (
 	memoryOfSpace  = "in memory: made anew by each start of cotalctl broker run; beside a stock nats-server run provision again"
 	memoryOfHolder = "in memory: it ends with this command; provision it on the running broker, and again after each of its starts"
 )
 
-// noteMemory adds a note to what is to be made in memory, where the broker is that of this process, or there is none yet.
+// noteMemory adds note to the actions that create something in memory, if the broker is embedded or does not exist yet.
 func (s *Space) noteMemory(plan *provision.Plan, note string) error {
 	if s.broker == nil && s.dir != nil || !keepsMemory(s.contract) {
 		return nil
@@ -116,14 +114,14 @@ func (s *Space) noteMemory(plan *provision.Plan, note string) error {
 	return nil
 }
 
-// restoreTime bounds what a broker waits for at its start, for each space.
+// restoreTime is the timeout for restoring one space when a broker starts.
 const restoreTime = 10 * time.Second
 
-// Restore makes anew, in a broker that has just been started, what the contracts keep in memory. A space that fails is told, and the others
-// are served: its streams on disk are there, and provisioning makes the rest.
+// Restore recreates the memory streams and durables of all spaces in a broker that has just started. A failure is only a warning: the
+// space's file streams still work, and provision creates the rest.
 func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 	for _, hosted := range h.spaces {
-		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // several replicas are in the memory of a cluster
+		if hosted.Away != "" || hosted.Replicas > 1 || !keepsMemory(hosted.contract) { // a replicated space lives on a cluster, not on this broker
 			continue
 		}
 		if err := hosted.restore(env, h, broker); err != nil {

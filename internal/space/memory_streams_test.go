@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// TestInMemory: a bucket in memory with its records and durables, and a durable in memory on a stream that is on disk.
+// inMemory matches a memory bucket with its records and durables, and a memory durable on a file stream.
 func TestInMemory(t *testing.T) {
 	t.Parallel()
 	c, err := matrix.LoadDir("../../testdata/tiny")

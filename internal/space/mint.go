@@ -23,45 +23,45 @@ import (
 // MintRequest asks for a credential of a profile, signed by the keys of a space.
 type MintRequest struct {
 	Dir     string
-	Space   string // "" is the only one of the directory
+	Space   string // "": the directory's only space
 	Profile string
-	Account string // of the topology; "" is the profile's own
-	Scoped  string // scoped signing key to mint with; "": none
-	KeyFile string // holds the seed of an existing user; "" draws a new one
-	User    string // the public key of a user who keeps the seed; beside KeyFile, the key that it must hold
+	Account string // "": the profile's own account
+	Scoped  string // name of the scoped signing key to use, if any
+	KeyFile string // file with an existing user's seed; "": generate a new user
+	User    string // public key of a user who keeps the seed; KeyFile, if set, must match it
 	Out     string // the file that the caller will write, or ""
 	Params
-	TTL        time.Duration // 0 is the profile's
-	Window     issue.Window  // if it has an end, it stands in place of TTL
-	MaxPayload int64         // bytes; it can only lower the profile's limit, and 0 leaves that
-	Gate       *int          // bytes of the user JWT; nil is the profile's
-	Server     string        // URLs of servers that the doctor looks at first; "": no server is checked
+	TTL        time.Duration // 0: the profile's default
+	Window     issue.Window  // replaces TTL if it has an end
+	MaxPayload int64         // bytes; can only lower the profile's limit; 0: no change
+	Gate       *int          // maximum size of the user JWT in bytes; nil: the profile's
+	Server     string        // URLs of servers to run the doctor on first, if any
 	Timeout    time.Duration
-	Options    []nats.Option // of connections to them
+	Options    []nats.Option // for connections to Server
 	Fit        FitRequest
 }
 
-// Minted is a credential that is on record and stands in no file yet.
+// Minted is a credential that is recorded but not yet written to a file.
 type Minted struct {
 	*mint.Credential
-	Text    []byte // of its .creds file; without the seed, only the part with the JWT
+	Text    []byte // contents of the .creds file; only the JWT part if the seed is unknown
 	Space   string
 	Profile string
-	Inbox   string   // prefix that it has to connect with to hear answers, or ""
-	Others  []string // further accounts in which the profile has rows, each of which takes a credential of its own
+	Inbox   string   // inbox prefix that the client must use, or ""
+	Others  []string // other accounts in which the profile has rows; each needs its own credential
 
-	Name      string // of the user, such as web.alice; else of the profile
+	Name      string // the user's name, such as web.alice, or else the profile's
 	Of        *contract.Profile
 	Policy    bool       // the contract is a policy
-	Consumers []Consumer // that the policy names for this user
-	Kept      bool       // its file has it already, see [Mints.Mint]
+	Consumers []Consumer // the consumers that the policy gives this user
+	Kept      bool       // the file already has this credential, see [Mints.Mint]
 	from      *minting
 	claims    *jwt.UserClaims
 	record    trust.Issued
-	logged    []trust.LogEntry // what the doctor found, where it was asked
+	logged    []trust.LogEntry // the doctor's result, if it ran
 }
 
-// minting is what a credential is made with.
+// minting is the state of one mint.
 type minting struct {
 	MintRequest
 	env      *Env
@@ -73,14 +73,15 @@ type minting struct {
 	given    *compile.Input // the parameters, once read
 
 	key       string          // from KeyFile or User
-	seed      []byte          // of key
-	earlier   *jwt.UserClaims // from KeyFile; nil for a seed file
-	briefSeed []byte          // the user's seed, for a credential that goes on no record
-	resumed   bool            // key is the one that a killed run has drawn for Out
-	later     bool            // [Mints.Commit] puts it on record
+	seed      []byte          // the seed of key, if known
+	earlier   *jwt.UserClaims // the JWT in KeyFile; nil for a seed file
+	briefSeed []byte          // the user's seed for a BriefMinter, which records nothing
+	resumed   bool            // key was generated for Out by a run that was killed
+	later     bool            // leave the recording to [Mints.Commit]
 }
 
-// Mint compiles and signs a credential, and puts it on record.
+// Mint compiles, signs and records a credential. The caller writes the file. The steps are [minting.mint], which validates the request,
+// [minting.sign] and [minting.finish].
 func Mint(env *Env, r MintRequest) (*Minted, error) {
 	m, err := openMinting(env, r.Dir, r.Space)
 	if err != nil {
@@ -102,7 +103,7 @@ func openMinting(env *Env, dir, space string) (m *minting, err error) {
 	return m, err
 }
 
-// mint works on a copy, so that one opening serves many requests.
+// mint validates a request and signs it. The receiver is a copy, so one opened space can serve many requests.
 func (m minting) mint(r MintRequest) (_ *Minted, err error) {
 	m.MintRequest = r
 	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
@@ -142,7 +143,7 @@ func (m *minting) sign() (*Minted, error) {
 	return m.plain()
 }
 
-// Ledgered reports whether only the plane may issue a profile, in a space that has one: an untrusted profile that names a principal.
+// Ledgered reports whether a profile is untrusted and names a principal. If a space has a plane, only the plane may issue such a profile.
 func Ledgered(p *contract.Profile) bool {
 	return p.Trust == contract.TrustUntrusted && slices.Contains(p.Tags, Principal)
 }
@@ -194,7 +195,7 @@ func (m *minting) order(in compile.Input) issue.Order {
 	return o
 }
 
-// fit asks the doctor about the servers that were named; without one there is nothing to ask.
+// fit runs the doctor on the named servers, if there are any.
 func (m *minting) fit() (*Fitness, error) {
 	if m.Server == "" {
 		return nil, nil
@@ -206,8 +207,8 @@ func (m *minting) fit() (*Fitness, error) {
 	return d.fit(r)
 }
 
-// finish puts a credential on record before it is handed out: what is not on record can neither be revoked by its key nor be missed
-// when the signing key goes. scope is what a scoped key gives its user; nil: the JWT says it.
+// finish records a credential before it is handed out. Without a record it could not be revoked by its key, and a key rotation would
+// overlook it. scope has the permissions from a scoped key, and is nil if the JWT carries them.
 func (m *minting) finish(cred *mint.Credential, issuer *mint.Issuer, scope *jwt.UserScope, in compile.Input, fitness *Fitness) (*Minted, error) {
 	text, err := cred.Creds()
 	if m.User != "" && !cred.HasSeed() {
@@ -263,7 +264,7 @@ func (m *minting) putOnRecord(all ...*Minted) error {
 	return m.dir.RecordIssued(m.record.Space, m.env.Now(), records...)
 }
 
-// input reads the parameters once, since standard input cannot be read again. For a policy it names all that are missing in one line.
+// input reads the parameters once, because standard input cannot be read twice. For a policy it reports all missing ones in one error.
 func (m *minting) input() (compile.Input, error) {
 	if m.given != nil {
 		return *m.given, nil

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Mints makes credential files of one space, so that a run after a kill makes none twice.
+// Mints writes many credential files of one space. Repeating a killed run mints no credential twice.
 type Mints struct {
 	opened   *minting
 	accounts func() (map[string]*trust.Account, error) // by public key
@@ -47,7 +47,7 @@ func (b *Batch) Mints(dir, space string) (*Mints, error) {
 	})}, nil
 }
 
-// Contract is that of the space.
+// Contract returns the space's contract.
 func (g *Mints) Contract() *contract.Contract { return g.opened.contract }
 
 func (m *minting) accountsByKey() (map[string]*trust.Account, error) {
@@ -62,27 +62,27 @@ func (m *minting) accountsByKey() (map[string]*trust.Account, error) {
 	return out, nil
 }
 
-// RevokedError says that a file holds a credential which was taken back. A batch does not replace it: that would let its holder in again.
+// RevokedError reports a file with a revoked credential. A batch does not replace the file, because that would admit its holder again.
 type RevokedError struct{ File, User string }
 
 func (e *RevokedError) Error() string {
 	return fmt.Sprintf("%s holds the credential of user %s, which is revoked", show.Path(e.File), e.User)
 }
 
-// Revoked is the refusal to replace such a file.
+// Revoked returns a RevokedError with its hint and exit code.
 func Revoked(file, user string) error {
 	return exit.Refused(&RevokedError{file, user}, "take the line out; to admit its holder again, remove the file")
 }
 
-// Mint signs the credential for r.Out, which must not be handed out before Commit. If the file has an equal one that is current and on
-// record, that one is returned as Kept.
+// Mint signs the credential for r.Out. It must not be handed out before Commit. If the file already has an equal credential that is current
+// and recorded, Mint returns that one with Kept set.
 func (g *Mints) Mint(r MintRequest) (*Minted, error) {
 	if held := issue.ClaimsIn(r.Out); held != nil {
 		if kept, err := g.keep(r, held); kept != nil || err != nil {
 			return kept, err
 		}
 	}
-	if left, ok := trust.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have put this key on record
+	if left, ok := trust.Leftover(r.Out); ok && r.KeyFile == "" { // a killed run may have recorded this key
 		m := *g.opened
 		if m.seed, m.key, _ = issue.ReadUserKey(left); m.key != "" {
 			m.resumed = true
@@ -104,7 +104,7 @@ func (g *Mints) unrevoked(user string) bool {
 	return err == nil
 }
 
-// keep signs what r asks for with the key of the file, and compares.
+// keep returns the file's credential if it still satisfies r, or nil. It signs r with the file's key and compares the two.
 func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
 	accounts, err := g.accounts()
 	if err != nil {
@@ -113,7 +113,7 @@ func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
 	if acc := accounts[held.IssuerAccount]; acc != nil {
 		if at, revoked := acc.Claims.Revocations[held.Subject]; revoked && at >= held.IssuedAt {
 			return nil, Revoked(r.Out, held.Subject)
-		} else if acc.Claims.IsClaimRevoked(held) { // with all users, after which each needs a new one
+		} else if acc.Claims.IsClaimRevoked(held) { // revoked by "*", after which every user needs a new credential
 			return nil, nil
 		}
 	}
@@ -133,7 +133,7 @@ func (g *Mints) keep(r MintRequest, held *jwt.UserClaims) (*Minted, error) {
 	return again, nil
 }
 
-// lasts reports whether a third of the lifetime is left, as apply has it for listed users.
+// lasts reports whether at least a third of the lifetime is left. apply uses the same rule for listed users.
 func lasts(c *jwt.UserClaims, now time.Time) bool {
 	return 3*(c.Expires-now.Unix()) >= c.Expires-c.IssuedAt
 }
@@ -143,8 +143,8 @@ func sameGrant(a, b *jwt.UserClaims) bool {
 		reflect.DeepEqual(a.User, b.User)
 }
 
-// Current reports whether a credential that another program minted needs no renewal: its key still signs, it is not revoked, it lasts,
-// and it has this lifetime, unless that is 0.
+// Current reports whether a credential minted elsewhere needs no renewal: the current key signed it, it is not revoked, a third of its
+// lifetime is left, and its lifetime is ttl unless ttl is 0.
 func (g *Mints) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
 	accounts, err := g.accounts()
 	acc := accounts[c.IssuerAccount]
@@ -152,8 +152,8 @@ func (g *Mints) Current(c *jwt.UserClaims, ttl time.Duration) (bool, error) {
 		(ttl == 0 || c.Expires-c.IssuedAt == int64(ttl/time.Second)), err
 }
 
-// Commit writes the files of credentials that are not Kept, and returns the error of each. First each seed goes into the temporary file,
-// then all are put on record, then the credential takes the place of its seed.
+// Commit writes the files of credentials that are not Kept, and returns an error for each. It stages each seed in a temporary file, records
+// all credentials, and then writes the files. A run after a kill reuses the staged seeds.
 func (g *Mints) Commit(all []*Minted) []error {
 	errs := make([]error, len(all))
 	var staged []*Minted
@@ -179,7 +179,7 @@ func (m *Minted) stage() error {
 	switch {
 	case m.from.resumed:
 		return nil
-	case m.from.KeyFile != "": // the next run finds that key where this one did
+	case m.from.KeyFile != "": // the next run reads the seed from KeyFile again
 		return trust.Stage(m.from.Out, nil)
 	}
 	_, seed, _ := bytes.Cut(m.Text, []byte("END NATS USER JWT------\n"))

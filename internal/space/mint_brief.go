@@ -10,16 +10,16 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// briefLifetime bounds a credential that is on no record.
+// briefLifetime limits the lifetime of an unrecorded credential.
 const briefLifetime = 5 * time.Minute
 
-// BriefMinter mints as [Mint] does, scoped keys included, for use within this process. It writes nothing.
+// BriefMinter mints short-lived credentials for use within this process. It signs like [Mint], scoped keys included, but writes nothing.
 type BriefMinter struct{ base minting }
 
-// NewBriefMinter opens a space of a directory; name "" is its only one.
+// NewBriefMinter opens a space. An empty name selects the directory's only space.
 func NewBriefMinter(env *Env, dir, name string) (*BriefMinter, error) {
 	quiet := *env
-	quiet.Notes = io.Discard // notes are about credentials that are handed out
+	quiet.Notes = io.Discard // the notes only concern credentials that are handed out
 	m, err := openMinting(&quiet, dir, name)
 	if err != nil {
 		return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/issue"
 )
 
-// inbox is the prefix that the profile states, else the one that its permissions suggest; "" is the default of every client.
+// inbox returns the profile's inbox prefix, or else one derived from the permissions. "" means the clients' default, _INBOX.
 func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile.Input) (string, error) {
 	if len(m.profile.Inbox.Parts) == 0 {
 		return inboxOf(claims, scope, connectionID(m.profile, in, claims.Subject)), nil
@@ -25,7 +25,7 @@ func (m *minting) inbox(claims *jwt.UserClaims, scope *jwt.UserScope, in compile
 	return prefix, err
 }
 
-// connectionID is the user's key, or the value that was given for a parameter that defaults to the key.
+// connectionID returns the value given for a parameter that defaults to the user's key, or else the key.
 func connectionID(p *contract.Profile, in compile.Input, key string) string {
 	for _, param := range p.Params {
 		if given, _ := in.Values[param.Name].(string); given != "" && param.Default == contract.DefaultUserKey {
@@ -35,7 +35,7 @@ func connectionID(p *contract.Profile, in compile.Input, key string) string {
 	return key
 }
 
-// statedInbox is the prefix that the profile's "inbox:" gives the user with a public key.
+// statedInbox expands the profile's "inbox:" for the user with the given public key.
 func statedInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input, key string) (string, error) {
 	in.UserKey = key
 	bound, err := issue.NewScope(c, t, p, in)
@@ -45,7 +45,7 @@ func statedInbox(c *contract.Contract, t *contract.Topology, p *contract.Profile
 	return bound.Text(p.Inbox)
 }
 
-// inboxOf is the prefix below which a user hears answers, "" for that of every client, or for none.
+// inboxOf derives a user's inbox prefix from its permissions. It returns "" for _INBOX, and if the user cannot receive replies.
 func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 	sub := claims.Sub
 	if scope != nil {
@@ -61,11 +61,11 @@ func inboxOf(claims *jwt.UserClaims, scope *jwt.UserScope, id string) string {
 	return ""
 }
 
-// Consumer is a consumer that a user may work with. A client that chooses another name or filter is refused.
+// Consumer is a consumer that a user may use. The server refuses any other name or filter.
 type Consumer struct {
 	Stream, Name string
 	Create       bool   // the client creates it
-	Filter       string // that the client must give then; "" is any
+	Filter       string // the filter that the client must then use; "": any
 }
 
 // consumers reads the consumers of the profile's consume lines from the user's grants.
@@ -89,8 +89,8 @@ func (m *minting) consumers(in compile.Input) ([]Consumer, error) {
 	return contract.Sorted(found), err
 }
 
-// ClientURL returns where the holder can connect with a NATS client: the servers that were named, else the broker that runs on the
-// directory, else its recorded servers. It is "" where none is known that fits the profile's connection types.
+// ClientURL returns the URLs for the holder's NATS client: the named servers, or the broker that runs on the directory, or its recorded
+// servers. It returns "" if none suits the profile's connection types.
 func (m *Minted) ClientURL() (string, error) {
 	urls, err := m.from.serverURLs()
 	if err != nil {
@@ -123,7 +123,7 @@ func (m *minting) serverURLs() ([]string, error) {
 	var urls []string
 	for _, s := range servers {
 		host, port, notHostPort := net.SplitHostPort(s.Address)
-		if notHostPort != nil || host != "" && !net.ParseIP(host).IsUnspecified() && port != "-1" { // a listen address may name no server
+		if notHostPort != nil || host != "" && !net.ParseIP(host).IsUnspecified() && port != "-1" { // a wildcard host or port -1 cannot be dialed
 			urls = append(urls, s.Address)
 		}
 	}

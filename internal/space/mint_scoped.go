@@ -40,7 +40,7 @@ func (m *minting) signer(k trust.ScopedKey) (nkeys.KeyPair, *trust.Account, *jwt
 	return m.dir.ScopedSigner(m.record.Space, trust.AccountID(m.topology.Accounts, k.Account), k.Key)
 }
 
-// repair is the command that brings a key up to date: apply for a policy, else the given one.
+// repair returns the command that updates a scoped key: apply for a policy, otherwise the given one.
 func (m *minting) repair(command string) string {
 	if m.contract.Policy {
 		return "cotalctl apply FILE"
@@ -70,7 +70,7 @@ func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 		return nil, exit.Failed(err, "make it anew: "+m.repair("provision scoped "+k.Name+" --space "+m.record.Space))
 	}
 	defer kp.Wipe()
-	if err := m.notRevoked(acc); err != nil { // it may be the system account
+	if err := m.notRevoked(acc); err != nil { // readKey does not check the system account
 		return nil, err
 	}
 	if want := template.Scope(k.Key, scope.Role, scope.Description, m.profile); !reflect.DeepEqual(want.Template, scope.Template) {
@@ -90,7 +90,7 @@ func (m *minting) withKey(k trust.ScopedKey) (*Minted, error) {
 	return m.finish(cred, issuer, scope, in, fitness)
 }
 
-// joinFixed joins what the holder was given with what the template fixes, which it may repeat and not change.
+// joinFixed adds the template's fixed parameters to the user's. The user may repeat a fixed value but not change it.
 func joinFixed(in, shape compile.Input, t *compile.Template, name string) error {
 	for _, key := range t.Keys {
 		if _, given := in.Values[key]; given {
@@ -109,7 +109,7 @@ func joinFixed(in, shape compile.Input, t *compile.Template, name string) error 
 	return nil
 }
 
-// shortJSON is the value of a parameter in an error: as JSON, and of a long one its beginning.
+// shortJSON formats a parameter value for an error message, truncating a long one.
 func shortJSON(v any) string {
 	const most = 60
 	if v == (contract.Null{}) {
@@ -125,7 +125,8 @@ func shortJSON(v any) string {
 	return string(text)
 }
 
-// ofPolicy mints with the profile's scoped key. Without one, or where it cannot express this user's values, it mints a full credential.
+// ofPolicy mints with the profile's scoped key. If there is none, or it cannot express this user's values, the credential carries its own
+// permissions.
 func (m *minting) ofPolicy() (*Minted, error) {
 	account, err := AccountOf(m.contract, m.topology, m.profile, m.Account)
 	if err != nil {

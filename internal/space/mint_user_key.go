@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// readKey reads the user's key. It refuses one that is revoked in the space: a newer JWT would let it in again.
+// readKey reads an existing user's key. It refuses a revoked key, because a newer JWT would admit that user again.
 func (m *minting) readKey() (err error) {
 	if m.key = m.User; m.KeyFile != "" {
 		if m.seed, m.key, err = issue.ReadUserKey(m.KeyFile); err != nil {
@@ -47,7 +47,7 @@ func (m *minting) notRevoked(acc *trust.Account) error {
 	return nil
 }
 
-// notSystem refuses the key of the directory's own credentials: the new file would hand out their seed.
+// notSystem refuses the key of a system credential, because the new file would expose its seed.
 func (m *minting) notSystem() error {
 	for _, p := range contract.Sorted(m.contract.Profiles) {
 		if p.Home == contract.SystemAccount && m.earlier != nil && m.earlier.Tags.Contains("profile:"+p.Name) {
@@ -58,7 +58,7 @@ func (m *minting) notSystem() error {
 	return nil
 }
 
-// keyedLifecycle names the lifecycle that makes durables for the user key of the profile, or is "".
+// keyedLifecycle returns the lifecycle that creates durables for the profile's user key, or "".
 func (m *minting) keyedLifecycle() string {
 	for _, l := range contract.Sorted(m.contract.Lifecycles) {
 		if l.Profile == m.profile.Name && contract.KeyParam(m.profile) != "" {
@@ -68,7 +68,7 @@ func (m *minting) keyedLifecycle() string {
 	return ""
 }
 
-// ToProvision names the lifecycle that must be provisioned for a newly drawn key, or is "".
+// ToProvision returns the lifecycle to provision for a newly generated user key, or "".
 func (m *Minted) ToProvision() string {
 	if m.from == nil || m.from.key != "" {
 		return ""
@@ -76,7 +76,8 @@ func (m *Minted) ToProvision() string {
 	return m.from.keyedLifecycle()
 }
 
-// keepIdentity refuses to replace a user's key with another where durables belong to the key. The directory has no copy of the seed.
+// keepIdentity refuses to overwrite a file that has a different user key, if durables belong to that key. The directory has no copy of the
+// seed.
 func (m *minting) keepIdentity() error {
 	if m.keyedLifecycle() == "" {
 		return nil
@@ -89,7 +90,7 @@ func (m *minting) keepIdentity() error {
 	return nil
 }
 
-// warnLost says when a renewed credential lacks entries of the earlier one. That of a scoped key has no entries to compare.
+// warnLost warns if a renewed credential lacks permissions that the earlier one had. It skips scoped credentials, which carry none.
 func (m *minting) warnLost(now *jwt.UserClaims) {
 	if m.earlier == nil || now.HasEmptyPermissions() {
 		return

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// OpenRunning is OpenTrust for work that needs every server of a broker that runs.
+// OpenRunning is like OpenTrust, but fails unless a broker is running and all its servers answer.
 func OpenRunning(env *Env, req Request, servers int) (*Space, error) {
 	if err := checkRunning(env, req); err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func checkRunning(env *Env, req Request) error {
 	return exit.Failed(fmt.Errorf("no broker runs on %s", show.Path(req.Dir)), "start it, or name its servers")
 }
 
-// Servers are the names of the servers that were counted, by their ids.
+// Servers returns the names of the broker's servers, by id.
 func (s *Space) Servers() map[string]string {
 	names := map[string]string{}
 	for _, server := range s.servers {
@@ -46,7 +46,8 @@ func (s *Space) Servers() map[string]string {
 	return names
 }
 
-// FitsOn judges a broker as Import would, before there is a backup, and returns its servers. It changes nothing, and s may be closed.
+// FitsOn runs Import's checks against a target broker before a backup exists, and returns the target's servers. It changes nothing, and
+// works after s is closed.
 func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error) {
 	if err := checkRunning(s.env, to); err != nil {
 		return nil, err
@@ -62,7 +63,7 @@ func (s *Space) FitsOn(to Request, streams Inventory) (map[string]string, error)
 	if rec, err := Recorded(to.Dir, s.name); err != nil {
 		return nil, err
 	} else if rec.Contract != "" {
-		i.note.Before = &rec.SpaceInfo // its streams hold the reservations
+		i.note.Before = &rec.SpaceInfo // its streams already reserve their room
 	}
 	accounts := func() error { _, err := i.compareAccounts(); return err }
 	if err := target.InTurn(i.setReplicas, i.openDir, accounts, i.checkSentinel, i.connect, i.checkServers); err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Params give a profile's parameters.
+// Params are the sources of a profile's parameters.
 type Params struct {
-	Values map[string]any // in the form of a file's; win over the files
-	Set    []string       // k=v; wins over the files
-	Params []string       // YAML or JSON files, each key in one of them
+	Values map[string]any // typed as in a file; override the files
+	Set    []string       // k=v; overrides the files and Values
+	Params []string       // YAML or JSON files; a key may be in only one
 	Files  *source.Files
 	Inline compile.Input // counts as one more file
 }
 
-// Input reads the files, then what was set.
+// Input merges the files, Values and Set, in that order.
 func (f Params) Input(p *contract.Profile, space string) (compile.Input, error) {
 	files := make([]compile.Input, len(f.Params))
 	from := f.Files

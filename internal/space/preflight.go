@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
-// requireRole makes sure that the contract has a profile for one of the tool's own duties.
+// requireRole fails unless the contract gives a role to some profile.
 func (s *Space) requireRole(role string) error {
 	if s.contract.Roles[role] != "" {
 		return nil
@@ -19,7 +19,8 @@ func (s *Space) requireRole(role string) error {
 	return exit.Failed(fmt.Errorf("contract %s gives the role %s to no profile", s.contract.Name, role), "name one under roles: in its contract.yaml")
 }
 
-// checkDirMade refuses a server for a directory that is yet to be made: it cannot know the operator, and nothing is to be left behind.
+// checkDirMade refuses --server for a directory that does not exist yet. The server cannot trust the new operator, so the command would
+// fail and leave a useless directory.
 func (s *Space) checkDirMade() error {
 	if s.req.Server == "" || s.req.PlanOnly || !isVacant(s.req.Dir) {
 		return nil
@@ -29,8 +30,7 @@ func (s *Space) checkDirMade() error {
 			"and run the server on what cotalctl broker config prints")
 }
 
-// checkAccess makes sure of a broker elsewhere before anything is written: that it answers, lets the directory's system credential
-// in, and is not too old.
+// checkAccess verifies that an external broker answers, accepts the directory's system credential, and is recent enough.
 func (s *Space) checkAccess() error {
 	if s.broker != nil {
 		return nil
@@ -44,11 +44,11 @@ func (s *Space) checkAccess() error {
 	return connect.CheckVersion(s.system.ConnectedServerVersion(), s.contract.Broker.Floor)
 }
 
-// maxClockSkew is how far the clock here may be from a server's. What a command signs to work with lives for a minute, and a revocation
-// checkConnectSize back what was issued until now: by a clock that is off, the first is refused and the second takes back too little.
+// maxClockSkew limits the difference between the local clock and a server's. With a larger one, the server may reject a command's
+// one-minute credential, and a revocation dated now may miss recent credentials.
 const maxClockSkew = 10 * time.Second
 
-// clocksAgree refuses to sign anything for a server whose clock is far from the one here, before the first change.
+// clocksAgree fails if a server's clock is too far from the local one. Call it before the first change.
 func clocksAgree(report *doctor.Report) error {
 	for _, s := range report.Servers {
 		if s.Ahead > maxClockSkew || s.Ahead < -maxClockSkew {

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/provision"
 )
 
-// Provision compares the accounts of the space, then everything in them, with what the contract declares.
+// Provision plans the changes that make the space's accounts and their resources match the contract.
 func (s *Space) Provision() (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
@@ -51,7 +51,7 @@ func (s *Space) Provision() (*Change, error) {
 	return s.newChange(plan, func() error { return s.provision(plan, system) }), nil
 }
 
-// provision makes the accounts, tells the broker, and carries out the plan.
+// provision writes the accounts, pushes them to the broker, and applies the plan.
 func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 	if err := s.begin(plan); err != nil {
 		return err
@@ -60,7 +60,7 @@ func (s *Space) provision(plan *provision.Plan, system *systemEdit) error {
 	if err != nil {
 		return err
 	}
-	if !s.known { // the records of credentials are complete only if they begin before the first one
+	if !s.known { // mark the records as complete before the first credential is minted
 		if err := s.dir.BeginIssued(s.name); err != nil {
 			return err
 		}

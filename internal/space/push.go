@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/show"
 )
 
-// connectSystem connects to the system account of a broker elsewhere, as who may push account JWTs.
+// connectSystem connects to an external broker with the credential that may push account JWTs.
 func (s *Space) connectSystem() (err error) {
 	switch {
 	case s.broker != nil || s.system != nil:
@@ -26,7 +26,7 @@ func (s *Space) connectSystem() (err error) {
 	return err
 }
 
-// heldByServers is what the servers hold of an account: each differing JWT once, "" for none.
+// heldByServers returns the distinct JWTs that the servers have for an account. "" stands for a server that has none.
 func (s *Space) heldByServers(account string) ([]string, error) {
 	if s.broker != nil {
 		token, err := s.broker.LookupAccount(s.env.Context, account)
@@ -46,7 +46,7 @@ func (s *Space) heldByServers(account string) ([]string, error) {
 	return held, err
 }
 
-// asDoctor has something asked of the servers by the role that reads their state.
+// asDoctor calls ask with a connection of the doctor role.
 func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
 	if err := s.requireRole(contract.RoleDoctor); err != nil {
 		return err
@@ -59,7 +59,7 @@ func (s *Space) asDoctor(ask func(*nats.Conn) error) error {
 	return ask(nc)
 }
 
-// pushEverywhere gives an account JWT to every server, and returns once each holds it.
+// pushEverywhere pushes an account JWT, and returns once every server has it.
 func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 	before := s.uncached
 	err := s.pushQuietly(name, account, accountJWT)
@@ -69,7 +69,7 @@ func (s *Space) pushEverywhere(name, account, accountJWT string) error {
 	return err
 }
 
-// pushQuietly is a push that is no step of a plan.
+// pushQuietly is pushEverywhere without reporting a plan step.
 func (s *Space) pushQuietly(name, account, accountJWT string) error {
 	err := s.connectSystem()
 	switch {
@@ -83,7 +83,7 @@ func (s *Space) pushQuietly(name, account, accountJWT string) error {
 		})
 	}
 	switch {
-	case errors.Is(err, provision.ErrNotCached): // it has no users to revoke, and the other accounts must still be pushed
+	case errors.Is(err, provision.ErrNotCached): // the account has no users to revoke, and the others must still be pushed
 		s.uncached = exit.Failed(fmt.Errorf("account %s: %w", name, err), "add a server with a resolver of type full, or "+s.preloadHint()+
 			" and restart it; then run this again")
 		return nil
@@ -96,12 +96,12 @@ func (s *Space) pushQuietly(name, account, accountJWT string) error {
 	return nil
 }
 
-// preloadHint says how account JWTs get to servers that take no push.
+// preloadHint explains how to update servers that accept no push.
 func (s *Space) preloadHint() string {
 	return fmt.Sprintf("copy resolver_preload from cotalctl broker config --dir %s to each server", show.Arg(s.req.Dir))
 }
 
-// pushHere is a push to the broker in this process, which must then hold the JWT.
+// pushHere pushes to the embedded broker and verifies that it stored the JWT.
 func (s *Space) pushHere(account, accountJWT string) error {
 	if err := s.broker.PushAccount(s.env.Context, accountJWT); err != nil {
 		return err
@@ -113,7 +113,7 @@ func (s *Space) pushHere(account, accountJWT string) error {
 	return err
 }
 
-// syncAccounts brings every account of the space to its spec, and every server to that.
+// syncAccounts writes the space's accounts and server.conf, and pushes the accounts to every server.
 func (s *Space) syncAccounts() error {
 	if _, err := s.ensureAccounts(); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (s *Space) syncAccounts() error {
 	return s.push()
 }
 
-// push gives the JWTs of the accounts to every server.
+// push sends the account JWTs to every server.
 func (s *Space) push() error {
 	for _, acc := range s.accounts {
 		held, err := s.dir.Account(s.name, acc.spec.Account)
@@ -138,8 +138,8 @@ func (s *Space) push() error {
 	return nil
 }
 
-// writeConfig brings server.conf up to date. Its limits only grow: the contracts of the other spaces are not read for them, which would
-// cost the more the more spaces there are, and fail where one of them has moved.
+// writeConfig updates server.conf. It only raises limits, so it need not load the other spaces' contracts. That would be slow with many
+// spaces, and would fail if a contract has moved.
 func (s *Space) writeConfig() error {
 	if err := s.copyOf().record(); err != nil {
 		return err

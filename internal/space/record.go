@@ -19,13 +19,13 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// Record is what a directory says of a space; the zero record is of none.
+// Record is a space's space.yaml and its location. Contract is "" if the space does not exist.
 type Record struct {
 	trust.SpaceInfo
 	Dir, Space string
 }
 
-// contract loads the contract that the record names: a directory or policy by its path, which must still hold the contract of that name.
+// contract loads the recorded contract. A path must still contain the contract of the recorded name.
 func (r Record) contract() (*contract.Contract, error) {
 	at := show.Path(filepath.Join(r.Dir, "spaces", r.Space, "space.yaml"))
 	point := "cotalctl provision space " + r.Space + " --dir " + show.Arg(r.Dir) + " --contract "
@@ -50,7 +50,7 @@ func (r Record) contract() (*contract.Contract, error) {
 	return c, nil
 }
 
-// embeddedContracts has each embedded contract that a record has named. No caller changes one.
+// embeddedContracts caches the embedded contracts that records have named. Callers must not modify them.
 var embeddedContracts sync.Map
 
 // sharedContract loads an embedded contract once, for all spaces of a process. Files may change, and are read each time.
@@ -62,7 +62,7 @@ func sharedContract(name string) (*contract.Contract, error) {
 	return load.(func() (*contract.Contract, error))()
 }
 
-// contractFile is in every directory that is a contract.
+// contractFile marks a directory as a contract.
 const contractFile = "contract.yaml"
 
 // statContract fails unless a policy file or a contract directory is at path.
@@ -74,7 +74,7 @@ func statContract(path string) error {
 	return err
 }
 
-// named is the name of the contract that the record is of, "" where an older release wrote it and it is not of an embedded one.
+// named returns the name of the recorded contract. It is "" if an older release recorded only a path.
 func (r Record) named() string {
 	if slices.Contains(matrix.EmbeddedNames(), r.Contract) {
 		return r.Contract
@@ -82,7 +82,7 @@ func (r Record) named() string {
 	return r.Name
 }
 
-// SpacesIn lists the spaces of a directory; one that was not made has none.
+// SpacesIn lists the spaces of a directory. A missing directory has none.
 func SpacesIn(dir string) ([]string, error) {
 	d, err := OpenIfMade(dir)
 	if d == nil {
@@ -91,7 +91,7 @@ func SpacesIn(dir string) ([]string, error) {
 	return d.Spaces()
 }
 
-// OpenIfMade opens a directory for its records; one that was not made is nil and no error.
+// OpenIfMade opens a directory for reading records. It returns nil, nil if there is no space directory.
 func OpenIfMade(dir string) (*trust.Dir, error) {
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -103,7 +103,7 @@ func OpenIfMade(dir string) (*trust.Dir, error) {
 	return d, err
 }
 
-// OpenRecorded opens the directory and reads the record of the named space; an empty name is the only space there is.
+// OpenRecorded opens the directory and reads the record of a space. An empty name selects the only space.
 func OpenRecorded(dir, name string) (*trust.Dir, Record, error) {
 	d, err := trust.Open(dir)
 	if errors.Is(err, trust.ErrNotMade) {
@@ -134,10 +134,10 @@ func OpenRecorded(dir, name string) (*trust.Dir, Record, error) {
 	return nil, Record{}, noSpace(dir, name, names)
 }
 
-// plainName is what any contract's space name must at least be to have a record in a directory.
+// plainName matches the space names that can be used as a folder name.
 var plainName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_-]{0,63}$`)
 
-// Recorded reads a space's record where the directory has one; its absence is no error.
+// Recorded reads a space's record. If there is none, it returns a Record with an empty Contract and no error.
 func Recorded(dir, name string) (Record, error) {
 	none := Record{Dir: dir, Space: name}
 	if !plainName.MatchString(name) {
@@ -154,7 +154,7 @@ func Recorded(dir, name string) (Record, error) {
 	return Record{info, dir, name}, err
 }
 
-// record joins what was recorded of the space with what is asked for now. A choice once made is not silently made anew.
+// record merges the request into the space's old record. It refuses to change the topology or a setting.
 func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 	info := trust.SpaceInfo{Topology: s.topology.Name, Settings: map[string]string{}, Replicas: max(1, old.Replicas), Scoped: old.Scoped,
 		Callout: old.Callout, Plane: old.Plane, Away: old.Away}
@@ -165,7 +165,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 		return info, err
 	}
 	if info.Contract != s.contract.Name {
-		info.Name = s.contract.Name // the path alone does not tell what stands there later
+		info.Name = s.contract.Name // to notice if another contract later appears at this path
 	}
 	if s.req.Replicas != 0 {
 		info.Replicas = s.req.Replicas
@@ -205,9 +205,8 @@ func (s *Space) writeRecord() error {
 	return err
 }
 
-// sameContract refuses a contract of another name than the one that the space was provisioned with: its profiles could no
-// longer be minted, and what it owns would stay behind. Another edition of the same contract is what an upgrade is, and so is an
-// overlay of it; another place of it is recorded. The place where it was is not looked at, for it may be gone.
+// sameContract refuses to switch a space to a contract of another name, which would strand its profiles and resources. A new edition, an
+// overlay or a new path of the same contract is allowed. The old path may be gone, so it is read only if the record has no name.
 func (s *Space) sameContract(old Record) error {
 	if old.Contract == "" || s.req.Contract == "" {
 		return nil
@@ -220,7 +219,7 @@ func (s *Space) sameContract(old Record) error {
 		}
 		was = c.Name
 	}
-	extended := s.contract.Base != nil && s.contract.Base.Name == was // what the space has is all still there
+	extended := s.contract.Base != nil && s.contract.Base.Name == was // an overlay keeps everything of its base
 	if was != s.contract.Name && !extended {
 		hint := "a space keeps its contract: provision another space"
 		if cut := s.contract.Cutover; cut != nil && cut.From == was {
@@ -231,7 +230,7 @@ func (s *Space) sameContract(old Record) error {
 	return nil
 }
 
-// lastingName is a contract's name as other commands will find it, from wherever they are run.
+// lastingName returns an embedded contract's name or an absolute path, so that the record works from any working directory.
 func lastingName(name string) (string, error) {
 	if slices.Contains(matrix.EmbeddedNames(), name) {
 		return name, nil

@@ -24,8 +24,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// Resident is a space as a long-running service uses it. It locks the directory only while it edits it, reads the signing keys anew
-// for each credential, and is safe for concurrent use.
+// Resident is a space opened by a long-running service. It locks the directory only for edits, rereads the signing key for each credential,
+// and is safe for concurrent use.
 type Resident struct {
 	Name     string
 	Dir      *trust.Dir
@@ -36,10 +36,10 @@ type Resident struct {
 	req    Request
 	record Record
 
-	revoking sync.Mutex // waiting here has no timeout, unlike waiting for the directory
+	revoking sync.Mutex // unlike the directory's lock, this one has no timeout
 }
 
-// Reside opens a provisioned space; one that is away is [ErrAway]. The request must name its servers.
+// Reside opens a provisioned space, or returns [ErrAway] if it is away. The request must name its servers.
 func Reside(env *Env, req Request) (r *Resident, err error) {
 	r = &Resident{env: *env, req: req}
 	r.env.Applied, r.env.judge = nil, &issue.Judge{}
@@ -72,12 +72,12 @@ func (r *Resident) input(values map[string]any) compile.Input {
 	return in
 }
 
-// Duty names a credential that a service mints.
+// Duty describes a credential that a service mints.
 type Duty struct {
 	Profile  string
-	Account  string // of the topology; "" is the profile's own
+	Account  string // "": the profile's own account
 	Values   map[string]any
-	TTL      time.Duration // 0 is the profile's
+	TTL      time.Duration // 0: the profile's default
 	KeyParam string        // if set, the parameter that gets the user's public key
 }
 
@@ -102,13 +102,13 @@ func (r *Resident) sign(ctx context.Context, d Duty, key string) (*mint.Credenti
 	return r.within(ctx).IssueIn(r.Dir, r.Name, account, o)
 }
 
-// Sign mints a credential that is put on no record.
+// Sign mints a credential without recording it.
 func (r *Resident) Sign(ctx context.Context, d Duty) (*mint.Credential, error) {
 	cred, _, err := r.sign(ctx, d, "")
 	return cred, err
 }
 
-// Mint mints a credential for a holder and puts it on the directory's record.
+// Mint mints a credential for a holder and records it in the directory.
 func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 	cred, issuer, err := r.sign(ctx, d, "")
 	if err != nil {
@@ -123,7 +123,7 @@ func (r *Resident) Mint(ctx context.Context, d Duty) (*Minted, error) {
 	return out, err
 }
 
-// signSealed signs a JWT without an expiry. Only Dial may call it: its user's key never leaves the connection's memory.
+// signSealed signs a JWT that never expires. Only Dial may call it, because there the user's key never leaves memory.
 func (r *Resident) signSealed(ctx context.Context, p *contract.Profile, user string) (string, error) {
 	name := r.Topology.Account(p.Name, p.Home)
 	key, account, err := r.Dir.SigningKey(r.Name, trust.AccountID(r.Topology.Accounts, name))
@@ -207,7 +207,7 @@ func (r *Resident) Dial(ctx context.Context, d Duty, more ...nats.Option) (*nats
 	return nc, nil
 }
 
-// firstTwice repeats the first answer of sign. nats.go asks once to try the callback, and then at once again to connect.
+// firstTwice returns the first result of sign twice. nats.go calls the callback once to test it, and immediately again to connect.
 func firstTwice(sign func() (string, error)) func() (string, error) {
 	var calls atomic.Int64
 	first := sync.OnceValues(sign)
@@ -229,7 +229,7 @@ func (r *Resident) Holders(lifecycle string) provision.Holders {
 	return provision.Holders{Space: on, Lifecycle: lifecycle, Mintable: func(in compile.Input) error { return s.mintable(lifecycle, in) }}
 }
 
-// Revoke revokes users in their accounts, and fails unless every server holds the revocation.
+// Revoke revokes users in their accounts, and fails unless every server has the revocation.
 func (r *Resident) Revoke(ctx context.Context, records []trust.Issued) error {
 	r.revoking.Lock()
 	defer r.revoking.Unlock()
@@ -254,7 +254,7 @@ func (r *Resident) Revoke(ctx context.Context, records []trust.Issued) error {
 	return errors.Join(s.syncAccounts(), s.unproven)
 }
 
-// Edit runs change with the directory locked, and stores what it does to the space's record.
+// Edit calls change on the space's record with the directory locked, and stores the result.
 func (r *Resident) Edit(ctx context.Context, change func(*trust.SpaceInfo) error) error {
 	ctx, cancel := context.WithTimeout(ctx, r.req.Timeout)
 	defer cancel()
@@ -274,8 +274,8 @@ func (r *Resident) Edit(ctx context.Context, change func(*trust.SpaceInfo) error
 	return err
 }
 
-// Unledgered returns the credentials that were minted before the space had a plane, still work, and would now come from the plane.
-// The plane tags its own with their key.
+// Unledgered returns the valid credentials that were minted before the space had a plane, and that only the plane may issue now. The
+// plane's own credentials are recognized by a tag with their key.
 func (r *Resident) Unledgered() (found []trust.Issued, err error) {
 	issued, err := r.Dir.Issued(r.Name, r.env.Now())
 	issued = slices.DeleteFunc(issued, func(i trust.Issued) bool {

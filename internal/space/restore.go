@@ -20,14 +20,14 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// ImportRequest says where a backup goes. Replicas 0 leaves them as they were.
+// ImportRequest says where to restore a backup. Replicas 0 keeps the backup's numbers.
 type ImportRequest struct {
 	Request
-	Mark     string // the mark Away meanwhile; "" says that it is being restored
+	Mark     string // the Away mark during the import; "": "it is being restored"
 	StayShut bool   // the caller ends the import with Reopen
 }
 
-// importer is a space that comes out of a backup.
+// importer is a space that is being restored from a backup.
 type importer struct {
 	*Space
 	contents
@@ -37,11 +37,11 @@ type importer struct {
 	again  bool // an earlier run has touched the streams
 }
 
-// Import plans to bring a space back from a backup that is unlocked, and which it verifies. Applied again after a kill, it goes on. The
-// returned function leaves the directory to others.
+// Import verifies an unlocked backup and plans to restore its space. Running it again resumes a killed restore. The returned function
+// unlocks the directory.
 func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), error) {
 	s := &Space{env: env, req: req.Request, name: r.Manifest.Space}
-	s.req.Away = true // the mark is judged with the note
+	s.req.Away = true // checkDirectory checks the mark
 	i := &importer{Space: s, want: req, backup: r}
 	if err := target.InTurn(i.read, i.loadContract, i.setReplicas, i.checkDirMade, s.openDir, i.checkDirectory, i.connect,
 		i.checkAccounts, i.checkServers); err != nil {
@@ -57,7 +57,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 	}), s.Close, nil
 }
 
-// read verifies the backup, and reads what it says of the space.
+// read verifies the backup and decodes its contents part.
 func (i *importer) read() error {
 	if i.req.Name != "" && i.req.Name != i.name {
 		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "credentials and subjects have its name")
@@ -85,7 +85,7 @@ func (i *importer) read() error {
 	return nil
 }
 
-// loadContract reads the contract of the backup. The directory may be yet to be made, with credentials of that contract.
+// loadContract loads the backup's contract. A new directory needs it for its system credentials.
 func (i *importer) loadContract() error {
 	name := i.info.Contract
 	if !slices.Contains(matrix.EmbeddedNames(), name) {
@@ -106,7 +106,7 @@ func (i *importer) loadContract() error {
 	return CheckName(i.contract, i.name)
 }
 
-// copyContract writes a file or folder of the backup below another folder, and returns its path there.
+// copyContract extracts a file or folder of the backup into the folder to, and returns its new path.
 func (i *importer) copyContract(name, to string) (string, error) {
 	found := false
 	for file, data := range i.Bundle.Files {
@@ -141,7 +141,7 @@ func (i *importer) setReplicas() error {
 	return nil
 }
 
-// checkDirMade has a hint of its own: a space that is provisioned under the name of the backup would be another.
+// checkDirMade replaces the hint of [Space.checkDirMade]. Provisioning the backup's name first would create a different space of that name.
 func (i *importer) checkDirMade() error {
 	if err := i.Space.checkDirMade(); err != nil {
 		return exit.Failed(errors.Unwrap(err), "name its directory with --dir; for a new one, provision a space of another name without --server first, "+
@@ -158,7 +158,7 @@ func (i *importer) checkEmbedded() error {
 		"name the servers of a cluster with --server URL[,URL…], or restore with --replicas 1")
 }
 
-// connect finds the broker, has the doctor look at it, and counts the servers that must shut the accounts.
+// connect finds the broker, runs the doctor, and counts the servers that must shut the accounts.
 func (i *importer) connect() error {
 	if i.dir == nil {
 		return nil

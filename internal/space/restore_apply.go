@@ -17,7 +17,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// apply takes the steps of a restore. Each can be repeated, and the note says which need not be.
+// apply runs the steps of a restore. Each step can be repeated, and i.note records the finished ones.
 func (i *importer) apply() error {
 	steps := []func() error{i.mark, i.unpack, i.clear, i.fill}
 	if i.note.Stage >= trust.RestoreProven {
@@ -34,7 +34,8 @@ func (i *importer) reach(stage int) error {
 	return i.dir.NoteRestoring(i.name, i.note)
 }
 
-// mark writes the note, then the record with the mark, and the contract before it: a broker that starts reads that of every record.
+// mark writes the progress note, the contract, and then the record with the Away mark. The contract comes before the record because a
+// starting broker loads the contract of every record.
 func (i *importer) mark() error {
 	for _, public := range contract.SortedKeys(i.Bundle.Seeds) {
 		if had, err := i.dir.HasSeed(public); err != nil {
@@ -63,7 +64,8 @@ func (i *importer) mark() error {
 	return i.writeRecord()
 }
 
-// unpack shuts the accounts on the servers before the directory has them: from then on server.conf may bring them along.
+// unpack writes the backup's files. It shuts new accounts on the servers first, because server.conf may preload them as soon as the
+// directory has them.
 func (i *importer) unpack() error {
 	if i.note.Before == nil {
 		for id, c := range i.claims() {
@@ -87,10 +89,10 @@ func (i *importer) unpack() error {
 	return i.writeConfig()
 }
 
-// clear deletes the streams that are not back yet: empty ones, and what a killed run has left.
+// clear deletes the streams that are not restored yet: empty ones, and partial ones from a killed run.
 func (i *importer) clear() error {
 	if !i.again {
-		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client was quicker
+		if err := i.checkEmpty(); errors.Is(err, errHoldsMessages) { // a client published before the account was shut
 			return errors.Join(err, i.giveUp(i.note))
 		} else if err != nil {
 			return err
@@ -119,7 +121,7 @@ func (s *Space) deleteStreams(cutOff bool, chosen func(account, name string) boo
 	})
 }
 
-// restoreRound has a stream come before those that copy it.
+// restoreRound restores a stream before its mirrors and the streams that source from it.
 func restoreRound(s snapshot.Stream) int {
 	if s.Copies() {
 		return 1
@@ -127,7 +129,7 @@ func restoreRound(s snapshot.Stream) int {
 	return 0
 }
 
-// fill restores the streams, and proves also those that an earlier run has restored.
+// fill restores the streams, and verifies those that an earlier run restored.
 func (i *importer) fill() error {
 	done := slices.Clone(i.note.Done)
 	var mu sync.Mutex
@@ -136,7 +138,7 @@ func (i *importer) fill() error {
 			if got, err := c.Inspect(ctx, stream.Name); err == nil && stream.Kept().In(got) == nil {
 				return nil
 			}
-			if err := c.Delete(ctx, stream.Name); err != nil { // a server that was started anew has lost what it kept in memory
+			if err := c.Delete(ctx, stream.Name); err != nil { // e.g. a restarted server lost its memory streams
 				return err
 			}
 		}
@@ -172,8 +174,8 @@ func (i *importer) noteLosses(s snapshot.Stream, rewound []string) {
 	}
 }
 
-// beginOpening passes the point after which a restore cannot be given up. It makes the keys that a policy has in the system account,
-// which no backup holds.
+// beginOpening passes the point after which a restore cannot be abandoned. It creates the policy's keys in the system account, which
+// backups do not contain.
 func (s *Space) beginOpening(note *trust.Restoring) error {
 	if note.Stage < trust.RestoreProven {
 		return exit.Refused(fmt.Errorf("the restore of space %s has not ended", s.name), "run it again to go on, or give it up")
@@ -195,7 +197,7 @@ func (s *Space) beginOpening(note *trust.Restoring) error {
 // ErrNoImport says that a space has no unfinished import.
 var ErrNoImport = errors.New("no unfinished restore")
 
-// GiveUpImport removes what an unfinished import has made. It is refused once clients may have been let in.
+// GiveUpImport removes everything that an unfinished import created. It fails once clients may have been admitted.
 func GiveUpImport(env *Env, req Request) error {
 	none := exit.Refused(fmt.Errorf("space %s has %w", req.Name, ErrNoImport), "")
 	if rec, err := Recorded(req.Dir, req.Name); err != nil || rec.Away == "" {
@@ -218,7 +220,7 @@ func GiveUpImport(env *Env, req Request) error {
 	return s.giveUp(note)
 }
 
-// giveUp leaves a new space's accounts shut on the servers, which cannot be told to forget one.
+// giveUp undoes a restore. The accounts of a new space stay on the servers, shut, because the servers do not allow deleting an account.
 func (s *Space) giveUp(note *trust.Restoring) error {
 	if note.Stage >= trust.RestoreStreams {
 		cutOff := note.Stage == trust.RestoreStreams

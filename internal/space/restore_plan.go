@@ -22,7 +22,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// claims are the accounts of the backup, by their id. They were decoded when it was read.
+// claims returns the backup's accounts by id. Bundle.Check has already decoded them without error.
 func (i *importer) claims() map[string]*jwt.AccountClaims {
 	out := map[string]*jwt.AccountClaims{}
 	for id, token := range i.Bundle.Accounts {
@@ -31,7 +31,7 @@ func (i *importer) claims() map[string]*jwt.AccountClaims {
 	return out
 }
 
-// checkDirectory refuses a directory in which the name or a key is another's, and finds where an earlier run has stopped.
+// checkDirectory fails if the space's name or an account key belongs to another space. It also finds where an earlier run stopped.
 func (i *importer) checkDirectory() error {
 	i.note = &trust.Restoring{Backup: i.backup.Manifest.ID, Mark: cmp.Or(i.want.Mark, "it is being restored")}
 	if i.dir == nil {
@@ -61,7 +61,7 @@ func (i *importer) checkDirectory() error {
 	return err
 }
 
-// resume goes on with an unfinished restore. With another backup it begins anew, unless clients may have been let in.
+// resume continues an unfinished restore. With a different backup it starts over, unless clients may have been admitted.
 func (i *importer) resume(earlier *trust.Restoring) error {
 	other := earlier.Backup != i.note.Backup
 	switch {
@@ -77,7 +77,7 @@ func (i *importer) resume(earlier *trust.Restoring) error {
 	return nil
 }
 
-// compareAccounts reports whether the backup has an account in a later state than the directory.
+// compareAccounts reports whether the backup has a newer version of any account than the directory.
 func (i *importer) compareAccounts() (newer bool, err error) {
 	all, err := i.dir.Accounts()
 	if err != nil {
@@ -104,7 +104,7 @@ func (i *importer) compareAccounts() (newer bool, err error) {
 	return newer, nil
 }
 
-// checkSentinel refuses a second callout for logins without a JWT: a server has one.
+// checkSentinel refuses a second callout for logins without a JWT, because a server has only one default_sentinel.
 func (i *importer) checkSentinel() error {
 	if callout, _ := trust.ParseCallout("", i.Bundle.Files[trust.CalloutFile]); callout.Sentinel == "" {
 		return nil
@@ -149,10 +149,10 @@ func (i *importer) checkAccounts() error {
 	return err
 }
 
-// ErrRestored refuses a backup that is in force already.
+// ErrRestored is returned for a backup that has already been restored here.
 var ErrRestored = errors.New("was restored from this backup before")
 
-// restoredBefore reports whether this backup was restored here, and the servers have gone on from it: the store may have been lost since.
+// restoredBefore reports whether this backup was restored here and the servers still have its messages. The store may have been lost since.
 func (i *importer) restoredBefore() bool {
 	if id, err := i.dir.RestoredFrom(i.name); err != nil || id != i.note.Backup {
 		return false
@@ -189,7 +189,7 @@ func (i *importer) checkEmpty() error {
 	})
 }
 
-// checkServers refuses servers that cannot read the snapshots, are too few, or have no room.
+// checkServers fails if the servers cannot read the snapshots, are too few, or lack room.
 func (i *importer) checkServers() error {
 	if i.dir == nil || i.note.Stage >= trust.RestoreProven {
 		return nil
@@ -206,7 +206,7 @@ func (i *importer) checkServers() error {
 	slices.SortFunc(streams, func(a, b snapshot.Stream) int {
 		return cmp.Or(cmp.Compare(need(b), need(a)), cmp.Compare(a.Name, b.Name))
 	})
-	free := map[string][]int64{} // by storage, of each server
+	free := map[string][]int64{} // free bytes of each server, by storage type
 	for _, answer := range found.Varz.Answers {
 		for _, stream := range streams {
 			if err := stream.ReadBy(answer.Server.Version); err != nil {
@@ -219,7 +219,7 @@ func (i *importer) checkServers() error {
 			free["memory"] = append(free["memory"], room(js.MaxMemory, js.Memory, js.ReservedMemory))
 		}
 	}
-	if i.again { // some streams have their room already; a server refuses the one that does not fit
+	if i.again { // some streams already use their room; the server rejects one that does not fit
 		return nil
 	}
 	return place(streams, free, i.note.Before == nil)
@@ -236,11 +236,11 @@ func room(most int64, used, reserved uint64) int64 {
 	return most - int64(min(max(used, reserved), math.MaxInt64))
 }
 
-// place gives each replica to the server with the most room.
+// place checks that the streams fit, assigning each replica to the server with the most room.
 func place(streams []snapshot.Stream, free map[string][]int64, reserve bool) error {
 	for _, stream := range streams {
 		set, bytes := stream.Settings(), need(stream)
-		if !reserve { // empty streams of the space may hold the reservation
+		if !reserve { // the space's empty streams may already reserve max_bytes
 			bytes = int64(stream.State.Bytes)
 		}
 		servers := free[set.Storage]

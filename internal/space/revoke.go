@@ -19,14 +19,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// revocation takes back what a user was issued until a time.
+// revocation invalidates a user's credentials that were issued up to a time.
 type revocation struct {
 	user, account string // public keys
 	at            time.Time
 }
 
-// Revoke takes back what a user was issued: a public key, a .creds or .jwt file, the name of a policy's user, or "*" for every user; in
-// one account, or for "" wherever the user may be.
+// Revoke plans to revoke a user. arg is a public key, a .creds or .jwt file, the name of a policy's user, or "*" for all users. An empty
+// account means every account that the user may be in.
 func (s *Space) Revoke(arg, account string) (*Change, error) {
 	r := &Revocation{User: arg}
 	change, err := s.RevokeAll([]*Revocation{r}, account, false)
@@ -38,11 +38,11 @@ func (s *Space) Revoke(arg, account string) (*Change, error) {
 	return change, nil
 }
 
-// Revocation is one argument of [Space.RevokeAll], and what became of it.
+// Revocation is one argument of [Space.RevokeAll] and its result.
 type Revocation struct {
-	User   string // as Revoke takes it
-	Needed bool   // the directory did not have it revoked yet
-	Err    error  // why it is left out of the change; once that is applied, also that a server still lets it in
+	User   string // in any form that Revoke accepts
+	Needed bool   // the user was not revoked yet
+	Err    error  // why the user is left out of the change or, after Apply, that a server still admits it
 
 	target revokeTarget
 }
@@ -61,7 +61,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 	if err != nil {
 		return nil, err
 	}
-	if s.info.Plane { // it overwrites its logins file at each start, so a rule there would not last
+	if s.info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: this ends no secret or bearer of a principal; cotalctl login revoke NAME does")
 	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
@@ -70,7 +70,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 	if len(t.users) == 0 {
 		return nil, all[0].Err
 	}
-	known := slices.Concat(t.given, records) // the key of a file may have newer credentials, also in other accounts
+	known := slices.Concat(t.given, records) // the file's key may have newer credentials, also in other accounts
 	if s.edit.revoke, err = s.revocations(t.users, known, names); err != nil {
 		return nil, err
 	}
@@ -112,7 +112,7 @@ func (s *Space) markNeeded(all []*Revocation, system *systemEdit) {
 	}
 }
 
-// recordRevoked notes until when each revocation is needed, and which listed users apply must no longer renew.
+// recordRevoked records how long each revocation is needed, and which listed users apply must not renew.
 func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
 	var users []string
 	for _, r := range slices.Concat(contract.Sorted(s.edit.revoke)...) {
@@ -132,11 +132,11 @@ func (s *Space) recordRevoked(t revokeTarget, roster *trust.Roster) error {
 	return s.dir.RecordRevoked(s.name, users, t.given, s.env.Now())
 }
 
-// noteOthers names the other credentials of the given holders on record: each has a key of its own, and goes on working.
+// noteOthers lists the holders' other credentials. These have their own keys and keep working.
 func (s *Space) noteOthers(t revokeTarget, records []trust.Issued) {
 	holders := map[string]bool{}
 	for _, cred := range t.given {
-		holders[holderOf(cred)] = len(tagsWithout(cred, generations...)) > 0 // without tags nobody is told apart
+		holders[holderOf(cred)] = len(tagsWithout(cred, generations...)) > 0 // without tags the holder is unknown
 	}
 	var others []string
 	for _, i := range records {
@@ -150,15 +150,14 @@ func (s *Space) noteOthers(t revokeTarget, records []trust.Issued) {
 	}
 }
 
-// alreadyRevoked reports whether a credential was revoked before.
 func (s *Space) alreadyRevoked(i trust.Issued) bool {
 	return slices.ContainsFunc(s.accounts, func(acc accountState) bool {
 		return acc.had != nil && acc.had.Public == i.Account && jwtplan.IsRevoked(acc.had.Claims.Revocations, i)
 	})
 }
 
-// Untrust takes a signing key that another program put there, or whoever stole the operator key, out of an account, or for "" of all.
-// With it goes every user that it signed.
+// Untrust removes a signing key that another program or an attacker added, which invalidates all users that it signed. An empty account
+// means all accounts.
 func (s *Space) Untrust(key, account string) (*Change, error) {
 	names, err := s.chosen(account)
 	if err != nil {
@@ -182,7 +181,7 @@ func (s *Space) Untrust(key, account string) (*Change, error) {
 	return s.newChange(newPlan(s.name, s.accountUpdates()...), s.syncAccounts), nil
 }
 
-// revocations is what to take back in each account.
+// revocations returns the revocations to add, by account.
 func (s *Space) revocations(users []string, known []trust.Issued, names []string) (map[string][]revocation, error) {
 	out, of := map[string][]revocation{}, map[string][]trust.Issued{jwt.All: known}
 	for _, i := range known {
@@ -202,8 +201,8 @@ func (s *Space) revocations(users []string, known []trust.Issued, names []string
 	return out, nil
 }
 
-// revocationIn is needed where the user has a known credential that is not revoked yet; for an unknown user, in every account.
-// A JWT of the future survives a revocation of now, so the time is the later of both.
+// revocationIn returns a user's revocation in one account. It is needed if the user is unknown, or has an unrevoked credential there. Its
+// time is now or the latest known issue time, whichever is later, because a JWT dated in the future would otherwise stay valid.
 func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issued) (r revocation, needed bool) {
 	needed = user == jwt.All || !slices.ContainsFunc(known, func(i trust.Issued) bool { return i.User == user })
 	if _, revoked := acc.Claims.Revocations[user]; revoked && s.env.batch != nil { // a batch that runs again changes nothing
@@ -219,7 +218,7 @@ func (s *Space) revocationIn(acc *trust.Account, user string, known []trust.Issu
 	return revocation{user: user, account: acc.Public, at: time.Unix(at, 0)}, needed
 }
 
-// checkKeptOut makes sure that no server lets a revoked credential in.
+// checkKeptOut fails if any server still admits the credential in file.
 func (s *Space) checkKeptOut(file string) error {
 	opts, _, err := connect.File(file)
 	if err != nil {

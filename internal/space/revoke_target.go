@@ -16,14 +16,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// revokeTarget is what the argument of Revoke stands for.
+// revokeTarget is the resolved argument of Revoke.
 type revokeTarget struct {
 	users []string       // public keys, or "*"
-	file  string         // of the credential, if one was named
-	given []trust.Issued // that credential
+	file  string         // the credential file, if the argument is one
+	given []trust.Issued // the credentials in file
 }
 
-// findTargets resolves each revocation, and returns the users and credentials of all that could be.
+// findTargets resolves each revocation, and returns the users and credentials of those that resolved.
 func (s *Space) findTargets(all []*Revocation, accounts []string, records []trust.Issued, roster *trust.Roster, stop bool) (t revokeTarget) {
 	s.read = &memo[string, *trust.Account]{}
 	defer func() { s.read = nil }()
@@ -78,8 +78,8 @@ func (s *Space) findTarget(arg string, accounts []string, named []trust.Issued) 
 	return t, nil
 }
 
-// recordsNamed finds the credentials of a policy's user, whether apply or mint made them. Those of a listed user count even when expired,
-// because apply would renew them. A key that has moved to another listed user does not.
+// recordsNamed finds the credentials of a policy's user, whether apply or mint issued them. A listed user's expired credentials count too,
+// because apply would renew them. A key that now belongs to another listed user does not count.
 func recordsNamed(name string, records []trust.Issued, roster *trust.Roster) []trust.Issued {
 	all, alias := append(roster.Records(), records...), name
 	for _, i := range all {
@@ -92,7 +92,7 @@ func recordsNamed(name string, records []trust.Issued, roster *trust.Roster) []t
 	})
 }
 
-// ownsCredential refuses a credential of another account than those of the space.
+// ownsCredential fails unless a credential belongs to one of the named accounts or to the space's system keys.
 func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
 	for _, name := range names {
 		acc, err := s.account(name)

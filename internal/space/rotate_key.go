@@ -12,14 +12,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// keyRotation is where the rotation of one account's signing key stands.
+// keyRotation is the state of one account's signing key rotation.
 type keyRotation struct {
-	name     string // of the account in the topology
+	name     string // the account's name in the topology
 	account  *trust.Account
-	rotation *trust.Rotation // nil: none has begun
-	seed     bool            // that of the new key is kept
-	overlap  bool            // the account names both keys
-	dropped  bool            // it no longer names the old one
+	rotation *trust.Rotation // nil if none has begun
+	seed     bool            // the new key's seed is stored
+	overlap  bool            // the account has both keys
+	dropped  bool            // the account has only the new key
 }
 
 func (s *Space) keyRotation(name string) (*keyRotation, error) {
@@ -43,7 +43,7 @@ func (s *Space) keyAction(k *keyRotation) provision.Action {
 	return provision.Action{Kind: provision.KindKey, Name: s.accountLabel(k.name) + " signing key", Account: k.name, Action: provision.None}
 }
 
-// edits has the accounts' specs carry the rotations that have begun.
+// edits sets s.edit to the rotations in progress and inspects the accounts again.
 func (s *Space) edits(keys []*keyRotation, dropOld bool) error {
 	s.edit = accountEdit{rotations: map[string]*trust.Rotation{}, dropOld: dropOld}
 	for _, k := range keys {
@@ -54,7 +54,7 @@ func (s *Space) edits(keys []*keyRotation, dropOld bool) error {
 	return s.inspectAccounts()
 }
 
-// rotations are where the rotations of the signing keys of an account stand, or of all accounts for "".
+// rotations returns the rotation state of an account, or of all accounts for "".
 func (s *Space) rotations(account string) ([]*keyRotation, error) {
 	if s.unproven != nil {
 		return nil, s.unproven
@@ -72,7 +72,7 @@ func (s *Space) rotations(account string) ([]*keyRotation, error) {
 	return keys, nil
 }
 
-// AddKey puts a new signing key beside the old one, in an account or in all for "".
+// AddKey plans to add a new signing key next to the old one, in one account or in all for "".
 func (s *Space) AddKey(account string) (*Change, error) {
 	keys, err := s.rotations(account)
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *Space) AddKey(account string) (*Change, error) {
 	var head []provision.Action
 	for _, k := range keys {
 		act := s.addition(k)
-		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not drawn yet
+		if act.Action == provision.Create && (k.rotation == nil || !k.seed) { // the key is not generated yet
 			for i := range actions {
 				if actions[i].Account == k.name && actions[i].Action != provision.Refuse {
 					actions[i].Action, actions[i].Diff = provision.Update, append(actions[i].Diff, "signing_keys: a new one beside "+k.account.Signing)
@@ -97,7 +97,7 @@ func (s *Space) AddKey(account string) (*Change, error) {
 	return s.newChange(newPlan(s.name, append(head, actions...)...), func() error { return s.applyNew(keys) }), nil
 }
 
-// addition is the plan's line of one new key.
+// addition returns the plan action for adding a key.
 func (s *Space) addition(k *keyRotation) provision.Action {
 	act := s.keyAction(k)
 	switch {
@@ -143,8 +143,8 @@ func (s *Space) applyNew(keys []*keyRotation) error {
 	return nil
 }
 
-// RemoveOldKey removes the old signing key of an account, or of all for "". It is refused where a holder would be left without a
-// credential, unless abandon is set.
+// RemoveOldKey plans to remove the old signing key of one account, or of all for "". Unless abandon is set, it refuses to leave a holder
+// without a credential.
 func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
 	keys, err := s.rotations(account)
 	if err != nil {
@@ -164,7 +164,7 @@ func (s *Space) RemoveOldKey(account string, abandon bool) (*Change, error) {
 	return s.newChange(newPlan(s.name, append(head, s.accountUpdates()...)...), func() error { return s.applyRemoval(keys) }), nil
 }
 
-// removal is the plan's line of one old key.
+// removal returns the plan action for removing an old key.
 func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) {
 	act := s.keyAction(k)
 	switch {
@@ -182,12 +182,12 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 	}
 	act.Action, act.Diff = provision.Delete, []string{fmt.Sprintf("%s → %s", k.rotation.Old, k.rotation.New)}
 	if k.dropped {
-		return act, nil // decided by the run that took it out of the account
+		return act, nil // an earlier run checked the holders before it dropped the key
 	}
 	return act, s.addEndedCredentials(k, &act, abandon)
 }
 
-// addEndedCredentials adds the credentials that end with the old key, and refuses where a holder has no other.
+// addEndedCredentials lists the credentials that end with the old key, and refuses the action if a holder has no other.
 func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, abandon bool) error {
 	records, err := s.issued(k.account, !abandon)
 	if err != nil {
@@ -218,9 +218,8 @@ func (s *Space) addEndedCredentials(k *keyRotation, act *provision.Action, aband
 	return nil
 }
 
-// describeCredential names a recorded credential.
 func describeCredential(i trust.Issued) string {
-	tags := tagsWithout(i, "profile:", "space:", "principal:") // these are said elsewhere in the line
+	tags := tagsWithout(i, "profile:", "space:", "principal:") // the line already shows these
 	until := "without an end,"
 	if i.Expires != issue.Never {
 		until = "until " + time.Unix(i.Expires, 0).UTC().Format(time.RFC3339) + ","
@@ -237,7 +236,7 @@ func (s *Space) applyRemoval(keys []*keyRotation) error {
 		}
 	}()
 	for _, k := range keys {
-		if k.overlap { // what a killed run left dropped may not be pushed yet, and then its new key may not be known either
+		if k.overlap { // if a killed run dropped the old key, the servers may not know the new one yet
 			if err := s.checkAdmits(k, k.rotation.New); err != nil {
 				return err
 			}

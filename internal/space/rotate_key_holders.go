@@ -17,24 +17,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// keyHolders is what the removal of a signing key does to the holders of its credentials.
+// keyHolders classifies an account's credentials before its old signing key is removed.
 type keyHolders struct {
-	replaced []trust.Issued // of the old key, and their holder has one of the new key
-	left     []trust.Issued // of the old key, and their holder has no other
-	fresh    int            // of the new key
+	replaced []trust.Issued // signed by the old key; the holder also has one from the new key
+	left     []trust.Issued // signed by the old key; the holder has no other
+	fresh    int            // number signed by the new key
 }
 
-// generations are the tags that differ between two credentials of one holder.
+// generations are the prefixes of tags that differ between two credentials of one holder.
 var generations = []string{"uid:", "instance:", "credential:"}
 
-// holderOf names the holder of a credential: its tags, without those that differ between two credentials of one holder.
+// holderOf identifies the holder of a credential by its account and its tags, ignoring the generations.
 func holderOf(i trust.Issued) string {
 	tags := tagsWithout(i, generations...)
 	slices.Sort(tags)
 	return i.Account + "\n" + strings.Join(tags, "\n")
 }
 
-// tagsWithout also leaves out the contract's tag.
+// tagsWithout returns a credential's tags without the contract's tag and those with the given prefixes.
 func tagsWithout(i trust.Issued, prefixes ...string) []string {
 	if contract.EndsInTag(i.Tags) {
 		i.Tags = i.Tags[:len(i.Tags)-1]
@@ -44,7 +44,7 @@ func tagsWithout(i trust.Issued, prefixes ...string) []string {
 	})
 }
 
-// holders sorts recorded credentials that have not expired by what happens to their holders. Revoked ones do not count.
+// holders classifies unexpired credentials for a rotation. It ignores revoked ones.
 func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotation) keyHolders {
 	var h keyHolders
 	fresh := map[string]bool{}
@@ -69,8 +69,8 @@ func holders(records []trust.Issued, revoked jwt.RevocationList, r *trust.Rotati
 	return h
 }
 
-// issued is the credentials of an account that are on record, kept with the space or connected now, and have not expired. Who is
-// connected is asked for only where the answer decides.
+// issued returns an account's unexpired credentials: those on record, those stored with the space and, if connected is set, those in use
+// right now.
 func (s *Space) issued(acc *trust.Account, connected bool) ([]trust.Issued, error) {
 	now := s.env.Now()
 	records, err := s.dir.Issued(s.name, now)
@@ -104,7 +104,7 @@ func (s *Space) issued(acc *trust.Account, connected bool) ([]trust.Issued, erro
 	return slices.DeleteFunc(records, func(i trust.Issued) bool { return i.Account != acc.Public }), nil
 }
 
-// live is who is connected to an account on the servers that must take a change. Nobody is to a broker of this process.
+// live returns the users that are connected to an account. An embedded broker has none.
 func (s *Space) live(acc *trust.Account) ([]trust.Issued, error) {
 	if s.broker != nil {
 		return nil, nil

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestHolders: a credential of the old key is its holder's only way in unless one of the new key is for the same holder, in the
-// same account, and neither is revoked.
+// A credential of the old key counts as replaced only if the same holder has one of the new key in the same account, and neither is
+// revoked.
 func TestHolders(t *testing.T) {
 	r := &trust.Rotation{Old: "OLD", New: "NEW"}
 	cred := func(user, issuer string, iat int64, tags ...string) trust.Issued {

@@ -20,12 +20,12 @@ import (
 
 const hintAgain = "run it again: it goes on from what is there"
 
-// probe is the profile of a user who shows whether a server trusts a key: it lives for a minute and may do nothing.
+// probe is the profile of a user that tests whether a server trusts a key. It lasts a minute and has no permissions.
 var probe = contract.Profile{Name: "signing-key-probe", Trust: contract.TrustSinglePurpose,
 	Lifetime: contract.Lifetime{Class: contract.LifetimeOneShot, Default: time.Minute}}
 
-// keyProbe is a user of one signing key, connected to each server that was named and lets it in. That a server holds a JWT does
-// not say that it goes by it; that it closes the connections of a key does.
+// keyProbe is a user of one signing key, connected to every named server that admits it. A server may store a JWT without enforcing it, so
+// only a closed connection proves that a key was removed.
 type keyProbe struct {
 	work   *Space
 	key    *keyRotation
@@ -41,7 +41,7 @@ func (p *keyProbe) close() {
 	}
 }
 
-// probe connects a user of one of the account's keys. Where the seed is no longer kept there is nothing to connect with.
+// probe connects a user of one of the account's signing keys. If the key's seed is gone, the probe has no connections.
 func (s *Space) probe(k *keyRotation, public string) (*keyProbe, error) {
 	p := &keyProbe{work: s, key: k, public: public}
 	kept, err := s.dir.HasSeed(public)
@@ -104,14 +104,14 @@ func (p *keyProbe) mint() (*mint.Credential, error) {
 	return MintNone(issuer, seed, now)
 }
 
-// MintNone mints a user of a minute who may do nothing, and so shows whether a server trusts a key.
+// MintNone mints a one-minute user without permissions, to test whether a server trusts a key.
 func MintNone(issuer *mint.Issuer, seed []byte, now time.Time) (*mint.Credential, error) {
 	none := compile.List{Mode: compile.ModeNone}
 	set := &compile.PermissionSet{Profile: probe.Name, Pub: none, Sub: none}
 	return issuer.Mint(mint.Request{Set: set, Profile: &probe, Name: probe.Name, UserSeed: seed, Now: now})
 }
 
-// checkAdmits makes sure that every server that was named lets a user of a key in.
+// checkAdmits fails unless every named server admits a user of the key.
 func (s *Space) checkAdmits(k *keyRotation, public string) error {
 	p, err := s.probe(k, public)
 	if err != nil {
@@ -126,7 +126,7 @@ func (s *Space) checkAdmits(k *keyRotation, public string) error {
 	return nil
 }
 
-// awaitDistrusted waits until each server has closed the connection of the key's user, and makes sure that none lets it in again.
+// awaitDistrusted waits until every server has closed the probe's connection, and checks that none admits it again.
 func (p *keyProbe) awaitDistrusted() error {
 	w := p.work
 	still := fmt.Sprintf("account %s: a server still serves a user of the old key %s", p.key.account.Name, p.public)
@@ -144,7 +144,7 @@ func (p *keyProbe) awaitDistrusted() error {
 	return nil
 }
 
-// awaitClosed waits until the servers have closed connections; where they have not in time, it fails with what that means.
+// awaitClosed waits until the servers have closed the connections. On a timeout it fails with the message still.
 func (s *Space) awaitClosed(still string, connections ...chan struct{}) error {
 	end := time.NewTimer(s.dialer.timeout)
 	defer end.Stop()

@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// RotateOperator replaces the key that signs the accounts of a directory. No running server can be told of it: each trusts the new key
-// once it is started on a configuration that names it. The returned function leaves the directory to others.
+// RotateOperator plans to replace the key that signs the directory's accounts. A server trusts the new key only after a restart with the
+// new configuration. The returned function unlocks the directory.
 func RotateOperator(env *Env, req Request) (*Change, func(), error) {
 	d, err := trust.Open(req.Dir)
 	if errors.Is(err, trust.ErrNotMade) {

@@ -73,7 +73,7 @@ func systemProfilesOf(dir, space string) (map[string]issue.Order, error) {
 	return systemProfiles(c, t, space), nil
 }
 
-// systemPlan names what changes: nothing can be left as it is.
+// systemPlan lists the changes of a rotation. old names the files now in creds/.
 func (s *Space) systemPlan(old []string, next map[string]issue.Order) (*provision.Plan, error) {
 	begun, err := s.dir.SystemNext()
 	if err != nil {
@@ -104,8 +104,8 @@ func (s *Space) systemPlan(old []string, next map[string]issue.Order) (*provisio
 	return newPlan("", actions...), nil
 }
 
-// rotateSystem has both keys trusted everywhere before the new credentials take the place of the old ones, and those proven
-// before the old key goes: at no moment does the directory lack a credential that may push.
+// rotateSystem keeps a working push credential in the directory at all times. The servers trust both keys before the files are replaced,
+// and the new push credential is tested before the old key is removed.
 func (s *Space) rotateSystem(mintAll systemMinter) error {
 	if err := s.dir.StageSystem(trust.Options{Now: s.env.Now(), Rand: s.env.Rand, MintSystem: mintAll}); err != nil {
 		return err
@@ -138,8 +138,8 @@ func (s *Space) rotateSystem(mintAll systemMinter) error {
 	return s.dir.EndSystem()
 }
 
-// oldPusher is the open connection of the old key's credential, whose end shows that the key is no longer trusted; nil where
-// there is none, or where a killed run had already put the new credential in its place.
+// oldPusher returns the connection of the old push credential, and a channel that closes with it. That shows when the old key is no longer
+// trusted. It returns nil if there is no connection, or if a killed run already replaced the credential.
 func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
 	if s.system == nil {
 		return nil, nil, nil
@@ -161,7 +161,7 @@ func (s *Space) oldPusher() (*nats.Conn, chan struct{}, error) {
 	return old, closed, nil
 }
 
-// newPusher connects with the new credential, to every server that was named: the old one goes only once the new one is let in.
+// newPusher tests the new push credential on every named server, and then switches s.system to it.
 func (s *Space) newPusher() error {
 	path, err := s.dir.StagedCreds(s.contract.Roles[contract.RolePushClaims])
 	if err != nil {

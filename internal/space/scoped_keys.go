@@ -22,12 +22,12 @@ import (
 // ScopedRequest asks for a scoped signing key.
 type ScopedRequest struct {
 	Name    string
-	Profile string // "" is the one of that name
-	Account string // "" is the profile's own
-	Params         // are fixed in the template, and the same for all of its users
+	Profile string // "": the profile called Name
+	Account string // "": the profile's own account
+	Params         // fixed in the template for all of the key's users
 }
 
-// ProvisionScoped makes a scoped key, or brings its template to what the contract and the parameters give.
+// ProvisionScoped plans to create a scoped key, or to update its template from the contract and the parameters.
 func (s *Space) ProvisionScoped(r ScopedRequest) (*Change, error) {
 	if err := s.checkStreamsAreLocal(); err != nil {
 		return nil, err
@@ -84,7 +84,7 @@ func (s *Space) provisionScoped(next trust.ScopedKey) (*Change, error) {
 		}
 		s.drawn = key
 		if had {
-			s.dropped = []string{old.Key} // its seed was lost, or a run was stopped before it was kept
+			s.dropped = []string{old.Key} // its seed was lost, or a killed run never stored it
 		}
 		next.Key, made = public, provision.Create
 		keep = func() error { return s.dir.KeepSigningKey(key) }
@@ -93,7 +93,7 @@ func (s *Space) provisionScoped(next trust.ScopedKey) (*Change, error) {
 	return s.editScoped(next, made, keep)
 }
 
-// usable reports whether the key of a record can sign.
+// usable reports whether a scoped key's seed is stored.
 func (s *Space) usable(k trust.ScopedKey) (bool, error) {
 	if k.Key == "" {
 		return false, nil
@@ -101,7 +101,7 @@ func (s *Space) usable(k trust.ScopedKey) (bool, error) {
 	return s.dir.HasSeed(k.Key)
 }
 
-// editScoped plans and applies the record as it now is; seed keeps or drops the seed of its key.
+// editScoped plans to bring the key's account in line with s.info. made is the action on the key, and seed stores or deletes its seed.
 func (s *Space) editScoped(k trust.ScopedKey, made string, seed func() error) (*Change, error) {
 	acc := accountState{name: k.Account, spec: s.accountSpec(k.Account)}
 	had, err := s.dir.Account(s.name, acc.spec.Account)
@@ -130,7 +130,7 @@ func (s *Space) editScoped(k trust.ScopedKey, made string, seed func() error) (*
 	}
 	tell := func() error { return s.tellAccount(&acc) }
 	steps := []func() error{s.writeRecord, seed, tell}
-	if made == provision.Delete { // what is still on record can be removed again after a kill
+	if made == provision.Delete { // the record goes last, so a killed removal can be repeated
 		steps = []func() error{tell, seed, s.writeRecord}
 	}
 	plan := newPlan(s.name, append(actions, key)...)
@@ -142,7 +142,7 @@ func (s *Space) editScoped(k trust.ScopedKey, made string, seed func() error) (*
 	}), nil
 }
 
-// tellAccount writes the account's JWT, and tells the broker where that changes anything for it.
+// tellAccount writes the account's JWT, and pushes it unless the broker already has it.
 func (s *Space) tellAccount(acc *accountState) error {
 	change, err := s.ensureAccount(acc.spec)
 	if err != nil {
@@ -180,7 +180,7 @@ func noScoped(info trust.SpaceInfo, space, name string) error {
 		"make it: cotalctl provision scoped "+name+" --space "+space)
 }
 
-// NoTemplate is a refusal where a row cannot be a template; what is wrong with the parameters themselves is as elsewhere.
+// NoTemplate turns err into a refusal if a row cannot be expressed as a template. Other errors are reported as bad input.
 func NoTemplate(err error) error {
 	var probs contract.Problems
 	if errors.As(err, &probs) && slices.ContainsFunc(probs, func(p *contract.Problem) bool { return p.Row != "" }) {
@@ -198,10 +198,10 @@ func (s *Space) template(k trust.ScopedKey, pos map[string]contract.Pos) (*compi
 	return compile.NewTemplate(s.contract, s.topology, profile, jwtplan.Fixed(k, s.name, pos), k.Account)
 }
 
-// scopes puts the scoped keys of the record into the claims of their account.
+// scopes adds the record's scoped keys to the claims of their account.
 func (s *Space) scopes(account string, claims *jwt.AccountClaims) error {
 	claims.SigningKeys.Remove(s.dropped...)
-	if s.removing { // also where the contract no longer gives another one
+	if s.removing { // a removal must work even if another key's template no longer compiles
 		return nil
 	}
 	for _, k := range s.info.Scoped {
@@ -229,7 +229,7 @@ func (s *Space) scopeOf(k trust.ScopedKey) (*jwt.UserScope, error) {
 	return jwtplan.Scope(s.contract, t, k, role), nil
 }
 
-// scopeDiff says which entries of a template change, in its four lists, and what that does to those who hold it.
+// scopeDiff returns plan lines for the permissions that a template gains and loses, and says if its users will be disconnected.
 func scopeDiff(claims *jwt.AccountClaims, next *jwt.UserScope) []string {
 	var was jwt.Permissions
 	held := false

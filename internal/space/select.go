@@ -16,22 +16,21 @@ import (
 // Place is where a command looks for a space.
 type Place struct {
 	Dir   string
-	Named bool   // the user named the directory, so that it must be there
-	Space string // "" is the only one
+	Named bool   // the user gave --dir, so the directory must exist
+	Space string // "": the only space
 }
 
-// Absence says what a space that is named and not there means to a command.
+// Absence says how LoadFor treats a named space that does not exist.
 type Absence int
 
-// What the absence of a space means.
+// The values of Absence.
 const (
-	MustExist Absence = iota // its record was asked for
-	MayBeFree                // it is a name to compile for, where there is no directory of spaces
+	MustExist Absence = iota // always an error
+	MayBeFree                // allowed if the directory has no spaces: the name is only used to compile
 )
 
-// LoadFor is Load for a space that may have been provisioned in a directory, and returns its name. An unnamed space is the only
-// one that the directory has; among several the caller must choose where their contracts differ, and then "" is returned. With
-// --contract any space may be named.
+// LoadFor is Load for a space that may be provisioned in a directory, and also returns the space's name. An empty name selects the only
+// space. Several spaces must agree on contract and topology, and the returned name is then "". With --contract, any name is accepted.
 func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.Topology, string, error) {
 	if err := p.check(); err != nil {
 		return nil, nil, "", err
@@ -63,7 +62,7 @@ func (f Choice) LoadFor(p Place, absent Absence) (*contract.Contract, *contract.
 	return c, t, space, err
 }
 
-// loadNamed is LoadFor with --contract. An unnamed space is the only one of the directory where that is of the same contract.
+// loadNamed is LoadFor with --contract. An empty name selects the directory's only space, if that uses the same contract.
 func (f Choice) loadNamed(dir, space string) (*contract.Contract, *contract.Topology, string, error) {
 	c, err := LoadContract(f.Contract)
 	if err != nil {
@@ -90,7 +89,7 @@ func (f Choice) loadNamed(dir, space string) (*contract.Contract, *contract.Topo
 	return c, t, space, err
 }
 
-// check refuses a directory that was named and holds no spaces: what is not there names no contract.
+// check fails if the user named a path that is not a space directory.
 func (p Place) check() error {
 	if !p.Named {
 		return nil
@@ -102,7 +101,8 @@ func (p Place) check() error {
 	return err
 }
 
-// onlySpace returns the one space of a directory, or none, and the record of a space whose contract and topology are that of all.
+// onlySpace returns the name of the directory's space if there is exactly one, and the first record. It fails if the spaces differ in
+// contract or topology.
 func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
 	names, err := SpacesIn(dir)
 	if err != nil || len(names) == 0 {
@@ -134,17 +134,17 @@ func (f Choice) onlySpace(dir string) (only string, rec Record, err error) {
 	return only, rec, nil
 }
 
-// NoDir refuses a path that is no space directory.
+// NoDir returns the usage error for a path that is not a space directory.
 func NoDir(dir string, err error) error {
 	return exit.Usage(fmt.Errorf("%s: %w", show.Path(dir), err),
 		"make it with cotalctl provision space NAME --dir "+show.Arg(dir)+"; for a policy, with cotalctl apply FILE --dir "+show.Arg(dir))
 }
 
-// noSpace refuses the name of a space that the directory does not have.
+// noSpace returns the usage error for a space that the directory does not have.
 func noSpace(dir, space string, names []string) error {
 	remedy := "make it with cotalctl provision space " + space + " --dir " + show.Arg(dir)
 	switch {
-	case slices.Contains(names, space): // an account without a record: provisioning was killed, and will go on
+	case slices.Contains(names, space): // no record yet: provisioning was killed
 		return exit.Usage(fmt.Errorf("space has no record in %s, got %q: its provisioning did not end", show.Path(dir), space), remedy)
 	case len(names) == 0:
 		return exit.Usage(fmt.Errorf("space is not in %s, which has none, got %q", show.Path(dir), space), remedy+"; or name its directory with --dir")

@@ -31,7 +31,7 @@ func serverIDs(servers []doctor.ReportServer) []string {
 	return out
 }
 
-// told names the servers that this run has worked with.
+// told returns the names of the external servers that this run worked with.
 func (s *Space) told() []string {
 	if s.broker != nil {
 		return nil
@@ -40,7 +40,7 @@ func (s *Space) told() []string {
 	for _, server := range s.servers {
 		names[server.Name] = true
 	}
-	if len(names) == 0 { // what the doctor was not asked about is known of the servers that were connected to alone
+	if len(names) == 0 { // without the doctor, only directly connected servers are known
 		for _, name := range s.dialer.reached {
 			names[name] = true
 		}
@@ -48,11 +48,11 @@ func (s *Space) told() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// contacted says that a server was named and worked with, in the list of those that run elsewhere.
+// contacted is the trust.Server.By of a server that was named with --server.
 const contacted = "--server"
 
-// recordServers keeps where the servers are that were named, so that a later change without them does not pass for one that is in force.
-// The broker that runs on the directory itself is found without a record.
+// recordServers stores the addresses given with --server, so that a later command notices when its change would not reach them. A broker
+// that runs on the directory itself needs no record.
 func (s *Space) recordServers() error {
 	if s.req.Server == "" || s.unlocked {
 		return nil
@@ -81,15 +81,15 @@ func (s *Space) recordServers() error {
 	return s.dir.RecordServers(fresh...)
 }
 
-// address is a URL as the list of servers has it: a configuration names the same server without a scheme.
+// address strips the scheme from a URL, to match the listen addresses that broker config records.
 func address(url string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(url, "nats://"), "tls://")
 }
 
-// greetTime bounds how long a server of the list may take to say who it is.
+// greetTime is the timeout for reading a recorded server's INFO.
 const greetTime = time.Second
 
-// missedServers are the servers of the directory's list that run, and are none of those that this run tells.
+// missedServers returns the recorded servers that are running but that this run does not reach.
 func (s *Space) missedServers() ([]string, error) {
 	known, err := s.dir.Servers()
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *Space) missedServers() ([]string, error) {
 	for _, k := range known {
 		at := address(k.Address) // an earlier version kept tls://
 		host, _, err := net.SplitHostPort(at)
-		if err != nil || net.ParseIP(host).IsUnspecified() { // which machine that is on is not known
+		if err != nil || net.ParseIP(host).IsUnspecified() { // a wildcard address names no machine
 			continue
 		}
 		wait.Go(func() {
@@ -130,7 +130,7 @@ func (s *Space) errMissedServers(others []string) error {
 		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
 }
 
-// checkTrustReachesServers refuses a change of trust of which no server would hear, where the directory has servers.
+// checkTrustReachesServers refuses a change of keys or revocations that would miss the directory's recorded servers.
 func (s *Space) checkTrustReachesServers() error {
 	if s.broker == nil {
 		if s.req.Offline {
@@ -142,7 +142,8 @@ func (s *Space) checkTrustReachesServers() error {
 	return s.checkNoRemoteServers("")
 }
 
-// checkStreamsAreLocal refuses to work on the stores of the directory where commands have worked with servers elsewhere: nothing of it would reach them.
+// checkStreamsAreLocal refuses to use the directory's own stores if earlier commands used --server, because the streams are on those
+// servers.
 func (s *Space) checkStreamsAreLocal() error {
 	if s.broker == nil {
 		return nil
@@ -150,8 +151,8 @@ func (s *Space) checkStreamsAreLocal() error {
 	return s.checkNoRemoteServers(contacted)
 }
 
-// checkNoRemoteServers refuses a change that no server hears of, where the directory has servers and the change is not meant for it alone. by is how
-// they came to be known; "" is any way.
+// checkNoRemoteServers fails if the directory has recorded servers and the request is not offline. by selects servers by how they were
+// recorded, and "" selects all.
 func (s *Space) checkNoRemoteServers(by string) error {
 	known, err := s.dir.Servers()
 	if err != nil || s.req.Offline {
@@ -185,7 +186,7 @@ func (s *Space) checkNoRemoteServers(by string) error {
 		"cotalctl provision space "+s.name+" --server URL")
 }
 
-// RecordConfig keeps that a configuration was printed for a server that listens on an address.
+// RecordConfig records that a configuration was printed for a server with the given listen address.
 func RecordConfig(env *Env, d *trust.Dir, address string) error {
 	ctx, cancel := context.WithTimeout(env.Context, recordWait)
 	defer cancel()
@@ -197,15 +198,15 @@ func RecordConfig(env *Env, d *trust.Dir, address string) error {
 	return d.RecordServers(trust.Server{Address: address, By: "broker config"})
 }
 
-// recordWait is how long printing a configuration waits for another command that edits the directory.
+// recordWait is how long RecordConfig waits for the directory's lock.
 const recordWait = 2 * time.Second
 
-// Unproven is why the servers that answer may not be all that must take a change of trust; nil: they are all.
+// Unproven returns why some servers may have been missed, or nil if all are known to have answered.
 func (s *Space) Unproven() error { return s.unproven }
 
-// findServers finds the servers that must take what is pushed, none where the broker runs in this process. A set that nothing proves
-// complete leaves the reason in unproven: a server that was missed goes on trusting what is taken back. As many as the operator
-// states are complete, also where others are known: they take it from these when they are back.
+// findServers finds the external servers that must accept a push. If the set cannot be proven complete it sets s.unproven, because a missed
+// server would keep trusting revoked keys. A count stated by the user is accepted as complete: servers that are down catch up from the
+// others.
 func (s *Space) findServers(stated int) error {
 	if s.broker != nil {
 		return nil

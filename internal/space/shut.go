@@ -18,12 +18,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// A shut account takes no connection, not even the tool's. That comes in through an account of its own, which imports the passage (ADR 102).
+// A shut account accepts no connection, not even the tool's. The tool connects to a temporary account that imports these subjects (ADR
+// 102).
 var passage = trust.Passage{Services: []string{snapshot.API, snapshot.Acks}, Out: snapshot.Delivery, In: snapshot.Chunks}
 
 const passagePrefix = "shut."
 
-// ownAccounts are those that the directory has of the space: who exports before who imports, and the callout's last.
+// ownAccounts returns the space's accounts: exporters before importers, and the callout's account last.
 func (s *Space) ownAccounts() ([]*trust.Account, error) {
 	ids, err := s.dir.AccountIDs(s.name)
 	if err != nil {
@@ -40,7 +41,7 @@ func (s *Space) ownAccounts() ([]*trust.Account, error) {
 	return out, nil
 }
 
-// takeOver merges what other programs have put into an account on the servers, and returns it with what they hold.
+// takeOver merges in the changes that other programs made to an account on the servers. It returns the account and the servers' JWTs.
 func (s *Space) takeOver(a *trust.Account) (*trust.Account, []string, error) {
 	held, err := s.heldByServers(a.Public)
 	if err == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && token != a.JWT && !trust.IsShut(token) }) {
@@ -49,14 +50,14 @@ func (s *Space) takeOver(a *trust.Account) (*trust.Account, []string, error) {
 	return a, held, err
 }
 
-// Shut closes every connection of the space's accounts and lets no client in; clients keep retrying. It may be repeated. Open the space
-// with OpenTrust, and set the mark Away first.
+// Shut closes every connection of the space's accounts and admits no new ones, so clients keep retrying. It is idempotent. Open the space
+// with OpenTrust, and set the Away mark first.
 func (s *Space) Shut() error {
 	accounts, err := s.ownAccounts()
 	if err != nil {
 		return err
 	}
-	for _, a := range slices.Backward(accounts) { // a login that reaches a callout without its service is refused as unauthorized
+	for _, a := range slices.Backward(accounts) { // the callout first: without its service, logins would fail as unauthorized
 		a, held, err := s.takeOver(a)
 		if err == nil {
 			err = s.shut(a.JWT, held, nil)
@@ -83,7 +84,7 @@ func (s *Space) shut(accountJWT string, held []string, visitor nkeys.KeyPair) er
 	return cmp.Or(s.pushQuietly(c.Name, c.Subject, token), s.uncached)
 }
 
-// awaitEmpty waits until the servers have closed the connections, which they do after they have taken the JWT.
+// awaitEmpty waits until the accounts have no connections. Servers close them shortly after they accept the JWT.
 func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*trust.Account) error {
 	return retry.For(s.env.Context, s.req.Timeout, 20*time.Millisecond, func() (again bool, err error) {
 		for ; len(accounts) > 0; accounts = accounts[1:] {
@@ -99,7 +100,8 @@ func (s *Space) awaitEmpty(nc *nats.Conn, accounts []*trust.Account) error {
 	})
 }
 
-// Reopen lets clients in again, ends a proven import and takes the mark Away off. It may be repeated, and refuses an import that is not proven.
+// Reopen admits clients again, ends a verified import and clears the Away mark. It is idempotent, and fails if an import is not verified
+// yet.
 func (s *Space) Reopen() error {
 	note, err := s.dir.Restoring(s.name)
 	if err == nil && note != nil {
@@ -142,11 +144,11 @@ func (s *Space) reopenAccounts() error {
 	return s.writeConfig()
 }
 
-// streamsTime is how long a credential for streams lasts beyond the work that is known.
+// streamsTime is added to the estimated transfer time to get a stream credential's lifetime.
 const streamsTime = 10 * time.Minute
 
-// streamsOf connects to the streams of an account, open or shut, with a credential that may publish to these subjects alone. The caller
-// closes the connection.
+// streamsOf connects to an account's JetStream, whether the account is open or shut. The credential may publish only to subjects. The
+// caller closes the connection.
 func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duration) (*snapshot.Client, error) {
 	held, err := s.heldByServers(a.Public)
 	if err != nil {
@@ -189,7 +191,7 @@ func (s *Space) streamsOf(a *trust.Account, subjects []string, work time.Duratio
 	return client, err
 }
 
-// visit gives the servers an account that reaches into a shut one, and returns its key.
+// visit pushes a temporary account that imports from a shut one, and returns its key.
 func (s *Space) visit(a *trust.Account, held []string, writes bool, until time.Time) (nkeys.KeyPair, error) {
 	key, token, err := s.dir.Visitor(a, passage, passagePrefix, s.env.Now(), until, s.env.Rand)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// IssueIn is Issue with the signing key of a space's account.
+// IssueIn mints a credential with the signing key of one of the space's accounts.
 func (e *Env) IssueIn(d *trust.Dir, space, account string, o issue.Order) (*mint.Credential, *mint.Issuer, error) {
 	key, err := e.signingKey(d, space, trust.AccountID(o.Topology.Accounts, account))
 	if err != nil {
@@ -26,14 +26,14 @@ func (e *Env) IssueIn(d *trust.Dir, space, account string, o issue.Order) (*mint
 	return cred, issuer, err
 }
 
-// signingKey is what signs the users of an account.
+// signingKey is an account with the key that signs its users.
 type signingKey struct {
 	issuer  *mint.Issuer
 	account *trust.Account
 	read    time.Time
 }
 
-// keyTime is how long a batch signs with what it has read of an account. Another command may replace the key, or revoke all users.
+// keyTime is how long a batch caches a signing key. It is short because another command may rotate the key or revoke all users.
 const keyTime = 250 * time.Millisecond
 
 func (e *Env) signingKey(d *trust.Dir, space, account string) (signingKey, error) {
@@ -53,7 +53,7 @@ func (e *Env) signingKey(d *trust.Dir, space, account string) (signingKey, error
 	return key, err
 }
 
-// Issue signs a credential of a profile in its own account, which is put on no record.
+// Issue mints a credential in the profile's own account, without recording it.
 func (s *Space) Issue(profile string, in compile.Input) (*mint.Credential, error) {
 	p, err := FindProfile(s.contract, profile)
 	if err != nil {
@@ -63,7 +63,7 @@ func (s *Space) Issue(profile string, in compile.Input) (*mint.Credential, error
 	return cred, err
 }
 
-// Minter has the clock and the randomness of the environment.
+// Minter returns an issue.Minter that uses e's context, clock and randomness.
 func (e *Env) Minter() issue.Minter {
 	return issue.Minter{Context: e.Context, Now: e.Now, Rand: e.Rand}
 }

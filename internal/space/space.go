@@ -23,29 +23,29 @@ import (
 // Request says which space to work on, and where.
 type Request struct {
 	Dir  string
-	Name string // "" is the only space of the directory
+	Name string // "": the directory's only space
 	Choice
-	Settings map[string]string // choice → value, as given now
-	Replicas int               // 0: as recorded, else 1
-	Limits   trust.Limits      // a zero field: as recorded, else the contract's
-	Server   string            // URLs; "" is the broker that runs on the directory, else one in this process
+	Settings map[string]string // values for the contract's settings, by name
+	Replicas int               // 0: the recorded number, or 1
+	Limits   trust.Limits      // zero fields default to the record, then to the contract
+	Server   string            // URLs; "": the broker that runs on the directory, or else an embedded one
 	Timeout  time.Duration     // longest wait for a server
-	Options  []nats.Option     // of every connection, beside its credential
-	Creds    string            // system credential for pushing claims; "" is the directory's
+	Options  []nats.Option     // added to every connection
+	Creds    string            // system credential for pushing claims; "": the directory's
 	PlanOnly bool              // nothing may change, not even the directory
-	Streams  bool              // the command is about what the servers store, so it cannot be offline
-	Offline  bool              // the directory alone is to change, though it has servers elsewhere
-	Restart  bool              // a running server cannot be told later of what changed offline
-	Fit      *FitRequest       // the doctor is asked first; nil: it is not
-	CutFrom  string            // the contract that the space leaves for the chosen one
-	Unread   bool              // it is worked on also where its contract cannot be loaded
-	Away     bool              // it is worked on also while it is away
+	Streams  bool              // the command needs the servers' streams, so it cannot run offline
+	Offline  bool              // change only the directory, although it has external servers
+	Restart  bool              // an offline change needs a server restart; it cannot be pushed later
+	Fit      *FitRequest       // run the doctor first; nil: do not
+	CutFrom  string            // the old contract in a cutover
+	Unread   bool              // continue even if the contract fails to load
+	Away     bool              // continue even if the space is away
 
 	// AskPlane may refuse to provision or remove a principal, in a space that has a plane.
 	AskPlane func(values map[string]any) error
 }
 
-// Space is an opened space: its directory, its contract, and the broker that it is worked on with.
+// Space is an open space: its directory, its contract and its broker.
 type Space struct {
 	env      *Env
 	req      Request
@@ -53,33 +53,33 @@ type Space struct {
 	contract *contract.Contract
 	topology *contract.Topology
 	info     trust.SpaceInfo
-	dir      *trust.Dir // nil: only a plan was asked for and there is no directory yet
+	dir      *trust.Dir // nil when planning for a directory that does not exist yet
 	broker   *embedded.Server
 	dialer   *dialer
-	system   *nats.Conn // to the system account of a broker elsewhere, once needed
+	system   *nats.Conn // connection to an external broker's system account, opened on demand
 	session  *provision.Session
 	unlock   func()
 	accounts []accountState
 	known    bool                          // the space was provisioned before
-	was      string                        // its contract as recorded then
-	dropped  []string                      // scoped signing keys that the account loses
-	drawn    nkeys.KeyPair                 // a scoped signing key that is not kept yet; wiped at the end
-	removing bool                          // the others stay as they are
-	shareErr error                         // of composing exports, imports and scopes, which happens inside a callback
-	servers  []doctor.ReportServer         // those that must hold what is pushed; none: any one
-	unproven error                         // why these may not be all of them
-	edit     accountEdit                   // what a change of trust does to the accounts
-	fitness  *Fitness                      // what the doctor found; nil: it was not asked
-	uncached error                         // set by a push of an account that no server knows or takes
+	was      string                        // the previously recorded contract
+	dropped  []string                      // scoped signing keys to remove from the account
+	drawn    nkeys.KeyPair                 // a new scoped signing key; Close wipes it
+	removing bool                          // a scoped key is being removed; leave the others unchanged
+	shareErr error                         // error from the AccountSpec.Claims callback, which cannot return one
+	servers  []doctor.ReportServer         // servers that must accept a push; if empty, any one will do
+	unproven error                         // why servers may be incomplete
+	edit     accountEdit                   // rotations and revocations to apply
+	fitness  *Fitness                      // nil if the doctor did not run
+	uncached error                         // set when no server knows or accepts a pushed account
 	applying bool                          // a policy is being applied
-	logged   bool                          // what the doctor found is in the log
-	unlocked bool                          // the directory was left to others, and the servers are on record
-	read     *memo[string, *trust.Account] // see account
-	restored bool                          // what the contract keeps in memory was made anew
-	unread   bool                          // the contract could not be loaded, see workUnread
+	logged   bool                          // the doctor's result is in the log
+	unlocked bool                          // the lock was released early, after the servers were recorded
+	read     *memo[string, *trust.Account] // cache for Space.account
+	restored bool                          // restoreMemory has run
+	unread   bool                          // the contract failed to load, see useWithoutContract
 }
 
-// Close ends the connections and the broker in this process, and leaves the directory to others.
+// Close closes the connections, stops the embedded broker and unlocks the directory.
 func (s *Space) Close() {
 	if s.session != nil {
 		s.session.Close()
@@ -103,7 +103,7 @@ func (s *Space) Close() {
 	}
 }
 
-// Prepare opens a space, or makes what provisioning a new one needs. The caller closes it.
+// Prepare opens a space for provisioning, creating the directory if needed. The caller closes it.
 func Prepare(env *Env, req Request) (*Space, error) {
 	s := &Space{env: env, req: req, name: req.Name}
 	recorded, err := Recorded(req.Dir, req.Name)
@@ -141,7 +141,7 @@ func (s *Space) prepare() error {
 		return err
 	}
 	if s.dir == nil {
-		s.session = s.space().Open() // it plans without a broker
+		s.session = s.space().Open() // a session can plan without a broker
 		return nil
 	}
 	if err := s.start(); err != nil {
@@ -202,13 +202,13 @@ func (s *Space) openDir() error {
 	return s.lock()
 }
 
-// isVacant reports whether nothing stands at a path, or an empty directory.
+// isVacant reports whether dir is missing or empty.
 func isVacant(dir string) bool {
 	entries, err := source.ReadDir(dir)
 	return errors.Is(err, fs.ErrNotExist) || err == nil && len(entries) == 0
 }
 
-// lock takes the directory for editing, or says who has it: another command must not wait for ever on one that hangs.
+// lock locks the directory for editing. It gives up after the timeout, so that a hung command cannot block others forever.
 func (s *Space) lock() (err error) {
 	if s.env.batch.holds() {
 		s.dir = s.env.batch.dir
@@ -248,8 +248,7 @@ func (s *Space) start() error {
 		case err != nil:
 			return err
 		default:
-			// Over loopback, not inside the process: credentials are confined to STANDARD and WEBSOCKET connections, and the
-			// broker counts an in-process one as neither.
+			// Connect over loopback. Credentials allow only STANDARD and WEBSOCKET connections, and an in-process connection is neither.
 			s.broker, s.dialer.url = broker, broker.ClientURL()
 			s.env.batch.keep(s)
 		}
@@ -258,7 +257,7 @@ func (s *Space) start() error {
 	return nil
 }
 
-// space is what the package provision works on.
+// space describes s for package provision.
 func (s *Space) space() *provision.Space {
 	settings := map[string]string{}
 	for name, value := range s.info.Settings {
@@ -274,8 +273,8 @@ func (s *Space) space() *provision.Space {
 	return sp
 }
 
-// OpenTrust opens a space for a change of who is trusted, which must be in force on every server of its broker: so many, or as many as
-// two agreeing sources say where it is 0.
+// OpenTrust opens a space for a rotation or revocation, which must reach every server. servers is their expected number, or 0 for the
+// number on which two sources agree.
 func OpenTrust(env *Env, req Request, servers int) (*Space, error) {
 	s, err := Open(env, req)
 	if err != nil {

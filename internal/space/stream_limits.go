@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// adjustable reports whether a space may choose a stream's size and age: the contract limits both, and protects neither.
+// adjustable reports whether a space may override a stream's max_bytes and max_age. The contract must set both and protect neither.
 func adjustable(r *contract.Resource) bool {
 	open := func(key string) bool {
 		limit, _ := r.Config[key].(int64)
@@ -20,7 +20,7 @@ func adjustable(r *contract.Resource) bool {
 	return r.Update && !r.Bucket && open("max_bytes") && open("max_age")
 }
 
-// Limited is the contract with the limits of a space.
+// Limited returns the contract with a space's stream limits applied.
 func Limited(c *contract.Contract, l trust.Limits) *contract.Contract {
 	if l == (trust.Limits{}) {
 		return c
@@ -39,7 +39,7 @@ func Limited(c *contract.Contract, l trust.Limits) *contract.Contract {
 	return &out
 }
 
-// limits joins the recorded limits with those that are asked for now.
+// limits merges the requested limits into the recorded ones.
 func (s *Space) limits(old Record) (trust.Limits, error) {
 	asked := s.req.Limits
 	if asked != (trust.Limits{}) && (old.applied() || !slices.ContainsFunc(contract.Sorted(s.contract.Resources), adjustable)) {

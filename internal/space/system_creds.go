@@ -15,14 +15,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// roleSubjects are what the system credential of a role must be allowed to publish.
+// roleSubjects are the subjects that a role's system credential must be allowed to publish to.
 var roleSubjects = map[string][]string{
 	contract.RolePushClaims: {"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.X.CLAIMS.LOOKUP"},
 	contract.RoleDoctor:     {"$SYS.REQ.SERVER.PING.VARZ", "$SYS.REQ.SERVER.PING.STATSZ"},
 }
 
-// SystemCreds is the file of the system credential of a role. A directory has those of the contract that it was made with, or of the last
-// rotate system: a space of another contract, which names its profiles otherwise, works with the one that may do the same.
+// SystemCreds returns the path of the system credential for a role. The files in creds/ may come from another contract with other profile
+// names. In that case any credential with the role's permissions is used.
 func SystemCreds(d *trust.Dir, c *contract.Contract, role string) (string, error) {
 	path, err := d.Creds("", c.Roles[role])
 	if !errors.Is(err, trust.ErrNotFound) || roleSubjects[role] == nil {
@@ -35,7 +35,7 @@ func SystemCreds(d *trust.Dir, c *contract.Contract, role string) (string, error
 	return d.Creds("", name)
 }
 
-// credsForRole is the name of a system credential that may do what a role is for.
+// credsForRole returns the name of a system credential that has a role's permissions.
 func credsForRole(d *trust.Dir, role string) (string, error) {
 	name, err := credsForSubjects(d, roleSubjects[role])
 	if name == "" && err == nil {
@@ -44,7 +44,7 @@ func credsForRole(d *trust.Dir, role string) (string, error) {
 	return name, err
 }
 
-// SystemCredsFor is the file of a system credential that may publish to all the subjects, or "".
+// SystemCredsFor returns the path of a system credential that may publish to all the subjects, or "".
 func SystemCredsFor(d *trust.Dir, subjects []string) (string, error) {
 	name, err := credsForSubjects(d, subjects)
 	if name == "" {

@@ -26,15 +26,16 @@ func mintedWithDirectory(c *contract.Contract, t *contract.Topology, p *contract
 	return t.Account(p.Name, p.Home) == contract.SystemAccount && !hasSystemKey(c, t, p)
 }
 
-// systemRole is the role of such a key. All spaces share the system account, so it starts with the space.
+// systemRole returns the role of a profile's scoped system key. It starts with the space's name, because all spaces share the system
+// account.
 func systemRole(space, profile string) string { return space + "/" + profile }
 
 // systemEdit is a planned change of the system account. Without actions it changes nothing.
 type systemEdit struct {
 	actions []provision.Action
 	next    *jwt.AccountClaims
-	held    []*jwt.AccountClaims // what the directory has, then what servers have
-	seeds   []nkeys.KeyPair      // of new keys
+	held    []*jwt.AccountClaims // the directory's claims, then the servers'
+	seeds   []nkeys.KeyPair      // new keys to store
 }
 
 // editSystem starts an edit from the system account of the directory and of the servers.
@@ -69,7 +70,7 @@ func (e *systemEdit) check() error {
 	return nil
 }
 
-// applySystem writes an edit and returns once every server holds it.
+// applySystem writes an edit, and returns once every server has it.
 func (s *Space) applySystem(e *systemEdit) error {
 	if len(e.actions) == 0 {
 		return nil
@@ -90,7 +91,7 @@ func (s *Space) applySystem(e *systemEdit) error {
 	return s.uncached
 }
 
-// systemKeys plans one scoped key for each profile that a policy has in the system account, and the removal of the space's other ones.
+// systemKeys plans one scoped key for each of a policy's profiles in the system account, and the removal of the space's other system keys.
 func (s *Space) systemKeys() (*systemEdit, error) {
 	prefix := systemRole(s.name, "")
 	if !s.contract.Policy && (s.dir == nil || len(trust.ScopesByRole(s.dir.SystemClaims(), prefix)) == 0) {
@@ -175,8 +176,8 @@ func (s *Space) signedBySystemKey(i trust.Issued) bool {
 	return false
 }
 
-// revokeInSystem plans to revoke users of those keys. "*" revokes each known user by its key: as a wildcard it would also end the
-// directory's own credentials.
+// revokeInSystem plans to revoke users of the space's scoped system keys. "*" revokes each known user by key, because a wildcard revocation
+// would also end the directory's own credentials.
 func (s *Space) revokeInSystem(users []string, account string, known []trust.Issued) (*systemEdit, error) {
 	all := slices.Contains(users, jwt.All) && account == ""
 	known = slices.DeleteFunc(slices.Clone(known), func(i trust.Issued) bool {

@@ -10,9 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// useWithoutContract has a change of trust work without the contract, which cannot be loaded: a file that is being edited must not stand
-// between an operator and a revocation. The accounts are those that the directory has, and keep what it stated of them last. System
-// credentials are told by what they may do.
+// useWithoutContract lets a revocation proceed although the contract fails to load, for example because it is being edited. The accounts
+// are read from the directory and keep their current claims. System credentials are found by their permissions.
 func (s *Space) useWithoutContract(cause error) error {
 	ids, err := s.dir.AccountIDs(s.name)
 	if err != nil {
@@ -20,7 +19,7 @@ func (s *Space) useWithoutContract(cause error) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool { return s.info.Callout && id == trust.CalloutAccount })
 	c := &contract.Contract{Name: s.info.Contract, Roles: map[string]string{}}
-	slices.Sort(ids) // the space's own first, without a name: what the contract calls it is not recorded
+	slices.Sort(ids) // the first account sorts first, as "": its name in the contract is not recorded
 	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}
 	for role := range roleSubjects {
 		if c.Roles[role], err = credsForRole(s.dir, role); err != nil {

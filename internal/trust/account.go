@@ -21,48 +21,48 @@ const (
 	pendingSuffix = ".making"
 )
 
-// Change says what an edit did, or would do, in the words of a plan.
+// Change is the plan action of an edit.
 type Change string
 
-// The changes.
+// The values of Change.
 const (
 	Create Change = "create"
 	Update Change = "update"
 	None   Change = "none"
 )
 
-// MaxConsumers is how many consumers each stream of an account may have. A number is needed: for an account that names none, -1
-// included, nats-server 2.15 stops at 1,000, and every agent has a consumer of its own.
+// MaxConsumers is the consumer limit of each stream. It must be explicit: without a limit, or with -1, nats-server 2.15 allows only 1,000,
+// and every agent has its own consumer.
 const MaxConsumers = 100_000
 
-// AccountSpec is what an account of a space shall be.
+// AccountSpec is the desired state of an account.
 type AccountSpec struct {
 	Space   string
-	Account string    // name within the space; "" for a space's only account, see [AccountID]
-	Now     time.Time // iat of a new JWT; raised so that each JWT of an account is newer than the one before
+	Account string    // name within the space; "" for the first account, see [AccountID]
+	Now     time.Time // iat of a new JWT; raised if needed to be later than the previous JWT's
 	Rand    io.Reader // source of keys
-	// Claims completes what the directory states and may be nil. It starts from no exports, imports and mappings; limits (JetStream on,
-	// unlimited but for [MaxConsumers]; no leaf node, no bearer token), name and default permissions (none) are set, and the signing
-	// keys and revocations are those that the directory made. What other writers put into the account is merged with it afterwards.
+	// Claims edits the directory's claims before they are merged with other writers' changes. It may be nil. The claims start with the
+	// name, the directory's signing keys and revocations, deny-all default permissions, JetStream limited only by [MaxConsumers], and no
+	// leaf nodes, bearer tokens, exports, imports or mappings.
 	Claims func(*jwt.AccountClaims)
-	// Keep has the account go on as the directory stated it last, but for signing keys and revocations.
+	// Keep leaves the account as the directory last wrote it, except for signing keys and revocations.
 	Keep     bool
-	Rotation *Rotation // what [Dir.BeginRotation] returned: the account names the new signing key beside the old one
-	DropOld  bool      // it no longer names the old one
-	// Held are the JWTs of the account that servers hold, as a lookup returns them; "" stands for none. What other writers
-	// changed in them is merged into the next one.
+	Rotation *Rotation // from [Dir.BeginRotation]; adds the new signing key next to the old one
+	DropOld  bool      // removes the rotation's old key
+	// Held are the servers' JWTs of the account, with "" for a server that has none. Other writers' changes in them are merged into the
+	// next JWT.
 	Held []string
-	// Untrust are public signing keys that are taken out of the account, whoever put them there, and stay out when another writer pushes
-	// them again. The directory's own signing key is refused.
+	// Untrust lists public signing keys to remove, no matter who added them. They stay removed if another writer pushes them again. The
+	// directory's own signing key is refused.
 	Untrust []string
-	Reclaim bool // the scopes of the directory's own signing keys are overwritten, also where another writer changed them
-	MaxJWT  int  // bytes that every server takes in one message; 0: not known
+	Reclaim bool // overwrite the scopes of the directory's signing keys, even if another writer changed them
+	MaxJWT  int  // largest JWT that the servers accept, in bytes; 0: unknown
 }
 
-// Account is an account of a space as its JWT says.
+// Account is an account of a space, read from its JWT.
 type Account struct {
 	Space, Account string
-	Name           string // as the JWT names it: the space, or space-account
+	Name           string // the name in the JWT: SPACE or SPACE-ACCOUNT
 	Public         string // identity key
 	Signing        string // public key that signs its users
 	JWT            string
@@ -72,8 +72,7 @@ type Account struct {
 	callout Callout
 }
 
-// AccountID is the name under which this package keeps one of a space's accounts: "" for the first, which is the space's own
-// whatever others stand beside it.
+// AccountID returns the id under which this package stores an account: "" for the first in the list, otherwise its name.
 func AccountID(accounts []string, name string) string {
 	if len(accounts) > 0 && accounts[0] == name {
 		return ""
@@ -120,7 +119,7 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 		return nil, fmt.Errorf("%s: %w", d.join(accountRel(space, account)), err)
 	}
 	a := &Account{Space: space, Account: account, Name: c.Name, Public: c.Subject, JWT: string(text), Claims: c}
-	if err := d.readMerged(a); err != nil { // after the JWT, since it is written before it
+	if err := d.readMerged(a); err != nil { // read after the JWT, because it is written before the JWT
 		return nil, err
 	}
 	if a.callout, err = d.Callout(space); err != nil {
@@ -141,20 +140,20 @@ func (d *Dir) Account(space, account string) (*Account, error) {
 	return a, nil
 }
 
-// plainSigners are the signing keys of this directory without a scope, by key order.
+// plainSigners returns the directory's unscoped signing keys, sorted.
 func (a *Account) plainSigners() []string {
 	return slices.DeleteFunc(plainSigners(a.Claims), func(k string) bool {
 		return a.ofOthers(position{claim: signingKeys, name: k}) || slices.Contains(a.callout.Keys(), k)
 	})
 }
 
-// ofOthers reports whether another writer put an entry into the claims.
+// ofOthers reports whether another writer added an entry.
 func (a *Account) ofOthers(p position) bool {
 	_, found := slices.BinarySearch(a.state.Others, p.String())
 	return found
 }
 
-// plainSigners are the signing keys without a scope, by key order.
+// plainSigners returns the unscoped signing keys, sorted.
 func plainSigners(c *jwt.AccountClaims) []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.SigningKeys)), func(k string) bool {
 		scope, _ := c.SigningKeys.GetScope(k)
@@ -162,7 +161,7 @@ func plainSigners(c *jwt.AccountClaims) []string {
 	})
 }
 
-// SigningKey is the key that signs users of an account, with the account. The caller wipes the key.
+// SigningKey returns an account and the key that signs its users. The caller wipes the key.
 func (d *Dir) SigningKey(space, account string) (nkeys.KeyPair, *Account, error) {
 	a, err := d.Account(space, account)
 	if err != nil {
@@ -230,7 +229,7 @@ func (d *Dir) JWTs() ([]string, error) {
 	return out, nil
 }
 
-// AccountIDs are the names of a space's accounts; see [AccountID].
+// AccountIDs returns the ids of a space's accounts, see [AccountID].
 func (d *Dir) AccountIDs(space string) ([]string, error) {
 	files, err := d.list(filepath.Join("spaces", space))
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// compose is the claims that the directory states now: those of the spec, with the signing keys and revocations that it made before.
-// Activation tokens that say the same are taken from had.
+// compose builds the directory's own claims from the spec and its earlier signing keys and revocations. It reuses unchanged activation
+// tokens from had.
 func (s AccountSpec) compose(old *Account, keys accountKeys, had jwt.Imports) (*jwt.AccountClaims, error) {
 	c := jwt.NewAccountClaims(keys.Identity)
 	if old != nil {
@@ -62,14 +62,14 @@ func (a *Account) ownKeys() jwt.SigningKeys {
 	return out
 }
 
-// ownRevocations are those that the directory made; the claims of a spec may add to them.
+// ownRevocations returns the revocations that the directory made.
 func (a *Account) ownRevocations() jwt.RevocationList {
 	out := maps.Clone(a.Claims.Revocations)
 	maps.DeleteFunc(out, func(user string, _ int64) bool { return a.ofOthers(position{claim: revocations, name: user}) })
 	return out
 }
 
-// typed are the claims as the jwt library knows them.
+// typed converts entries to the jwt library's claims.
 func (e entries) typed() (*jwt.AccountClaims, error) {
 	text, err := json.Marshal(e.document())
 	if err != nil {
@@ -84,8 +84,8 @@ func (e entries) typed() (*jwt.AccountClaims, error) {
 	return c, nil
 }
 
-// unsigned is the text of a JWT up to its signature. It has the bytes that the jwt library writes, unless the library would change
-// what another writer put there, such as a claim that it does not know.
+// unsigned returns a JWT without its signature. The bytes are the jwt library's, unless the library would drop or alter another writer's
+// claim, such as one that it does not know.
 func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 	c, err := e.typed()
 	if err != nil {
@@ -105,7 +105,7 @@ func (e entries) unsigned(issuer string, now time.Time) (string, error) {
 	return unsigned(claims, &c.ClaimsData, issuer, now)
 }
 
-// rawClaims are claims as entries, with the data that each signing sets.
+// rawClaims marshals entries together with the issuer, time and id of one signing.
 type rawClaims struct {
 	data    *jwt.ClaimsData
 	entries entries

@@ -9,25 +9,25 @@ import (
 	"strings"
 )
 
-// ErrTooLarge: the JWT of an account is larger than a server takes in one message.
+// ErrTooLarge is returned for an account JWT that exceeds a server's max_payload.
 var ErrTooLarge = errors.New("account JWT is too large")
 
 // AccountPlan is what [Dir.EnsureAccount] would do.
 type AccountPlan struct {
-	Change Change   // to what the servers hold, or to the directory where they hold nothing newer
-	Diff   []string // every difference that the next JWT makes there
-	Kept   []string // what other writers put into the account, which stays
-	Adopt  bool     // the JWT that the servers hold says all that the directory states: the directory takes it over as it is
+	Change Change   // relative to the newest JWT, on the servers or in the directory
+	Diff   []string // the differences from that JWT
+	Kept   []string // other writers' claims, which are preserved
+	Adopt  bool     // the servers' JWT already matches the spec, so the directory stores it unchanged
 }
 
 // accountDraft is the next JWT of an account, not yet signed.
 type accountDraft struct {
 	AccountPlan
-	text  string // up to the signature; with Adopt the whole JWT; "" where there is none to write
+	text  string // the JWT without its signature; the whole JWT if Adopt is set; "" if nothing changes
 	state mergeState
 }
 
-// draft merges what the spec states into the newest JWT of an account.
+// draft merges the spec into the newest JWT of an account.
 func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	news, err := d.news(s, old)
 	if err != nil {
@@ -39,7 +39,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 		return nil, err
 	}
 	out := m.merge()
-	if len(out.diff) > 0 { // that a revocation may go is no change by itself
+	if len(out.diff) > 0 { // drop expired revocations only along with another change
 		over, err := d.expiredUsers(s.Space, s.Now)
 		if err != nil {
 			return nil, err
@@ -54,7 +54,7 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	}
 	next := &accountDraft{AccountPlan{Change: Update, Diff: out.diff, Kept: kept(out.others)}, "", old.follow(news)}
 	next.state.Others, next.state.Removed = out.others, m.takenOut()
-	if len(out.diff) == 0 && base.Claims.IssuedAt >= old.Claims.IssuedAt { // else it is signed again, later than what the directory wrote
+	if len(out.diff) == 0 && base.Claims.IssuedAt >= old.Claims.IssuedAt { // an older base must be signed again with a later date
 		if next.Change, next.Adopt = None, base != old; next.Adopt {
 			next.text = base.JWT
 		}
@@ -67,10 +67,10 @@ func (d *Dir) draft(s AccountSpec, old *Account) (*accountDraft, error) {
 	return next, s.fits(next.text)
 }
 
-// threeWay gathers the sides of the merge.
+// threeWay collects the inputs of the merge.
 func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (threeWay, error) {
 	m := threeWay{removed: old.state.Removed}
-	if slices.Contains(s.Held, old.JWT) { // what is put back from now on is put there on purpose, but for a key that may be stolen
+	if slices.Contains(s.Held, old.JWT) { // the servers have seen the removals, so allow re-adding, except keys that may be stolen
 		m.removed = slices.DeleteFunc(slices.Clone(old.state.Removed), func(path string) bool { return !strings.HasPrefix(path, signingKeys+".") })
 	}
 	m.removed = s.withUntrusted(m.removed)
@@ -98,14 +98,14 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 	if s.Keep {
 		m.next = m.next.over(m.last, signingKeys, revocations)
 	}
-	// Earlier releases named no number of consumers. That this one does is no decision of a command, which a conflict would stop.
+	// Earlier releases set no consumer limit. Adding the limit is not the user's change, so it must not cause a conflict.
 	if consumers := (position{claim: limits, name: "consumer"}); reflect.DeepEqual(m.last[consumers], any(json.Number("-1"))) {
 		m.last[consumers] = m.next[consumers]
 	}
 	return m, nil
 }
 
-// fits refuses a JWT that a server would not take.
+// fits refuses a JWT that is too large for the servers.
 func (s AccountSpec) fits(text string) error {
 	if size := len(text) + 1 + signatureSize; s.MaxJWT > 0 && size > s.MaxJWT {
 		return withHint(fmt.Errorf("account %s: %w: it would have %d bytes, and a server takes %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),

@@ -7,8 +7,8 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// EnsureAccount makes an account, or brings its JWT to what the spec says, and keeps what other writers put there. A JWT that
-// already says it is left alone. Where another writer changed what is to be changed, nothing is written: a *ConflictError.
+// EnsureAccount creates an account or updates its JWT to match the spec, keeping other writers' changes. A matching JWT is left alone. If
+// another writer changed the same claims, it writes nothing and returns a *ConflictError.
 func (d *Dir) EnsureAccount(s AccountSpec) (*Account, Change, error) {
 	old, err := d.Account(s.Space, s.Account)
 	if errors.Is(err, ErrNotFound) {
@@ -55,7 +55,7 @@ func (d *Dir) makeAccount(s AccountSpec) (*Account, Change, error) {
 		return nil, "", err
 	}
 	if err = d.keepAccountKeys(s, keys, fresh); err == nil {
-		err = d.writeNote(mergedRel(s.Space, s.Account), mergeNote{mergeState: mergeState{Seen: []seenJWT{}, Removed: s.withUntrusted(nil)}}) // also in place of that of a lost account
+		err = d.writeNote(mergedRel(s.Space, s.Account), mergeNote{mergeState: mergeState{Seen: []seenJWT{}, Removed: s.withUntrusted(nil)}}) // also replaces the state of a lost account
 	}
 	if err == nil {
 		err = d.writeAccount(s, next)
@@ -84,7 +84,7 @@ func (s AccountSpec) first(keys accountKeys, operator string) (*accountDraft, er
 	return &accountDraft{text: text}, s.fits(text)
 }
 
-// writeAccount signs a draft and puts it into its place.
+// writeAccount signs a draft and writes the account's file.
 func (d *Dir) writeAccount(s AccountSpec, next *accountDraft) (err error) {
 	token := next.text
 	if !next.Adopt {
@@ -114,7 +114,7 @@ func (d *Dir) PlanAccount(s AccountSpec) (AccountPlan, error) {
 	return next.AccountPlan, nil
 }
 
-// accountKeys are the public keys of an account that is being made.
+// accountKeys are the public keys of an account that is being created.
 type accountKeys struct {
 	Identity string `json:"identity"`
 	Signing  string `json:"signing"`
@@ -122,8 +122,8 @@ type accountKeys struct {
 
 func pendingRel(s AccountSpec) string { return accountRel(s.Space, s.Account) + pendingSuffix }
 
-// drawAccountKeys draws the two keys of a new account, but for those that a killed run kept. Nothing is written; the caller wipes
-// the fresh ones.
+// drawAccountKeys generates the two keys of a new account, reusing any that a killed run stored. It writes nothing. The caller wipes the
+// fresh keys.
 func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.KeyPair, err error) {
 	if err := checkAccount(s.Space, s.Account); err != nil {
 		return keys, nil, err
@@ -147,8 +147,8 @@ func (d *Dir) drawAccountKeys(s AccountSpec) (keys accountKeys, fresh []nkeys.Ke
 	return keys, fresh, nil
 }
 
-// keepAccountKeys writes the fresh keys of a new account. The public halves are noted before a seed is kept, so that a run after a
-// kill finishes with the same keys and leaves no seed that nothing refers to.
+// keepAccountKeys stores the fresh keys of a new account. It notes the public keys before it writes the seeds, so a run after a kill reuses
+// them and leaves no orphaned seed.
 func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.KeyPair) error {
 	if err := d.writeNote(pendingRel(s), keys); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (d *Dir) keepAccountKeys(s AccountSpec, keys accountKeys, fresh []nkeys.Key
 	return nil
 }
 
-// pendingKeys are the noted keys of a killed run whose seeds were kept; the others are "".
+// pendingKeys returns the keys that a killed run noted. A key whose seed was not stored is "".
 func (d *Dir) pendingKeys(s AccountSpec) (accountKeys, error) {
 	var noted accountKeys
 	if there, err := d.readNote(pendingRel(s), &noted); !there {

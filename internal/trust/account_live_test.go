@@ -35,7 +35,7 @@ func serve(t *testing.T, d *trust.Dir) *embedded.Server {
 	return s
 }
 
-// user is the option to connect as a new user of an account, who may do everything in it, and its public key.
+// user creates an unrestricted user of an account, and returns its connect option and public key.
 func user(t *testing.T, account string, signer nkeys.KeyPair) (nats.Option, string) {
 	t.Helper()
 	key, err := nkeys.CreateUser()
@@ -70,7 +70,7 @@ func connect(t *testing.T, s *embedded.Server, o nats.Option) *nats.Conn {
 	return nc
 }
 
-// TestConsumersOverThousand: a server gives a stream 1,000 consumers where its account names no number, and a space has more agents.
+// A stream can have more than the 1,000 consumers that the server allows by default.
 func TestConsumersOverThousand(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))
@@ -98,7 +98,7 @@ func TestConsumersOverThousand(t *testing.T) {
 	}
 }
 
-// durables makes so many durable consumers on a new stream, and returns how many there are and the error code of the others.
+// durables tries to create n durables on a new stream. It returns how many succeeded and the error code of the rest.
 func durables(t *testing.T, nc *nats.Conn, n int) (made, code int) {
 	t.Helper()
 	read := func(msg *nats.Msg, err error) int {
@@ -139,8 +139,7 @@ func durables(t *testing.T, nc *nats.Conn, n int) (made, code int) {
 	return made, code
 }
 
-// TestOthersInForce: an auth callout, a mapping and a signing key that another program gave the account are in force after a revocation,
-// and so is the revocation.
+// A revocation takes effect, and so do the auth callout, mapping and signing key that another program added.
 func TestOthersInForce(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)

@@ -95,7 +95,7 @@ func TestAccountUpdates(t *testing.T) {
 	if err != nil || change != trust.Update {
 		t.Fatalf("got %s, %v; want update", change, err)
 	}
-	// Two JWTs of one second have one jti, and a resolver would keep the first.
+	// Two JWTs from the same second would have the same jti, and a resolver would keep the first.
 	if next.Claims.IssuedAt <= a.Claims.IssuedAt || next.Claims.ID == a.Claims.ID {
 		t.Errorf("iat %d after %d, want later, and another id", next.Claims.IssuedAt, a.Claims.IssuedAt)
 	}
@@ -114,7 +114,7 @@ func TestAccountUpdates(t *testing.T) {
 	}
 }
 
-// What goes from a set renumbers nothing: a plan tells the one key, and the one entry of a template.
+// Removing one key or template entry gives one plan line. The remaining entries are not renumbered.
 func TestPlanTellsSetsByEntry(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))
@@ -160,7 +160,7 @@ func public(t *testing.T) string {
 	return key
 }
 
-// An activation token that is signed again says the same and is no change.
+// Signing an equal activation token again does not count as a change.
 func TestActivationIsStable(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))

@@ -9,8 +9,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Activation is a token of the exporting account that lets another account import one subject of a private export. It is
-// signed by the exporter's signing key.
+// Activation returns a token that lets importer import one subject of a private export. The exporter's signing key signs it.
 func (d *Dir) Activation(space, account, importer string, subject jwt.Subject, kind jwt.ExportType, now time.Time) (string, error) {
 	key, exporter, err := d.SigningKey(space, account)
 	if err != nil {
@@ -33,8 +32,7 @@ func SignActivation(key nkeys.KeyPair, exporter, importer string, subject jwt.Su
 	return encode(c, &c.ClaimsData, key, now)
 }
 
-// keepTokens puts back the activation tokens that an account already imports with, where the new ones say the same: a token
-// signed again differs in its time only and would make every run a change.
+// keepTokens reuses the old activation tokens where the new ones differ only in their time. Otherwise every run would change the account.
 func keepTokens(next, had jwt.Imports) {
 	for _, in := range next {
 		for _, old := range had {

@@ -17,13 +17,13 @@ import (
 
 const infoTimeout = 2 * time.Second
 
-// Running is a broker that said where it listens.
+// Running describes a running broker.
 type Running struct {
 	PID      int    `json:"pid"`
 	URL      string `json:"url"`       // nats://host:port
-	ServerID string `json:"server_id"` // tells it from another server on a port that was reused
+	ServerID string `json:"server_id"` // detects another server on a reused port
 
-	WebSocket string `json:"websocket,omitempty"` // ws://host:port, where that listener is open
+	WebSocket string `json:"websocket,omitempty"` // ws://host:port, if that listener is open
 }
 
 // BrokerLock is the right to run the broker of a directory.
@@ -32,11 +32,9 @@ type BrokerLock struct {
 	lock *flock.Flock
 }
 
-// AcquireBroker takes the lock of the broker's stores, or says who runs the broker. One of three things is returned: the
-// lock; the broker that holds the stores and answers at its URL, announced or a stock nats-server on this directory's
-// configuration; or an error, ErrLocked where another process holds, or may hold, the stores and no such broker was found
-// within wait. Two brokers on one store both start and lose acknowledged messages. While the lock is held, a stock
-// nats-server on this directory's configuration does not start: it cannot write its pid file.
+// AcquireBroker locks the broker's stores, because two brokers on one store would both start and lose acknowledged messages. It returns the
+// lock, or else the broker that already runs on the directory and answers. If another process may be using the stores and no broker is
+// found within wait, it returns ErrLocked. While the lock is held, a stock nats-server cannot write its pid file and so does not start.
 func (d *Dir) AcquireBroker(ctx context.Context, wait time.Duration) (*BrokerLock, *Running, error) {
 	waiting, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -67,7 +65,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 		if r := d.Announced(ctx); r != nil {
 			return nil, r, nil
 		}
-		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the holder is only looking
+		if r, err := d.findStockServer(ctx); err == nil && r != nil { // the lock's holder may be only checking, like this process
 			return nil, r, nil
 		}
 		return nil, nil, withHint(fmt.Errorf("%s: %w: another process runs its broker and does not say where", d.path, ErrLocked),
@@ -87,7 +85,7 @@ func (d *Dir) tryBroker(ctx context.Context) (*BrokerLock, *Running, error) {
 	return held, nil, nil
 }
 
-// brokerRecord is the file in which a broker announces itself.
+// brokerRecord is the content of broker.json.
 type brokerRecord struct {
 	Running
 	Dir string `json:"dir,omitempty"` // where the directory was when the broker started
@@ -99,7 +97,7 @@ func (d *Dir) MovedFrom(ctx context.Context) string {
 	if text, err := d.readFile(brokerFile); err != nil || json.Unmarshal(text, &r) != nil {
 		return ""
 	}
-	there, _ := os.Stat(r.Dir) // nil is the same as no file
+	there, _ := os.Stat(r.Dir) // on an error the info is nil, which SameFile treats as different
 	here, _ := os.Stat(d.path)
 	if os.SameFile(here, there) || d.Announced(ctx) == nil {
 		return ""
@@ -116,7 +114,7 @@ func (l *BrokerLock) Announce(r Running) error {
 	return ReplaceFile(l.dir.join(brokerFile), append(text, '\n'))
 }
 
-// Release drops the record and the lock, and lets a stock server start again; call it once the broker's stores are closed.
+// Release removes the record and the lock, and lets a stock server start again. Call it after the broker's stores are closed.
 func (l *BrokerLock) Release() error {
 	if !l.lock.Locked() {
 		return nil
@@ -128,7 +126,7 @@ func (l *BrokerLock) Release() error {
 	return errors.Join(err, l.dir.unblockStockServer(), l.lock.Unlock())
 }
 
-// Announced is the recorded broker if it answers as itself, else nil: a record may be stale.
+// Announced returns the recorded broker if it answers with the recorded id. It returns nil for a stale record.
 func (d *Dir) Announced(ctx context.Context) *Running {
 	text, err := d.readFile(brokerFile)
 	if err != nil {
@@ -149,7 +147,7 @@ func (d *Dir) Announced(ctx context.Context) *Running {
 	return &r
 }
 
-// askServer asks which server listens at HOST:PORT. It shows no credential.
+// askServer reads the INFO of the server at HOST:PORT, without sending a credential.
 func askServer(ctx context.Context, address string) (greeting.Info, error) {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()

@@ -16,7 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// greeter listens and greets as a NATS server of an id and name does.
+// greeter listens on loopback and sends greeting to each client, as a NATS server does.
 func greeter(t *testing.T, greeting string) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -109,7 +109,7 @@ func TestAcquireBrokerWaits(t *testing.T) {
 	}
 }
 
-// A stock nats-server takes no lock; it is known by the name in server.conf.
+// A stock nats-server takes no lock, and is recognized by the name in server.conf.
 func TestAcquireBrokerSeesStockServer(t *testing.T) {
 	d := ensure(t, fresh(t))
 	lock(t, d)

@@ -19,16 +19,16 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// Bundle is all that a directory holds of one space. It has seeds.
+// Bundle contains all files of one space, including seeds.
 type Bundle struct {
 	Info     SpaceInfo         `json:"record"`
 	Accounts map[string]string `json:"accounts"` // JWTs, by [AccountID]
 	Seeds    map[string][]byte `json:"seeds"`    // by public key
-	Files    map[string][]byte `json:"files"`    // the others below spaces/NAME, by slash-separated path
-	Issued   map[string][]byte `json:"issued"`   // those below issued/NAME
+	Files    map[string][]byte `json:"files"`    // other files below spaces/NAME, by slash-separated path
+	Issued   map[string][]byte `json:"issued"`   // files below issued/NAME
 }
 
-// Bundle reads a space. Of the seeds it takes those that its accounts name, and so none of the operator or the system account.
+// Bundle reads a space. It includes only the seeds that the space's accounts name, never those of the operator or the system account.
 func (d *Dir) Bundle(space string) (*Bundle, error) {
 	b := &Bundle{Accounts: map[string]string{}, Seeds: map[string][]byte{}}
 	ids, err := d.AccountIDs(space)
@@ -84,7 +84,7 @@ func (d *Dir) bundleAccount(b *Bundle, space, id string) error {
 	return nil
 }
 
-// readTree reads the regular files below a folder, without those that are on their way or hold a lock.
+// readTree reads the regular files below a folder, except temporary and lock files.
 func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 	out := map[string][]byte{}
 	err := filepath.WalkDir(d.join(rel), func(at string, e fs.DirEntry, err error) error {
@@ -94,7 +94,7 @@ func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 				out[filepath.ToSlash(strings.TrimPrefix(at, d.join(rel)+string(filepath.Separator)))] = data
 			}
 		}
-		if errors.Is(err, fs.ErrNotExist) { // a record that has expired a moment ago
+		if errors.Is(err, fs.ErrNotExist) { // an expired record was just deleted
 			return nil
 		}
 		return err
@@ -102,7 +102,7 @@ func (d *Dir) readTree(rel string) (map[string][]byte, error) {
 	return out, err
 }
 
-// Check refuses a bundle that would write anywhere but to its own space and the keys of accounts.
+// Check refuses a bundle that would write anything but its own space's files and account keys.
 func (b *Bundle) Check(space string) error {
 	errs := []error{b.Info.check()}
 	for id, token := range b.Accounts {
@@ -129,8 +129,8 @@ func (b *Bundle) Check(space string) error {
 	return errors.Join(errs...)
 }
 
-// Unpack writes the keys, files and accounts of a bundle, but not its record. This operator signs the accounts. With keep, what the
-// directory has of the space stays. Either way an account that it has gets the revocations of both.
+// Unpack writes a bundle's keys, files and accounts, but not its record. This directory's operator signs the accounts. With keep, the
+// directory's version of the space stays. In both cases an existing account gets the revocations of both versions.
 func (d *Dir) Unpack(space string, b *Bundle, keep bool) error {
 	if !keep {
 		for _, public := range slices.Sorted(maps.Keys(b.Seeds)) {
@@ -178,7 +178,7 @@ func (d *Dir) unpackAccount(space, id, token string, keep bool) error {
 	return err
 }
 
-// writeTree writes files below a folder, several at a time: each waits for the disk, and there is a record for every credential.
+// writeTree writes files below a folder. It groups the syncs, because there is a record for every credential.
 func (d *Dir) writeTree(rel string, files map[string][]byte) error {
 	if !d.held.Load() {
 		return ErrNotLocked

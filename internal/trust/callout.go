@@ -19,14 +19,14 @@ const (
 // Callout records the public signing keys of an auth callout service. Only the service has their seeds.
 type Callout struct {
 	Schema     string            `json:"schema"`
-	Answer     string            `json:"answer"`  // in the callout's account
-	Signers    map[string]string `json:"signers"` // by the contract's name of the account
+	Answer     string            `json:"answer"`  // the key in the callout's account
+	Signers    map[string]string `json:"signers"` // by the account's name in the contract
 	Retired    []string          `json:"retired"` // never trusted again
 	Sentinel   string            `json:"default_sentinel,omitempty"`
 	Unfinished bool              `json:"unfinished"` // the accounts may not name these keys yet
 }
 
-// Keys are all that the service has or had.
+// Keys returns the service's current and retired keys.
 func (c Callout) Keys() []string {
 	return slices.Concat([]string{c.Answer}, slices.Sorted(maps.Values(c.Signers)), c.Retired)
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// What a server configuration says where the caller says nothing.
+// Defaults for ServerOptions.
 const (
 	DefaultHost           = "127.0.0.1"
 	DefaultPort           = 4222
@@ -20,12 +20,12 @@ const (
 	DefaultMaxPayload     = 1 << 20 // bytes
 )
 
-// maxPayloadForDefaultPending is the largest message for which a server's own max_pending, 64 MiB, will do: one client must be able to have two under way.
+// maxPayloadForDefaultPending is half of the server's default max_pending of 64 MiB. A client must be able to have two messages pending.
 const maxPayloadForDefaultPending = 32 << 20
 
-const pidKey = "pid_file" // of the server's configuration
+const pidKey = "pid_file"
 
-// ServerOptions are the choices of a server configuration; zero values are the defaults above.
+// ServerOptions are the settings of a server configuration. Zero values select the defaults.
 type ServerOptions struct {
 	Host           string
 	Port           int // -1: any free port
@@ -33,8 +33,8 @@ type ServerOptions struct {
 	MaxControlLine int  // bytes
 	MaxPayload     int  // bytes; 0 takes this and SyncAlways from the directory's server.conf
 	SyncAlways     bool // each message is synced to disk before it is acknowledged
-	// Store is the directory of what the server itself writes: the stores of JetStream and the resolver, its pid and ports files. "" is
-	// the space directory, where other commands find the server; each server of a cluster needs one of its own.
+	// Store is the folder for the server's JetStream and resolver stores and its pid and ports files. "" means the space directory, where
+	// other commands find the server. Each server of a cluster needs its own.
 	Store string
 	// HOST:PORT of further listeners, none with TLS; "" opens none.
 	WebSocket, MQTT, LeafNodes string
@@ -55,7 +55,7 @@ func (o ServerOptions) check() error {
 		return fmt.Errorf("port, got %d, want 1 to 65535, or -1 for any", o.Port)
 	case o.MaxControlLine < 0 || o.MaxPayload < 0:
 		return fmt.Errorf("limits, got max_control_line %d and max_payload %d, want bytes", o.MaxControlLine, o.MaxPayload)
-	case o.Store != "" && !filepath.IsAbs(o.Store): // the server would look below the directory that it is started in
+	case o.Store != "" && !filepath.IsAbs(o.Store): // a relative path would depend on the server's working directory
 		return fmt.Errorf("store, got %q, want an absolute path", o.Store)
 	case strings.ContainsAny(o.ServerName, " \t\r\n"):
 		return fmt.Errorf("server name, got %q, want no white space", o.ServerName)
@@ -63,12 +63,11 @@ func (o ServerOptions) check() error {
 	return nil
 }
 
-// ServerConfig is a configuration that a stock nats-server runs unchanged: listener, limits, the trust of this directory and
-// JetStream below it, and the pid and ports files by which AcquireBroker finds that server. The same directory and options
-// give the same bytes; paths are absolute, for a server resolves others against the directory that it is started in. Whoever
-// runs it under a BrokerLock clears its PidFile and PortsFileDir.
+// ServerConfig returns a configuration that a stock nats-server runs unchanged. It has the listener, limits, operator, accounts, JetStream,
+// and the pid and ports files that AcquireBroker looks for. The output is deterministic and all paths are absolute. A caller that runs it
+// under a BrokerLock must clear PidFile and PortsFileDir.
 func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
-	if o.MaxPayload == 0 { // the caller has read no contract; provisioning wrote into server.conf what the contracts ask for
+	if o.MaxPayload == 0 { // use the limits that provisioning wrote into server.conf
 		asked := d.ConfigOptions()
 		o.MaxPayload, o.SyncAlways = asked.MaxPayload, o.SyncAlways || asked.SyncAlways
 	}
@@ -112,7 +111,7 @@ func (d *Dir) ServerConfig(o ServerOptions) ([]byte, error) {
 		b.WriteString("  sync_interval: always\n")
 	}
 	b.WriteString("}\n")
-	// By these files a stock server, which takes no lock, is found.
+	// A stock server takes no lock, so other commands find it by these files.
 	fmt.Fprintf(&b, "\n%s: %s\nports_file_dir: %s\n", pidKey, quote(filepath.Join(store, pidFile)), quote(store))
 	return []byte(b.String()), nil
 }
@@ -140,7 +139,7 @@ func (d *Dir) WriteServerConfig(o ServerOptions) (path string, changed bool, err
 	return d.join(serverFile), changed, err
 }
 
-// quote writes a string as the server's configuration reads it: of escapes it knows \t \n \r \" \\ and \x with two digits.
+// quote quotes a string for a server configuration, whose parser knows only the escapes \t, \r, \", \\, \xNN and the newline escape.
 func quote(s string) string {
 	var b strings.Builder
 	b.WriteByte('"')
@@ -160,7 +159,7 @@ func quote(s string) string {
 	return b.String()
 }
 
-// preload is an account that a server's configuration brings along.
+// preload is an entry of resolver_preload.
 type preload struct{ name, public, jwt string }
 
 // preloads returns the accounts of all spaces. It leaves their signatures to the server, which verifies them when it starts. With a

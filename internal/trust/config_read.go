@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// ConfigHolds reports whether server.conf brings along every account of a space as the directory has it.
+// ConfigHolds reports whether server.conf preloads the current JWT of each of a space's accounts.
 func (d *Dir) ConfigHolds(space string) (bool, error) {
 	config, err := d.readFile(serverFile)
 	if errors.Is(err, ErrNotFound) {
@@ -30,7 +30,7 @@ func (d *Dir) ConfigHolds(space string) (bool, error) {
 	return true, err
 }
 
-// ConfigOptions are the limits that server.conf sets; zero where there is none.
+// ConfigOptions returns the limits in server.conf, or zero values if there is no such file.
 func (d *Dir) ConfigOptions() ServerOptions {
 	var o ServerOptions
 	text, err := d.readFile(serverFile)
@@ -52,8 +52,8 @@ func (d *Dir) ConfigOptions() ServerOptions {
 	return o
 }
 
-// address is the listener and server name that a written server.conf says, "" where there is none. What one of another directory says is
-// of the server there.
+// address returns the listen address and server name in server.conf. Both are "" if the file is missing or was copied from another
+// directory.
 func (d *Dir) address() (listen, name string) {
 	if d.CopiedFrom() != "" {
 		return "", ""
@@ -76,12 +76,11 @@ func (d *Dir) address() (listen, name string) {
 
 const (
 	operatorKey = "operator"
-	configHead  = 64 << 10 // bytes of server.conf in which the operator is named; the JWTs of all accounts follow
+	configHead  = 64 << 10 // bytes of server.conf to search for the operator; the account JWTs come later
 )
 
-// CopiedFrom is the directory whose keys server.conf names, where that is another one: this directory was copied, restored or moved from
-// there. A nats-server that is started with such a server.conf works on the stores of that directory. "" where it names this directory,
-// or names none.
+// CopiedFrom returns the directory's old path if it was copied, restored or moved, and otherwise "". server.conf then still names the old
+// keys, and a nats-server started with it would use the old stores.
 func (d *Dir) CopiedFrom() string {
 	path := d.join(serverFile)
 	if regular(path) != nil {

@@ -12,8 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestCopiedFrom: a server.conf that came with its directory from elsewhere is told from one of this directory, by whatever path that is
-// reached, and from one that somebody else wrote.
+// CopiedFrom detects a copied server.conf. It is not misled by another path to the same directory, or by a hand-written file.
 func TestCopiedFrom(t *testing.T) {
 	d := ensure(t, fresh(t))
 	lock(t, d)
@@ -51,7 +50,7 @@ func TestCopiedFrom(t *testing.T) {
 	}
 }
 
-// TestCopyIsNotTheOriginals: the server that listens where a copied server.conf says works on the original, and the copy is free.
+// A server at the address in a copied server.conf belongs to the original, and does not block the copy.
 func TestCopyIsNotTheOriginals(t *testing.T) {
 	d := ensure(t, fresh(t))
 	lock(t, d)
@@ -75,7 +74,7 @@ func TestCopyIsNotTheOriginals(t *testing.T) {
 		t.Fatal(err)
 	}
 	held, running, err := c.AcquireBroker(t.Context(), 0)
-	if held == nil { // that of the original is refused: TestAcquireBrokerSeesStockServer
+	if held == nil { // TestAcquireBrokerSeesStockServer covers the original
 		t.Fatalf("got %+v, %v, want the lock", running, err)
 	}
 	if err := held.Release(); err != nil {

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// The server itself reads the configuration, also of a directory whose name needs quoting.
+// nats-server parses the configuration, even if the directory's name needs quoting.
 func TestServerConfigIsRead(t *testing.T) {
 	d := ensure(t, filepath.Join(t.TempDir(), `we"ird \ $HOME #é`))
 	lock(t, d)
@@ -91,7 +91,7 @@ func TestServerConfigText(t *testing.T) {
 	}
 }
 
-// TestServerConfigChoices: the server understands what the options ask for.
+// nats-server reads each option as intended.
 func TestServerConfigChoices(t *testing.T) {
 	d, other := ensure(t, fresh(t)), filepath.Join(t.TempDir(), "n1")
 	type seen struct {
@@ -119,7 +119,7 @@ func TestServerConfigChoices(t *testing.T) {
 			t.Fatalf("%s: %v", tt.name, err)
 		}
 		opts.AccountResolver.Close()
-		if _, err := os.Stat(filepath.Join(opts.StoreDir, "resolver")); err != nil { // the server makes it when it reads the configuration
+		if _, err := os.Stat(filepath.Join(opts.StoreDir, "resolver")); err != nil { // the server creates it while parsing the configuration
 			t.Errorf("%s: %v", tt.name, err)
 		}
 		got := seen{opts.StoreDir, filepath.Dir(opts.PidFile), opts.PortsFileDir, opts.MaxPayload, max(opts.MaxPending, server.MAX_PENDING_SIZE), opts.SyncAlways}

@@ -16,8 +16,8 @@ func credsRel(space, name string) (string, error) {
 	return filepath.Join("spaces", space, "creds", name+credsSuffix), checkName("space", space)
 }
 
-// Creds is the absolute path of a credential of a space, or of the system account for the space "". An absent one is
-// ErrNotFound; one that others can read is refused.
+// Creds returns the absolute path of a space's credential, or of a system credential if space is "". It returns ErrNotFound for a missing
+// file, and refuses a file that other users can read.
 func (d *Dir) Creds(space, name string) (string, error) {
 	rel, err := credsRel(space, name)
 	if err != nil {
@@ -29,7 +29,7 @@ func (d *Dir) Creds(space, name string) (string, error) {
 	return d.join(rel), checkKeyFile(d.join(rel))
 }
 
-// ListCreds is the names of the credentials of a space, or of the system account for "", sorted.
+// ListCreds returns the sorted names of a space's credentials, or of the system credentials if space is "".
 func (d *Dir) ListCreds(space string) ([]string, error) {
 	rel := "creds"
 	if space != "" {

@@ -22,16 +22,16 @@ const (
 	lockFile     = "lock"
 	brokerLock   = "jetstream.lock"
 	brokerFile   = "broker.json"
-	pidFile      = "nats-server.pid"     // of a stock server; a directory while the lock of the stores is held
-	portsSuffix  = ".ports"              // of NAME_PID.ports, where NAME is that of a stock server's program
-	makingFile   = "operator.jwt.making" // the directory is being made, and everything in it is ours to redo
+	pidFile      = "nats-server.pid"     // written by a stock server; a directory while jetstream.lock is held
+	portsSuffix  = ".ports"              // a stock server writes PROGRAM_PID.ports
+	makingFile   = "operator.jwt.making" // creation is unfinished, so the next run may overwrite everything
 
 	lockRetry = 25 * time.Millisecond
 	maxName   = 64
 )
 
-// Dir is an open space directory. Methods that write need the lock, but for RecordIssued and AppendLog; methods that read do not, because
-// every file is replaced as a whole.
+// Dir is an open space directory. Methods that write need the lock, except RecordIssued and AppendLog. Readers need no lock, because files
+// are replaced atomically.
 type Dir struct {
 	path     string // absolute
 	operator *jwt.OperatorClaims
@@ -40,8 +40,8 @@ type Dir struct {
 	onWrite  func(rel string) error
 }
 
-// Open reads an existing directory and checks it: private to this user, complete, and signed by its own operator. A path
-// without a space directory is ErrNotMade.
+// Open opens a directory and checks that it is complete, signed by its operator, and private to this user, every seed included. It returns
+// ErrNotMade if there is no space directory at path.
 func Open(path string) (*Dir, error) {
 	d, err := OpenRecords(path)
 	if err != nil {
@@ -50,7 +50,7 @@ func Open(path string) (*Dir, error) {
 	return d, d.checkKeys()
 }
 
-// OpenRecords is Open for a caller that reads records alone: it does not look at the seeds, of which there are many.
+// OpenRecords is Open without the check of every seed file, for callers that only read records.
 func OpenRecords(path string) (*Dir, error) {
 	d, err := at(path)
 	if err != nil {
@@ -84,11 +84,11 @@ func (d *Dir) OperatorKey() string { return d.operator.Subject }
 // SystemAccount is the public key of the system account.
 func (d *Dir) SystemAccount() string { return d.system.Subject }
 
-// Observe has fn called with the slash-separated relative path of each file after it was written; an error of fn ends the
-// operation there, as a kill would. It exists for tests of convergence and for progress output.
+// Observe calls fn with the slash-separated relative path of each written file. An error from fn stops the operation without cleanup, like
+// a kill. It serves crash tests and progress output.
 func (d *Dir) Observe(fn func(rel string) error) { d.onWrite = fn }
 
-// checkRoot refuses a path that is no directory, or that others can read.
+// checkRoot fails if the path is not a directory, or if other users can access it.
 func (d *Dir) checkRoot() error {
 	info, err := os.Stat(d.path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -110,7 +110,7 @@ func notMade(path string) error {
 // Lock takes the exclusive lock for edits; it waits until ctx ends. Only one Lock of one Dir is held at a time. The returned
 // function releases it and may be called more than once.
 func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
-	if err := regular(d.join(lockFile)); err != nil { // opening a pipe waits for whoever writes to it, whatever ctx says
+	if err := regular(d.join(lockFile)); err != nil { // opening a named pipe would block regardless of ctx
 		return nil, fmt.Errorf("lock: %w", err)
 	}
 	l := flock.New(d.join(lockFile), flock.SetPermissions(fileMode))
@@ -133,7 +133,7 @@ func (d *Dir) Lock(ctx context.Context) (unlock func(), err error) {
 	}, nil
 }
 
-// checkName holds names to what is safe as a file and account name; the contract's own grammars are narrower.
+// checkName accepts only names that are safe as file and account names. Contracts have stricter grammars.
 func checkName(what, name string) error {
 	for i, r := range name {
 		alnum := r >= '0' && r <= '9' || r >= 'A' && r <= 'Z' || r >= 'a' && r <= 'z'

@@ -17,24 +17,24 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// SystemIssuer signs users of a new system account. Its seed exists in memory only, for the length of the call it is given to.
+// SystemIssuer signs users of a new system account. Its seed exists only in memory, for the duration of the MintSystem call.
 type SystemIssuer struct {
-	Account string        // public key of the system account: issuer_account of its users
+	Account string        // the system account's public key, the users' issuer_account
 	Key     nkeys.KeyPair // a signing key of that account
 }
 
-// Options are what making a directory takes.
+// Options configure the creation of a directory.
 type Options struct {
-	Now  time.Time // iat of what is signed
+	Now  time.Time // iat of the new JWTs
 	Rand io.Reader // source of keys
-	// MintSystem returns the system credentials (file contents by name) that are kept under creds/. It is called when a directory
-	// is made, and by each rotation; afterwards nothing can sign a user with that signing key.
+	// MintSystem returns the files for creds/, by name. It is called when the directory is created and at each system rotation. The signing
+	// key is discarded afterwards.
 	MintSystem func(SystemIssuer) (map[string][]byte, error)
 	OnWrite    func(rel string) error // see [Dir.Observe]
 }
 
-// Ensure opens the directory at path, and makes it first where there is none: an absent or empty path, or one where an
-// earlier run was killed. It reports whether it made it. A directory with other files in it is refused.
+// Ensure opens the directory at path, and reports whether it had to create it. It creates it if the path is missing, empty or left by a
+// killed run. It refuses a directory with unrelated files.
 func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err error) {
 	if d, err = at(path); err != nil {
 		return nil, false, err
@@ -72,7 +72,7 @@ func Ensure(ctx context.Context, path string, o Options) (d *Dir, made bool, err
 	return d, !done, d.checkKeys()
 }
 
-// checkOurs refuses to make a space directory out of one that holds something else.
+// checkOurs refuses a directory that contains unrelated files.
 func (d *Dir) checkOurs() error {
 	entries, err := source.ReadDir(d.path)
 	if err != nil {
@@ -95,8 +95,8 @@ func (d *Dir) checkOurs() error {
 	return nil
 }
 
-// make writes the trust material. The marker comes first: while it stands and operator.jwt does not, what is there is the
-// remains of a killed run and is redone. operator.jwt is the commit point.
+// make writes the operator, the system account and its credentials. It writes a marker file first and operator.jwt last. If only the marker
+// exists, a run was killed, and the next run starts over.
 func (d *Dir) make(o Options) error {
 	if o.Rand == nil || o.MintSystem == nil {
 		return errors.New("new directory: got no source of keys or no minter of system credentials, want both")
@@ -125,7 +125,7 @@ func (d *Dir) make(o Options) error {
 	return d.sign(operatorFile, c, key, o.Now)
 }
 
-// unmake removes what a failed run wrote, so that a full disk leaves nothing; a run that was stopped from outside cannot.
+// unmake removes the files of a failed make, for example after a full disk. A simulated kill skips this.
 func (d *Dir) unmake(cause error) error {
 	var stopped *stoppedError
 	if errors.As(cause, &stopped) {
@@ -161,14 +161,14 @@ func (d *Dir) makeSystem(operator nkeys.KeyPair, o Options) (public string, err 
 	return public, d.sign(systemFile, newSystem(public, signing), operator, o.Now)
 }
 
-// harden takes from an account what no credential of it needs: a user without permissions of its own gets nothing, no leaf node connects
-// (a whole server whose users are not seen), and a JWT alone, without its key, is nobody.
+// harden applies safe defaults: a user without permissions may do nothing, leaf nodes are refused because their users are invisible, and
+// bearer tokens are refused.
 func harden(c *jwt.AccountClaims) {
 	c.DefaultPermissions = noPermissions()
 	c.Limits.LeafNodeConn, c.Limits.DisallowBearer = 0, true
 }
 
-// noPermissions is what a user without permissions of its own gets: nothing. An empty list would be everything.
+// noPermissions denies everything. Empty permissions would allow everything.
 func noPermissions() jwt.Permissions {
 	none := jwt.Permission{Deny: jwt.StringList{">"}}
 	return jwt.Permissions{Pub: none, Sub: none}

@@ -88,7 +88,7 @@ func TestSystemSeedIsNotKept(t *testing.T) {
 	}
 }
 
-// Killed after any write and run again, the directory is what an undisturbed run makes: one operator, no leftovers.
+// After a kill at any write, the next run produces the same directory as an uninterrupted run: one operator and no leftovers.
 func TestEnsureConverges(t *testing.T) {
 	t.Parallel()
 	for kill := 1; ; kill++ {
@@ -103,7 +103,7 @@ func TestEnsureConverges(t *testing.T) {
 		}
 		_, _, err := trust.Ensure(t.Context(), dir, o)
 		if err == nil {
-			if kill != len(made)+2 { // the marker, too
+			if kill != len(made)+2 { // the marker counts too
 				t.Fatalf("%d writes, want %d", kill-1, len(made)+1)
 			}
 			return

@@ -16,8 +16,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// limitFiles lets no file of this process grow over n bytes until the returned function is called: the write call fails in
-// the middle, as on a full disk.
+// limitFiles limits this process's files to n bytes until restore is called. A write then fails halfway, as on a full disk.
 func limitFiles(t *testing.T, n uint64) (restore func()) {
 	t.Helper()
 	var was syscall.Rlimit
@@ -34,7 +33,7 @@ func limitFiles(t *testing.T, n uint64) (restore func()) {
 	}
 }
 
-// inChild runs the test in a process of its own, so that the limit meets no file of the testing package.
+// inChild reruns the test in a child process, so that the limit does not affect the testing package's files.
 func inChild(t *testing.T) bool {
 	t.Helper()
 	const mark = "TRUST_TEST_CHILD"
@@ -78,8 +77,7 @@ func TestFailedWriteLeavesNothing(t *testing.T) {
 	}
 }
 
-// Whatever the space that is left, making a directory and an account fails without a half file or a seed in the message, and
-// the next run, with space, finishes.
+// On a full disk, creating a directory and an account leaves no partial file and prints no seed. The next run finishes the job.
 func TestFullDiskConverges(t *testing.T) {
 	t.Parallel()
 	if !inChild(t) {

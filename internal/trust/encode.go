@@ -22,8 +22,8 @@ const claimsVersion = 2
 // signatureSize is the length of a signature in a JWT.
 var signatureSize = base64.RawURLEncoding.EncodedLen(ed25519.SignatureSize)
 
-// encode signs claims as jwt/v2 does, byte for byte, at the given time: jwt's own Encode overwrites iat with the wall clock.
-// The caller has set the type and version inside the claims; data is the claims' own ClaimsData.
+// encode produces the same bytes as jwt/v2's Encode, but takes the time as an argument instead of reading the clock. The caller sets the
+// claims' type and version. data must point to the claims' own ClaimsData.
 func encode(claims any, data *jwt.ClaimsData, key nkeys.KeyPair, now time.Time) (string, error) {
 	issuer, err := key.PublicKey()
 	if err != nil {
@@ -70,8 +70,8 @@ func part(v any) (string, error) {
 	return base64.RawURLEncoding.EncodeToString(text), nil
 }
 
-// later is now, or the second after the last JWT: a resolver keeps the JWT with the later iat, and takes two JWTs of one
-// second for one (their jti hashes neither limits nor exports).
+// later returns now, but at least one second after last. A resolver keeps the JWT with the later iat, and treats two JWTs from the same
+// second as equal, because jti does not cover limits or exports.
 func later(now time.Time, last int64) time.Time {
 	if now.Unix() > last {
 		return now
@@ -93,7 +93,7 @@ func (d *Dir) sign(rel string, c jwt.Claims, key nkeys.KeyPair, now time.Time) e
 	return err
 }
 
-// SignUser signs a user that no profile describes.
+// SignUser signs user claims that do not come from a profile.
 func SignUser(c *jwt.UserClaims, key nkeys.KeyPair, now time.Time) (string, error) {
 	c.Type, c.Version = jwt.UserClaim, claimsVersion
 	return encode(c, &c.ClaimsData, key, now)
@@ -106,7 +106,7 @@ func SignNewAccount(c *jwt.AccountClaims, key nkeys.KeyPair, now time.Time) (str
 	return encode(c, &c.ClaimsData, key, now)
 }
 
-// Document is the JSON of an account JWT. Unlike jwt.AccountClaims it keeps the fields that this release does not know.
+// Document is the JSON of an account JWT. Unlike jwt.AccountClaims, it keeps unknown fields.
 type Document map[string]any
 
 // Payload decodes the claims of a JWT without checking its signature.
@@ -120,7 +120,7 @@ func Payload(token string, into any) error {
 	return dec.Decode(into)
 }
 
-// Diff says value by value how next differs, apart from who signed it and when.
+// Diff lists the values that differ in next, ignoring the issuer and the issue time.
 func (d Document) Diff(next Document) []string { return d.entries().diff(next.entries()) }
 
 // Sign makes a JWT that is dated now, but at least one second after last.

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// At the same clock, jwt/v2 writes the same bytes.
+// Given the same time, encode and jwt/v2 produce the same bytes.
 func TestEncodeIsUpstreams(t *testing.T) {
 	rand := bytes.NewReader(bytes.Repeat([]byte{7, 8, 9, 10}, 64))
 	operator, operatorKey, err := newKey(nkeys.PrefixByteOperator, rand)
@@ -42,7 +42,7 @@ func TestEncodeIsUpstreams(t *testing.T) {
 		return c
 	}
 	synctest.Test(t, func(t *testing.T) {
-		time.Sleep(90 * time.Minute) // of the bubble's clock: it costs no time
+		time.Sleep(90 * time.Minute) // fake time in the synctest bubble
 		now := time.Now()
 		for _, c := range []struct {
 			name       string

@@ -6,7 +6,7 @@ import "errors"
 var (
 	// ErrNotMade: no space directory exists at the path.
 	ErrNotMade = errors.New("no space directory")
-	// ErrNotFound: the directory is good, the space, account or credential is not in it.
+	// ErrNotFound: the directory lacks the space, account or credential.
 	ErrNotFound = errors.New("not found")
 	// ErrNotLocked: an edit was tried without holding the lock of the directory.
 	ErrNotLocked = errors.New("directory is not locked for editing")

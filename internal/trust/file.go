@@ -18,10 +18,10 @@ const (
 	dirMode  = 0o700
 	fileMode = 0o600
 
-	tmpPrefix, tmpSuffix = ".", ".tmp" // of a file on its way; one name each, so a rerun after a kill overwrites it
+	tmpPrefix, tmpSuffix = ".", ".tmp" // one fixed temporary name per file, so a rerun after a kill overwrites it
 )
 
-// write puts data at rel, or leaves what was there; it reports whether the bytes changed. The caller holds the lock.
+// write atomically replaces the file rel, and reports whether its bytes changed. The caller holds the lock.
 func (d *Dir) write(rel string, data []byte) (bool, error) {
 	if !d.held.Load() {
 		return false, fmt.Errorf("%s: %w", rel, ErrNotLocked)
@@ -39,7 +39,7 @@ func (d *Dir) write(rel string, data []byte) (bool, error) {
 	return true, d.wrote(rel)
 }
 
-// wrote tells the observer of writes, which may abort the operation as a kill would.
+// wrote calls the observer of writes, which may abort the operation.
 func (d *Dir) wrote(rel string) error {
 	if d.onWrite == nil {
 		return nil
@@ -50,7 +50,7 @@ func (d *Dir) wrote(rel string) error {
 	return nil
 }
 
-// stoppedError is the observer's wish to stop as a kill would: nothing is cleaned up after it.
+// stoppedError is an error from the observer. It simulates a kill, so nothing is cleaned up.
 type stoppedError struct{ error }
 
 func (e *stoppedError) Unwrap() error { return e.error }
@@ -62,7 +62,7 @@ func (d *Dir) mkdir(rel string) error {
 	return nil
 }
 
-// sweep removes the temporary files of a killed run. The one of broker.json belongs to the broker's lock, not to this one.
+// sweep removes the temporary files of a killed run, except that of broker.json, which the broker's lock protects.
 func (d *Dir) sweep() error {
 	var errs []error
 	for _, top := range []string{"", "keys", "creds", "spaces"} {
@@ -99,10 +99,10 @@ func (d *Dir) readFile(rel string) ([]byte, error) {
 	return data, nil
 }
 
-// maxFile bounds what is read of one file: many times what the largest record or account of a space comes to.
+// maxFile limits the size of a file that is read. It is many times the size of the largest record or account.
 const maxFile = 16 << 20
 
-// readRegular reads a regular file of at most maxFile bytes: a pipe would block, a device never end.
+// readRegular reads a regular file of at most maxFile bytes. A pipe would block, and a device might never end.
 func readRegular(path string) ([]byte, error) {
 	if err := regular(path); err != nil {
 		return nil, err
@@ -122,7 +122,7 @@ func readRegular(path string) ([]byte, error) {
 	return data, nil
 }
 
-// regular refuses what is there and no regular file.
+// regular fails if path exists and is not a regular file.
 func regular(path string) error {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return fmt.Errorf("%s: got %s, want a regular file", path, info.Mode().Type())
@@ -138,7 +138,7 @@ func (d *Dir) exists(rel string) (bool, error) {
 	return err == nil, err
 }
 
-// readNote reads a note; an absent one is false.
+// readNote decodes a JSON file, and reports whether it exists.
 func (d *Dir) readNote(rel string, into any) (bool, error) {
 	text, err := d.readFile(rel)
 	if err == nil {
@@ -168,7 +168,7 @@ func (d *Dir) writeNote(rel string, note any) error {
 	return err
 }
 
-// removeFile deletes a file durably, so that what is done after it cannot reach the disk before it.
+// removeFile deletes a file and syncs its folder, so that later writes cannot reach the disk first.
 func (d *Dir) removeFile(rel string) error {
 	err := os.Remove(d.join(rel))
 	if errors.Is(err, os.ErrNotExist) {
@@ -183,7 +183,7 @@ func (d *Dir) removeFile(rel string) error {
 	return d.wrote(rel)
 }
 
-// remove deletes what this package wrote; an absent path is fine.
+// remove deletes files and folders. A missing path is not an error.
 func (d *Dir) remove(rels ...string) error {
 	for _, rel := range rels {
 		if err := os.RemoveAll(d.join(rel)); err != nil {
@@ -193,7 +193,7 @@ func (d *Dir) remove(rels ...string) error {
 	return nil
 }
 
-// removeLocked removes leftovers where this process may edit, and leaves them to the next edit where it may not.
+// removeLocked removes a leftover file if the directory is locked. Otherwise the next edit removes it.
 func (d *Dir) removeLocked(rel string) error {
 	if !d.held.Load() {
 		return nil
@@ -201,7 +201,7 @@ func (d *Dir) removeLocked(rel string) error {
 	return d.remove(rel)
 }
 
-// list is the entries of a directory by name, none where it does not exist.
+// list returns the sorted names in a folder. A missing folder is empty.
 func (d *Dir) list(rel string) ([]string, error) {
 	entries, err := source.ReadDir(d.join(rel))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -10,14 +10,14 @@ import (
 	"sync"
 )
 
-// File is what [ReplaceFiles] writes.
+// File is one file for [ReplaceFiles].
 type File struct {
 	Path   string
 	Data   []byte
-	Staged bool // its temporary file is there, see [Stage], and stays if the write fails
+	Staged bool // [Stage] created its temporary file, which is kept if the write fails
 }
 
-// syncers is how many files are synced at a time: a file system commits them together.
+// syncers is the number of concurrent syncs. A file system commits them together.
 const syncers = 16
 
 // ReplaceFiles is [ReplaceFile] for many files, with one sync of each folder. It returns the error of each file.
@@ -76,14 +76,14 @@ func notWritten(path string, err error) error {
 		"the file is as it was; check free space and permissions, then run it again: it goes on from what is there")
 }
 
-// Stage puts data into the temporary file of path, without a sync, where a run after a kill finds it.
+// Stage writes data to the temporary file of path, without a sync. A run after a kill finds it with [Leftover].
 func Stage(path string, data []byte) error {
 	if err := os.Remove(tempOf(path)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("leftover: %w", err)
 	}
 	err := writeTo(tempOf(path), os.O_CREATE|os.O_EXCL, data, false)
 	if err != nil {
-		_ = os.Remove(tempOf(path)) // it may hold a part of a seed
+		_ = os.Remove(tempOf(path)) // it may contain part of a seed
 	}
 	return notWritten(path, err)
 }
@@ -107,9 +107,9 @@ func writeTo(path string, flags int, data []byte, sync bool) error {
 	return errors.Join(err, f.Close())
 }
 
-// ReplaceFile writes data to path, private to this user, by a temporary file in the same directory, a sync and a rename; on any
-// failure path is as it was and the temporary file is gone. The temporary file has one name, so that what a killed run left
-// there, a seed included, is removed by the next.
+// ReplaceFile atomically writes data to path with mode 0600, using a temporary file, a sync and a rename. On failure path is unchanged and
+// the temporary file is removed. The temporary name is fixed, so the next run removes anything that a killed run left there, seeds
+// included.
 func ReplaceFile(path string, data []byte) error {
 	if err := (File{Path: path, Data: data}).replace(); err != nil {
 		return err
@@ -121,11 +121,11 @@ func ReplaceFile(path string, data []byte) error {
 // that create one path, one succeeds.
 func CreateFile(path string, data []byte) error {
 	tmp := filepath.Join(filepath.Dir(path), tmpPrefix+filepath.Base(path)+"."+strconv.Itoa(os.Getpid())+tmpSuffix)
-	_ = os.Remove(tmp) // of a killed process with the same id
+	_ = os.Remove(tmp) // left by a killed process with the same pid
 	defer os.Remove(tmp)
 	err := writeTo(tmp, os.O_CREATE|os.O_EXCL, data, true)
 	if err == nil {
-		err = os.Link(tmp, path) // a rename would replace
+		err = os.Link(tmp, path) // unlike a rename, a link fails if path exists
 	}
 	switch {
 	case errors.Is(err, fs.ErrExist):
@@ -136,7 +136,7 @@ func CreateFile(path string, data []byte) error {
 	return SyncDir(filepath.Dir(path))
 }
 
-// withoutPath drops the path of the temporary file from an error about it.
+// withoutPath strips the temporary file's path from an error.
 func withoutPath(err error) error {
 	var pe *fs.PathError
 	if errors.As(err, &pe) {

@@ -84,7 +84,7 @@ func spec(space, account string) trust.AccountSpec {
 	return trust.AccountSpec{Space: space, Account: account, Now: start(), Rand: seeded(2)}
 }
 
-// tree lists the regular files below a directory with their bytes; the two lock files are left out.
+// tree returns the contents of the regular files below root, except the two lock files.
 func tree(t *testing.T, root string) map[string]string {
 	t.Helper()
 	out := map[string]string{}

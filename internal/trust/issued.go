@@ -17,7 +17,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// issuedSuffix is of EXPIRES-USER.json: what has expired is told by its name.
+// issuedSuffix ends a record's name, EXPIRES-USER.json. Expired records are found without reading them.
 const issuedSuffix = ".json"
 
 // Issued is the record of a credential: who it is for and which key signed it. It holds neither seed nor JWT.
@@ -26,16 +26,16 @@ type Issued struct {
 	Account  string   `json:"account"` // public key
 	Issuer   string   `json:"issuer"`  // public key that signed it
 	Profile  string   `json:"profile"`
-	Name     string   `json:"name,omitempty"`  // of a policy's user, such as web.alice
-	Alias    string   `json:"alias,omitempty"` // of a listed user: the name that mint gives to the same values
+	Name     string   `json:"name,omitempty"`  // a policy user's name, such as web.alice
+	Alias    string   `json:"alias,omitempty"` // for a listed user, the name that mint would give the same values
 	Tags     []string `json:"tags"`
 	IssuedAt int64    `json:"issued_at"` // Unix seconds
 	Expires  int64    `json:"expires"`   // Unix seconds
 
-	KeyReused bool `json:"-"` // for RecordIssued: the key was not drawn for this credential
+	KeyReused bool `json:"-"` // the user key existed before; only RecordIssued reads this
 }
 
-// completeFile says that the records of a space are of every credential that was ever minted from its keys here.
+// completeFile marks a space that has recorded every credential since its creation.
 const completeFile = "complete"
 
 // BeginIssued starts the records of a new space.
@@ -84,7 +84,8 @@ func (d *Dir) RecordIssued(space string, now time.Time, all ...Issued) error {
 	return d.dropIssued(space, func(_ string, expires int64) bool { return expires < now.Unix() })
 }
 
-// DropEarlier drops the records of a user that expire before a credential which is on record. It is for what a killed run never handed out.
+// DropEarlier deletes each user's records that expire before the one in kept. They belong to credentials that a killed run never handed
+// out.
 func (d *Dir) DropEarlier(space string, kept []Issued) error {
 	last := map[string]int64{}
 	for _, i := range kept {
@@ -109,7 +110,7 @@ func (d *Dir) dropIssued(space string, drop func(user string, expires int64) boo
 	return nil
 }
 
-// issuedName is when the credential of a record expires.
+// issuedName parses the expiry from a record's file name.
 func issuedName(file string) (expires int64, ok bool) {
 	at, _, ok := strings.Cut(strings.TrimSuffix(file, issuedSuffix), "-")
 	if !ok || !strings.HasSuffix(file, issuedSuffix) || strings.HasPrefix(file, tmpPrefix) {
@@ -119,7 +120,7 @@ func issuedName(file string) (expires int64, ok bool) {
 	return expires, err == nil
 }
 
-// Issued is the records of a space's credentials that have not expired: those on the roster, then the others by expiry and user.
+// Issued returns the records of a space's unexpired credentials: first the roster's, then the others by expiry and user.
 func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 	if err := checkName("space", space); err != nil {
 		return nil, err
@@ -145,7 +146,7 @@ func (d *Dir) Issued(space string, now time.Time) ([]Issued, error) {
 			return nil, err
 		}
 		if !there {
-			continue // expired and dropped a moment ago
+			continue // it expired and was just deleted
 		}
 		if !strings.Contains(n, "-"+i.User+issuedSuffix) || i.Expires != expires {
 			return nil, fmt.Errorf("%s: record, got one of %s, want that of the user in its name", d.join(rel), i.User)

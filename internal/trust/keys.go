@@ -17,12 +17,12 @@ import (
 
 const keySuffix = ".nk"
 
-// keyPath is where nsc keeps the seed of a public key, with NKEYS_PATH=DIR/keys.
+// keyPath returns the path of a seed in nsc's layout, for NKEYS_PATH=DIR/keys.
 func keyPath(public string) string {
 	return filepath.Join("keys", "keys", public[:1], public[1:3], public+keySuffix)
 }
 
-// newKey draws a key pair of a kind and keeps nothing.
+// newKey generates a key pair without storing it.
 func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error) {
 	key, err := nkeys.CreatePairWithRand(kind, rand)
 	if err != nil {
@@ -37,7 +37,7 @@ func newKey(kind nkeys.PrefixByte, rand io.Reader) (nkeys.KeyPair, string, error
 
 // keepKey writes the seed of a key.
 func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
-	seed, err := key.Seed() // the key's own bytes: wiping the key clears them
+	seed, err := key.Seed() // not a copy: wiping the key clears it
 	if err != nil {
 		return fmt.Errorf("key %s: %w", public, err)
 	}
@@ -45,7 +45,8 @@ func (d *Dir) keepKey(key nkeys.KeyPair, public string) error {
 	return err
 }
 
-// key reads the seed of a public key. An absent one is ErrNotFound; one that others can read, or of another key, is refused.
+// key reads the seed of a public key. It returns ErrNotFound for a missing file, and refuses a file that other users can read or that has
+// another key's seed.
 func (d *Dir) key(public string) (nkeys.KeyPair, error) {
 	if !nkeys.IsValidPublicKey(public) {
 		return nil, fmt.Errorf("key, got %q, want a public nkey", public)
@@ -82,7 +83,7 @@ func checkKeyFile(path string) error {
 	return checkPrivate(path, info)
 }
 
-// checkKeys checks every seed file, so that one loosened by accident is found before it is used.
+// checkKeys checks the owner and mode of every seed file, so that an exposed seed is noticed before it is needed.
 func (d *Dir) checkKeys() error {
 	return filepath.WalkDir(d.join("keys"), func(path string, e fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -120,7 +121,7 @@ func (d *Dir) sealAsOperator(text string) (string, error) {
 	return seal(text, operator)
 }
 
-// HasSeed reports whether the seed of a public key is kept; one that cannot be used is an error.
+// HasSeed reports whether the seed of a public key is stored. An unusable seed is an error.
 func (d *Dir) HasSeed(public string) (bool, error) {
 	key, err := d.key(public)
 	if errors.Is(err, ErrNotFound) {
@@ -133,12 +134,12 @@ func (d *Dir) HasSeed(public string) (bool, error) {
 	return true, nil
 }
 
-// NewSigningKey draws a signing key of an account and keeps nothing. The caller wipes it.
+// NewSigningKey generates an account signing key without storing it. The caller wipes it.
 func NewSigningKey(rand io.Reader) (nkeys.KeyPair, string, error) {
 	return newKey(nkeys.PrefixByteAccount, rand)
 }
 
-// KeepSigningKey writes the seed of a key that [NewSigningKey] drew.
+// KeepSigningKey stores the seed of a key.
 func (d *Dir) KeepSigningKey(key nkeys.KeyPair) error {
 	public, err := key.PublicKey()
 	if err != nil {

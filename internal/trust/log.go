@@ -11,21 +11,21 @@ import (
 	"time"
 )
 
-// LogSchema names the form of a line of a space's log.
+// LogSchema identifies the format of a log line.
 const LogSchema = "cotalctl/log/v1"
 
 // Events of a space's log.
 const (
-	LogSkipDoctor   = "skip-doctor"   // what was done then was done without asking the doctor
-	LogDoctorPassed = "doctor-passed" // every floor held before it was done
+	LogSkipDoctor   = "skip-doctor"   // the command ran without the doctor
+	LogDoctorPassed = "doctor-passed" // the servers met every floor
 )
 
 const (
 	logFile    = "log.jsonl"
-	maxLogLine = 4096 // bytes with the newline; what a caller writes is far below
+	maxLogLine = 4096 // bytes, including the newline; real lines are much shorter
 )
 
-// LogEntry is a line of a space's log. It holds neither seed nor JWT, and no user information of a URL.
+// LogEntry is a line of a space's log. It contains no seed, JWT or URL user information.
 type LogEntry struct {
 	Schema   string     `json:"schema"` // LogSchema
 	Time     string     `json:"time"`   // RFC 3339, UTC
@@ -33,14 +33,14 @@ type LogEntry struct {
 	Event    string     `json:"event"`
 	Server   string     `json:"server"`             // URLs that were connected to
 	User     string     `json:"user,omitempty"`     // public key of the credential that was minted
-	Reason   string     `json:"reason,omitempty"`   // of LogSkipDoctor
-	Skipped  []string   `json:"skipped,omitempty"`  // of LogSkipDoctor: ids of the checks
-	Servers  int        `json:"servers,omitempty"`  // of LogDoctorPassed: how many answered
-	Versions []string   `json:"versions,omitempty"` // of LogDoctorPassed: of those
-	Floors   *LogFloors `json:"floors,omitempty"`   // of LogDoctorPassed
+	Reason   string     `json:"reason,omitempty"`   // for LogSkipDoctor
+	Skipped  []string   `json:"skipped,omitempty"`  // for LogSkipDoctor: the check ids
+	Servers  int        `json:"servers,omitempty"`  // for LogDoctorPassed: how many answered
+	Versions []string   `json:"versions,omitempty"` // for LogDoctorPassed: their versions
+	Floors   *LogFloors `json:"floors,omitempty"`   // for LogDoctorPassed
 }
 
-// LogFloors are the floors that held; a zero field was not asked for.
+// LogFloors are the floors that the servers met. A zero field was not checked.
 type LogFloors struct {
 	Version     string `json:"version"`
 	ControlLine int    `json:"max_control_line"` // bytes
@@ -79,7 +79,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 	return d.wrote(rel)
 }
 
-// appendSynced writes a line at the end of a file, after a newline where the file ends within a line.
+// appendSynced appends and syncs line. If the file ends in a partial line, it adds a newline first.
 func appendSynced(path string, line []byte) error {
 	info, err := os.Lstat(path)
 	made := errors.Is(err, fs.ErrNotExist)
@@ -87,7 +87,7 @@ func appendSynced(path string, line []byte) error {
 	case made:
 	case err != nil:
 		return err
-	case !info.Mode().IsRegular(): // a pipe would block, a link lead elsewhere
+	case !info.Mode().IsRegular(): // a pipe would block, and a symlink could point anywhere
 		return fmt.Errorf("got %s, want a regular file", info.Mode().Type())
 	}
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE, fileMode)

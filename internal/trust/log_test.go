@@ -21,7 +21,7 @@ func skipped(reason string) trust.LogEntry {
 		Skipped: []string{"D001", "D004"}}
 }
 
-// TestLog: a line is one object, private to the user, of a space whose directory was not there; and such a directory is no space.
+// Each entry is one JSON line in a private file. Logging creates the space's folder, but does not create a space.
 func TestLog(t *testing.T) {
 	t.Parallel()
 	dir := fresh(t)
@@ -51,7 +51,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestLogTogether: commands that hold no lock lose no line of each other.
+// Concurrent writers lose no lines, although they hold no lock.
 func TestLogTogether(t *testing.T) {
 	t.Parallel()
 	dir := fresh(t)
@@ -81,7 +81,7 @@ func TestLogTogether(t *testing.T) {
 	}
 }
 
-// TestLogRefused: a line out of bounds, and what is no file of ours.
+// An oversized line, a bad space name and a log that is not a regular file are refused.
 func TestLogRefused(t *testing.T) {
 	t.Parallel()
 	dir := fresh(t)

@@ -12,25 +12,25 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// threeWay merges what this directory states about an account into claims that other writers may have changed since.
+// threeWay merges this directory's desired claims into an account that other writers may have changed.
 type threeWay struct {
-	last     entries  // what the directory stated when it last wrote the account
-	next     entries  // what it states now
-	held     entries  // the claims with what every other writer did to them
-	inForce  entries  // those of the newest JWT that a server holds
-	defaults entries  // the claims of an account in which nothing was set, see [defaultEntries]
-	removed  []string // positions that the directory took out before
+	last     entries  // the directory's claims when it last wrote the account
+	next     entries  // the directory's claims now
+	held     entries  // the claims with all other writers' changes
+	inForce  entries  // the claims of the newest JWT on a server
+	defaults entries  // the claims of an empty account, see [defaultEntries]
+	removed  []string // positions that the directory removed earlier
 }
 
 // merged is the outcome of a three-way merge.
 type merged struct {
 	entries   entries
 	diff      []string // how it differs from the claims in force
-	others    []string // positions of what other writers put there, sorted
+	others    []string // positions of other writers' entries, sorted
 	conflicts []Conflict
 }
 
-// merge sets what the directory states, takes away what it no longer states, and keeps everything else.
+// merge sets the directory's entries, removes those that it no longer wants, and keeps everything else.
 func (m threeWay) merge() merged {
 	out := merged{entries: entries{}}
 	all := maps.Clone(m.defaults)
@@ -38,7 +38,7 @@ func (m threeWay) merge() merged {
 		maps.Copy(all, e)
 	}
 	for _, p := range all.positions() {
-		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // it went with its entry
+		if _, whole := out.entries[position{claim: p.claim, name: p.name}]; p.part != "" && !whole { // its entry was removed
 			continue
 		}
 		v, others := m.decide(p)
@@ -56,7 +56,7 @@ func (m threeWay) merge() merged {
 	return out
 }
 
-// decide is the next value of an entry, nil for none, and whether it is that of another writer.
+// decide returns an entry's next value, or nil to remove it, and reports whether another writer owns it.
 func (m threeWay) decide(p position) (v any, others bool) {
 	last, stated := m.last[p]
 	next, states := m.next[p]
@@ -68,15 +68,15 @@ func (m threeWay) decide(p position) (v any, others bool) {
 		}
 		return held, true
 	case stated || states || alwaysStated(p),
-		slices.Contains(m.removed, p.String()): // another writer changed an older copy of the account
+		slices.Contains(m.removed, p.String()): // another writer brought it back from an older copy
 		return m.value(m.next, p), false
 	case holds:
 		return held, !reflect.DeepEqual(held, m.defaults[p])
 	}
-	return nil, len(flat(p, m.defaults[p])) > 0 // a limit that another writer set to 0, which is left out of the JSON
+	return nil, len(flat(p, m.defaults[p])) > 0 // another writer set a limit to 0, which JSON omits
 }
 
-// value is what the directory states in last or next; a limit about which it states nothing has its default.
+// value returns the value at p in e, which is m.last or m.next. An unset limit has its default.
 func (m threeWay) value(e entries, p position) any {
 	if v, there := e[p]; there || alwaysStated(p) {
 		return v
@@ -84,11 +84,11 @@ func (m threeWay) value(e entries, p position) any {
 	return m.defaults[p]
 }
 
-// conflicts are the values in an entry that both sides changed, each to something else. One that only others changed is brought
-// back, and is none. Nor are revocations, where the later time wins.
+// conflicts returns the values of an entry that both sides changed differently. A value that only other writers changed is reset without a
+// conflict. Revocations never conflict, because the later time wins.
 func (m threeWay) conflicts(p position) []Conflict {
 	last, next := m.value(m.last, p), m.value(m.next, p)
-	if p.claim == revocations || p.claim == signingKeys && next == nil { // a key that is to go goes, whatever its scope has become
+	if p.claim == revocations || p.claim == signingKeys && next == nil { // a removed key goes even if its scope was changed
 		return nil
 	}
 	l, n, h := flat(p, last), flat(p, next), flat(p, m.held[p])
@@ -105,7 +105,7 @@ func (m threeWay) conflicts(p position) []Conflict {
 	return out
 }
 
-// drop takes back revocations that the directory made; it reports whether there were any.
+// drop removes the directory's revocations of users, and reports whether there were any.
 func (m threeWay) drop(users []string) bool {
 	before := len(m.next)
 	for _, user := range users {
@@ -114,8 +114,8 @@ func (m threeWay) drop(users []string) bool {
 	return len(m.next) < before
 }
 
-// takenOut are the entries that the directory took out of the account, with those that it takes out now. Revocations are none:
-// one that comes back does no harm, and may be another writer's.
+// takenOut returns the positions that the directory has removed, now or earlier. It omits revocations: one that comes back does no harm,
+// and may be another writer's.
 func (m threeWay) takenOut() []string {
 	stays := map[string]bool{}
 	for p := range m.next {
@@ -142,11 +142,11 @@ func seconds(v any) int64 {
 	return at
 }
 
-// ownLimits are those that every account of a directory is given, zero or not.
+// ownLimits are the limits that the directory sets in every account, even if to zero.
 var ownLimits = []string{"mem_storage", "disk_storage", "streams", "consumer", "max_ack_pending", "mem_max_stream_bytes", "disk_max_stream_bytes",
 	"max_bytes_required", "tiered_limits", "leaf", "disallow_bearer"}
 
-// over are other entries, with those of some claims replaced by e's.
+// over returns a copy of others in which the given claims come from e.
 func (e entries) over(others entries, claims ...string) entries {
 	out := maps.Clone(others)
 	maps.DeleteFunc(out, func(p position, _ any) bool { return slices.Contains(claims, p.claim) })
@@ -158,7 +158,7 @@ func (e entries) over(others entries, claims ...string) entries {
 	return out
 }
 
-// alwaysStated reports whether a directory sets an entry in every account, be it to its default.
+// alwaysStated reports whether the directory sets an entry in every account, even if to its default.
 func alwaysStated(p position) bool {
 	switch p.claim {
 	case "":
@@ -169,15 +169,14 @@ func alwaysStated(p position) bool {
 	return p.claim == defaultPermissions
 }
 
-// defaultEntries are the claims of an account in which nothing was set: most limits are -1 there, not absent.
+// defaultEntries returns the claims of an empty account. Most of its limits are -1 rather than absent.
 func defaultEntries(account string) (entries, error) {
 	c := jwt.NewAccountClaims(account)
 	c.Type, c.Version = jwt.AccountClaim, claimsVersion
 	return claimsEntries(c)
 }
 
-// stated are the entries that were set, without those of other writers. One that is missing is stated as nil: a limit of 0 is left out
-// of the JSON.
+// stated returns the directory's own entries that differ from the defaults. A missing default becomes nil, because JSON omits a limit of 0.
 func (e entries) stated(defaults entries, others map[string]bool) entries {
 	out := entries{}
 	for p, v := range e {
@@ -193,15 +192,15 @@ func (e entries) stated(defaults entries, others map[string]bool) entries {
 	return out
 }
 
-// Conflict is a claim of an account that this directory and another writer both changed, each to something else.
+// Conflict is an account claim that this directory and another writer changed to different values.
 type Conflict struct {
-	Path string // in the claims, as a plan names it
-	Last string // what the directory wrote last
-	Held string // what the servers hold
-	Next string // what the directory would write now
+	Path string // the claim's path, as plans print it
+	Last string // the value that the directory last wrote
+	Held string // the value on the servers
+	Next string // the value that the directory would write now
 }
 
-// ConflictError says that nothing was written, because another writer changed what was to be changed.
+// ConflictError reports that nothing was written because of conflicts with another writer.
 type ConflictError struct {
 	Account   string
 	Conflicts []Conflict

@@ -10,8 +10,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestNothingAddedIsLost: what another program added to an account stays, whatever the clocks of the two writers say, and whichever
-// commands of the directory reach no server or are killed before they push.
+// Another program's additions to an account survive, even if the clocks differ and the directory's commands run offline or are killed
+// before they push.
 func TestNothingAddedIsLost(t *testing.T) {
 	all := newWriters(t)
 	rapid.Check(t, func(t *rapid.T) {
@@ -42,7 +42,7 @@ func TestNothingAddedIsLost(t *testing.T) {
 	})
 }
 
-// addition is a change of the other program that takes nothing away.
+// addition returns a change by the other program that removes nothing.
 func (w *writers) addition(what, i int) func(*jwt.AccountClaims) {
 	name, now := fmt.Sprint("THEIRS", i), w.now
 	return func(c *jwt.AccountClaims) {

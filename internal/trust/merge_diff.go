@@ -11,7 +11,7 @@ import (
 	"unicode"
 )
 
-// diff says value by value how next differs, sorted.
+// diff returns one sorted plan line for each value that differs in next.
 func (e entries) diff(next entries) []string {
 	old, now := e.flat(), next.flat()
 	all := maps.Clone(old)
@@ -25,7 +25,7 @@ func (e entries) diff(next entries) []string {
 	return out
 }
 
-// shown is a value for a reader: an activation token is a JWT and is not printed.
+// shown formats a value for a plan. Activation tokens are JWTs and are not printed.
 func shown(path, v string) string {
 	switch {
 	case v == "":
@@ -43,7 +43,7 @@ func shown(path, v string) string {
 // tokenPart ends the path of an import's activation token.
 const tokenPart = ".token"
 
-// printable quotes a path with control characters in it: other writers choose the names of what they put into an account.
+// printable quotes a path that has control characters. Other writers control these names.
 func printable(path string) string {
 	if strings.ContainsFunc(path, func(r rune) bool { return !unicode.IsPrint(r) }) {
 		return strconv.Quote(path)
@@ -70,7 +70,7 @@ func flat(p position, v any) map[string]string {
 	return out
 }
 
-// flattenInto leaves out zero values: one writer writes them, another leaves them out, and they mean the same.
+// flattenInto omits zero values, because some writers include them and others do not.
 func flattenInto(out map[string]string, path string, v any) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -79,7 +79,7 @@ func flattenInto(out map[string]string, path string, v any) {
 		}
 	case []any:
 		for i, e := range v {
-			if text, ok := e.(string); ok { // a list of texts is a set: one that goes renumbers no other
+			if text, ok := e.(string); ok { // treat a list of strings as a set, so a removal does not renumber the rest
 				out[path+"."+text] = "present"
 				continue
 			}

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestServerTakesEarlierJWT: a claims update puts a JWT in force whatever its date, so another program whose clock is behind has its say;
-// and a revocation by the directory keeps all of it.
+// A server applies a pushed JWT even if its date is older, so a program with a slow clock can change an account. A later revocation by the
+// directory keeps that change.
 func TestServerTakesEarlierJWT(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -25,7 +25,7 @@ func TestServerTakesEarlierJWT(t *testing.T) {
 		t.Fatal(err)
 	}
 	nc := connect(t, server, nats.UserCredentials(creds))
-	for i, after := range []time.Duration{time.Hour, -time.Minute, -time.Minute} { // the last two are of one second
+	for i, after := range []time.Duration{time.Hour, -time.Minute, -time.Minute} { // the last two fall in the same second
 		theirs := rewritten(t, d, a, after, func(c *jwt.AccountClaims) { c.Limits.Conn = int64(7 + i) })
 		answer, err := nc.Request("$SYS.REQ.CLAIMS.UPDATE", []byte(theirs), patience)
 		if err != nil || !strings.Contains(string(answer.Data), "jwt updated") {
@@ -38,7 +38,7 @@ func TestServerTakesEarlierJWT(t *testing.T) {
 	}
 }
 
-// put is what another program may add to an account.
+// put returns a change that another program might make to an account.
 func put(key string) func(*jwt.AccountClaims) {
 	return func(c *jwt.AccountClaims) {
 		c.Mappings = jwt.Mapping{"orders": {{Subject: "shop.orders"}}}
@@ -49,13 +49,13 @@ func put(key string) func(*jwt.AccountClaims) {
 	}
 }
 
-// TestKeepsEarlier: what another program added stays, whenever its JWT is dated and however many the directory has written since.
+// Another program's additions survive, regardless of the JWT's date and of how many JWTs the directory has written since.
 func TestKeepsEarlier(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name   string
 		after  time.Duration
-		writes int // by the directory, before it sees that JWT
+		writes int // JWTs that the directory writes before it sees the other one
 	}{
 		{"a clock that is behind", -time.Minute, 0},
 		{"the second of the directory's JWT", 0, 0},
@@ -85,7 +85,7 @@ func TestKeepsEarlier(t *testing.T) {
 	}
 }
 
-// revoke has the directory write so many JWTs of an account, and returns the spec of the last one.
+// revoke makes the directory write an account's JWT several times, and returns the last spec.
 func revoke(t *testing.T, d *trust.Dir, s trust.AccountSpec, times int) trust.AccountSpec {
 	t.Helper()
 	was := s.Claims
@@ -103,8 +103,8 @@ func revoke(t *testing.T, d *trust.Dir, s trust.AccountSpec, times int) trust.Ac
 	return s
 }
 
-// TestStaleOwn: a server that was down while the directory wrote more JWTs than it remembers brings back an old one. It removes nothing
-// of another program, loses no revocation and brings back no signing key that the directory removed.
+// A server returns with a JWT so old that the directory has forgotten writing it. Merging it must not drop another program's claims or a
+// revocation, nor bring back a removed signing key.
 func TestStaleOwn(t *testing.T) {
 	t.Parallel()
 	d, _ := account(t)
@@ -144,8 +144,8 @@ func TestStaleOwn(t *testing.T) {
 	}
 }
 
-// TestOldNotes: a directory of a release that did not note which JWTs it wrote opens with all that it knew. An earlier JWT on a server
-// may then be its own: what others added there stays, but for signing keys, of which one may be a key that the directory removed.
+// Older releases did not note which JWTs they wrote, so an earlier JWT on a server may be the directory's own. Its additions are kept,
+// except signing keys, which the directory may have removed.
 func TestOldNotes(t *testing.T) {
 	t.Parallel()
 	for name, note := range map[string]string{

@@ -12,9 +12,9 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// Claims of an account, as its JWT names them.
+// JSON names of account claims.
 const (
-	accountClaims      = "nats" // the object that holds them
+	accountClaims      = "nats" // the object that contains the others
 	signingKeys        = "signing_keys"
 	revocations        = "revocations"
 	exports            = "exports"
@@ -24,11 +24,11 @@ const (
 	defaultPermissions = "default_permissions"
 )
 
-// position is where an entry stands in the claims of an account.
+// position identifies an entry in an account's claims.
 type position struct {
-	claim string // of the account; "" for what every kind of JWT has, such as its name
-	name  string // of the entry; "" for a claim that is one value
-	part  string // of the entry that others may change apart from the rest: the revocations of an export
+	claim string // the account claim; "" for a top-level JWT field such as name
+	name  string // the entry's name; "" if the claim is a single value
+	part  string // a part that is merged separately: the revocations of an export
 }
 
 // String is the position as plans write it, such as revocations.UABC or exports[stream orders.>].
@@ -49,8 +49,8 @@ func (p position) String() string {
 	return text
 }
 
-// entries are the claims of an account, cut into the smallest values that two writers can change without meeting each other. They
-// are read from the JSON and not from [jwt.AccountClaims], so that a claim which this release does not know is kept too.
+// entries are an account's claims, split into the smallest values that two writers can change independently. They are read from the JSON
+// rather than [jwt.AccountClaims], to preserve unknown claims.
 type entries map[position]any
 
 // tokenEntries are the entries of a JWT whose signature was checked.
@@ -92,7 +92,7 @@ func (d Document) entries() entries {
 	return out
 }
 
-// cut adds a claim: by field or key where it is an object, by entry where it is a list whose entries have names.
+// cut adds a claim to e. It splits an object by field, and a list by the names of its entries.
 func (e entries) cut(claim string, v any) {
 	if object, ok := v.(map[string]any); ok && len(object) > 0 && claim != defaultPermissions {
 		for name, field := range object {
@@ -117,7 +117,7 @@ func (e entries) cut(claim string, v any) {
 	}
 }
 
-// entryName is what an entry of a list goes by, or "" in a list that is merged as one value.
+// entryName returns the name that identifies a list entry, or "" if the list is merged as a single value.
 func entryName(claim string, entry any) string {
 	text, _ := entry.(string)
 	object, _ := entry.(map[string]any)
@@ -134,7 +134,7 @@ func entryName(claim string, entry any) string {
 		return field("type") + " " + field("subject")
 	case imports:
 		name := field("type") + " " + field("subject") + " of " + field("account")
-		if local := cmp.Or(field("local_subject"), field("to")); local != "" { // one subject may be imported to several
+		if local := cmp.Or(field("local_subject"), field("to")); local != "" { // a subject may be imported under several local subjects
 			name += " as " + local
 		}
 		return name
@@ -142,14 +142,14 @@ func entryName(claim string, entry any) string {
 	return ""
 }
 
-// positions are sorted: an entry stands before its parts.
+// positions returns the sorted positions. An entry comes before its parts.
 func (e entries) positions() []position {
 	return slices.SortedFunc(maps.Keys(e), func(a, b position) int {
 		return cmp.Or(strings.Compare(a.claim, b.claim), strings.Compare(a.name, b.name), strings.Compare(a.part, b.part))
 	})
 }
 
-// document puts the entries together again.
+// document reassembles the entries into JSON.
 func (e entries) document() map[string]any {
 	account := map[string]any{}
 	out := map[string]any{accountClaims: account}
@@ -161,7 +161,7 @@ func (e entries) document() map[string]any {
 		case p.name == "":
 			account[p.claim] = e[p]
 		case p.part != "":
-			if last := len(list) - 1; last >= 0 && entryName(p.claim, list[last]) == p.name { // else the entry is gone
+			if last := len(list) - 1; last >= 0 && entryName(p.claim, list[last]) == p.name { // otherwise the entry was removed
 				entry := maps.Clone(list[last].(map[string]any))
 				entry[p.part], list[last] = e[p], entry
 			}
@@ -169,7 +169,7 @@ func (e entries) document() map[string]any {
 			account[p.claim] = append(list, e[p])
 		default:
 			object, _ := account[p.claim].(map[string]any)
-			if len(object) == 0 { // an empty one belongs to the entries
+			if len(object) == 0 { // an existing empty map is shared with e and must not be modified
 				object = map[string]any{}
 				account[p.claim] = object
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// news are the JWTs on the servers that other writers made and that were not merged yet, the newest last.
+// news returns the servers' JWTs that other writers made and that are not merged yet, the newest last.
 func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	var out []*Account
 	for _, token := range s.Held {
@@ -35,8 +35,7 @@ func (d *Dir) news(s AccountSpec, old *Account) ([]*Account, error) {
 	return slices.CompactFunc(out, func(a, b *Account) bool { return a.JWT == b.JWT }), nil
 }
 
-// withNews are the claims of the account, changed as each of the news changed them. Servers may hold different ones, and none of them
-// may be lost.
+// withNews applies the changes of each JWT in news to was. Servers may have different JWTs, and no change may be lost.
 func (a *Account) withNews(was entries, news []*Account, defaults entries) (entries, error) {
 	out := maps.Clone(was)
 	for _, n := range news {
@@ -50,7 +49,7 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries) (entr
 			v, there := now[p]
 			switch {
 			case reflect.DeepEqual(was[p], v), a.inDoubt(n.Claims.IssuedAt) && !a.adds(p, was, now, defaults, n.Claims.IssuedAt),
-				p.claim == revocations && there && seconds(v) < seconds(out[p]): // the later one counts
+				p.claim == revocations && there && seconds(v) < seconds(out[p]): // the later revocation wins
 			case there:
 				out[p] = v
 			default:
@@ -61,19 +60,19 @@ func (a *Account) withNews(was entries, news []*Account, defaults entries) (entr
 	return out, nil
 }
 
-// adds reports whether a JWT in doubt says something of its own in an entry. The directory's own entries stay as they are, and so does
-// what the JWT lacks.
+// adds reports whether to accept an entry from a JWT that is in doubt. Such a JWT can neither remove an entry nor change one of the
+// directory's.
 func (a *Account) adds(p position, was, now, defaults entries, issued int64) bool {
 	switch {
 	case reflect.DeepEqual(now[p], defaults[p]):
 		return false
-	case p.claim == signingKeys && issued <= a.state.Unnoted: // it may be one that the directory removed, because it was stolen
+	case p.claim == signingKeys && issued <= a.state.Unnoted: // the directory may have removed this key because it was stolen
 		return false
 	}
 	return p.claim == revocations || a.ofOthers(p) || reflect.DeepEqual(was[p], defaults[p])
 }
 
-// DiffAccount says how the account JWT of this directory differs from one that a server holds, in the words of a plan.
+// DiffAccount returns plan lines that show how the directory's JWT differs from a server's.
 func (a *Account) DiffAccount(held string) ([]string, error) {
 	had, err := tokenEntries(held)
 	if err != nil {
@@ -86,7 +85,7 @@ func (a *Account) DiffAccount(held string) ([]string, error) {
 	return had.diff(has), nil
 }
 
-// SignedBy reports whether an account JWT names a public key as one that may sign users.
+// SignedBy reports whether an account JWT lists key as a signing key.
 func SignedBy(account, key string) bool {
 	c, err := jwt.DecodeAccountClaims(account)
 	return err == nil && c.SigningKeys.Contains(key)

@@ -18,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// operatorKey is the key of a directory's operator, with which another program signs accounts too.
+// operatorKey returns the operator's key, for signing as another program.
 func operatorKey(t *testing.T, d *trust.Dir) nkeys.KeyPair {
 	t.Helper()
 	key, err := nkeys.FromSeed([]byte(tree(t, d.Path())[operatorSeed(t, d.Path())]))
@@ -28,7 +28,7 @@ func operatorKey(t *testing.T, d *trust.Dir) nkeys.KeyPair {
 	return key
 }
 
-// rewritten is the JWT of an account after another program changed it, so many seconds after the directory wrote it.
+// rewritten returns an account's JWT as changed by another program, dated the given time after the directory's.
 func rewritten(t *testing.T, d *trust.Dir, a *trust.Account, after time.Duration, change func(*jwt.AccountClaims)) string {
 	t.Helper()
 	c, err := jwt.DecodeAccountClaims(a.JWT)
@@ -53,7 +53,7 @@ func declared() trust.AccountSpec {
 	return s
 }
 
-// account is a directory with one account as declared.
+// account returns a directory with one account of the spec declared.
 func account(t *testing.T) (*trust.Dir, *trust.Account) {
 	t.Helper()
 	d := ensure(t, fresh(t))
@@ -65,12 +65,12 @@ func account(t *testing.T) (*trust.Dir, *trust.Account) {
 	return d, a
 }
 
-// TestKeepsOthers: what another program put into the account stays beside a change of the directory, and the plan names it.
+// Another program's claims survive a change by the directory, and the plan lists them.
 func TestKeepsOthers(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
 	signer := public(t)
-	for signer > a.Signing { // so that it is the first
+	for signer > a.Signing { // so that it sorts first
 		signer = public(t)
 	}
 	service, err := nkeys.CreateUser()
@@ -143,7 +143,7 @@ func unchanged(t *testing.T, d *trust.Dir, s trust.AccountSpec) bool {
 	return change == trust.None && cmp.Equal(before, tree(t, d.Path()))
 }
 
-// TestMerge: what becomes of a change of another program to what the directory states.
+// Each case has another program change claims that the directory also sets.
 func TestMerge(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -154,7 +154,7 @@ func TestMerge(t *testing.T) {
 	for _, tt := range []struct {
 		name     string
 		others   func(*jwt.AccountClaims)
-		ours     func(*jwt.AccountClaims) // after what was declared before
+		ours     func(*jwt.AccountClaims) // applied after the declared claims
 		diff     []string
 		conflict []trust.Conflict
 	}{
@@ -211,12 +211,11 @@ func TestMerge(t *testing.T) {
 	}
 }
 
-// TestAdopts: where only another program changed the account, the directory takes over its JWT to the letter, also with claims that
-// no library here knows, and keeps them from then on.
+// If only another program changed the account, the directory adopts its JWT unchanged, and keeps even unknown claims from then on.
 func TestAdopts(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
-	parts := strings.Split(rewritten(t, d, a, 0, func(c *jwt.AccountClaims) { c.Limits.Conn = 7 }), ".") // of the same second
+	parts := strings.Split(rewritten(t, d, a, 0, func(c *jwt.AccountClaims) { c.Limits.Conn = 7 }), ".") // dated the same second
 	text, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil {
 		t.Fatal(err)
@@ -254,7 +253,7 @@ func TestAdopts(t *testing.T) {
 	}
 }
 
-// TestHeldIsChecked: what is no JWT of the account by the directory's operator is refused, and is not printed.
+// A token that is not this account's JWT from this operator is refused and not printed.
 func TestHeldIsChecked(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -281,8 +280,7 @@ func TestHeldIsChecked(t *testing.T) {
 	}
 }
 
-// TestOldDirectory: all that the account of a directory without a note says is the directory's own, as the release that wrote it had
-// it, and the number of consumers is named without a conflict.
+// Without a merge state, all claims count as the directory's own, and the consumer limit is added without a conflict.
 func TestOldDirectory(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -311,7 +309,7 @@ func TestOldDirectory(t *testing.T) {
 	}
 }
 
-// TestMergeConverges: killed after any write, another command goes on with each part as its writer's.
+// After a kill at any write, the next command still knows which writer owns each entry.
 func TestMergeConverges(t *testing.T) {
 	t.Parallel()
 	kills := 0
@@ -359,7 +357,7 @@ func TestMergeConverges(t *testing.T) {
 	}
 }
 
-// TestTooLarge: a JWT that no server would take is refused before a file is written, that of a new account too.
+// An oversized JWT is refused before any file is written, also for a new account.
 func TestTooLarge(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -394,8 +392,7 @@ func TestTooLarge(t *testing.T) {
 	}
 }
 
-// TestRemovedKeyStaysOut: a program that still has an older copy of the account does not bring back a signing key that was removed, and
-// one that changed the scope of a key does not keep it in.
+// Another program cannot bring back a removed signing key from an older copy of the account, or keep it by changing its scope.
 func TestRemovedKeyStaysOut(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
@@ -437,8 +434,7 @@ func TestRemovedKeyStaysOut(t *testing.T) {
 	}
 }
 
-// TestOffline: a JWT of another program is merged although the directory has written later ones without a look at the servers, and an
-// earlier one of the directory's own says nothing new.
+// Another program's JWT is merged even after the directory wrote later ones offline. The directory's own earlier JWT changes nothing.
 func TestOffline(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)

@@ -8,43 +8,43 @@ import (
 	"strings"
 )
 
-// mergedSuffix is of the note beside an account's JWT that says what the next merge must know.
+// mergedSuffix names the file next to an account's JWT that stores its mergeState.
 const mergedSuffix = ".merged"
 
 // maxSeen is how many JWTs of an account are remembered. A server that was down for longer may come back with an older one.
 const maxSeen = 64
 
-// mergeState tells the parts of an account's JWT apart, and a JWT of another writer from an earlier one of this directory.
+// mergeState records which entries of an account belong to other writers, and which JWTs the directory has already seen.
 type mergeState struct {
-	Others    []string  `json:"others,omitempty"`    // positions of what other writers put into the claims, sorted; the rest this directory applied last
-	Removed   []string  `json:"removed,omitempty"`   // positions that this directory took out, which an older copy of the account still has; sorted
-	Seen      []seenJWT `json:"seen"`                // the last JWTs that this directory wrote or merged, without the one that is there now
-	Since     int64     `json:"since"`               // when the newest JWT of another writer that was merged was issued
-	Forgotten int64     `json:"forgotten,omitempty"` // a JWT issued until then may be this directory's own, although it is not in Seen
-	Unnoted   int64     `json:"unnoted,omitempty"`   // until then, removed signing keys were not noted in Removed
+	Others    []string  `json:"others,omitempty"`    // positions of other writers' entries, sorted
+	Removed   []string  `json:"removed,omitempty"`   // positions that this directory removed and an older copy may still have, sorted
+	Seen      []seenJWT `json:"seen"`                // recent JWTs that this directory wrote or merged, except the current one
+	Since     int64     `json:"since"`               // iat of the newest merged JWT of another writer
+	Forgotten int64     `json:"forgotten,omitempty"` // a JWT issued up to this time may be the directory's own, even if not in Seen
+	Unnoted   int64     `json:"unnoted,omitempty"`   // signing keys removed up to this time are missing from Removed
 }
 
-// seenJWT is a JWT that says nothing new.
+// seenJWT identifies a JWT that needs no merging.
 type seenJWT struct {
 	SHA256 string `json:"sha256"`
 	Issued int64  `json:"iat"`
 }
 
-// mergeNote is written before the JWT that it is about, so it also keeps what holds until that JWT is there.
+// mergeNote is the stored mergeState. It is written before the new JWT, so it also keeps the old JWT's state in case the run is killed in
+// between.
 type mergeNote struct {
 	mergeState
 	Before *mergeBefore `json:"before,omitempty"`
 }
 
 type mergeBefore struct {
-	JWT string `json:"sha256"` // of the JWT that was to be replaced
+	JWT string `json:"sha256"` // digest of the JWT being replaced
 	mergeState
 }
 
 func mergedRel(space, account string) string { return accountRel(space, account) + mergedSuffix }
 
-// readMerged completes an account with its merge state. Without a note all of the account is what this directory applied last: so it is
-// in a directory of a release that did not merge.
+// readMerged loads an account's merge state. Older releases wrote none, and all claims then count as the directory's own.
 func (d *Dir) readMerged(a *Account) error {
 	var note mergeNote
 	if _, err := d.readNote(mergedRel(a.Space, a.Account), &note); err != nil {
@@ -61,7 +61,7 @@ func (d *Dir) readMerged(a *Account) error {
 	return nil
 }
 
-// writeMerged notes the state of the JWT that is about to replace that of an account.
+// writeMerged stores the state for the JWT that is about to replace a's.
 func (d *Dir) writeMerged(a *Account, next mergeState) error {
 	return d.writeNote(mergedRel(a.Space, a.Account), mergeNote{next, &mergeBefore{digest(a.JWT), a.state}})
 }
@@ -71,20 +71,20 @@ func digest(token string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// isNews reports whether a JWT of the account comes from another writer and was not merged yet. When it was issued does not tell: the
-// other writer's clock may be behind, and the directory's JWTs may be dated ahead.
+// isNews reports whether a JWT comes from another writer and is not merged yet. The issue time cannot decide this: the other writer's clock
+// may be slow, and the directory's JWTs may be dated ahead.
 func (a *Account) isNews(token string) bool {
 	sum := digest(token)
 	return token != a.JWT && !slices.ContainsFunc(a.state.Seen, func(s seenJWT) bool { return s.SHA256 == sum })
 }
 
-// inDoubt reports whether a JWT that is news may be older than what was merged before. What such a JWT lacks was perhaps not yet there,
-// so it takes nothing away.
+// inDoubt reports whether an unmerged JWT may be older than one that was already merged. Such a JWT may predate an entry, so its lack of
+// the entry is not a removal.
 func (a *Account) inDoubt(issued int64) bool {
 	return issued < a.state.Since || issued <= a.state.Forgotten
 }
 
-// follow is what is known of JWTs once the next one is made from the account and the news.
+// follow returns the merge state after a's JWT and the news have been merged.
 func (a *Account) follow(news []*Account) mergeState {
 	out := a.state
 	out.Seen = append(slices.Clone(out.Seen), seenJWT{digest(a.JWT), a.Claims.IssuedAt})
@@ -98,7 +98,7 @@ func (a *Account) follow(news []*Account) mergeState {
 	return out
 }
 
-// kept says what other writers put into an account, for a plan. Revocations are counted: there can be thousands.
+// kept returns plan lines for other writers' entries. Revocations are only counted, because there can be thousands.
 func kept(others []string) []string {
 	out := []string{}
 	users := 0
@@ -115,7 +115,7 @@ func kept(others []string) []string {
 	return out
 }
 
-// withOthers adds a hint to an error of claims that were valid until they were merged.
+// withOthers adds a hint to a validation error if other writers' claims may have caused it.
 func withOthers(err error, kept []string) error {
 	if len(kept) == 0 {
 		return err

@@ -13,12 +13,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// writers are a directory and another program that write one account in turns, and what the servers hold of it.
+// writers simulates a directory and another program that take turns writing one account.
 type writers struct {
 	dir      *Dir
 	operator nkeys.KeyPair
-	account  *Account // as the directory has it
-	held     string   // by the servers
+	account  *Account // the directory's version
+	held     string   // the servers' JWT
 	now      time.Time
 	keys     []string // public keys to revoke, or to trust
 }
@@ -47,7 +47,7 @@ func newWriters(t *testing.T) *writers {
 	return w
 }
 
-// fresh is a new account beside the same keys.
+// fresh returns a copy with a new account and the same keys.
 func (w *writers) fresh(t *rapid.T) *writers {
 	next := *w
 	c, err := (AccountSpec{Space: "main"}).compose(nil, accountKeys{Identity: w.keys[0], Signing: w.keys[1]}, nil)
@@ -76,14 +76,14 @@ func (w *writers) read(t *rapid.T, token string) *Account {
 	return &Account{Space: "main", Name: c.Name, Public: c.Subject, Signing: w.keys[1], JWT: token, Claims: c}
 }
 
-// How a command of the directory ends: it reads what the servers hold and pushes, or is killed before that; or it reaches no server.
+// The ways a command can end: it pushes, it is killed before the push, or it reaches no server.
 const (
 	pushes  = "pushes"
 	killed  = "killed"
 	offline = "offline"
 )
 
-// run is a command of the directory.
+// run simulates a command of the directory.
 func (w *writers) run(t *rapid.T, claims func(*jwt.AccountClaims), end string) Change {
 	w.now = w.now.Add(time.Second)
 	s := AccountSpec{Space: "main", Now: w.now, Claims: claims}
@@ -114,14 +114,14 @@ func (w *writers) run(t *rapid.T, claims func(*jwt.AccountClaims), end string) C
 	return next.Change
 }
 
-// edit is what the other program does: it changes what the servers hold.
+// edit simulates the other program changing the servers' JWT.
 func (w *writers) edit(t *rapid.T, change func(*jwt.AccountClaims)) {
 	c := w.read(t, w.held).Claims
 	change(c)
 	w.held = w.sign(t, c)
 }
 
-// written is what one writer has in the account.
+// written is one writer's part of the account.
 type written struct {
 	exports  map[string]bool
 	keys     map[string]bool
@@ -163,15 +163,15 @@ func toggle(set map[string]bool, name string) {
 	}
 }
 
-// TestWritersDoNotMeet: whatever a directory and another program write in turns, and whichever runs reach no server or are killed before they push,
-// the account has the part of each, and only that; and a command that is run again changes nothing.
+// The account always has exactly the parts of both writers, even if commands run offline or are killed before they push. Repeating a
+// command changes nothing.
 func TestWritersDoNotMeet(t *testing.T) {
 	all := newWriters(t)
 	rapid.Check(t, func(t *rapid.T) {
 		w := all.fresh(t)
 		own, others := newWritten(), newWritten()
 		declare := func(c *jwt.AccountClaims) {
-			for _, key := range w.keys[2:4] { // as deprovisioning a scoped key does
+			for _, key := range w.keys[2:4] { // like the removal of a scoped key
 				c.SigningKeys.Remove(key)
 			}
 			own.put(c)
@@ -243,7 +243,7 @@ func TestWritersDoNotMeet(t *testing.T) {
 	})
 }
 
-// TestAloneNothingIsMerged: while no other program writes, the next JWT is what the directory states, byte for byte.
+// Without another writer, the next JWT is exactly the directory's claims, byte for byte.
 func TestAloneNothingIsMerged(t *testing.T) {
 	all := newWriters(t)
 	rapid.Check(t, func(t *rapid.T) {

@@ -9,11 +9,10 @@ import (
 	"time"
 )
 
-// process is what the system says of a process id. Without /proc, or where another user's processes are hidden, it is known
-// only whether the process lives.
+// process describes a running process. Without /proc, or if the process is hidden, only alive is known.
 type process struct {
 	alive bool
-	known bool      // began and args are as the system says
+	known bool      // began and args are valid
 	began time.Time // to about a second
 	args  []string  // the command line; empty for a kernel thread
 	cwd   string    // "" where it cannot be read
@@ -38,7 +37,7 @@ func lookUp(pid int) process {
 	if !ok {
 		return p
 	}
-	if strings.ContainsAny(state, "ZX") { // it ended, and its parent has not asked how
+	if strings.ContainsAny(state, "ZX") { // a zombie has already exited
 		return process{}
 	}
 	boot, ok := bootTime()

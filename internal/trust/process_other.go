@@ -4,12 +4,12 @@ package trust
 
 import "os"
 
-// alive reports whether a process can be opened; one that ended, and that somebody still holds open, counts as alive.
+// alive reports whether a process can be opened. An exited process counts as alive while a handle to it is open.
 func alive(pid int) bool {
 	p, err := os.FindProcess(pid)
 	if err != nil {
 		return false
 	}
-	_ = p.Release() // the question was answered
+	_ = p.Release()
 	return true
 }

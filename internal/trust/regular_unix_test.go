@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestHostileFiles: a pipe in the place of a file or of a lock, and a file without end, are refused, and block nobody.
+// A pipe in place of a file or lock, and an endless file, are refused without blocking.
 func TestHostileFiles(t *testing.T) {
 	t.Parallel()
 	pipe := func(path string) error { return syscall.Mkfifo(path, 0o600) }

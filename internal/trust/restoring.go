@@ -10,21 +10,21 @@ const restoringFile = "restoring.json"
 // Stages of a restore, in their order.
 const (
 	RestoreFiles   = iota // no stream was touched
-	RestoreStreams        // every stream of the accounts is the restore's own
+	RestoreStreams        // the accounts contain only streams that the restore created
 	RestoreProven
 	RestoreOpening // clients may have been let in
 )
 
-// Restoring notes how far the restore of a space has come. It is written before the mark Away, and counts only while that is its own.
+// Restoring records the progress of a restore. It is written before the space's Away mark, and is valid only while that mark equals Mark.
 type Restoring struct {
 	Backup string   `json:"backup"`
 	Mark   string   `json:"mark"`
 	Stage  int      `json:"stage"`
-	Done   []string `json:"done"` // parts of the backup whose streams are back
+	Done   []string `json:"done"` // backup parts whose streams are restored
 
-	Before *SpaceInfo `json:"before,omitempty"` // the record, where the directory had the space
-	Keep   bool       `json:"keep,omitempty"`   // and in a state that is no older than the backup
-	Seeds  []string   `json:"seeds,omitempty"`  // public keys of those that it did not have
+	Before *SpaceInfo `json:"before,omitempty"` // the earlier record, if the directory had the space
+	Keep   bool       `json:"keep,omitempty"`   // the directory's version is at least as new as the backup's
+	Seeds  []string   `json:"seeds,omitempty"`  // public keys of the seeds that the restore added
 }
 
 func restoringRel(space string) string { return filepath.Join("spaces", space, restoringFile) }
@@ -60,7 +60,7 @@ func (d *Dir) NoteRestored(space, backup string) error {
 	return d.NoteRestoring(space, &Restoring{Backup: backup, Mark: "it was restored", Stage: RestoreOpening})
 }
 
-// RestoredFrom names the backup of the last restore of a space, if that came as far as to let clients in.
+// RestoredFrom returns the backup id of the space's last restore, if that restore got as far as admitting clients.
 func (d *Dir) RestoredFrom(space string) (string, error) {
 	var r Restoring
 	if _, err := d.readNote(restoringRel(space), &r); err != nil || r.Stage != RestoreOpening {

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// revokedFile says by user until when a revocation is needed: the latest expiry of the credentials that it is about, in Unix
-// seconds. A revoked user who is not in it stays revoked for ever.
+// revokedFile maps each revoked user to the latest expiry of its credentials, in Unix seconds. After that time the revocation can be
+// dropped. A user without an entry stays revoked forever.
 const revokedFile = "revoked.json"
 
 // expiryMargin is how long a revocation outlives the last credential: the clock of a server may be behind.
@@ -18,12 +18,12 @@ const expiryMargin = 24 * time.Hour
 
 func revokedRel(space string) string { return filepath.Join("spaces", space, revokedFile) }
 
-// RecordRevoked keeps until when the revocation of each user is needed, so that it can leave the account afterwards. It is called before
-// EnsureAccount revokes the user. Known are credentials that the caller knows of beside those on record; without any, and with one
-// that does not expire, the revocation stays for ever. So does an earlier one of that user that was made without this record.
+// RecordRevoked stores how long each user's revocation is needed. Call it before EnsureAccount revokes the users. known adds credentials
+// that are not on record. A revocation stays forever if no credential of the user is known, if one never expires, or if the user was
+// revoked earlier without an entry.
 func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now time.Time) error {
 	users = slices.DeleteFunc(slices.Clone(users), func(u string) bool { return !nkeys.IsValidPublicUserKey(u) })
-	if len(users) == 0 { // "*" revokes users of whom nothing is known
+	if len(users) == 0 { // "*" covers unknown users, so it never expires
 		return nil
 	}
 	records, err := d.Issued(space, now)
@@ -56,7 +56,7 @@ func (d *Dir) RecordRevoked(space string, users []string, known []Issued, now ti
 	return d.writeNote(revokedRel(space), until)
 }
 
-// lastExpiry is when the last credential of a user expires; false where that is not known, or never.
+// lastExpiry returns the latest expiry of a user's credentials. known is false if there are none, or if one never expires.
 func lastExpiry(user string, all []Issued) (expires int64, known bool) {
 	for _, i := range all {
 		if i.User != user {
@@ -76,20 +76,20 @@ func (d *Dir) revoked(space string) (map[string]int64, error) {
 	if _, err := d.readNote(revokedRel(space), &out); err != nil {
 		return nil, withHint(err, "restore the file, or remove it: revocations then stay for ever")
 	}
-	if out == nil { // no file, or one that says null
+	if out == nil { // the file is missing or contains null
 		out = map[string]int64{}
 	}
 	return out, nil
 }
 
-// expiredUsers are the revoked users who have no credential left that a server would let in.
+// expiredUsers returns the revoked users whose credentials have all expired.
 func (d *Dir) expiredUsers(space string, now time.Time) ([]string, error) {
 	until, err := d.revoked(space)
 	maps.DeleteFunc(until, func(_ string, expires int64) bool { return !expired(expires, now) })
 	return slices.Collect(maps.Keys(until)), err
 }
 
-// Expired reports whether no server admits a credential any more, also one whose clock is behind.
+// Expired reports whether a credential has expired even for a server with a slow clock.
 func (i Issued) Expired(now time.Time) bool { return expired(i.Expires, now) }
 
 func expired(expires int64, now time.Time) bool {

@@ -27,8 +27,8 @@ func userKey(t *testing.T) string {
 	return public
 }
 
-// TestRevocationsGo: a revocation leaves the account with the next change a day after the last credential that it is about has expired,
-// and one about credentials of which that is not known never does.
+// A revocation is dropped by the first change that comes a day after the user's last credential expired. If that expiry is unknown, it
+// stays.
 func TestRevocationsGo(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))
@@ -68,7 +68,7 @@ func TestRevocationsGo(t *testing.T) {
 			if e == 0 {
 				issued.Expires = 0
 			}
-			if i > 0 { // the last ones are at hand, the first is on record
+			if i > 0 { // only the first is on record; the others are passed as known
 				known = append(known, issued)
 			} else if err := d.RecordIssued("main", at, issued); err != nil {
 				t.Fatal(err)
@@ -81,7 +81,7 @@ func TestRevocationsGo(t *testing.T) {
 	}
 	old := userKey(t)
 	names[old] = "old"
-	revoke(old) // by a release that kept no record
+	revoke(old) // like a release that kept no record
 	if err := d.RecordRevoked("main", []string{old}, []trust.Issued{{User: old, Expires: at.Add(time.Hour).Unix()}}, at); err != nil {
 		t.Fatal(err)
 	}
@@ -118,7 +118,7 @@ func TestRevocationsGo(t *testing.T) {
 		}
 	}
 	at = start().Add(1e5 * time.Hour)
-	user("next") // the record forgets whom no account revokes any more
+	user("next") // the file drops users that are no longer revoked
 	if text := tree(t, d.Path())["spaces/main/revoked.json"]; text != "{}" {
 		t.Errorf("record, got %s, want no user", text)
 	}

@@ -10,13 +10,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Roster is what apply has issued to the users that a policy lists (ADR 47).
+// Roster lists the credentials that apply has issued to a policy's users (ADR 47).
 type Roster struct {
 	Users map[string]*Member `json:"users"` // by name
 	Ended []Issued           `json:"ended"` // credentials of former users and former keys, which must be revoked
-	InUse bool               `json:"-"`     // the space has a roster, or is to get one
+	InUse bool               `json:"-"`     // the space has a roster, or needs one
 
-	// Leaving holds, during a run, the users whose credentials a change of the policy ends. These are in Ended too.
+	// Leaving contains, during a run, the users whose credentials a policy change ends. Their credentials are in Ended too.
 	Leaving map[string]*Member `json:"leaving,omitempty"`
 }
 
@@ -28,13 +28,13 @@ type Member struct {
 	Issued  []Issued          `json:"issued"`           // one for each signing key, the newest last
 	RenewAt int64             `json:"renew_at"`         // Unix seconds
 	Digest  string            `json:"digest"`           // SHA-256 of the newest credential's file
-	Revoked bool              `json:"revoked"`          // by hand, so it is not renewed
+	Revoked bool              `json:"revoked"`          // revoked by hand, so apply does not renew it
 }
 
 // Newest is the record of the user's current credential.
 func (m *Member) Newest() Issued { return m.Issued[len(m.Issued)-1] }
 
-// Add records a new credential. It stands for the earlier ones of its signing key too, and keeps their expiry if that is later.
+// Add records a new credential. It replaces the earlier record of the same signing key, and keeps the later of their times.
 func (m *Member) Add(next Issued) {
 	if at := slices.IndexFunc(m.Issued, func(i Issued) bool { return i.Issuer == next.Issuer }); at >= 0 {
 		next.IssuedAt, next.Expires = max(next.IssuedAt, m.Issued[at].IssuedAt), max(next.Expires, m.Issued[at].Expires)
@@ -56,7 +56,7 @@ func (r *Roster) End(name string) {
 	delete(r.Users, name)
 }
 
-// Leave is End for a user who may come back if the run is killed before the revocation.
+// Leave is like End, but lets the user return if the run is killed before the revocation.
 func (r *Roster) Leave(name string) {
 	if r.Leaving == nil {
 		r.Leaving = map[string]*Member{}
@@ -84,7 +84,7 @@ func (r *Roster) Records() []Issued {
 	return out
 }
 
-// LostRosterHint says what to do without a usable roster.
+// LostRosterHint is the hint for a missing or damaged roster.
 const LostRosterHint = `restore spaces/NAME/users.json; or remove it and the credentials, run cotalctl revoke "*", and apply with --force`
 
 func rosterRel(space string) string { return filepath.Join("spaces", space, "users.json") }

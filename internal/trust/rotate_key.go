@@ -8,11 +8,11 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// rotatingSuffix is of the note that a signing key is being replaced; it stands from before the first change to after the last.
+// rotatingSuffix names the file that exists for the whole duration of a signing key rotation.
 const rotatingSuffix = ".rotating"
 
-// Rotation is the replacement of an account's signing key that has begun: from when the account's JWT names both until it
-// namesPIDFile the new one only, both sign, and this package signs with the new one.
+// Rotation is a signing key rotation in progress. While the account's JWT has both keys, both are valid, and this package signs with the
+// new one.
 type Rotation struct {
 	Old string `json:"old"`
 	New string `json:"new"`
@@ -20,7 +20,7 @@ type Rotation struct {
 
 func rotationRel(space, account string) string { return accountRel(space, account) + rotatingSuffix }
 
-// Rotation is the rotation of an account's signing key that has begun and not ended, or nil.
+// Rotation returns an account's rotation in progress, or nil.
 func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 	if err := checkAccount(space, account); err != nil {
 		return nil, err
@@ -37,9 +37,8 @@ func (d *Dir) Rotation(space, account string) (*Rotation, error) {
 	return &r, nil
 }
 
-// BeginRotation draws the key that will replace the account's signing key: it is noted, then its seed is kept, so that an
-// account never names a key whose seed is not on disk. The account does not name it before EnsureAccount is given what is
-// returned. A rotation that has begun is taken up where it was left.
+// BeginRotation generates an account's next signing key, or resumes a rotation in progress. It stores the seed before the account names the
+// key. Pass the result to EnsureAccount to add the key.
 func (d *Dir) BeginRotation(s AccountSpec) (*Rotation, error) {
 	a, err := d.Account(s.Space, s.Account)
 	if err != nil {
@@ -80,7 +79,7 @@ func lostSeed(a *Account, public string) error {
 	return withHint(fmt.Errorf("account %s: the seed of its signing key %s is gone", a.Name, public), "restore it from a backup of keys/")
 }
 
-// Key is the key pair of a signing key that the account's JWT, or its rotation, names. The caller wipes it.
+// Key returns a signing key that the account's JWT or its rotation names. The caller wipes it.
 func (d *Dir) Key(a *Account, public string) (nkeys.KeyPair, error) {
 	r, err := d.Rotation(a.Space, a.Account)
 	if err != nil {
@@ -92,8 +91,8 @@ func (d *Dir) Key(a *Account, public string) (nkeys.KeyPair, error) {
 	return d.key(public)
 }
 
-// EndRotation forgets the old key of a rotation, whose seed is removed. The account's JWT no longer names it, as EnsureAccount
-// left it; the caller has made sure that no broker holds another.
+// EndRotation deletes the old key's seed and the rotation's file. EnsureAccount must already have dropped the old key, and the caller must
+// have checked that every server has that JWT.
 func (d *Dir) EndRotation(space, account string) error {
 	a, err := d.Account(space, account)
 	if err != nil {
@@ -117,7 +116,7 @@ func (d *Dir) EndRotation(space, account string) error {
 	return nil
 }
 
-// droppable refuses to end with an account that names the old key, or that could no longer be signed for.
+// droppable fails unless the account has dropped the old key and can sign with the new one.
 func (d *Dir) droppable(c *jwt.AccountClaims, r *Rotation) error {
 	switch {
 	case c.SigningKeys.Contains(r.Old):
@@ -132,8 +131,7 @@ func (d *Dir) droppable(c *jwt.AccountClaims, r *Rotation) error {
 	return err
 }
 
-// rotate applies a rotation to the keys of the next claims: the new key takes over the scope of the old one, which goes where
-// it is to be dropped.
+// rotate adds the rotation's new key to the claims or, with DropOld, removes the old key.
 func (s AccountSpec) rotate(c *jwt.AccountClaims) error {
 	r := s.Rotation
 	if r == nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// rotating is a directory with one account whose signing key is being replaced.
+// rotating returns a directory with one account whose signing key is being rotated.
 func rotating(t *testing.T) (*trust.Dir, *trust.Account, *trust.Rotation) {
 	t.Helper()
 	d := ensure(t, fresh(t))
@@ -31,7 +31,7 @@ func rotating(t *testing.T) (*trust.Dir, *trust.Account, *trust.Rotation) {
 	return d, was, r
 }
 
-// begin is the spec that draws the new key: another one than those of the account.
+// begin returns a spec whose randomness yields a key that the account does not have.
 func begin() trust.AccountSpec {
 	s := spec("main", "")
 	s.Rand = seeded(7)
@@ -54,8 +54,7 @@ func seedFile(d *trust.Dir, key string) string {
 	return filepath.Join(d.Path(), "keys", "keys", key[:1], key[1:3], key+".nk")
 }
 
-// TestRotation: the account signs with the old key until its JWT names the new one; an edit that knows nothing of the rotation
-// changes nothing of it; and the old seed goes with its end.
+// The old key signs until the JWT has the new one. Unrelated edits leave the rotation alone, and its end deletes the old seed.
 func TestRotation(t *testing.T) {
 	t.Parallel()
 	d, was, r := rotating(t)
@@ -110,7 +109,7 @@ func TestRotation(t *testing.T) {
 	}
 }
 
-// TestRotationRefusals: at no step can the account be left with a key whose seed is not there.
+// No step can leave the account with a key whose seed is missing.
 func TestRotationRefusals(t *testing.T) {
 	t.Parallel()
 	cases := 0
@@ -183,7 +182,7 @@ func TestRotationRefusals(t *testing.T) {
 	}
 }
 
-// TestRotationConverges: stopped after any write, the next run ends with one signing key, whose seed is kept.
+// After a kill at any write, the next run ends with one signing key and its seed.
 func TestRotationConverges(t *testing.T) {
 	t.Parallel()
 	whole := func(d *trust.Dir) error {
@@ -224,7 +223,7 @@ func TestRotationConverges(t *testing.T) {
 			t.Errorf("stopped at %d: %v", at, err)
 		}
 		r, err := d.Rotation("main", "")
-		if err == nil && r != nil { // else it was stopped after its end
+		if err == nil && r != nil { // otherwise the rotation had already ended
 			err = whole(d)
 		}
 		if err != nil {
@@ -248,8 +247,7 @@ func TestRotationConverges(t *testing.T) {
 	}
 }
 
-// TestSystemConverges: stopped after any write, the directory opens, the next run ends with the new key alone, and every
-// credential is of it.
+// After a kill at any write the directory still opens. The next run ends with only the new key, which has signed every credential.
 func TestSystemConverges(t *testing.T) {
 	t.Parallel()
 	mints := 0
@@ -339,7 +337,7 @@ func userOf(t *testing.T, path string) *jwt.UserClaims {
 	return c
 }
 
-// TestIssued: a record is kept until its credential expires, whoever holds the lock.
+// A record is kept until its credential expires, and writing it needs no lock.
 func TestIssued(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))

@@ -11,12 +11,11 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// RotateOperator replaces the key of the operator, and signs the system account and every account with the new one. Accounts keep their
-// identity, so that streams and credentials stay good. A server trusts the new operator once it is started on a configuration that names it.
+// RotateOperator replaces the operator's key and signs all accounts with the new one. Accounts keep their identity, so streams and
+// credentials stay valid. A server trusts the new operator after a restart with the new configuration.
 //
-// The old operator first names the new key as one that may sign for it, then every account is signed with that, then server.conf brings
-// these accounts along, then the new operator takes the place of the old one. Both operators accept what the new key signed. So a run that
-// is killed leaves a directory that is whole and on which a server can start, and the next goes on from there.
+// The new key first becomes a signing key of the old operator. Then the accounts are signed with it, server.conf is rewritten, and the
+// operator is replaced. Both operators accept the new key, so a server can start after a kill at any step, and the next run resumes.
 func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 	if !d.held.Load() {
 		return ErrNotLocked
@@ -29,7 +28,7 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 	if err := d.signAll(key, now); err != nil {
 		return err
 	}
-	if d.CopiedFrom() == "" { // else server.conf names another operator, and it alone says where the contracts were
+	if d.CopiedFrom() == "" { // a copied server.conf must stay: only it names the old location
 		if _, _, err := d.WriteServerConfig(d.ConfigOptions()); err != nil {
 			return err
 		}
@@ -43,7 +42,7 @@ func (d *Dir) RotateOperator(now time.Time, rand io.Reader) error {
 	return errors.Join(d.load(), d.dropOperators(public))
 }
 
-// dropOperators removes the seeds of every operator but the one in force, also those that a killed run left.
+// dropOperators removes the seeds of all operators except the current one, including those that a killed run left.
 func (d *Dir) dropOperators(public string) error {
 	seeds, err := filepath.Glob(d.join(filepath.Join("keys", "keys", "O", "*", "*"+keySuffix)))
 	if err != nil {
@@ -64,7 +63,8 @@ func (d *Dir) dropOperators(public string) error {
 	return nil
 }
 
-// nextOperator is the key that takes over: the one of a run that was killed, else a new one, which the operator then names.
+// nextOperator returns the new operator key. It reuses the key of a killed run, or generates one and adds it to the operator's signing
+// keys.
 func (d *Dir) nextOperator(now time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
 	for _, public := range d.operator.SigningKeys {
 		key, err := d.key(public)

@@ -14,8 +14,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestRotateOperator: wherever a run is killed the directory is whole and can sign, and the next run leaves what an uninterrupted one
-// leaves: one operator key, which has signed every account, and accounts of the same identity.
+// After a kill at any write the directory can still sign. The next run leaves one operator key, which has signed every account, and the
+// accounts keep their identity.
 func TestRotateOperator(t *testing.T) {
 	t.Parallel()
 	kills := 0
@@ -46,7 +46,7 @@ func TestRotateOperator(t *testing.T) {
 		wantAccepted(t, path, kill)
 		if killed {
 			kills++
-			edit(t, open(t, path), func(d *trust.Dir) { // between the runs it can sign
+			edit(t, open(t, path), func(d *trust.Dir) { // the directory can sign between the runs
 				if _, _, err := d.EnsureAccount(spec("main", "more")); err != nil {
 					t.Errorf("killed after write %d: %v", kill, err)
 				}
@@ -63,13 +63,12 @@ func TestRotateOperator(t *testing.T) {
 			break
 		}
 	}
-	if kills < 9 { // seed, operator, system account, two accounts with their notes, server.conf, operator; and the old seed
+	if kills < 9 { // new seed, operator, system account, two accounts with their merge states, server.conf, operator again, old seed
 		t.Errorf("%d kills, want at least 9", kills)
 	}
 }
 
-// wantAccepted makes sure that a server which starts on server.conf accepts every account that it brings along, and that the limits there
-// have stayed.
+// wantAccepted checks that a server started on server.conf accepts every preloaded account, and that the limits are unchanged.
 func wantAccepted(t *testing.T, path string, kill int) {
 	t.Helper()
 	files := tree(t, path)
@@ -101,7 +100,7 @@ func open(t *testing.T, path string) *trust.Dir {
 	return d
 }
 
-// edit holds the lock for the length of fn, as a command does.
+// edit calls fn with the directory locked.
 func edit(t *testing.T, d *trust.Dir, fn func(*trust.Dir)) {
 	t.Helper()
 	unlock, err := d.Lock(t.Context())
@@ -121,10 +120,10 @@ func rotateOperator(t *testing.T, path string, wrote func(string) error) (err er
 	return err
 }
 
-// wantOperator makes sure that one operator other than before is in force, with the accounts of before.
+// wantOperator checks that the operator differs from was and that the accounts are the same.
 func wantOperator(t *testing.T, path, was string, accounts []string) {
 	t.Helper()
-	d := open(t, path) // it refuses an account that its operator has not signed
+	d := open(t, path) // Open refuses an account that the operator has not signed
 	if d.OperatorKey() == was {
 		t.Errorf("operator %s is still in force", was)
 	}
@@ -153,7 +152,7 @@ func wantOperator(t *testing.T, path, was string, accounts []string) {
 	}
 }
 
-// TestRotateOperatorOfCopy: the server.conf of a directory that was copied or moved stays, since it says from where.
+// A rotation leaves the server.conf of a copied directory alone, because it names the old location.
 func TestRotateOperatorOfCopy(t *testing.T) {
 	t.Parallel()
 	original, path := fresh(t), fresh(t)

@@ -11,13 +11,13 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// nextCreds holds the system credentials of a rotation until they take the place of the old ones.
+// nextCreds is the folder for the new system credentials during a rotation.
 const nextCreds = "creds.next"
 
-// systemNote says that the signing key of the system account is being replaced.
+// systemNote records a rotation of the system account's signing key.
 type systemNote struct {
 	New   string   `json:"new"`
-	Creds []string `json:"creds"` // names of all that were minted with it
+	Creds []string `json:"creds"` // names of the credentials minted with the new key
 }
 
 func systemNoteRel() string { return systemFile + rotatingSuffix }
@@ -29,9 +29,8 @@ func (d *Dir) SystemNext() (string, error) {
 	return note.New, err
 }
 
-// StageSystem mints every system credential anew with a new signing key, whose seed it drops, and has the system account name
-// that key beside the old one. The credentials stand in creds.next; the old ones stay as they are. A rotation that was killed
-// later is taken up; one that was killed before the account named the new key is begun anew, since its seed is gone.
+// StageSystem mints all system credentials with a new signing key into creds.next, discards the key's seed, and adds the key to the system
+// account. It resumes a killed rotation if the account already has the new key. Otherwise that key's seed is lost, and it starts over.
 func (d *Dir) StageSystem(o Options) error {
 	var note systemNote
 	begun, err := d.readNote(systemNoteRel(), &note)
@@ -71,7 +70,7 @@ func (d *Dir) StageSystem(o Options) error {
 	return d.signSystem(o.Now, append(d.SystemSigners(), signing))
 }
 
-// StagedCreds is the absolute path of a system credential that a rotation has staged, or of the one in force where none is.
+// StagedCreds returns the absolute path of a staged system credential, or of the current one if none is staged.
 func (d *Dir) StagedCreds(name string) (string, error) {
 	if err := checkName("credential", name); err != nil {
 		return "", err
@@ -83,8 +82,8 @@ func (d *Dir) StagedCreds(name string) (string, error) {
 	return d.join(rel), nil
 }
 
-// AdoptSystem puts the staged credentials in the place of the old ones; both are good until DropSystem. A credential that was not
-// minted anew goes.
+// AdoptSystem replaces the system credentials with the staged ones, and deletes those that were not minted again. The old ones stay valid
+// until DropSystem.
 func (d *Dir) AdoptSystem() error {
 	var note systemNote
 	begun, err := d.readNote(systemNoteRel(), &note)
@@ -114,7 +113,7 @@ func (d *Dir) AdoptSystem() error {
 	return nil
 }
 
-// DropSystem has the system account name the new signing key only.
+// DropSystem removes all signing keys but the new one from the system account.
 func (d *Dir) DropSystem(now time.Time) error {
 	var note systemNote
 	begun, err := d.readNote(systemNoteRel(), &note)
@@ -132,7 +131,7 @@ func (d *Dir) systemDropped(note systemNote) bool {
 	return slices.Equal(d.SystemSigners(), []string{note.New})
 }
 
-// EndSystem forgets a rotation whose last JWT every broker holds.
+// EndSystem removes the files of a rotation. Call it once every server has the last JWT.
 func (d *Dir) EndSystem() error {
 	if !d.held.Load() {
 		return ErrNotLocked
@@ -143,7 +142,7 @@ func (d *Dir) EndSystem() error {
 	return d.removeFile(systemNoteRel())
 }
 
-// signSystem gives the system account these signing keys and no other: a rotation also ends its scoped keys.
+// signSystem gives the system account exactly these signing keys, so a rotation also removes its scoped keys.
 func (d *Dir) signSystem(now time.Time, signers []string) error {
 	c := newSystem(d.system.Subject, signers...)
 	c.Revocations = d.system.Revocations

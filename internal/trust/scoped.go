@@ -10,11 +10,11 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// ScopedKey is a signing key whose users have what its scope says: the template of a profile, with some parameters fixed in it.
+// ScopedKey is a signing key whose scope gives its users their permissions. The scope is a profile's template with some parameters fixed.
 type ScopedKey struct {
 	Name    string         `yaml:"name"`
 	Profile string         `yaml:"profile"`
-	Account string         `yaml:"account"` // of the topology
+	Account string         `yaml:"account"` // the account's name in the topology
 	Key     string         `yaml:"key"`     // public
 	Params  map[string]any `yaml:"params,omitempty"`
 }
@@ -28,7 +28,7 @@ func (s SpaceInfo) ScopedKey(name string) (ScopedKey, bool) {
 	return s.Scoped[i], true
 }
 
-// WithScoped is the record with a scoped key in the place of the one of its name; with no key at all, without that one.
+// WithScoped returns the record with the named scoped key replaced by key, or removed if key is nil.
 func (s SpaceInfo) WithScoped(name string, key *ScopedKey) SpaceInfo {
 	s.Scoped = slices.DeleteFunc(slices.Clone(s.Scoped), func(k ScopedKey) bool { return k.Name == name })
 	if key != nil {
@@ -55,7 +55,7 @@ func checkScoped(keys []ScopedKey) error {
 	return errors.Join(errs...)
 }
 
-// ScopedSigner is a scoped signing key with its account, and the scope that the account gives it. The caller wipes the key.
+// ScopedSigner returns a scoped signing key, its account and its scope. The caller wipes the key.
 func (d *Dir) ScopedSigner(space, account, public string) (nkeys.KeyPair, *Account, *jwt.UserScope, error) {
 	a, err := d.Account(space, account)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestScopedRecord: what a template fixes comes back as it was written, whatever it looks like, and a record that is none is refused.
+// Fixed parameters of any form survive a write and read, and an invalid record is refused.
 func TestScopedRecord(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))
@@ -57,7 +57,7 @@ func TestScopedRecord(t *testing.T) {
 	}
 }
 
-// TestScopedSigner: a key signs only where its account gives it a scope and its seed is kept.
+// A scoped key signs only if the account has its scope and its seed is stored.
 func TestScopedSigner(t *testing.T) {
 	t.Parallel()
 	d := ensure(t, fresh(t))

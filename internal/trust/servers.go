@@ -7,16 +7,15 @@ import (
 	"strings"
 )
 
-// serversFile lists the servers of the directory's deployment that run elsewhere.
+// serversFile lists the directory's external servers.
 const serversFile = "servers.json"
 
-// serversSchema names the form of the list.
 const serversSchema = "cotalctl/servers/v1"
 
-// Server is a server that runs elsewhere, as far as the directory knows.
+// Server is an external server that uses the directory's keys.
 type Server struct {
 	Address string `json:"address"` // HOST:PORT, or a URL without user information
-	By      string `json:"by"`      // how the directory learnt of it: "--server", or "broker config"
+	By      string `json:"by"`      // how it was recorded: "--server" or "broker config"
 }
 
 type serverList struct {
@@ -24,7 +23,7 @@ type serverList struct {
 	Servers []Server `json:"servers"` // by address
 }
 
-// Servers are those that were recorded, by address; none where the directory was never used with a server elsewhere.
+// Servers returns the recorded external servers, sorted by address.
 func (d *Dir) Servers() ([]Server, error) {
 	var list serverList
 	found, err := d.readNote(serversFile, &list)
@@ -37,7 +36,7 @@ func (d *Dir) Servers() ([]Server, error) {
 	return list.Servers, nil
 }
 
-// RecordServers adds servers to the list; one that it has stays as it is.
+// RecordServers adds servers to the list, ignoring duplicates.
 func (d *Dir) RecordServers(servers ...Server) error {
 	had, err := d.Servers()
 	if err != nil {

@@ -11,16 +11,16 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// shutTag marks the JWT of a shut account. Only servers hold such a JWT: the directory keeps the account as it is when open.
+// shutTag marks the JWT of a shut account. Only servers have such a JWT, and the directory keeps the open version.
 const shutTag = "cotalctl:shut"
 
-// IsShut reports whether an account JWT is one of [Dir.Shut].
+// IsShut reports whether an account JWT was made by [Dir.Shut].
 func IsShut(token string) bool {
 	c, err := jwt.DecodeAccountClaims(token)
 	return err == nil && c.Tags.Contains(shutTag)
 }
 
-// newest is when the last of some JWTs was issued.
+// newest returns the latest issue time among account JWTs.
 func newest(tokens ...string) (issued int64) {
 	for _, token := range tokens {
 		if c, err := jwt.DecodeAccountClaims(token); err == nil {
@@ -30,15 +30,15 @@ func newest(tokens ...string) (issued int64) {
 	return issued
 }
 
-// Passage is what the tool reaches in a shut account.
+// Passage lists the subjects through which the tool reaches a shut account.
 type Passage struct {
 	Services []string
-	Out, In  string // subjects of streams, out of it and into it
+	Out, In  string // subjects of the stream export and the stream import
 }
 
-// Shut signs a JWT of an account that takes no connection, and replaces those that the servers hold. Its users stay valid, so that they
-// are told to retry. Nothing passes between it and other accounts, but for the passage, which takes a token of its signing key. The way in
-// is open only to a visitor that is named; it may be nil.
+// Shut returns a JWT, newer than those in held, with which the account accepts no connections. Its users stay valid, so their clients keep
+// retrying. All exports and imports are replaced by the passage, which needs an activation token. p.In is imported only from visitor, which
+// may be nil.
 func (d *Dir) Shut(token string, held []string, p Passage, visitor nkeys.KeyPair, now time.Time) (string, error) {
 	c, err := jwt.DecodeAccountClaims(token)
 	if err != nil {
@@ -74,8 +74,8 @@ func (d *Dir) signAccount(c *jwt.AccountClaims, now time.Time) (string, error) {
 	return d.sealAsOperator(text)
 }
 
-// Visitor makes an account that imports the passage of a shut one, its services under a prefix. It is kept nowhere, and servers drop it
-// when it expires. The caller wipes the key, which signs its users.
+// Visitor creates a temporary account that imports the passage of a shut account, with the services under prefix. It is not stored, and
+// expires at until. The returned key signs its users, and the caller wipes it.
 func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time, rand io.Reader) (nkeys.KeyPair, string, error) {
 	key, public, err := newKey(nkeys.PrefixByteAccount, rand)
 	if err != nil {
@@ -106,7 +106,8 @@ func (d *Dir) Visitor(a *Account, p Passage, prefix string, now, until time.Time
 	return key, token, nil
 }
 
-// Reopen signs an account again where the servers hold a later JWT, such as the one that shut it, and returns its JWT.
+// Reopen returns an account's JWT. If the servers have a later one, such as the JWT that shut the account, it signs the account again with
+// a newer date.
 func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
 	last := int64(0)
 	for _, token := range held {
@@ -127,7 +128,7 @@ func (d *Dir) Reopen(a *Account, held []string, now time.Time) (string, error) {
 	return token, err
 }
 
-// signAgain has this operator sign the claims of an account, also those that this release does not know, with more revocations.
+// signAgain signs an account's claims with this operator, adding the revocations in revoked. Unknown claims are preserved.
 func (d *Dir) signAgain(token string, revoked jwt.RevocationList, at time.Time) (string, error) {
 	all, err := tokenEntries(token)
 	if err != nil {

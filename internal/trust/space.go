@@ -13,27 +13,28 @@ import (
 
 const (
 	spaceFile   = "space.yaml"
-	maxReplicas = 5 // what JetStream admits
+	maxReplicas = 5 // JetStream's limit
 )
 
-// SpaceInfo is what a space was provisioned with.
+// SpaceInfo is the content of space.yaml: the options that a space was provisioned with.
 type SpaceInfo struct {
-	Contract string            `yaml:"contract"`           // an embedded contract, or the absolute path of a directory
-	Name     string            `yaml:"name,omitempty"`     // of the contract in that directory
-	Topology string            `yaml:"topology"`           // of the contract
-	Settings map[string]string `yaml:"settings,omitempty"` // the contract's choices
-	Replicas int               `yaml:"replicas"`           // of every stream and bucket, 1 to 5
+	Contract string            `yaml:"contract"`       // an embedded contract's name, or a path
+	Name     string            `yaml:"name,omitempty"` // the name of the contract at that path
+	Topology string            `yaml:"topology"`
+	Settings map[string]string `yaml:"settings,omitempty"` // values of the contract's settings
+	Replicas int               `yaml:"replicas"`           // for every stream and bucket, 1 to 5
 	Scoped   []ScopedKey       `yaml:"scoped,omitempty"`   // signing keys with a scope, by name
-	Callout  bool              `yaml:"callout,omitempty"`  // stops older releases, which would try to sign with its keys
-	Plane    bool              `yaml:"plane,omitempty"`    // only the authority plane issues to principals; stops older releases too
-	CutAt    int64             `yaml:"cut_at,omitempty"`   // Unix seconds at which it left an earlier contract
+	Callout  bool              `yaml:"callout,omitempty"`  // older releases reject this field, which keeps them from signing with the callout's keys
+	Plane    bool              `yaml:"plane,omitempty"`    // only the plane issues credentials to principals; older releases reject this field
+	CutAt    int64             `yaml:"cut_at,omitempty"`   // time of the cutover from an earlier contract, in Unix seconds
 	Limits   Limits            `yaml:"limits,omitempty"`
 
-	// Away says why nothing may serve, mint for or provision the space here, such as "it has moved to DIR". It stops older releases too.
+	// Away is the reason why the space may not be served, minted for or provisioned here, such as "it has moved to DIR". Older releases
+	// reject this field.
 	Away string `yaml:"away,omitempty"`
 }
 
-// Limits replace the size and age of the streams that a contract limits in both. A zero field leaves the contract's.
+// Limits override max_bytes and max_age of the streams for which the contract sets both. A zero field keeps the contract's value.
 type Limits struct {
 	MaxBytes int64         `yaml:"max_bytes,omitempty"`
 	MaxAge   time.Duration `yaml:"max_age,omitempty"`
@@ -115,5 +116,5 @@ func (d *Dir) Spaces() ([]string, error) {
 	return out, nil
 }
 
-// PolicyFile is where a directory keeps the policy of a space as it was last applied, relative to the directory.
+// PolicyFile returns the relative path of a space's last applied policy.
 func PolicyFile(space string) string { return filepath.Join("spaces", space, "policy.yaml") }

@@ -9,8 +9,11 @@ import (
 	"os"
 )
 
-// findStockServer looks for a stock nats-server, which takes no lock: nil and nil mean that none runs on the directory. One that is
-// known for sure and answers is returned; whatever else may be one is ErrLocked.
+// findStockServer looks for a stock nats-server on the directory, which takes no lock. It returns the server if it is identified and
+// answers, ErrLocked if one may be running, and nil, nil otherwise.
+//
+// It judges the pid and ports files by their process's start time, command line and configuration, where /proc has them, and by the INFO at
+// their URL. It misses a server whose process and listener are both hidden, as in a container, or whose configuration has no pid_file.
 func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	claims, err := d.claims()
 	if err != nil {
@@ -26,8 +29,8 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 		switch {
 		case r != nil && (s == certain || s == likely && named):
 			return r, nil
-		case s != stale || named: // named: a server of another machine or container, whose processes are not seen
-			if locked == nil || r != nil { // one process may have two files; the one with the URL says more
+		case s != stale || named: // named: a server on another machine or in a container, whose process is invisible
+			if locked == nil || r != nil { // a process may have two files; prefer the one with the URL
 				locked = d.claimed(c, r)
 			}
 		}
@@ -43,7 +46,7 @@ func (d *Dir) findStockServer(ctx context.Context) (*Running, error) {
 	return nil, nil
 }
 
-// claimed is the refusal of a claim that may be true.
+// claimed returns the ErrLocked error for a claim that may be true.
 func (d *Dir) claimed(c claim, r *Running) error {
 	path := d.join(c.file)
 	if c.pid == 0 {
@@ -58,7 +61,7 @@ func (d *Dir) claimed(c claim, r *Running) error {
 		fmt.Sprintf("stop it, or name it with --server %s; if no nats-server runs on the directory, remove %s", at, path))
 }
 
-// dial greets the server at the URLs of a claim, and returns the first that answers, with its name.
+// dial tries the claim's URLs, and returns the first server that answers and its name.
 func (c claim) dial(ctx context.Context) (r *Running, name string) {
 	for _, text := range c.urls {
 		u, err := url.Parse(text)
@@ -72,12 +75,12 @@ func (c claim) dial(ctx context.Context) (r *Running, name string) {
 	return nil, ""
 }
 
-// blockStockServer keeps a stock server from starting while the lock is held: where it would write its pid file stands a directory, and it
-// ends before it opens a store. A stale pid file goes; it is judged once more when no server can write it any longer.
+// blockStockServer creates a directory at the pid file's path, so that a stock server exits before it opens a store. An existing pid file
+// is moved aside, judged again now that no server can write it, and removed if stale.
 func (d *Dir) blockStockServer() error {
 	path, aside := d.join(pidFile), d.join(tmpPrefix+pidFile+tmpSuffix)
 	if isDir(path) {
-		return nil // of a holder that was killed
+		return nil // left by a killed holder of the lock
 	}
 	err := os.Rename(path, aside)
 	moved := err == nil

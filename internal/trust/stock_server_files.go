@@ -14,18 +14,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/source"
 )
 
-// claim is a file that says that a process runs a stock nats-server on the directory. The server writes its pid file before
-// it opens its stores and never removes it; it writes its ports file once it listens and removes it when it ends in order.
+// claim is a pid or ports file, which suggests that a stock nats-server runs on the directory. The server writes its pid file before it
+// opens its stores, and never removes it. It writes its ports file once it listens, and removes it on a clean shutdown.
 type claim struct {
 	file  string    // relative to the directory
-	pid   int       // 0: the file holds none
+	pid   int       // 0 if the file has none
 	wrote time.Time // when the file was last written
-	exe   string    // base of the server's own name, "" where the file does not say
-	urls  []string  // where clients connect, nil where the file does not say
+	exe   string    // the server's program name, if known
+	urls  []string  // client URLs, if known
 }
 
-// claims are the claims of the directory. Ports files are read beside the pid file because a second server that fails to
-// start has overwritten the pid file of the first.
+// claims reads the pid file and the ports files. The pid file is not enough, because a second server that fails to start overwrites it.
 func (d *Dir) claims() ([]claim, error) {
 	var out []claim
 	c, err := readPID(d.join(pidFile))
@@ -51,7 +50,7 @@ func (d *Dir) claims() ([]claim, error) {
 		}
 		c, err := d.readPorts(e.Name())
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // its server ended a moment ago
+			continue // its server just stopped
 		}
 		if err != nil {
 			return nil, fmt.Errorf("ports file: %w", err)
@@ -62,8 +61,7 @@ func (d *Dir) claims() ([]claim, error) {
 	return out, nil
 }
 
-// readPID reads a pid file. One that holds no process id is being written, or was when the machine stopped; another user's
-// cannot be read.
+// readPID reads a pid file. The pid is 0 if the file is being written, was cut short by a crash, or belongs to another user.
 func readPID(path string) (claim, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -80,7 +78,7 @@ func readPID(path string) (claim, error) {
 	return claim{pid: pid, wrote: info.ModTime()}, nil
 }
 
-// readPorts reads a ports file; one that is being written names no URL.
+// readPorts reads a ports file. A half-written file yields no URLs.
 func (d *Dir) readPorts(name string) (claim, error) {
 	info, err := os.Stat(d.join(name))
 	if err != nil {
@@ -104,22 +102,22 @@ func isDir(path string) bool {
 	return err == nil && info.IsDir()
 }
 
-// verdict is what a claim is worth.
+// verdict says how far a claim can be believed.
 type verdict int
 
 const (
-	doubtful verdict = iota // it may be true: no second broker may start
-	stale                   // no process that lives has written it
-	likely                  // nothing speaks against it; it is true if the server there has the broker's name
+	doubtful verdict = iota // may be true, so no second broker may start
+	stale                   // its process has ended
+	likely                  // true if the server at its URL has the broker's name
 	certain                 // the process was started with a configuration of this directory
 )
 
-// clockSlack covers the whole seconds of a boot time and a coarse file time.
+// clockSlack allows for the coarse resolution of boot and file times.
 const clockSlack = 2 * time.Second
 
-// judge weighs a claim. A process id is used again: the process that has it now is another one if it began after the file was
-// written and its command line is not that of a server of this directory. Either alone does not do: a clock that was set
-// moves the first, and the second may be hidden behind a wrapper.
+// judge decides whether a claim's process still runs. Pids are reused, so a live process is taken for another one if it started after the
+// file was written and its command line is not that of this directory's server. Both are required: the clock may have been set, and a
+// wrapper may hide the command line.
 func (d *Dir) judge(c claim) verdict {
 	if c.pid == 0 {
 		boot, ok := bootTime()
@@ -128,7 +126,7 @@ func (d *Dir) judge(c claim) verdict {
 		}
 		return doubtful
 	}
-	if c.pid == os.Getpid() { // which is no stock server
+	if c.pid == os.Getpid() { // this process is not a stock server
 		return stale
 	}
 	p := lookUp(c.pid)
@@ -155,7 +153,7 @@ func (d *Dir) judge(c claim) verdict {
 	}
 }
 
-// answer is yes, no, or that it cannot be known.
+// answer is yes, no or unknown.
 type answer int
 
 const (
@@ -164,7 +162,7 @@ const (
 	no
 )
 
-// serves says whether the command line of a process is that of a stock server which runs a configuration of this directory.
+// serves reports whether a process's command line runs a stock server on a configuration of this directory.
 func (d *Dir) serves(p process, exe string) answer {
 	switch {
 	case !p.known:
@@ -192,7 +190,7 @@ func (d *Dir) serves(p process, exe string) answer {
 	return d.namesPIDFile(string(text))
 }
 
-// configArgument is the value of -c or --config, in the spellings that package flag reads.
+// configArgument returns the value of -c or --config, in any spelling that package flag accepts.
 func configArgument(args []string) string {
 	for i, arg := range args {
 		flag, ok := strings.CutPrefix(arg, "-")
@@ -211,7 +209,7 @@ func configArgument(args []string) string {
 	return ""
 }
 
-// namesPIDFile says whether a configuration names the pid file of this directory.
+// namesPIDFile reports whether a configuration names this directory's pid file.
 func (d *Dir) namesPIDFile(config string) answer {
 	for line := range strings.Lines(config) {
 		value, ok := strings.CutPrefix(strings.TrimSpace(line), pidKey+": ")
@@ -228,7 +226,7 @@ func (d *Dir) namesPIDFile(config string) answer {
 		return no
 	}
 	if strings.Contains(config, "include") || strings.Contains(config, "pid") {
-		return unknown // it may be said elsewhere, or otherwise
+		return unknown // it may be set in an included file, or in another syntax
 	}
 	return no
 }

@@ -20,7 +20,7 @@ import (
 
 const bystanderMark = "TRUST_TEST_BYSTANDER"
 
-// TestBystander is the process that bystander starts: it lives until its standard input ends.
+// TestBystander is the child process of bystander. It runs until its standard input is closed.
 func TestBystander(t *testing.T) {
 	if os.Getenv(bystanderMark) == "" {
 		t.Skip("started by other tests")
@@ -29,7 +29,7 @@ func TestBystander(t *testing.T) {
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
-// bystander is a live process with the given end of its command line.
+// bystander starts a process whose command line ends with args.
 func bystander(t *testing.T, args ...string) (pid int) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], append([]string{"-test.run=^TestBystander$", "--"}, args...)...)
@@ -54,7 +54,7 @@ func bystander(t *testing.T, args ...string) (pid int) {
 	return cmd.Process.Pid
 }
 
-// dead is the id of a process that has ended.
+// dead returns the pid of a process that has exited.
 func dead(t *testing.T) int {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^$")
@@ -64,7 +64,7 @@ func dead(t *testing.T) int {
 	return cmd.Process.Pid
 }
 
-// conf writes what a server of the directory is started with.
+// conf writes the directory's server configuration and returns its path.
 func conf(t *testing.T, d *trust.Dir) string {
 	t.Helper()
 	text, err := d.ServerConfig(trust.ServerOptions{})
@@ -83,7 +83,7 @@ func brokerName(d *trust.Dir) string { return "broker-" + strings.ToLower(d.Oper
 // placed is a file that a server has written.
 type placed struct {
 	name, text string
-	old        bool // long before any process that now lives
+	old        bool // dated before the start of any live process
 }
 
 func pidOf(pid int) placed { return placed{name: "nats-server.pid", text: strconv.Itoa(pid)} }
@@ -113,7 +113,7 @@ const (
 	locked = "locked"
 )
 
-// acquired is free, locked, or the URL of the running server; a lock is released again.
+// acquired calls AcquireBroker and returns "free", "locked" or the running server's URL. It releases the lock.
 func acquired(t *testing.T, d *trust.Dir) (got string, err error) {
 	t.Helper()
 	held, running, err := d.AcquireBroker(t.Context(), 0)
@@ -190,7 +190,7 @@ func TestForeignClaims(t *testing.T) {
 		}
 		for _, f := range c.files {
 			if err := os.Remove(filepath.Join(d.Path(), f.name)); err != nil && !(got == free && errors.Is(err, os.ErrNotExist)) {
-				t.Errorf("%s: %v", name, err) // a refusal leaves what it judged
+				t.Errorf("%s: %v", name, err) // a refusal must leave the files in place
 			}
 		}
 		if got, err := acquired(t, d); got != free {
@@ -203,7 +203,7 @@ func TestForeignClaims(t *testing.T) {
 	}
 }
 
-// While the lock is held, nothing can be written where a stock server writes its pid first.
+// While the lock is held, a stock server cannot write its pid file.
 func TestHeldLockBarsStockServer(t *testing.T) {
 	d := ensure(t, fresh(t))
 	path := filepath.Join(d.Path(), "nats-server.pid")
@@ -225,7 +225,7 @@ func TestHeldLockBarsStockServer(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.Mkdir(path, 0o700); err != nil { // of a holder that was killed
+	if err := os.Mkdir(path, 0o700); err != nil { // left by a killed holder of the lock
 		t.Fatal(err)
 	}
 	if got, err := acquired(t, d); got != free {
@@ -240,7 +240,7 @@ func TestHeldLockBarsStockServer(t *testing.T) {
 
 func TestAcquireBrokerWaitsForForeign(t *testing.T) {
 	d := ensure(t, fresh(t))
-	pid := placed{name: "nats-server.pid"} // as a server that starts leaves it for a moment
+	pid := placed{name: "nats-server.pid"} // briefly empty while a server starts
 	pid.write(t, d)
 	time.AfterFunc(50*time.Millisecond, func() { _ = os.Remove(filepath.Join(d.Path(), pid.name)) })
 	held, running, err := d.AcquireBroker(t.Context(), 10*time.Second)
@@ -252,7 +252,7 @@ func TestAcquireBrokerWaitsForForeign(t *testing.T) {
 	}
 }
 
-// A found server says all that an announced one says.
+// A stock server is reported with the same details as an announced one.
 func TestForeignRunning(t *testing.T) {
 	d := ensure(t, fresh(t))
 	pid := bystander(t, "-c", conf(t, d))

@@ -8,11 +8,11 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// untrust takes the keys out of what the directory states, and refuses those without which it could not sign.
+// untrust removes the keys in s.Untrust from the claims. It refuses keys that the directory needs.
 func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	for _, key := range s.Untrust {
 		switch {
-		case !nkeys.IsValidPublicAccountKey(key): // not printed: it may be a seed
+		case !nkeys.IsValidPublicAccountKey(key): // do not print it: it may be a seed
 			return fmt.Errorf("account %s: key to untrust, got something else, want the public key of a signing key", c.Name)
 		case key == keys.Identity:
 			return fmt.Errorf("account %s: %s is its identity key, which cannot be taken out", c.Name, key)
@@ -24,7 +24,7 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	return nil
 }
 
-// untrusted makes sure that the claims of the spec did not bring back a key: the next command would do so too.
+// untrusted fails if the spec's Claims added a removed key again, because every later command would add it too.
 func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
 	for _, key := range s.Untrust {
 		if c.SigningKeys.Contains(key) {
@@ -34,7 +34,7 @@ func (s AccountSpec) untrusted(c *jwt.AccountClaims) error {
 	return nil
 }
 
-// withUntrusted adds the keys to the positions that were taken out, so that they stay out.
+// withUntrusted adds the keys in s.Untrust to the removed positions, so that they stay removed.
 func (s AccountSpec) withUntrusted(removed []string) []string {
 	out := slices.Clone(removed)
 	for _, key := range s.Untrust {
@@ -44,7 +44,7 @@ func (s AccountSpec) withUntrusted(removed []string) []string {
 	return slices.Compact(out)
 }
 
-// noteUntrusted remembers keys that the account does not have now: whoever has an older copy of it may bring them.
+// noteUntrusted records the keys as removed even if the account lacks them, because a writer with an older copy may bring them back.
 func (d *Dir) noteUntrusted(s AccountSpec, a *Account) error {
 	removed := s.withUntrusted(a.state.Removed)
 	if len(removed) == len(a.state.Removed) {

@@ -11,13 +11,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/trust"
 )
 
-// TestUntrust: a signing key that another program put into the account goes, and stays out when that program pushes it again; so does
-// one that the account does not have yet.
+// An untrusted key is removed, and stays out if the other program pushes it again. The same holds for a key that the account does not have
+// yet.
 func TestUntrust(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name           string
-		merged, pushed bool // before the key is untrusted: the directory has merged it; a server holds it
+		merged, pushed bool // whether the directory, or a server, already has the key
 		diff           bool
 	}{
 		{"merged", true, true, true},
@@ -68,7 +68,7 @@ func wantPlan(t *testing.T, d *trust.Dir, s trust.AccountSpec, want trust.Accoun
 	}
 }
 
-// TestUntrustRefusals: the directory does not take out what it signs with, nor a key that the next command would put back.
+// Untrust refuses the directory's own signing key, and a key that the next command would add again.
 func TestUntrustRefusals(t *testing.T) {
 	t.Parallel()
 	d, a := account(t)
