@@ -227,7 +227,7 @@ func TestKeys(t *testing.T) {
 	_, err = Identities(key, os.ReadFile)
 	wantError(t, err, exit.CodeUsage, "not the key itself")
 	_, err = Identities("ssh.pub", os.ReadFile)
-	wantError(t, err, exit.CodeFailed, "no private key")
+	wantError(t, err, exit.CodeFailed, "not an age or SSH private key")
 }
 
 func FuzzManifest(f *testing.F) {

@@ -96,7 +96,7 @@ func Identities(path string, read func(path string) ([]byte, error)) (all []age.
 		all, err = age.ParseIdentities(bytes.NewReader(text))
 	}
 	if err != nil {
-		return nil, exit.Failed(fmt.Errorf("%s is no private key of age or SSH, or has a passphrase", path),
+		return nil, exit.Failed(fmt.Errorf("%s is not an age or SSH private key, or has a passphrase", path),
 			"name the file that cotalctl space key or age-keygen wrote; --identity - reads a decrypted key from a pipe")
 	}
 	return all, nil

@@ -21,7 +21,7 @@ func TestLines(t *testing.T) {
 		"UTF-16":        {"\xFE\xFF\x00{\x00}\x00\r\x00\n", []string{"1 {}"}},
 		"no mark":       {"{\x00}\x00", []string{"f:1:2: line is not UTF-8"}},
 		"Latin-1":       {"{\"\xE9\":1}\n{}", []string{"f:1:3: line is not UTF-8", "2 {}"}},
-		"a list":        {" [{}]", []string{"f:1:2: line is no JSON object"}},
+		"a list":        {" [{}]", []string{"f:1:2: line is not a JSON object"}},
 		"two objects":   {`{"é":1}{}`, []string{"f:1:8: line is not JSON: invalid character '{' after top-level value"}},
 		"too long":      {strings.Repeat("x", 2*MaxLine) + "\n{}", []string{"f:1:1: line has more than 65536 bytes", "2 {}"}},
 	} {

@@ -76,7 +76,7 @@ func check(pos contract.Pos, text []byte) error {
 		return at(i, "line is not UTF-8", "save it as UTF-8, or as UTF-16 with a byte order mark")
 	}
 	if object := bytes.TrimLeft(text, " \t"); object[0] != '{' {
-		return at(len(text)-len(object), "line is no JSON object", hintLines)
+		return at(len(text)-len(object), "line is not a JSON object", hintLines)
 	}
 	if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &struct{}{})); ok {
 		return at(int(syntax.Offset)-1, "line is not JSON: "+syntax.Error(), hintLines)

@@ -35,7 +35,7 @@ func (m *Move) check() (string, error) {
 	}
 	both := maps.Clone(from)
 	if maps.Copy(both, to); len(both) < len(from)+len(to) {
-		return "", exit.Refused(fmt.Errorf("the broker of %s is the one that has space %s", show.Path(m.To.Dir), m.name), "name another with --to-server")
+		return "", exit.Refused(fmt.Errorf("the broker of %s already has space %s", show.Path(m.To.Dir), m.name), "name another with --to-server")
 	}
 	if err := m.leadsTo(both, "the source"); err != nil {
 		return "", exit.Refused(err, "--url is what clients connect to; if they have no name for the space, give the target's URL")
@@ -110,7 +110,7 @@ func (m *Move) checkRoom(held space.Inventory) (string, error) {
 		folder = m.Via
 	}
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
-		return "", exit.Failed(fmt.Errorf("%s is no folder", show.Path(folder)), hint)
+		return "", exit.Failed(fmt.Errorf("%s is not a folder", show.Path(folder)), hint)
 	}
 	if free, known := freeBytes(folder); known && free < bytes {
 		return "", exit.Refused(fmt.Errorf("free bytes for the copy in %s, got %d, want %d", show.Path(folder), free, bytes), hint)

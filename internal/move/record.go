@@ -66,7 +66,7 @@ func (f files) read() (r record, err error) {
 	}
 	known := json.Unmarshal(text, &r) == nil && r.Schema == schema && filepath.IsAbs(r.To) && filepath.IsAbs(r.Via)
 	if !known || index(r.Next) < 0 && r.Next != done && r.Next != undoing {
-		return record{}, exit.Failed(fmt.Errorf("%s is no record of a move, want %s", show.Path(f.path(".json")), schema),
+		return record{}, exit.Failed(fmt.Errorf("%s is not a record of a move, want %s", show.Path(f.path(".json")), schema),
 			"restore it, or use the cotalctl that wrote it")
 	}
 	return r, nil

@@ -38,7 +38,7 @@ func (m *Move) switchName() error {
 	case err == nil || servers == nil:
 		return err
 	case m.Switch == nil:
-		m.note("now lead %s to the target", connect.Redacted(m.URL))
+		m.note("now point %s at the target", connect.Redacted(m.URL))
 	default:
 		if err := m.Switch(m.env.Context); err != nil {
 			return fmt.Errorf("--switch: %w", err)

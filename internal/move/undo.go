@@ -24,7 +24,7 @@ func (m *Move) Undo() (*space.Change, error) {
 		return nil, exit.Refused(fmt.Errorf("space %s is not being moved from %s", m.name, show.Path(m.From.Dir)), "")
 	}
 	if m.record.past(stepSwitch) {
-		return nil, exit.Refused(fmt.Errorf("the URL of space %s has led to the target, which may have messages that the source lacks", m.name),
+		return nil, exit.Refused(fmt.Errorf("the URL of space %s was already switched to the target, which may have messages that the source lacks", m.name),
 			fmt.Sprintf("end this move, then move back: cotalctl space move %s --dir %s --to %s --url URL", m.name, show.Arg(m.To.Dir), show.Arg(m.From.Dir)))
 	}
 	return m.change(m.undo, action(stepOpen, provision.Update, "the source takes clients, and plane and services take the space up"), clear), nil

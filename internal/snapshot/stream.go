@@ -145,7 +145,7 @@ func (c *Client) Inspect(ctx context.Context, name string) (Stream, error) {
 	return s, nil
 }
 
-var errSilent = errors.New("no answer, as when its server is away")
+var errSilent = errors.New("no answer; its server may be down")
 
 // listWait is how long a cluster waits for a durable that does not answer, before it lists the others.
 const listWait = 5 * time.Second

@@ -77,8 +77,8 @@ func (s *Space) catchUp() error {
 		return nil
 	}
 	if s.req.PlanOnly {
-		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, and let nobody in who could look at the rest", s.name),
-			"without --plan they are told first")
+		return exit.Refused(fmt.Errorf("the servers have not been told of the new signing key of space %s, so its streams cannot be inspected", s.name),
+			"run it without --plan, which pushes the key first")
 	}
 	if err := s.syncAccounts(); err != nil {
 		return err
@@ -203,9 +203,9 @@ func (s *Space) chosen(account string) ([]string, error) {
 	case account == "":
 		return s.topology.Accounts, nil
 	case account == contract.SystemAccount:
-		return nil, exit.Usage(fmt.Errorf("--account, got %q, which is no account of a space", account), "its key is replaced with cotalctl rotate system")
+		return nil, exit.Usage(fmt.Errorf("--account, got %q, which is not an account of a space", account), "its key is replaced with cotalctl rotate system")
 	case s.unread && !slices.Contains(s.topology.Accounts, account):
-		return nil, exit.Usage(fmt.Errorf("--account, got %q, which is known only once the contract is mended", account), "leave it out")
+		return nil, exit.Usage(fmt.Errorf("--account, got %q, which cannot be resolved until the contract loads", account), "leave it out")
 	case !slices.Contains(s.topology.Accounts, account):
 		return nil, exit.Usage(fmt.Errorf("--account, got %q, want one of %s", account, strings.Join(s.topology.Accounts, ", ")),
 			source.Suggest(account, s.topology.Accounts))

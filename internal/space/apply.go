@@ -119,7 +119,7 @@ func (r *Rollout) keepAccounts() error {
 	for i, name := range was.Accounts {
 		if (i > 0) != slices.Contains(further, name) {
 			return exit.Refused(fmt.Errorf("account %s was removed or changed its place, and apply deletes no account", name),
-				"begin the list with accounts: ["+strings.Join(was.Accounts, ", ")+"]; an account without profiles admits nobody")
+				"begin the list with accounts: ["+strings.Join(was.Accounts, ", ")+"]; an account without profiles admits no user")
 		}
 	}
 	r.s.edit.added = slices.DeleteFunc(slices.Clone(further), func(name string) bool { return slices.Contains(was.Accounts, name) })

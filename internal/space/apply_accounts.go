@@ -40,10 +40,10 @@ func (r *Rollout) planAccounts() error {
 		if acc.stale && len(rest) > 0 {
 			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the servers hold another version of the account: "+apply.Names(rest))
 		} else if (acc.change != trust.None || acc.stale) && !r.plan.Pending() {
-			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is set back: "+apply.Names(s.accountActions(acc)[0].Diff))
+			r.plan.Warn(apply.Repair, apply.KindAccount, label, "the account is reset to the policy: "+apply.Names(s.accountActions(acc)[0].Diff))
 		}
 		if slices.ContainsFunc(acc.kept, func(line string) bool { return strings.Contains(line, "signing_keys") }) {
-			r.plan.Warn(apply.Note, apply.KindAccount, label, "somebody added a signing key, whose users the policy does not bind: left alone")
+			r.plan.Warn(apply.Note, apply.KindAccount, label, "another program added a signing key, whose users the policy does not restrict: left alone")
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ func (r Record) Here() error {
 		return nil
 	}
 	return exit.Refused(fmt.Errorf("space %s is %w from %s: %s", r.Space, ErrAway, show.Path(r.Dir), r.Away),
-		"work in the directory that has it; a move or restore that has not ended goes on when its command is run again")
+		"work in the directory that has it; to finish an interrupted move or restore, run its command again")
 }
 
 // stillHere checks the Away mark again under the lock. A move may have begun while this command waited.

@@ -105,9 +105,9 @@ func (d *dialer) checkExamined(nc *nats.Conn) error {
 	if d.fitIDs == nil || slices.Contains(d.fitIDs, id) {
 		return nil
 	}
-	return exit.Failed(fmt.Errorf("server %s (%s), got one that the doctor has not looked at, want one of those that it found fit",
+	return exit.Failed(fmt.Errorf("server %s (%s) is not among those that the doctor checked",
 		nc.ConnectedServerName(), id),
-		"run it again; --server is to name servers of one deployment")
+		"run it again; all URLs in --server must belong to one broker")
 }
 
 // clientName is the connection name that servers see.

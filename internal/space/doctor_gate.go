@@ -180,20 +180,20 @@ func (e *Env) refuseUnfit(report *doctor.Report) error {
 	}
 	code, all := gate.ExitCode(), len(gate.Checks)
 	if code == exit.CodeClean && !slices.ContainsFunc(gate.Checks, func(c doctor.Result) bool { return c.ID == gateChecks[0] }) {
-		return exit.Failed(errors.New("whether the servers are fit cannot be told: no check counted them"), "")
+		return exit.Failed(errors.New("cannot tell whether the servers are fit: no check counted them"), "")
 	}
 	gate.Checks = slices.DeleteFunc(gate.Checks, func(c doctor.Result) bool { return c.Status == doctor.Pass })
-	if err := errors.Join(e.quote(gate, ""), e.quote(rest, "warning: the doctor says what refuses nothing here")); err != nil {
+	if err := errors.Join(e.quote(gate, ""), e.quote(rest, "warning: these checks failed too, but do not stop the command")); err != nil {
 		return err
 	}
-	const hint = "cotalctl doctor says the same; put it right, or go on in spite of it, which is logged: --skip-doctor REASON"
+	const hint = "cotalctl doctor says the same; fix it, or skip the checks, which is logged: --skip-doctor REASON"
 	switch n := gate.Count(doctor.Fail); code {
 	case exit.CodeClean:
 		return nil
 	case exit.CodeFindings:
 		return exit.Refused(fmt.Errorf("the servers are not fit: %d of %d checks failed, and nothing was written", n, all), hint)
 	}
-	return exit.Failed(fmt.Errorf("whether the servers are fit cannot be told: %d of %d checks could not look, and nothing was written",
+	return exit.Failed(fmt.Errorf("cannot tell whether the servers are fit: %d of %d checks could not look, and nothing was written",
 		gate.Count(doctor.Skip), all), hint)
 }
 

@@ -39,7 +39,7 @@ func TestGateJudges(t *testing.T) {
 		"a skip": {[]doctor.Result{row("D001", doctor.Pass), row("D004", doctor.Skip)}, exit.CodeFailed, "cotalctl: SKIP D004"},
 		"both":   {[]doctor.Result{row("D001", doctor.Skip), row("D004", doctor.Fail)}, exit.CodeFindings, "cotalctl: SKIP D001"},
 		"something else": {[]doctor.Result{row("D001", doctor.Pass), row("D999", doctor.Fail), row("D998", doctor.Skip)}, exit.CodeClean,
-			"cotalctl: warning: the doctor says what refuses nothing here\ncotalctl: FAIL D999"},
+			"cotalctl: warning: these checks failed too, but do not stop the command\ncotalctl: FAIL D999"},
 		"no fan-out": {[]doctor.Result{row("D004", doctor.Pass)}, exit.CodeFailed, ""},
 		"nothing":    {nil, exit.CodeFailed, ""},
 	} {

@@ -53,7 +53,7 @@ func judgeStorage(results []doctor.Result, floors doctor.Floors, contractName st
 		return exit.Refused(fmt.Errorf("the servers are not fit for contract %s: %s", contractName, strings.Join(faults, "; ")),
 			strings.Join(slices.Compact(hints), "; "))
 	case unanswered[payloadCheck] || unanswered[syncCheck]:
-		return exit.Failed(errors.New("no server with JetStream told its settings"), "cotalctl doctor says why")
+		return exit.Failed(errors.New("no server with JetStream reported its settings"), "cotalctl doctor says why")
 	}
 	return nil
 }

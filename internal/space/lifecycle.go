@@ -78,7 +78,7 @@ func (s *Space) holder(lifecycle string, params Params) (compile.Input, error) {
 	}
 	if name := contract.KeyParam(profile); name != "" {
 		if key, _ := in.Values[name].(string); !nkeys.IsValidPublicUserKey(key) {
-			return in, exit.Usage(fmt.Errorf("parameter %s is missing, or is no public user key", name),
+			return in, exit.Usage(fmt.Errorf("parameter %s is missing, or is not a public user key", name),
 				"add --set "+name+"=KEY, with the key that cotalctl mint printed")
 		}
 	}

@@ -125,7 +125,7 @@ func (h *Hosted) Restore(env *Env, broker *embedded.Server) {
 			continue
 		}
 		if err := hosted.restore(env, h, broker); err != nil {
-			fmt.Fprintf(env.Notes, "cotalctl: warning: space %s lacks what its contract keeps in memory: %s; run cotalctl provision space %s\n",
+			fmt.Fprintf(env.Notes, "cotalctl: warning: the memory streams of space %s were not recreated: %s; run cotalctl provision space %s\n",
 				hosted.Space, err, hosted.Space)
 		}
 	}

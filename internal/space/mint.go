@@ -109,7 +109,7 @@ func (m minting) mint(r MintRequest) (_ *Minted, err error) {
 	if most := m.contract.Broker.MostGate(); r.Gate != nil && (*r.Gate <= 0 || *r.Gate > most) {
 		return nil, exit.Usage(fmt.Errorf("--gate, got %d, want 1 to %d: max_control_line %d less the margin of %d and the %d bytes of a client", *r.Gate, most,
 			m.contract.Broker.MaxControlLine, m.contract.Broker.Margin, contract.ConnectOverhead),
-			"a policy gate that the transport undercuts refuses nothing: the broker would")
+			"a larger gate has no effect: the server would refuse such a credential")
 	}
 	if m.profile, err = FindProfile(m.contract, r.Profile); err != nil {
 		return nil, err

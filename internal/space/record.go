@@ -189,7 +189,7 @@ func (s *Space) record(old Record) (trust.SpaceInfo, error) {
 		given, was := s.req.Settings[choice.Name], old.Settings[choice.Name]
 		if given != "" && was != "" && given != was {
 			return info, exit.Refused(fmt.Errorf("setting %s of space %s, got %q, want %q as provisioned", choice.Name, s.name, given, was),
-				"first records are written once: change the row itself")
+				"a setting applies only when the space is first provisioned: edit the stored record itself")
 		}
 		value := cmp.Or(given, was, choice.Default)
 		if _, ok := choice.Values[value]; !ok {
@@ -215,7 +215,7 @@ func (s *Space) sameContract(old Record) error {
 	if was == "" { // recorded without a name, by an older release
 		c, err := old.contract()
 		if err != nil {
-			return exit.Failed(err, "its record has no name of it: put it back at that path once, or write the new path into the record")
+			return exit.Failed(err, "the record does not have the contract's name: put it back at that path once, or write the new path into the record")
 		}
 		was = c.Name
 	}

@@ -60,7 +60,7 @@ func Import(env *Env, req ImportRequest, r *backup.Reader) (*Change, func(), err
 // read verifies the backup and decodes its contents part.
 func (i *importer) read() error {
 	if i.req.Name != "" && i.req.Name != i.name {
-		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "credentials and subjects have its name")
+		return exit.Refused(fmt.Errorf("space, got %q, want %q as in the backup", i.req.Name, i.name), "a space cannot be renamed: its credentials and subjects contain the name")
 	}
 	if err := i.backup.Verify(i.env.Context); err != nil {
 		return err

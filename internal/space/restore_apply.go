@@ -189,7 +189,7 @@ func (s *Space) beginOpening(note *trust.Restoring) error {
 		return err
 	}
 	for _, a := range system.actions {
-		fmt.Fprintf(s.env.Notes, "cotalctl: warning: key %s is of this broker: its users need new credentials\n", a.Name)
+		fmt.Fprintf(s.env.Notes, "cotalctl: warning: key %s is not in the backup and was created for this broker: its users need new credentials\n", a.Name)
 	}
 	return s.applySystem(system)
 }

@@ -133,7 +133,7 @@ func (i *importer) checkAccounts() error {
 			return err
 		}
 		if i.note.Before == nil && slices.ContainsFunc(held, func(token string) bool { return token != "" && !trust.IsShut(token) }) {
-			return exit.Refused(fmt.Errorf("the servers have account %s (%s), and %s has not", c.Name, c.Subject, show.Path(i.req.Dir)),
+			return exit.Refused(fmt.Errorf("account %s (%s) is on the servers but not in %s", c.Name, c.Subject, show.Path(i.req.Dir)),
 				"name the directory that has it with --dir")
 		}
 		known = known || slices.ContainsFunc(held, func(token string) bool { return token != "" })

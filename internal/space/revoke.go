@@ -62,7 +62,7 @@ func (s *Space) RevokeAll(all []*Revocation, account string, stop bool) (*Change
 		return nil, err
 	}
 	if s.info.Plane { // the plane rewrites its logins file at each start, so a rule there would not last
-		fmt.Fprintln(s.env.Notes, "cotalctl: note: this ends no secret or bearer of a principal; cotalctl login revoke NAME does")
+		fmt.Fprintln(s.env.Notes, "cotalctl: note: the principal's secrets and bearer tokens stay valid; revoke them with cotalctl login revoke NAME")
 	} else if s.info.Callout {
 		fmt.Fprintln(s.env.Notes, "cotalctl: note: "+apply.TokensStay)
 	}

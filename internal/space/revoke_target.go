@@ -113,6 +113,6 @@ func (s *Space) ownsCredential(cred trust.Issued, names []string) error {
 		return exit.Refused(fmt.Errorf("user %s is of the system account, not of space %s", cred.User, s.name),
 			"cotalctl rotate system makes every system credential anew")
 	}
-	return exit.Refused(fmt.Errorf("user %s is of account %s, which is none of space %s", cred.User, cred.Account, s.name),
+	return exit.Refused(fmt.Errorf("user %s is of account %s, which does not belong to space %s", cred.User, cred.Account, s.name),
 		"name its space with --space, or its directory with --dir")
 }

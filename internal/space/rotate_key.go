@@ -113,7 +113,7 @@ func (s *Space) addition(k *keyRotation) provision.Action {
 		act.Reason = fmt.Sprintf("the account has %d signing keys and no note says which of them is the older: remove the others by hand",
 			k.account.PlainSigners())
 	default:
-		act.Action, act.Diff = provision.Create, []string{"signs from now on; " + k.account.Signing + " goes on to be trusted"}
+		act.Action, act.Diff = provision.Create, []string{"signs from now on; " + k.account.Signing + " stays trusted"}
 	}
 	return act
 }
@@ -173,7 +173,7 @@ func (s *Space) removal(k *keyRotation, abandon bool) (provision.Action, error) 
 		return act, nil
 	case !k.seed:
 		act.Action = provision.Refuse
-		act.Reason = fmt.Sprintf("the seed of the new key %s is gone, so that the space could no longer be signed for: restore it from a backup of %s",
+		act.Reason = fmt.Sprintf("the seed of the new key %s is gone, so no key would be left to sign with: restore it from a backup of %s",
 			k.rotation.New, show.Path(s.dir.Path()))
 		return act, nil
 	case !k.overlap && !k.dropped:

@@ -82,7 +82,7 @@ func (s *Space) systemPlan(old []string, next map[string]issue.Order) (*provisio
 	key := provision.Action{Kind: provision.KindKey, Name: "system signing key", Account: contract.SystemAccount, Action: provision.Create,
 		Diff: []string{strings.Join(s.dir.SystemSigners(), ", ") + " → a new one, whose seed is dropped"}}
 	if begun != "" {
-		key.Diff = append(key.Diff, "a rotation that was interrupted is taken up")
+		key.Diff = append(key.Diff, "an interrupted rotation is resumed")
 	}
 	actions := []provision.Action{key, {Kind: provision.KindAccount, Name: "SYS", Account: contract.SystemAccount, Action: provision.Update,
 		Diff: []string{"signing_keys: the new key only; users of the old one are disconnected"}}}

@@ -126,7 +126,7 @@ func (s *Space) missedServers() ([]string, error) {
 }
 
 func (s *Space) errMissedServers(others []string) error {
-	return exit.Refused(fmt.Errorf("these servers run and are not told: %s", strings.Join(others, ", ")),
+	return exit.Refused(fmt.Errorf("these running servers would not get the change: %s", strings.Join(others, ", ")),
 		"name them with --server in a run of their own; or take them out of "+show.Path(filepath.Join(s.req.Dir, "servers.json")))
 }
 
@@ -238,10 +238,10 @@ func (s *Space) findServers(stated int) error {
 	}
 	for _, c := range report.Checks {
 		if c.Status != doctor.Pass {
-			s.unproven = exit.Refused(fmt.Errorf("servers that must take it, got %s, want %s", c.Got, c.Want),
+			s.unproven = exit.Refused(fmt.Errorf("servers that must get the change, got %s, want %s", c.Got, c.Want),
 				cmp.Or(c.Hint, "see what cotalctl doctor says")+"; or state how many there are now with --servers N")
 			return nil
 		}
 	}
-	return exit.Failed(errors.New("which servers there are cannot be established"), "see what cotalctl doctor says")
+	return exit.Failed(errors.New("cannot determine the broker's servers"), "see what cotalctl doctor says")
 }

@@ -111,7 +111,7 @@ func Prepare(env *Env, req Request) (*Space, error) {
 		return nil, err
 	}
 	if recorded.applied() && req.Contract != "" {
-		return nil, exit.Refused(fmt.Errorf("space %s is kept by cotalctl apply", req.Name), "change it with cotalctl apply FILE")
+		return nil, exit.Refused(fmt.Errorf("space %s is managed by cotalctl apply", req.Name), "change it with cotalctl apply FILE")
 	}
 	if recorded, err = inCopy(recorded); err != nil {
 		return nil, err

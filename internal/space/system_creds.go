@@ -39,7 +39,7 @@ func SystemCreds(d *trust.Dir, c *contract.Contract, role string) (string, error
 func credsForRole(d *trust.Dir, role string) (string, error) {
 	name, err := credsForSubjects(d, roleSubjects[role])
 	if name == "" && err == nil {
-		err = fmt.Errorf("no system credential in %s may do what the role %s is for", show.Path(d.Path()), role)
+		err = fmt.Errorf("no system credential in %s has the permissions of the role %s", show.Path(d.Path()), role)
 	}
 	return name, err
 }

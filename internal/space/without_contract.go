@@ -23,7 +23,7 @@ func (s *Space) useWithoutContract(cause error) error {
 	t := &contract.Topology{Name: s.info.Topology, Accounts: ids}
 	for role := range roleSubjects {
 		if c.Roles[role], err = credsForRole(s.dir, role); err != nil {
-			return exit.Failed(err, "mend the contract of the space")
+			return exit.Failed(err, "fix the contract of the space")
 		}
 	}
 	s.contract, s.topology, s.unread = c, t, true

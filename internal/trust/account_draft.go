@@ -109,7 +109,7 @@ func (s AccountSpec) threeWay(old *Account, news []*Account, base *Account) (thr
 func (s AccountSpec) fits(text string) error {
 	if size := len(text) + 1 + signatureSize; s.MaxJWT > 0 && size > s.MaxJWT {
 		return withHint(fmt.Errorf("account %s: %w: it would have %d bytes, and a server takes %d", accountName(s.Space, s.Account), ErrTooLarge, size, s.MaxJWT),
-			"raise max_payload on every server; revocations go once the credentials that they are about have expired")
+			"raise max_payload on every server; revocations are dropped once their credentials have expired")
 	}
 	return nil
 }

@@ -74,7 +74,7 @@ func (d *Dir) AppendLog(space string, now time.Time, entries ...LogEntry) error 
 	}
 	if err := appendSynced(d.join(rel), lines.Bytes()); err != nil {
 		return withHint(fmt.Errorf("log %s: %w", d.join(rel), withoutPath(err)),
-			"check free space and permissions, then run it again: what is not in the log is not done")
+			"check free space and permissions, then run it again: no change is made without a log entry")
 	}
 	return d.wrote(rel)
 }

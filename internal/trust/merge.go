@@ -217,5 +217,5 @@ func (e *ConflictError) Error() string {
 
 // Hint says what to do next.
 func (e *ConflictError) Hint() string {
-	return "another program changed the same claims: with it, set them to what is wanted, or back to what this directory wrote; then run this again"
+	return "another program changed the same claims: use it to set them to the wanted or the earlier values, then run this again"
 }

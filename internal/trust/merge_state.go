@@ -120,5 +120,5 @@ func withOthers(err error, kept []string) error {
 	if len(kept) == 0 {
 		return err
 	}
-	return withHint(err, "another program wrote a part of the account that does not go with the rest: change it there")
+	return withHint(err, "claims that another program added conflict with the rest of the account: change them with that program")
 }

@@ -142,7 +142,7 @@ func (s AccountSpec) rotate(c *jwt.AccountClaims) error {
 	}
 	if s.DropOld {
 		if !c.SigningKeys.Contains(r.New) {
-			return fmt.Errorf("account %s: the new signing key %s stands beside the old one first", c.Name, r.New)
+			return fmt.Errorf("account %s: the new signing key %s must be added before the old one is dropped", c.Name, r.New)
 		}
 		delete(c.SigningKeys, r.Old)
 		return nil

@@ -121,7 +121,7 @@ func TestRotationRefusals(t *testing.T) {
 		{"drop before add", func(d *trust.Dir, r *trust.Rotation) error {
 			_, _, err := d.EnsureAccount(rotated(r, true))
 			return err
-		}, "stands beside the old one first"},
+		}, "must be added before the old one is dropped"},
 		{"add without its seed", func(d *trust.Dir, r *trust.Rotation) error {
 			_, _, err := d.EnsureAccount(rotated(r, false))
 			return errors.Join(os.Remove(seedFile(d, r.New)), err, func() error {

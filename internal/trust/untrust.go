@@ -13,7 +13,7 @@ func (s AccountSpec) untrust(c *jwt.AccountClaims, keys accountKeys) error {
 	for _, key := range s.Untrust {
 		switch {
 		case !nkeys.IsValidPublicAccountKey(key): // do not print it: it may be a seed
-			return fmt.Errorf("account %s: key to untrust, got something else, want the public key of a signing key", c.Name)
+			return fmt.Errorf("account %s: the key to remove is not a public signing key", c.Name)
 		case key == keys.Identity:
 			return fmt.Errorf("account %s: %s is its identity key, which cannot be taken out", c.Name, key)
 		case key == keys.Signing, s.Rotation != nil && (key == s.Rotation.Old || key == s.Rotation.New):

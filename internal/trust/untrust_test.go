@@ -83,7 +83,7 @@ func TestUntrustRefusals(t *testing.T) {
 		r.New:     "signing key of this directory",
 		a.Public:  "identity key",
 		scope.Key: "scoped key of the space",
-		"SAKEY":   "want the public key",
+		"SAKEY":   "not a public signing key",
 	} {
 		s := declared()
 		s.Rotation, s.Untrust = r, []string{key}
