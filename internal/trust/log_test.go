@@ -141,6 +141,9 @@ func readLog(t *testing.T, dir, prefix string) (entries []trust.LogEntry) {
 	t.Helper()
 	text, ok := strings.CutPrefix(tree(t, dir)["spaces/main/log.jsonl"], prefix)
 	for line := range strings.Lines(text) {
+		if line == "\n" { // a writer saw another's line half written
+			continue
+		}
 		var e trust.LogEntry
 		if err := json.Unmarshal([]byte(line), &e); err != nil || !ok {
 			t.Fatalf("line %q: %v, has the prefix: %t", line, err, ok)
