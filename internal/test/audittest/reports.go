@@ -115,7 +115,9 @@ func FindingWith(t *testing.T, r *audit.Report, code string) string {
 // Must ends the test on an error.
 func Must(t testing.TB, err error) {
 	t.Helper()
-	Must(t, err)
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Messages returns "severity: message" for each finding of a code.
