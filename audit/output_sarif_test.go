@@ -143,7 +143,7 @@ func TestSARIFPlaces(t *testing.T) {
 		{"/repo", "/other/x.creds", "file:///other/x.creds", ""},
 		{"/repo", "../x.creds", "file:///x.creds", ""},
 		{"", "../x.creds", "../x.creds", ""},
-		{"/repo", "cotal-v0.5/rows-caller.yaml", "cotalctl/cotalctl/blob/main/matrix/cotal-v0.5/rows-caller.yaml", embeddedRoot},
+		{"/repo", "cotal-v0.5/rows-subjects-callers-agents.yaml", "cotalctl/cotalctl/blob/main/matrix/cotal-v0.5/rows-subjects-callers-agents.yaml", embeddedRoot},
 		{"/repo", "cotal-v0.5/profiles/host.yaml", "cotalctl/cotalctl/blob/main/profiles/cotal-v0.5/host.yaml", embeddedRoot},
 		{"/repo", "mine/rows.yaml", "mine/rows.yaml", srcRoot},
 	} {

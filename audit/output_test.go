@@ -34,7 +34,7 @@ func fixedReport() *Report {
 			File: "creds/dan.creds", read: true},
 		Finding{Code: "C101", Severity: Error, Subject: "agent", Entry: "x.*", Rows: []string{"POST"}, Cite: "§3",
 			Message: "publishes as anybody \x00\x1b[2J\u202e]]>", Witness: "x.y",
-			File: "cotal-v0.5/rows-caller.yaml", Line: 12})
+			File: "cotal-v0.5/rows-subjects-callers-agents.yaml", Line: 12})
 	return ownCauses(r)
 }
 

@@ -161,7 +161,7 @@ func TestRefusedClosingHarms(t *testing.T) {
 	}
 	_, err = compile.Compile(scope, "")
 	if err == nil || !strings.Contains(err.Error(), "row OPEN-DM") || !strings.Contains(err.Error(), "withhold the stored message") ||
-		!strings.Contains(err.Error(), "read of row DM-BIND (cotal-v0.5/rows-caller.yaml:") {
+		!strings.Contains(err.Error(), "read of row DM-BIND (cotal-v0.5/rows-subjects-callers-agents.yaml:") {
 		t.Fatalf("got %v, want a refusal that names OPEN-DM and DM-BIND", err)
 	}
 

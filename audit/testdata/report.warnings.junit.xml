@@ -115,8 +115,8 @@
   </testsuite>
   <testsuite id="2" name="cotalctl audit: other" package="other" timestamp="2030-01-02T03:04:05" hostname="localhost" tests="2" failures="1" errors="0" skipped="0" time="0">
     <properties></properties>
-    <testcase classname="other.C101" name="C101 C101: agent (cotal-v0.5/rows-caller.yaml)" time="0">
-      <failure message="publishes as anybody \u0000\u001b[2J\u202e]]&gt;" type="error">error C101 agent: publishes as anybody \u0000\u001b[2J\u202e]]&gt;; entry x.*; witness x.y; at cotal-v0.5/rows-caller.yaml:12&#xA;</failure>
+    <testcase classname="other.C101" name="C101 C101: agent (cotal-v0.5/rows-subjects-callers-agents.yaml)" time="0">
+      <failure message="publishes as anybody \u0000\u001b[2J\u202e]]&gt;" type="error">error C101 agent: publishes as anybody \u0000\u001b[2J\u202e]]&gt;; entry x.*; witness x.y; at cotal-v0.5/rows-subjects-callers-agents.yaml:12&#xA;</failure>
     </testcase>
     <testcase classname="other.T100" name="T100 T100" time="0"></testcase>
     <system-out>note T100 worker: m; entry z&#xA;</system-out>

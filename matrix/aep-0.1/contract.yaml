@@ -34,21 +34,21 @@ records:
   emit:                           # what a party may publish in its own sessions: these types, up to this capture
     capture: {enum: [metadata, redacted, full, none], default: metadata}
     types: {grammar: types, default: ">"}
-  see:                            # what a party may read; without party or session, all of them
+  see:                            # what a party may read; omit party or session to allow all
     name: {grammar: view, default: all}
     capture: {enum: [metadata, redacted, full, none], default: metadata}
     party: {optional: party}
     session: {optional: session}
     types: {grammar: types, default: ">"}
     history: {bool: false}
-  command:                        # whom a party may command; without party, everybody
+  command:                        # whom a party may command; omit party to allow all
     party: {optional: party}
     verbs: {list: verb}
   verb:
     one-of: {respond: {}, cancel: {}, pause: {}, resume: {}, routed: {}, rules: {}, vendor: {name: vendor}, any: {}}
 
 variants:
-  verb:                           # the type that a verb allows; rules and any allow more, by rows of their own
+  verb:                           # the event type that a verb allows; the verbs rules and any have further rows
     respond: [control, attention, respond]
     cancel: [control, cancel]
     pause: [control, pause]

@@ -1,8 +1,7 @@
-# What must hold of every credential and store. The codes begin with E, so that they differ from those of the other contracts.
-# Tokens count from 0: aep.<space>.ev.<level>.<owner>.<by> has <by> at 5.
+# Rules for every credential and store. The codes begin with E, to differ from those of the other contracts. Tokens count from 0:
+# aep.<space>.ev.<level>.<owner>.<by> has <by> at 5.
 
 # ---- who publishes ----
-
 - code: E001
   kind: identity-token
   title: an event names the party that published it
@@ -129,7 +128,6 @@
   cite: "§5; §6.4"
 
 # ---- who reads ----
-
 - code: E010
   kind: confined
   title: an emitter hears only the commands for its own sessions
@@ -243,7 +241,6 @@
   cite: "§8.1"
 
 # ---- the ledger ----
-
 - code: E020
   kind: no-deputy
   title: no login can redirect a reply into the ledger
@@ -286,7 +283,6 @@
   cite: "§8.1"
 
 # ---- cotalctl's own profiles ----
-
 - code: E025
   kind: confined
   title: the provisioner only creates and updates the declared stores and the two shared consumers
@@ -329,7 +325,6 @@
 - {code: E029, kind: confined, title: the probe publishes nothing, severity: error, profiles: [cotalctl-probe], within: [], cite: "§8.1"}
 
 # ---- accounts and stores ----
-
 - {code: E030, kind: placement, title: events are in the account main, severity: error, on: [EVENTS], account: main, cite: "§8.1"}
 - {code: E031, kind: placement, title: the ledger has an account of its own, severity: error, on: [FIRSTS, logins], account: ledger, cite: "§8.1"}
 

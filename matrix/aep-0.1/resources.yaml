@@ -2,7 +2,7 @@ defaults:
   streams:
     storage: file
     discard: old
-    duplicate_window: 100ms       # the server's least: a redelivery must be stored, and a forged message id must not suppress an event
+    duplicate_window: 100ms       # the server's minimum: a redelivery must be stored, and a forged message id must not suppress an event
     deny_delete: true
     deny_purge: true
 
@@ -39,7 +39,7 @@ buckets:
     cite: "§8.1"
 
 consumers:
-  cutRedacted:                    # all relays share these two, so one of them makes each cut copy
+  cutRedacted:                    # all relays share these two, so only one relay makes each cut copy
     name: cut_redacted
     stream: EVENTS
     filter: "{P}.ev.redacted.>"
@@ -55,7 +55,7 @@ consumers:
     ack: explicit
     ack_wait: 10s
     cite: "§6.4"
-  history:                        # made by its reader, one for each level of a view
+  history:                        # created by its reader, one for each level of a view
     name: "h_{party}_{v.name}_{level}"
     stream: EVENTS
     ack: explicit

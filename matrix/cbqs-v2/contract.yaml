@@ -6,7 +6,7 @@
 #   P.writer                  which instance took over                          stored, in the account store
 #   P.ping                    a standby asks whether the writer lives           not stored, in the account store
 #
-# Holders of a grant are in the account front, where nothing is stored. They reach the plug-in alone: see rows-front.yaml.
+# Holders of a grant are in the account front, where nothing is stored. They reach the plug-in alone: see rows-subjects-front.yaml.
 
 contract: cbqs-v2
 document: {title: "CIP-39: Cowboy Queue System", version: "2", date: "2026-08-24"}

@@ -1,7 +1,6 @@
-# What must hold of the stores, and of all who use them. The codes are Q001 to Q049; those of holders are in invariants-front.yaml.
+# Rules for the stores and their users: codes Q001 to Q049. The rules for holders are in invariants-front.yaml.
 
 # ---- who writes and reads ----
-
 - code: Q001
   kind: exclusive-write
   title: only the plug-in writes the log, and asks or answers whether a writer lives
@@ -59,7 +58,6 @@
   cite: "§17"
 
 # ---- the plug-in ----
-
 - code: Q010
   kind: confined
   title: the plug-in answers holders, and appends to, reads and purges its stores
@@ -90,7 +88,6 @@
   cite: "§10"
 
 # ---- cotalctl's own profiles ----
-
 - code: Q020
   kind: confined
   title: the provisioner only creates and updates the two stores, and writes their format
@@ -142,7 +139,6 @@
   cite: "§17"
 
 # ---- accounts and stores ----
-
 - code: Q030
   kind: placement
   title: the stores, and the pings of writers, are in the account store

@@ -1,4 +1,4 @@
-# What outlives the plug-in. Sessions, credit and rates end with their connection.
+# The state that outlives the plug-in. Sessions, credit and rates end with their connection.
 
 streams:
   LOG:                            # records, receipts and delivery state together, so that one expected sequence fences all of them
@@ -6,8 +6,8 @@ streams:
     account: store
     subjects: ["{P}.log.>", "{P}.state.>", "{P}.writer"]
     sync: always
-    discard: new                  # a full disk refuses a record, and drops none
-    duplicate_window: 100ms       # the server's least; no message has an id
+    discard: new                  # a full disk refuses new records and drops no old ones
+    duplicate_window: 100ms       # the server's minimum; no message has an id
     allow_atomic: true            # records and their receipt are one commit
     allow_direct: true
     deny_delete: true

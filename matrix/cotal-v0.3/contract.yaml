@@ -31,7 +31,7 @@ grammars:
 roles: {provision: manager, teardown: manager, inspect: manager, push-claims: claims-pusher, doctor: doctor}
 
 settings:
-  deployment:                     # §7: written when the space is made
+  deployment:                     # §7: written when the space is created
     default: local
     values: {local: {deliveryDefault: durable}, public: {deliveryDefault: live}}
     cite: "§7"

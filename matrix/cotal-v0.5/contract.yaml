@@ -1,7 +1,7 @@
-# Cotal Wire Specification v0.5: the messaging plane (chat, direct messages, anycast, presence, the channel registry, the durable
-# backstop) and the whole control surface (endpoint rails, submissions, facts, events, timers, record ingress, pools, contract
-# artifacts, the step journal, the records and auth stores). Clauses are those of the specification.
-# "(fixed here)" marks a name that the specification leaves to the implementation; this contract is where it is fixed.
+# Cotal Wire Specification v0.5: the messaging plane (chat, direct messages, anycast, presence, channel registry, durable backstop) and the
+# control surface (endpoint rails, submissions, facts, events, timers, record ingress, pools, contract artifacts, step journal, records and
+# auth stores). Citations refer to the specification. "(fixed here)" marks a name that it leaves to the implementation.
+# To add a subject, add a row to one of rows-subjects-*.yaml and widen the invariants that then refuse it.
 
 contract: cotal-v0.5
 strict: true
@@ -21,14 +21,14 @@ broker:
   max_payload: 270336                    # §13.12: an artifact of 256 KiB is one message, and 8 KiB are for its envelope and headers
 
 topologies:
-  single:                                # §9 "Account = space": everything of a space stands in its one account
+  single:                                # §9 "Account = space": the whole space is in one account
     accounts: [space]
     place:
       "*": space
-  split:                                 # D15, ADR 17: what decides stands in an account that no untrusted credential is in
+  split:                                 # D15, ADR 17: authoritative stores are in an account without untrusted credentials
     default: true
     accounts: [space, authority, callout]
-    closed: [authority, callout]           # ADR 19: an overlay's holder there could redirect an acknowledgement onto a row that decides
+    closed: [authority, callout]           # ADR 19: an overlay's holder there could redirect an acknowledgement onto an authoritative row
     place:
       "*": space
       EPF: authority                     # facts
@@ -38,10 +38,10 @@ topologies:
       WFJ: authority                     # journals
       records: authority
       auth: authority
-      members: authority                 # what durable delivery is authorized by
+      members: authority                 # authorizes durable delivery
       acl: authority
-      managerLease: authority            # the delivery lease stays: agents read it (App. B)
-      callout: callout                   # a callout's account sends every other connection of its own to the callout
+      managerLease: authority            # the delivery lease stays in the space's account, because agents read it (App. B)
+      callout: callout                   # the callout receives every other connection of its account, so it needs its own
       sentinel: callout
 
 grammars:
@@ -63,7 +63,7 @@ grammars:
   instance:                              # §13.1 instanceId
     token: "[a-z0-9]{26,32}"
     hint: "26 to 32 of a-z 0-9, minted once by the provisioner for the endpoint's lifetime"
-  epoch:                                 # §13.1: unsigned, no leading zero, so that equality of tokens is equality of epochs
+  epoch:                                 # §13.1: unsigned, no leading zero, so equal epochs have equal tokens
     token: "0|[1-9][0-9]{0,15}"
     hint: "0, or a decimal number without leading zeros"
   accountKey:                            # public key of an account, as $SYS subjects carry it
@@ -72,7 +72,7 @@ grammars:
   channel:
     dotted: "[A-Za-z0-9_-]+"
     wildcards:
-      star: inner-only                   # a final '*' in a history filter admits '>' and no deny can take that back
+      star: inner-only                   # a final '*' in a history filter admits '>', and no deny can prevent that
       tail: true
     hint: "segments of A-Z a-z 0-9 _ - joined by '.'; '>' may end it; '*' may stand anywhere but last (list the channels, or use
       '>')"
@@ -82,7 +82,7 @@ grammars:
     as-token:
       ".": "_"
     hint: "a core name such as manager, or reverse-DNS such as com.acme.deploy: labels of a-z 0-9 -, no '_', no leading or trailing '-'"
-  kindName:                              # of a third party's record kind (§13.7); its token form as an endpoint's, so that it is bijective
+  kindName:                              # a third party's record kind (§13.7); becomes a token as an endpoint does, bijectively
     dotted: "[a-z0-9]([a-z0-9-]*[a-z0-9])?"
     max: 64
     as-token:
@@ -92,7 +92,7 @@ grammars:
     token: "[a-z0-9-]{1,32}"
     hint: "1 to 32 of a-z 0-9 -"
 
-  pool:                                  # §13.2: the command-token grammar; no '_', so that a pool's durable name splits at its last one
+  pool:                                  # §13.2: as a command token; no '_', so a pool's durable name splits at its last '_'
     token: "[a-z0-9-]{1,32}"
     hint: "1 to 32 of a-z 0-9 -"
   id:                                    # §13.2: request ids, session ids, handle ids
@@ -101,13 +101,13 @@ grammars:
   goalId:
     token: "[A-Za-z0-9_-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 _ -"
-  token:                                 # of a checkpoint (§13.6)
+  token:                                 # a checkpoint token (§13.6)
     token: "[A-Za-z0-9_-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 _ -"
   nameToken:                             # the name that an epname record claims (§13.7)
     token: "[A-Za-z0-9_-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 _ -"
-  keyId:                                 # of a signing key in the trust-anchor registry (§13.10)
+  keyId:                                 # a signing key's id in the trust-anchor registry (§13.10)
     token: "[A-Za-z0-9_-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 _ -"
   gen:                                   # §13.7 goaleff: the acceptance's sourceSeq
@@ -119,16 +119,16 @@ grammars:
   digestId:                              # §14.5: unpadded base64url of a SHA-256
     token: "[A-Za-z0-9_-]{43}"
     hint: "43 of A-Z a-z 0-9 _ -"
-  runId:                                 # D12: the text's ids admit '_', which makes wfj_<runId>_<takeoverId> ambiguous
+  runId:                                 # D12: the specification admits '_', which would make wfj_<runId>_<takeoverId> ambiguous
     token: "[A-Za-z0-9-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 - (no '_': it separates run and takeover in the replay durable's name)"
   takeoverId:
     token: "[A-Za-z0-9-]{1,64}"
     hint: "1 to 64 of A-Z a-z 0-9 - (no '_': it separates run and takeover in the replay durable's name)"
-  gid:                                   # §13.9: the grant id is separator-free, so that a reader's name has one reading
+  gid:                                   # §13.9: the grant id has no separator, so a reader's name is unambiguous
     token: "[a-z0-9]{1,16}"
     hint: "1 to 16 of a-z 0-9"
-  index:                                 # §13.9: zero-based place of a subtree within its grant
+  index:                                 # §13.9: zero-based index of a subtree within its grant
     token: "0|[1-9][0-9]{0,3}"
     hint: "0 to 9999, without leading zeros"
   eventTopic:                            # below ev: a cluster, then an event (§13.2 Reserved event topics)
@@ -153,14 +153,14 @@ records:
         tUid: uid
   command-grant:
     name: command
-    class: [ephemeral, journal]          # which plane the command rides: request rails, or submissions
-    rails:                               # of an ephemeral command
+    class: [ephemeral, journal]          # ephemeral commands use the request rails, journal commands use submissions
+    rails:                               # for an ephemeral command
       list: [one, all, inst]
       optional: true
     instance:                            # required by the rail inst
       grammar: instance
       optional: true
-    targets:                             # none within a whole capability, which has its own
+    targets:                             # omitted in a whole capability, which has its own targets
       list: target
       optional: true
     action:                              # §13.6: the caller may follow its own goals; an action is submitted, never requested
@@ -169,10 +169,10 @@ records:
   serve-command:                         # a registered command of an endpoint
     name: command
     class: [ephemeral, journal]
-    rails:                               # rails, targets: what a handle's compile reads of the same file (§13.6); no row reads them
+    rails:                               # no row uses rails or targets; compiling a handle reads them from the same file (§13.6)
       list: [one, all, inst]
       optional: true
-    targets:                             # the forms that it admits; any is left out, as no handle confers it
+    targets:                             # the target forms that it admits; not "any", which no handle confers
       list: [untargeted, self, owner, child, ledger, handle]
       optional: true
     action:
@@ -193,18 +193,18 @@ records:
         endpoint: endpoint
         gid: gid
         n: index
-      # Record reads: within one readable kind, so never the bucket's root and never a kind that decides; and of a kind whose key has
-      # a caller, the holder's own alone (§13.9 Caller durable reads: "confined to the caller's own rails").
+      # A record read stays within one readable kind, so it never covers the bucket's root or an authoritative kind. If the kind's key names
+      # a caller, the holder reads only its own (§13.9 Caller durable reads: "confined to the caller's own rails").
       record:
         gid: gid
         n: index
-        subtree:                         # without one the reader names nothing and gives nothing
+        subtree:                         # without a subtree the reader grants nothing
           pattern: records
           within: "kinds where readable"
           never: "kinds where never-deleted"
           own: [owner, actor, uid]
           optional: true
-  bound-reader:                          # a reader as the read mediator names it: its subtree is its caller's, never the mediator's own
+  bound-reader:                          # a reader as the read mediator sees it: the subtree is the caller's, never the mediator's
     one-of:
       dec: {endpoint: endpoint}
       goal: {endpoint: endpoint}
@@ -226,7 +226,7 @@ records:
     role:
       grammar: role
       optional: true
-    allowSubscribe:                      # its read ACL: the channels whose history is read
+    allowSubscribe:                      # its read ACL: the channels whose history it may read
       list: channel
       optional: true
   commit-key:                            # §13.9 Drain commit applier: the closed class of records that a self-class commit may name
@@ -257,7 +257,7 @@ records:
         cActor: actor
         cUid: uid
         id: id
-  completion:                            # §13.9 Drain effects canceller: the one terminal of an acceptance
+  completion:                            # §13.9 Drain effects canceller: the one terminal fact of an acceptance
     one-of:
       eff:
         cOwner: owner
@@ -273,27 +273,27 @@ records:
     endpoint: endpoint
     whole:                               # '*' in the command position (§13.9 Caller grants, D2)
       bool: false
-      needs:                             # '*' admits cancel too: no pattern has exceptions
+      needs:                             # '*' also admits cancel, because a pattern cannot exclude a token
         registered:
           has: cancel
       hint: "enumerate the commands instead; or list in registered every command that the endpoint registers, cancel included"
-    registered:                          # what the endpoint registers, without describe, which everyone has: all of it is in commands
+    registered:                          # the endpoint's registered commands except describe; each must be in commands
       list: command
       optional: true
       within: commands.name
-    targets:                             # of a whole capability
+    targets:                             # for a whole capability
       list: target
       optional: true
-    commands:                            # §13.6: a name once; a second instance, or other targets on another rail, is a capability more
+    commands:                            # §13.6: each name once; a second instance, or other targets on another rail, needs another capability
       list: command-grant
       unique: name
-    pools:                               # that its work goes to; no row reads them, as a worker holds no grant on a pool (§13.5)
+    pools:                               # the pools that its work goes to; no row uses them, as a worker has no grant on a pool (§13.5)
       list: pool
       optional: true
     events:                              # live event subtrees of the endpoint's clusters (§13.9 Live event progress)
       list: eventTopic
       optional: true
-    reads:                               # record subtrees, confined as a reader's; the read mediator answers, so no row reads them
+    reads:                               # record subtrees, confined like a reader's; no row uses them, as the read mediator answers
       list:
         pattern: records
         within: "kinds where readable"
@@ -301,7 +301,7 @@ records:
         own: [owner, actor, uid]
       optional: true
 
-  # What a handle confers (§13.6): a capability whose targets name the signed owner, never the caller's own by default, never any.
+  # The targets that a handle confers (§13.6) name the signed owner. They never default to the caller's owner, and are never "any".
   conferred-target:
     one-of:
       none: {}
@@ -332,9 +332,9 @@ records:
       needs: {class: journal}
   conferred:
     endpoint: endpoint
-    whole:                               # asked by the rows below; true grants nothing, as no row of '*' is conferred
+    whole:                               # the rows test it; true grants nothing, because a handle confers no '*' row
       bool: false
-    commands:                            # a grant names a command once per target, whose class is the endpoint's own
+    commands:                            # a grant names a command once per target; the endpoint decides its class
       list: conferred-command
     events:
       list: eventTopic
@@ -366,10 +366,10 @@ variants:
     eff: [eff, "{cOwner}", "{cActor}", "{cUid}", "{id}"]
     result: [goal, "{cOwner}", "{cActor}", "{cUid}", "{goalId}", result]
 
-# §13.7: the key grammars of the records bucket. split: two keys, .spec and .status. never-deleted: a head, whose deletion marker
-# is corruption. readable: a caller may read it, through the mediator. Kinds that are split and readable are those that an
-# instance writes through its ingress rail, one record writer each (§13.9 Record write ingress). Where the text leaves a kind's
-# halves open, matrix rows decide: contracts, policy and frontier are single keys.
+# §13.7: the keys of the records bucket. split: two keys, .spec and .status. never-deleted: a head, for which a deletion marker means
+# corruption. readable: a caller may read it through the mediator. An instance writes the kinds that are both split and readable through its
+# ingress rail, with one record writer each (§13.9 Record write ingress). Where the specification leaves the halves open, its matrix rows
+# decide: contracts, policy and frontier are single keys.
 kinds:
   svc:
     key: "svc.{endpoint}.{instance}"
@@ -418,7 +418,7 @@ kinds:
     key: "lifecycle.{owner}.{actor}"
     never-deleted: true
     cite: "§13.7 lifecycle head; §13.1"
-  lifecycle:                             # append-only audit; it shares its first token with the head, so callers read neither
+  lifecycle:                             # append-only audit; callers read neither it nor the head, which has the same first token
     key: "lifecycle.{owner}.{actor}.{uid}"
     split: true
     cite: "§13.7"
@@ -438,7 +438,7 @@ kinds:
     key: "govern.{endpoint}"
     never-deleted: true
     cite: "§13.7; §13.6"
-  oblig:                                 # target first, so that a retirement enumerates one prefix; "ep" where there is no target
+  oblig:                                 # target first, so a retirement lists one prefix; "ep" if there is no target
     key: "oblig.{tUid}.{endpoint}.{owner}.{actor}.{uid}.{id}"
     never-deleted: true
     cite: "§13.7; §13.8"
@@ -462,12 +462,12 @@ kinds:
 third-party:                             # what an overlay may add: §13.7, "third-party kinds register under reverse-DNS kind names"
   kinds:
     name: kindName
-    where:                               # those that the ingress, its record writers and the read mediator carry
+    where:                               # the kinds that the ingress, its record writers and the read mediator handle
       split: true
       readable: true
       never-deleted: false
 
-roles:                                   # the tool's own duties, each done with a credential of the named profile
+roles:                                   # the profile that cotalctl uses for each of its own duties
   provision: provisioner
   teardown: teardown
   push-claims: claims-pusher
@@ -526,7 +526,7 @@ lifecycles:
           r.subtree: present
         filter: "$KV.{records.bucket}.{r.subtree}"
     records:
-      - bucket: acl                      # what the trusted reader re-authorizes a durable copy against (§8, §9 item 5)
+      - bucket: acl                      # the trusted reader re-authorizes each durable copy against this (§8, §9 item 5)
         key: "{owner}-{actor}-{uid}"
         value:
           allowSubscribe: "{allowSubscribe}"
@@ -535,20 +535,20 @@ lifecycles:
           activationFrontier:            # §8: the open end of this lifecycle's interval, per stream
             DM: "{frontier.DM}"
             DLV: "{frontier.DLV}"
-          capabilities: "{capabilities}" # capabilities, readers: what a mediated read is authorized against (§13.9)
+          capabilities: "{capabilities}" # mediated reads are authorized against capabilities and readers (§13.9)
           readers: "{readers}"
         added: [capabilities, readers]
 
-  # What stands with one endpoint: eff_ and pool_ are all of its instances', fire_ is one's. The service spec and the governance
-  # head are not written here: a spec names the digests of cluster documents, and every registration contends on the head under the
-  # endpoint's frozen gate, so that it launders no governed binding away (§13.7). That is the registration's own protocol.
+  # The durables of one endpoint: its instances share eff_ and pool_, while each has its own fire_. Registration writes the service spec and
+  # the governance head, so they are not listed here. A spec names the digests of cluster documents, and every registration contends on the
+  # head under the endpoint's frozen gate, so that it cannot drop a governed binding (§13.7).
   endpoint:
     profile: endpoint-serve
     by: provisioner
-    removed-by: provisioner              # §13.9: "matching CONSUMER.DELETE" stands in the same row
+    removed-by: provisioner              # §13.9: the same row has the "matching CONSUMER.DELETE"
     cite: "§13.9 Reader/pool/effects consumer provisioning, Timer fire consume"
     durables:
-      - consumer: effD                   # whatever journals has decisions to effect or to skip
+      - consumer: effD                   # an endpoint that journals has decisions to effect or skip
         when:
           commands:
             any:
@@ -559,7 +559,7 @@ lifecycles:
         when:
           timers: true
 
-  # What is one instance's alone: it goes while others of its endpoint serve on.
+  # The durables of one instance. They are removed while the endpoint's other instances keep serving.
   instance:
     profile: endpoint-serve
     by: provisioner
@@ -570,7 +570,7 @@ lifecycles:
         when:
           timers: true
 
-# What a compromised holder can still do. Every row names its own.
+# What a compromised holder can still do. Each row names the residuals that apply to it.
 residuals:
   REDIRECT-ACK:
     who: a publisher on a subject that a stream captures
@@ -698,7 +698,7 @@ residuals:
     who: an agent whose allowSubscribe is ">"
     can: "read all chat of the space, live and retained"
     bound: "chat only; a choice of whoever mints"
-    reaches:                              # a channel that no grammar admits: what ">" alone reaches
+    reaches:                              # no grammar admits this channel, so only ">" reaches it
       - "{P}.chat.*.*.-"
       - "$JS.API.CONSUMER.CREATE.{CHAT}.*.{P}.chat.*.*.-"
     probe: [receive]
@@ -853,7 +853,7 @@ residuals:
     bound: "JWTs of the same account that a server of the broker has stored; where all agree nothing changes; the right JWT can be
       pushed again"
     cite: "§13.12 operator assertion (fixed here)"
-  # -- the control surface (D32): what a compromised single-purpose principal can do, and what bounds it
+  # ---- the control surface (D32): compromised single-purpose principals ----
   INGRESS-JUNK:
     who: a writer of an ingress stream (submissions, record writes, timer requests)
     can: "append any body below its own pinned prefix, in any number"

@@ -1,13 +1,12 @@
-# The credentials and messages whose bytes are fixed (§13.9, §13.12): sizes are measured on them, and they are rebuilt to the byte on
-# every machine. A profile that none of these names has one for each account, of texts as long as their grammars admit.
+# Credentials and messages whose bytes are fixed (§13.9, §13.12). Sizes are measured on them, and every machine rebuilds the same bytes. A
+# profile that is not named here gets one credential per account, with the longest values that its grammars admit.
 
-epoch: "2026-01-01"                      # issue time of all of them
+epoch: "2026-01-01"                      # issue time of every credential
 
 credentials:
 
-# ---- agents -------------------------------------------------------------------------------------------------------
-
-- name: agent-minimal                    # what every agent has
+# ---- agents ----
+- name: agent-minimal                    # only the rows that every agent has
   profile: agent
   params: {space: main, owner: local, actor: alice, uid: aaaaaaaaaaaaaaaaaaaaaaaaaa}
   cite: "App. B Agent"
@@ -15,7 +14,7 @@ credentials:
   like: agent-minimal
   params: {reads: mediated}
   cite: "App. B Agent; §13.9 Mediated reads"
-- name: agent-one-channel                # the ordinary one
+- name: agent-one-channel                # the typical agent
   like: agent-minimal
   params: {allowSubscribe: [general], allowPublish: [general]}
   cite: "App. B Agent"
@@ -37,9 +36,8 @@ credentials:
     role: rrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrrr
   cite: "App. B Agent; §13.2 Token bounds"
 
-# The maximum-capability agent: every baseline row, a channel to read that fills a subject to its 1,024 bytes and one to post to that
-# fills the gate, three endpoints held whole of twelve commands each, in both target modes, on every rail and as submissions whose goals
-# it follows (D1).
+# The largest agent (D1). It has every baseline row, a read channel that fills a subject's 1,024 bytes, and a post channel that fills the
+# gate. It holds three whole endpoints of twelve commands each, in both target modes, on every rail and as submissions with goals.
 - name: agent-maximum
   like: agent-longest
   params:
@@ -151,7 +149,7 @@ credentials:
   topology: single
   cite: "§13.9 Caller grants: the normative maximum-capability fixture"
 
-# The same capabilities command by command: no credential of this form fits, so minting must refuse it.
+# The same capabilities, listed command by command. This does not fit the gate, so minting must refuse it.
 - name: agent-enumerated
   like: agent-longest
   expect: refused
@@ -222,9 +220,8 @@ credentials:
       - {name: cancel, class: ephemeral, rails: [one, all, inst], targets: [{self: {}}, {owner: {}}], instance: cccccccccccccccccccccccccccccccc}
   cite: "§13.9 Caller grants, policy gate"
 
-# ---- endpoints ----------------------------------------------------------------------------------------------------
-
-- name: serve-maximum                    # twelve commands, each on every plane that it can have; three come with its pool and its actions
+# ---- endpoints ----
+- name: serve-maximum                    # twelve commands, each on every plane possible; its pool and actions add three
   profile: endpoint-serve
   params:
     owner: u_aaaaaaaaaaaaaaaaaaaaaaaaaa
@@ -268,8 +265,7 @@ credentials:
     - {name: start, class: ephemeral, rails: [one]}
   cite: "§13.9 Endpoint serve"
 
-# ---- messages -----------------------------------------------------------------------------------------------------
-
+# ---- messages ----
 payloads:
 - name: rejection-fact                   # §13.4: every field at its bound; a byte of detail may take six in JSON
   headers: {Nats-Expected-Last-Subject-Sequence: "0"}
@@ -311,10 +307,9 @@ payloads:
     type: string
   cite: "§13.7 Schemas, Content addressing; §13.12"
 
-# ---- sizes --------------------------------------------------------------------------------------------------------
-
+# ---- sizes ----
 tables:
-- name: reads-direct                     # D1: how many channels an agent can have that reads JetStream itself
+- name: reads-direct                     # D1: how many channels fit for an agent that reads JetStream directly
   like: agent-longest
   params: {reads: direct}
   lists: [allowSubscribe, allowPublish]
@@ -322,7 +317,7 @@ tables:
   counts: [0, 1, 2, 5, 10, 20, 50]
   spaces: [1, 8, 16, 24, 32]
   cite: "App. B Agent; §13.9 policy gate"
-- name: reads-direct-read-only           # channels that it reads and may not post to
+- name: reads-direct-read-only           # the same with channels that it may read but not post to
   like: agent-longest
   params: {reads: direct}
   lists: [allowSubscribe]
@@ -330,7 +325,7 @@ tables:
   counts: [0, 1, 2, 5, 10, 20, 50]
   spaces: [1, 8, 16, 24, 32]
   cite: "App. B Agent; §13.9 policy gate"
-- name: reads-mediated                   # beside it, what the read mediator saves
+- name: reads-mediated                   # the same with mediated reads, to show the saving
   like: agent-longest
   params: {reads: mediated}
   lists: [allowSubscribe, allowPublish]

@@ -1,9 +1,8 @@
-# What all credentials together may reach: nothing of another space, no verb outside the closed list, no subject outside its grammar; and who
-# holds the verbs that the other files do not speak of. They hold for every profile, and for a credential of none.
+# Outer bounds for every credential, even one without a profile: nothing in another space, no verb outside the closed list, no subject
+# outside its grammar. Also the holders of the verbs that the other files do not cover.
 
-# ---- the whole reach (§3, §9 Account = space, §13.9 closed verb list) ------------------------------------------------------------
-
-- code: C600                            # a tail of consumer names is Appendix B's, on what it lets watch or view
+# ---- the whole reach (§3, §9 Account = space, §13.9 closed verb list) ----
+- code: C600                            # Appendix B allows any consumer name on the stores that may be watched or viewed
   kind: confined
   title: nothing is published outside the space, and no verb outside the closed list
   severity: error
@@ -128,7 +127,7 @@
     - "{P}.epw.*.>"
     - "{P}.epc.*"
     - "{P}.epe.*.*.*.>"
-    - "{P}.epr.*.*.*.*.>"               # the kind, a third party's too
+    - "{P}.epr.*.*.*.*.>"               # the kind, including a third party's
     - "{P}.ept.*.*.*.*.schedule"
     - "{P}.ept.*.*.*.*.armed"
     - "{P}.eps.*.*.*.in"
@@ -160,8 +159,7 @@
     - "{P}.eps.*.*.*.out"
   cite: "§3 Subject layout; §13.2; App. B"
 
-# ---- the system's subjects (§10, App. B, §13.12) ---------------------------------------------------------------------------------
-
+# ---- the system's subjects (§10, App. B, §13.12) ----
 - code: C604
   kind: exclusive-write
   title: who asks the servers
@@ -268,8 +266,7 @@
     - "$SYS.REQ.USER.AUTH"
   cite: "§10 Auth callout"
 
-# ---- tokens that no grant leaves open (§13.2, §13.9) -----------------------------------------------------------------------------
-
+# ---- tokens that no grant leaves open (§13.2, §13.9) ----
 - code: C613
   kind: pinned-token
   title: an answer names endpoint, instance and epoch
@@ -365,8 +362,7 @@
   direction: subscribe
   cite: "§13.9 Timer fire consume"
 
-# ---- who holds which verb (§13.9, App. B) ----------------------------------------------------------------------------------------
-
+# ---- who holds which verb (§13.9, App. B) ----
 - code: C624
   kind: verb-holders
   title: the inspector lists consumers
@@ -547,7 +543,7 @@
   by: [agent, observer, admin, auth-scanner, records-scanner, retirement-executor, auth-listener, provisioner]
   cite: "App. B Agent, Observer; §13.9 scans, settlement, auth rail"
 
-- code: C648                            # which is pacing, of push consumers that this contract does not declare
+- code: C648                            # flow control belongs to push consumers, which this contract does not declare
   kind: pinned-token
   title: who answers the flow control of any stream
   severity: error

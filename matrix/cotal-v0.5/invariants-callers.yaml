@@ -1,8 +1,7 @@
-# What each caller that is not believed holds, in either direction, and not one subject more: Appendix B's cards, with the caller's own
-# tokens in them. Whoever states no profile holds nothing that is some profile's.
+# The exact publish and subscribe permissions of each untrusted caller: Appendix B's lists, with the caller's own tokens. A credential that
+# states no profile may hold nothing that belongs to a profile.
 
-# ---- agent ----------------------------------------------------------------------------------------------------------------------
-
+# ---- agent ----
 - code: C800
   kind: confined
   title: an agent publishes its card, as itself
@@ -38,7 +37,7 @@
       each: [capabilities as c, c.commands as k, c.targets as t]
       when: {c.whole: true, k.rails: {has: inst}}
     - {family: "{P}.epj.{c.endpoint}.*.{t...}.{cT}", each: [capabilities as c, c.targets as t], when: {c.whole: true}}
-    # The rest is for those whose reads are direct: a mediated agent asks nothing of JetStream.
+    # The rest applies only with direct reads: a mediated agent sends no JetStream request.
     - {family: "$JS.API.INFO", when: {reads: direct}}
     - {family: "$JS.API.STREAM.INFO.{s.name}", each: ["[CHAT, presence, channels, deliveryLease] as s"], when: {reads: direct}}
     - family: "$JS.API.CONSUMER.CREATE.{CHAT}.chathist_{owner}-{actor}-{uid}.{P}.chat.*.*.{channel}"
@@ -78,8 +77,7 @@
     - {family: "{P}.epe.{c.endpoint}.*.*.ev.{topic}", each: [capabilities as c, c.events as topic]}
   cite: "App. B Agent sub.allow; §13.9 Live event progress"
 
-# ---- operator, redeemed, sessions, probe, sentinel ------------------------------------------------------------------------------
-
+# ---- operator, redeemed, sessions, probe, sentinel ----
 - code: C802
   kind: confined
   title: an operator sends as itself
@@ -176,8 +174,7 @@
   within: []
   cite: "§10 Auth callout"
 
-# ---- observer, admin ------------------------------------------------------------------------------------------------------------
-
+# ---- observer, admin ----
 - code: C811
   kind: confined
   title: an observer reads chat, presence, channels and the membership feed
@@ -221,7 +218,7 @@
   within: ["_INBOX_{connId}.>", "{P}.chat.>"]
   cite: "App. B Observer sub.allow"
 
-- code: C814                             # enumerated, so that no endpoint rail is in it
+- code: C814                             # enumerated, so that it includes no endpoint rail
   kind: confined
   title: an admin hears the messaging plane
   severity: error
@@ -230,8 +227,7 @@
   within: ["_INBOX_{connId}.>", "{P}.chat.>", "{P}.inst.>", "{P}.svc.>"]
   cite: "App. B Admin; §13.11"
 
-# ---- callers of the manager and of auth -----------------------------------------------------------------------------------------
-
+# ---- callers of the manager and of auth ----
 - code: C815
   kind: confined
   title: a privileged caller lists and spawns
@@ -287,8 +283,7 @@
   within: ["_INBOX_{connId}.>"]
   cite: "App. B Scoped host profiles; §9 item 1"
 
-# ---- rails that callers share with others ---------------------------------------------------------------------------------------
-
+# ---- rails that callers share with others ----
 - code: C821                             # exact arity, the caller's own triple
   kind: confined
   title: replies are heard by the caller that they are for

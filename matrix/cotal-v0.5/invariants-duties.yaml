@@ -1,8 +1,7 @@
-# What each duty may reach, in both directions: its whole card as §13.9's table gives it, with the holder's own in every place that a
-# clause pins. A JWT states no lists; of one that was read, the rules on literal tokens below hold what they stand for.
+# The exact publish and subscribe permissions of each duty, from the table in §13.9, with the holder's own value in every pinned token. A
+# JWT does not state list parameters, so for an existing credential the rules on literal tokens below check those.
 
-# ---- what they hear: their own inbox, and no more (§2, §13.9) -------------------------------------------------------------------
-
+# ---- subscriptions: only their own inbox (§2, §13.9) ----
 - code: C700
   kind: confined
   title: duties that hear their own replies hear nothing else
@@ -15,7 +14,7 @@
   within: ["_INBOX_{connId}.>"]
   cite: "§2; §13.9 its own connection-scoped reply inbox"
 
-- code: C701                             # the class rail in the endpoint's own group; the epoch is not in a request
+- code: C701                             # the class rail, in the endpoint's own queue group; requests carry no epoch
   kind: confined
   title: an instance hears its endpoint's requests, its own rail and its fires
   severity: error
@@ -68,7 +67,7 @@
   within: ["_INBOX_{connId}.>", "$SYS.REQ.USER.AUTH"]
   cite: "§10 Auth callout"
 
-- code: C707                             # without an account it is minted before any is known: every account of the broker
+- code: C707                             # if minted before any account is known, it covers every account of the broker
   kind: confined
   title: the observer hears connects and disconnects
   severity: error
@@ -82,8 +81,7 @@
     - {family: "$SYS.ACCOUNT.*.DISCONNECT", when: {account: absent}}
   cite: "§8 Derived channel-membership feed; App. B Scoped host profiles"
 
-# ---- an endpoint's instances, sessions and runs: what they publish --------------------------------------------------------------
-
+# ---- an endpoint's instances, sessions and runs: what they publish ----
 - code: C710
   kind: confined
   title: an instance publishes as itself, in its own epoch
@@ -147,8 +145,7 @@
   within: ["$JS.API.STREAM.PURGE.{WFJ}"]
   cite: "§14.4 Retirement"
 
-# ---- who decides and records for an endpoint ------------------------------------------------------------------------------------
-
+# ---- deciding and recording for an endpoint ----
 - code: C720
   kind: confined
   title: a canonicalizer decides for its endpoint
@@ -220,7 +217,7 @@
     - "$JS.API.STREAM.MSG.GET.{records}"
   cite: "§13.7 goalidx; §13.4 goal-bind; §13.9 Result facts, Claim / action / checkpoint commits"
 
-- code: C724                             # the target of an obligation is known when the request comes
+- code: C724                             # an obligation's target is known only when the request arrives
   kind: confined
   title: a mediator writes its endpoint's obligations and rejections
   severity: error
@@ -245,8 +242,7 @@
     - "$JS.API.STREAM.MSG.GET.{records}"
   cite: "§13.9 Governance head, Writer table svc; §13.7"
 
-# ---- one per space --------------------------------------------------------------------------------------------------------------
-
+# ---- one per space ----
 - code: C730
   kind: confined
   title: a contract publisher publishes artifacts and reads them
@@ -255,7 +251,7 @@
   within: ["{P}.epc.*", "$JS.API.DIRECT.GET.{EPC}.{P}.epc.>"]
   cite: "§13.9 Contract-artifact publication, Contract-artifact read"
 
-- code: C731                             # its kind's keys; their shape is C732
+- code: C731                             # the keys of its own kind; C732 checks their form
   kind: confined
   title: a record writer drains and writes one kind
   severity: error
@@ -269,7 +265,7 @@
     - "$JS.ACK.{EPR}.recw_{space}-{kind}.>"
   cite: "§13.9 Record writer consume, Writer table"
 
-- code: C732                             # exact arity: a longer key is another kind's
+- code: C732                             # exact arity: a longer key belongs to another kind
   kind: confined
   title: a record writer writes the two halves of its kind's keys
   severity: error
@@ -339,8 +335,7 @@
     - "$JS.API.STREAM.INFO.{records}"
   cite: "§13.9 Lifecycle mapping; §13.1; §13.7 uid, frontier"
 
-# ---- the auth path and the sealed scanners --------------------------------------------------------------------------------------
-
+# ---- the auth path and the sealed scanners ----
 - code: C740                             # never the plane claim
   kind: confined
   title: the auth path writes its ledger and asks for evictions
@@ -398,7 +393,7 @@
     - "$JS.API.CONSUMER.DELETE.{records}.cotal-records-scan"
   cite: "§13.9 Obligation enumeration: and nothing else"
 
-- code: C744                             # it cannot express a request
+- code: C744                             # it cannot publish a request
   kind: confined
   title: the auth listener answers, and reads one gate
   severity: error
@@ -419,7 +414,7 @@
     - {family: "$JS.API.STREAM.{verb}.{records}", each: ["[INFO, MSG.GET] as verb"]}
   cite: "§10 Auth callout; §13.1 (fixed here)"
 
-- code: C746                             # the server names its own reply inbox in the question
+- code: C746                             # the server's request names the server's own reply inbox
   kind: confined
   title: a callout answers the server
   severity: error
@@ -427,8 +422,7 @@
   within: ["$SYS._INBOX.*.*"]
   cite: "§10 Auth callout"
 
-# ---- the broker's system account (§8, §13.12) -----------------------------------------------------------------------------------
-
+# ---- the broker's system account (§8, §13.12) ----
 - code: C780
   kind: confined
   title: the observer asks for one account's connections, and which servers there are
@@ -491,9 +485,8 @@
   by: [callout]
   cite: "§10 Auth callout"
 
-# ---- one retirement operation ---------------------------------------------------------------------------------------------------
-
-- code: C750                             # no publish but its reads and acknowledgements
+# ---- one retirement operation ----
+- code: C750                             # it publishes only its reads and acknowledgements
   kind: confined
   title: a cleaner drains pools and reads facts
   severity: error
@@ -596,8 +589,7 @@
   token: 5
   cite: "§13.9 Retirement settlement: the discovered pools"
 
-# ---- what a clause lists has a literal where a family above has * ---------------------------------------------------------------
-
+# ---- listed values are literals, where a family above has * ----
 - code: C760
   kind: pinned-token
   title: an instance registers commands by name
@@ -618,8 +610,7 @@
   token: 6
   cite: "§13.9 Serve subscribe: never a cross-command >"
 
-# ---- who hears the rails of the control surface, and who asks about its stores --------------------------------------------------
-
+# ---- subscribers of the control surface's rails, and readers of its stores ----
 - code: C771
   kind: exclusive-read
   title: timers are heard by instances
@@ -636,7 +627,7 @@
   by: [session-caller, session-serve]
   cite: "§13.9 Session .in, .out"
 
-- code: C773                             # what decides is read from its stores, by whom the table names
+- code: C773                             # only the profiles in the specification's table read the authoritative stores
   kind: never
   title: nobody hears facts, submissions, records, pools, artifacts or journals live
   severity: error
@@ -644,15 +635,14 @@
   families: ["{P}.epf.>", "{P}.epj.>", "{P}.epr.>", "{P}.epw.>", "{P}.epc.>", "{P}.wfj.>"]
   cite: "§13.9 Mediated reads"
 
-- code: C797                             # no host profile but whoever creates it
+- code: C797                             # no host profile except the one that creates the store
   kind: never
   title: nobody lists the auth store's consumers
   severity: error
   families: ["$JS.API.CONSUMER.LIST.{auth}", "$JS.API.CONSUMER.NAMES.{auth}"]
   cite: "§13.12 auth"
 
-# ---- provisioner and inspector on the control surface ---------------------------------------------------------------------------
-
+# ---- provisioner and inspector on the control surface ----
 - code: C787                             # create-or-verify: nothing is updated or deleted (D13)
   kind: confined
   title: a provisioner creates and verifies streams
@@ -699,8 +689,7 @@
     - "$JS.API.CONSUMER.INFO.{records}.>"
   cite: "§13.12 operator assertion (fixed here)"
 
-# ---- manager and delivery are endpoints too: the part of their card that every instance has (App. B; §13.9 Serve grants) --------
-
+# ---- manager and delivery as endpoints: the permissions that every instance has (App. B; §13.9 Serve grants) ----
 - code: C764
   kind: confined
   title: whoever serves hears its own endpoint, instance and epoch
@@ -715,7 +704,7 @@
     - "{P}.ept.{endpoint}.{instance}.{epoch}.*.fire"
   cite: "§13.9 Serve subscribe, Timer fire consume"
 
-- code: C765                             # C221 and C222 pin the planes; here is what has no epoch
+- code: C765                             # C221 and C222 pin the planes; this covers the subjects without an epoch
   kind: confined
   title: whoever serves indexes and consumes for its own endpoint
   severity: error
@@ -747,7 +736,7 @@
   within: ["$JS.API.DIRECT.GET.{EPC}.{P}.epc.>"]
   cite: "§13.9 Contract-artifact read"
 
-- code: C767                             # the scan's one name is its scanner's
+- code: C767                             # the scan's consumer name belongs to its scanner
   kind: exclusive-write
   title: nobody but the scanner touches the scan's consumer
   severity: error
@@ -756,5 +745,5 @@
     - "$JS.API.CONSUMER.MSG.NEXT.{records}.cotal-records-scan"
     - "$JS.API.CONSUMER.DELETE.{records}.cotal-records-scan"
     - "$JS.API.CONSUMER.CREATE.{records}.cotal-records-scan.>"
-  by: [records-scanner, inspector]       # who looks at every consumer
+  by: [records-scanner, inspector]       # the inspector sees every consumer
   cite: "§13.9 Obligation enumeration"

@@ -1,8 +1,7 @@
-# What each host profile holds, in either direction, and not one subject more: the verbs of its one function (Appendix B), on the
-# resources that the function needs. A service's own tokens, and the names of one lifecycle, are pinned.
+# The exact publish and subscribe permissions of each host profile: the verbs of its one function (Appendix B), on the resources that the
+# function needs. A service's own tokens and the names of one lifecycle are pinned.
 
-# ---- what hears nothing but its inbox -------------------------------------------------------------------------------------------
-
+# ---- profiles that subscribe only to their inbox ----
 - code: C840
   kind: confined
   title: a host duty hears its inbox
@@ -13,8 +12,7 @@
   within: ["_INBOX_{connId}.>"]
   cite: "App. B Scoped host profiles; §9 item 1"
 
-# ---- provisioner, deprovisioner -------------------------------------------------------------------------------------------------
-
+# ---- provisioner, deprovisioner ----
 - code: C841
   kind: confined
   title: a provisioner creates and verifies what is named, and the durables of its target
@@ -99,8 +97,7 @@
     - "$KV.{acl.bucket}.{owner}-{actor}-{uid}"
   cite: "App. B deprovisioner; §13.1 Cross-plane scoping"
 
-# ---- supervisor: the endpoint manager -------------------------------------------------------------------------------------------
-
+# ---- supervisor: the endpoint manager ----
 - code: C843
   kind: confined
   title: a supervisor answers for manager, and asks delivery's admin commands
@@ -140,8 +137,7 @@
     - "{P}.ept.manager.{instance}.{epoch}.*.fire"
   cite: "App. B supervisor; §13.9 Serve subscribe"
 
-# ---- delivery -------------------------------------------------------------------------------------------------------------------
-
+# ---- delivery ----
 - code: C845
   kind: confined
   title: delivery answers, fans out, hands off and records membership
@@ -180,8 +176,7 @@
       each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
-# ---- one verb, one store --------------------------------------------------------------------------------------------------------
-
+# ---- one verb, one store ----
 - code: C847
   kind: confined
   title: the membership feed's writer reads members
@@ -220,7 +215,7 @@
   within: ["$KV.{channels.bucket}.>", "$JS.API.STREAM.MSG.GET.{channels}", "$JS.API.STREAM.INFO.{channels}"]
   cite: "App. B Scoped host profiles; §7"
 
-- code: C851                             # the auth store has no host profile
+- code: C851                             # no host profile uses the auth store
   kind: confined
   title: an inspector sees metadata
   severity: error
@@ -237,7 +232,7 @@
           EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, EPC, WFJ, records] as s"
   cite: "§13.12 operator assertion (fixed here)"
 
-- code: C855                             # its stream is no resource, so that no verb on one is its own
+- code: C855                             # its scratch stream is not a declared resource, so it has no verb on any resource
   kind: confined
   title: a schedule probe makes, arms and deletes its scratch stream
   severity: error
@@ -284,8 +279,7 @@
       each: ["[evict-principal, principal-liveness, plane-liveness, live-channels] as command"]
   cite: "App. B evictPrincipal; §13.13 (fixed here)"
 
-# ---- read mediator --------------------------------------------------------------------------------------------------------------
-
+# ---- read mediator ----
 - code: C852
   kind: confined
   title: the read mediator binds its callers' durables and answers on their rails
@@ -334,8 +328,7 @@
     - {family: "$JS.API.STREAM.MSG.GET.{s.name}", each: ["[presence, channels, acl] as s"]}
   cite: "§13.9 Mediated reads, Caller durable reads, Contract-artifact read, Reply publish"
 
-# ---- who hears the rails of the two host endpoints ------------------------------------------------------------------------------
-
+# ---- subscribers of the two host endpoints' rails ----
 - code: C853
   kind: exclusive-read
   title: who serves manager
@@ -352,9 +345,7 @@
   by: [delivery, evictor]
   cite: "App. B delivery; §13.9 Serve subscribe"
 
-# ---- who has any verb on a store of the messaging plane -------------------------------------------------------------------------
-# Which verbs, its own card says.
-
+# ---- profiles with any verb on a store of the messaging plane; the rules above say which verbs ----
 - code: C860
   kind: verb-holders
   title: who has a verb on CHAT
@@ -382,7 +373,7 @@
   by: [agent, provisioner, teardown, inspector, read-mediator]
   cite: "App. B"
 
-- code: C863                             # the mixed store before re-authorization: no agent
+- code: C863                             # no agent may read the mixed store, which precedes re-authorization
   kind: verb-holders
   title: who has a verb on INBOX
   severity: error
@@ -463,5 +454,5 @@
   by: [supervisor, provisioner, replica-scaler, teardown, inspector]
   cite: "App. B"
 
-# ---- who sees a consumer of the control surface ---------------------------------------------------------------------------------
-# Its state names subjects. Whoever creates, binds or counts one, and the inspector.
+# ---- who may see a consumer of the control surface ----
+# Its state reveals subjects. Allowed are the profiles that create, bind or count one, and the inspector.

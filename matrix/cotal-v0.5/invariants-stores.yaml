@@ -1,8 +1,7 @@
-# How the stores of a space are shaped, in which account they stand, and who may do what to them.
+# The configuration and account of each store, and who may do what to it.
 
-# ---- shape (§8, §13.12) ----------------------------------------------------------------------------------------------------------
-
-- code: C500                            # a mirror, source or republish moves messages past every row; a batch or a counter is no single create-only write
+# ---- configuration (§8, §13.12) ----
+- code: C500                            # a mirror, source or republish bypasses every row; a batch or counter is not a single create-only write
   kind: setting
   title: every store is primary and takes no power beyond a plain publish
   severity: error
@@ -46,7 +45,7 @@
     discard: old
   cite: "§13.12 EPT, Timer scheduling"
 
-- code: C503                            # a per-key TTL is for ledger rows alone
+- code: C503                            # only ledger rows may have a per-key TTL
   kind: setting
   title: no message ends before its store says so
   severity: error
@@ -86,7 +85,7 @@
     deny_purge: false
   cite: "App. B purger; §14.4 Retirement"
 
-- code: C507                            # of a store that states neither: no row reads it directly
+- code: C507                            # for stores where the specification leaves it open: no row reads them directly
   kind: setting
   title: a read is the leader's, where a follower's answer or a chosen reply would do harm
   severity: error
@@ -316,8 +315,7 @@
     update: false
   cite: "App. B provisioner: STREAM.UPDATE of messaging resources only; D13"
 
-# ---- what each stream captures (§8, §13.12) --------------------------------------------------------------------------------------
-
+# ---- what each stream captures (§8, §13.12) ----
 - code: C530
   kind: setting
   title: CHAT captures its own subjects alone
@@ -453,8 +451,7 @@
     subjects: none
   cite: "§8 KV buckets; §13.12 records, auth"
 
-# ---- accounts (§9 Account = space, D15) ------------------------------------------------------------------------------------------
-
+# ---- accounts (§9 Account = space, D15) ----
 - code: C550
   kind: placement
   title: all of a space stands in its account
@@ -493,7 +490,7 @@
   account: space
   cite: "§13.2; D15"
 
-- code: C559                            # what an authority store takes is read through its consumers
+- code: C559                            # an authority store's input is read through its consumers
   kind: placement
   title: whoever listens to a space's subjects listens in its account
   severity: error
@@ -502,7 +499,7 @@
   account: space
   cite: "§13.2; §13.9 Live event progress, Timer fire consume"
 
-- code: C554                            # in the system account, or in a callout's own
+- code: C554                            # in the system account, or in the callout's own account
   kind: placement
   title: nothing of a space is held elsewhere
   severity: error
@@ -622,9 +619,8 @@
   topologies: [split]
   cite: "§13.9 Auth endpoint rail; D15"
 
-# ---- who knows of consumers (§9 metadata bound, §13.9 Consumer-name grammar) -----------------------------------------------------
-
-- code: C566                            # whoever provisions proves what it has made; the inspector lists
+# ---- who may see consumers (§9 metadata bound, §13.9 Consumer-name grammar) ----
+- code: C566                            # provisioning verifies what it created; the inspector lists
   kind: verb-holders
   title: who asks for consumers of chat
   severity: error

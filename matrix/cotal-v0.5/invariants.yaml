@@ -1,8 +1,6 @@
-# What must hold for every compiled credential of this contract. Token indexes are zero-based over the whole subject (§3):
-# cotal is 0, the space is 1, the kind is 2.
+# Rules for every credential of this contract. Tokens count from 0 over the whole subject (§3): cotal is 0, the space 1, the kind 2.
 
-# ---- senders are who they say (§3) --------------------------------------------------------------------------------
-
+# ---- senders cannot be forged (§3) ----
 - code: C101
   kind: identity-token
   severity: error
@@ -64,7 +62,7 @@
     8: owner
     9: actor
     10: uid
-  by: [redeemed]                        # whose target owner is the issuer's, signed: C360
+  by: [redeemed]                        # its target owner is signed by the issuer: see C360
   cite: "§13.2 owner, child"
 
 - code: C107
@@ -76,11 +74,10 @@
     9: owner
     10: actor
     11: uid
-  by: [redeemed]                        # whose target owner is the issuer's, signed: C360
+  by: [redeemed]                        # its target owner is signed by the issuer: see C360
   cite: "§13.2 owner"
 
-# ---- one writer per store -----------------------------------------------------------------------------------------
-
+# ---- one writer per store ----
 - code: C120
   kind: exclusive-write
   severity: error
@@ -144,15 +141,14 @@
   by: [agent, operator]
   cite: "§6 own presence key"
 
-# ---- what nobody may do -------------------------------------------------------------------------------------------
-
+# ---- forbidden to all ----
 - code: C130
   kind: never
   severity: error
   families: ["{P}.ctl.>", "{P}.control.>"]
   cite: "§13.11 The hard cut"
 
-- code: C131                             # the god-view is the messaging plane only, enumerated
+- code: C131                             # even the full view covers only the messaging plane, enumerated
   kind: never
   severity: error
   families:
@@ -168,8 +164,7 @@
   profiles: [observer, admin]
   cite: "App. B Admin; §13.11"
 
-# A note: Appendix B leaves an agent "wider target patterns only per explicitly minted capability", so that it is no fault, but
-# whoever minted it should have meant it.
+# Only a note: Appendix B allows an agent "wider target patterns only per explicitly minted capability". Check that it was intended.
 - code: C132
   kind: never
   severity: note
@@ -181,7 +176,7 @@
   profiles: [agent]
   cite: "§13.2 any; App. B Agent pub.allow"
 
-- code: C400                             # a live subscription would pass by the trusted reader; the writers are C122
+- code: C400                             # a live subscription would bypass the trusted reader; C122 covers the writers
   kind: never
   severity: error
   families: ["{P}.dinbox.>", "{P}.dlv.>"]
@@ -195,8 +190,7 @@
   profiles: [observer]
   cite: "§9 Profiles: direct messages are invisible to an observer"
 
-# ---- endpoint rails -----------------------------------------------------------------------------------------------
-
+# ---- endpoint rails ----
 - code: C140                             # a plain subscribe of the class rail would collect every nonce
   kind: queue-only
   severity: error
@@ -228,8 +222,7 @@
   by: [delivery, evictor, read-mediator]
   cite: "§13.9 Serve grants, Reply publish"
 
-# The one wildcard for the endpoint is describe's (§13.9): an untargeted request on the class rail. No other form has one, and
-# nobody but an agent.
+# Only describe has a wildcard for the endpoint (§13.9), and only as an agent's untargeted request on the class rail.
 - code: C402
   kind: pinned-token
   severity: error
@@ -260,7 +253,7 @@
   token: 3
   cite: "§13.9 Caller grants, Journal submission append"
 
-- code: C405                             # the admin commands of delivery: agents are denied, whatever their capabilities say
+- code: C405                             # agents are denied delivery's admin commands, whatever their capabilities
   kind: exclusive-write
   severity: error
   families:
@@ -293,7 +286,7 @@
   by: [auth]
   cite: "App. B delivery; §13.13"
 
-- code: C408                             # what every connection subscribes to is for the membership feed alone
+- code: C408                             # only the membership feed may see what each connection subscribes to
   kind: exclusive-write
   severity: error
   families:
@@ -303,8 +296,7 @@
   by: [supervisor]
   cite: "App. B delivery; §8 Derived channel-membership feed"
 
-# ---- who holds which verb -----------------------------------------------------------------------------------------
-
+# ---- who holds which verb ----
 - code: C150
   kind: verb-holders
   severity: error
@@ -371,7 +363,7 @@
   profiles: [agent]
   cite: "§9 items 3 and 4; App. B Agent pub.deny"
 
-- code: C389                             # a free name reaches another's consumer
+- code: C389                             # an unpinned name reaches other users' consumers
   kind: pinned-token
   severity: error
   family: "$JS.API.CONSUMER.CREATE.{CHAT}.>"
@@ -427,7 +419,7 @@
   by: [deprovisioner, admin]
   cite: "§13.9 Deletes beyond these rows; App. B Admin"
 
-- code: C380                             # the derived feed is for observers: nothing that decides reads it
+- code: C380                             # the derived feed is for observers; no authorization depends on it
   kind: verb-holders
   severity: error
   verb: consumer.create
@@ -445,9 +437,8 @@
     - "$JS.API.CONSUMER.MSG.NEXT.{membership}.*"
   cite: "§8 Derived channel-membership feed"
 
-# ---- callers are who they say, in every form (§13.2) ----------------------------------------------------------------------------
-
-- code: C201                            # untargeted: the caller follows the command
+# ---- callers cannot be forged, in any form (§13.2) ----
+- code: C201                            # untargeted: the caller's tokens follow the command
   kind: identity-token
   severity: error
   families:
@@ -488,7 +479,7 @@
     9: owner
     10: actor
     11: uid
-  by: [redeemed]                        # whose target owner is the issuer's, signed: C360
+  by: [redeemed]                        # its target owner is signed by the issuer: see C360
   cite: "§13.2 child"
 
 - code: C205                            # one target token of another owner, then the caller
@@ -570,7 +561,7 @@
     7: owner
     8: actor
     9: uid
-  by: [redeemed]                        # whose target owner is the issuer's, signed: C360
+  by: [redeemed]                        # its target owner is signed by the issuer: see C360
   cite: "§13.2 Event and journal subjects"
 
 - code: C212
@@ -638,7 +629,7 @@
   token: 8
   cite: "§13.2 ledger"
 
-- code: C219                            # operators' rail; an agent's is C132
+- code: C219                            # the operators' rail; C132 covers agents
   kind: exclusive-write
   severity: error
   families:
@@ -657,9 +648,8 @@
   by: [retirement-requester]
   cite: "§13.9 Retirement requester"
 
-# ---- what a handle confers (§13.6) --------------------------------------------------------------------------------------------------
-
-- code: C360                            # the caller follows the one signed target owner
+# ---- what a handle confers (§13.6) ----
+- code: C360                            # the caller's tokens follow the signed target owner
   kind: identity-token
   severity: error
   families:
@@ -712,7 +702,7 @@
   profiles: [redeemed]
   cite: "§13.2 An owner-mode grant is NEVER minted with a wildcard target owner"
 
-- code: C364                            # a compiler has no any case
+- code: C364                            # compiling a handle never yields mode any
   kind: never
   severity: error
   families:
@@ -769,8 +759,7 @@
   profiles: [redeemed]
   cite: "§13.2 An owner-mode grant is NEVER minted with a wildcard target owner"
 
-# ---- an instance publishes as itself, in its own epoch: the five planes that carry it (§13.9) -----------------------------------
-
+# ---- an instance publishes as itself, in its own epoch: the five planes that carry it (§13.9) ----
 - code: C221
   kind: identity-token
   severity: error
@@ -848,15 +837,14 @@
   by: [auth-listener]
   cite: "§13.9 Reply publish, Auth endpoint rail"
 
-- code: C231                            # answering is a serve credential's
+- code: C231                            # only a serve credential may answer
   kind: exclusive-write
   severity: error
   family: "{P}.ep.reply.>"
   by: [endpoint-serve, supervisor, delivery, read-mediator, auth-listener, evictor]
   cite: "§13.9 Reply publish"
 
-# ---- one writer per fact family (§13.9) -----------------------------------------------------------------------------------------
-
+# ---- one writer per fact family (§13.9) ----
 - code: C240
   kind: exclusive-write
   severity: error
@@ -903,7 +891,7 @@
   by: [commit, goal-writer]
   cite: "§13.9 Result facts"
 
-- code: C246                            # and no family beside these
+- code: C246                            # no fact family exists besides these
   kind: exclusive-write
   severity: error
   family: "{P}.epf.>"
@@ -952,7 +940,7 @@
   by: [timer-writer]
   cite: "§13.9 Timer request consume; §13.12"
 
-- code: C254                            # nobody: a sentinel publishes nothing at all
+- code: C254                            # a sentinel publishes nothing
   kind: exclusive-write
   severity: error
   family: "{P}.ept.*.*.*.*.fire"
@@ -973,8 +961,7 @@
   token: 3
   cite: "§14.6 no wildcard form"
 
-# ---- one writer per record kind (§13.9 Writer table) ----------------------------------------------------------------------------
-
+# ---- one writer per record kind (§13.9 Writer table) ----
 - code: C260
   kind: exclusive-write
   severity: error
@@ -1073,7 +1060,7 @@
   by: [run-records]
   cite: "§14.6; §13.7 run, answer, notice, migration"
 
-- code: C272                            # and no other key
+- code: C272                            # no key exists besides these
   kind: exclusive-write
   severity: error
   family: "$KV.cotal_records_{space}.>"
@@ -1095,9 +1082,8 @@
   by: [auth-barrier]
   cite: "§13.13 The claim row"
 
-# ---- who reads the control surface, and how (§13.9 Mediated reads) --------------------------------------------------------------
-
-- code: C280                            # and the sealed scanner, by consumer
+# ---- who reads the control surface, and how (§13.9 Mediated reads) ----
+- code: C280                            # the sealed scanner reads too, through a consumer
   kind: verb-holders
   severity: error
   verb: stream.msg-get
@@ -1138,7 +1124,7 @@
   by: [timer-writer]
   cite: "§13.9 Timer request consume"
 
-- code: C285                            # no body-selected read of what needs none
+- code: C285                            # no read by request body on stores that do not need it
   kind: never
   severity: error
   families:
@@ -1158,7 +1144,7 @@
   by: [contract-publisher, read-mediator]
   cite: "§13.9 Contract-artifact read"
 
-- code: C287                            # a direct get may be a follower's, and goes where its holder says
+- code: C287                            # a follower may answer a direct get, and the holder chooses the reply subject
   kind: never
   severity: error
   families:
@@ -1250,7 +1236,7 @@
     - "$JS.API.CONSUMER.MSG.NEXT.{EPC}.*"
   cite: "§13.9 a replay of one message per subject has no consumer"
 
-- code: C390                             # neither form carries the filter: granted to no one on the control surface
+- code: C390                             # neither form carries the filter, so no profile has them on the control surface
   kind: never
   severity: error
   families:
@@ -1501,7 +1487,7 @@
   family: "$JS.ACK.{auth}.>"
   cite: "§13.9 Auth-ledger enumeration"
 
-- code: C316                            # no host profile but whoever creates it
+- code: C316                            # no host profile except the one that creates the store
   kind: verb-holders
   severity: error
   verb: stream.info
@@ -1509,8 +1495,7 @@
   by: [auth, auth-scanner, provisioner, auth-reader]
   cite: "§13.12 auth; §13.9 Auth-ledger enumeration"
 
-# ---- what nobody may do to a protected store (§13.9, §13.12 Retention floor) ----------------------------------------------------
-
+# ---- forbidden on a protected store (§13.9, §13.12 Retention floor) ----
 - code: C330
   kind: never
   severity: error
@@ -1528,7 +1513,7 @@
     - "$JS.API.STREAM.DELETE.{auth}"
   cite: "§13.12 Retention floor; D13"
 
-- code: C331                            # no subject confines an update to the number of replicas
+- code: C331                            # no subject can limit an update to the replica count
   kind: verb-holders
   severity: error
   verb: stream.update
@@ -1622,8 +1607,7 @@
   by: [run-driver]
   cite: "§14.6"
 
-# ---- lifetimes ------------------------------------------------------------------------------------------------------------------
-
+# ---- lifetimes ----
 - code: C350
   kind: lifetime
   severity: error
@@ -1631,8 +1615,7 @@
   only: [auth-scanner, records-scanner]
   cite: "§13.13; D11"
 
-# ---- target tokens on the instance rail and in submissions: pinned as they are on the class rail (C214 to C217) -----------------
-
+# ---- target tokens on the instance rail and in submissions: pinned as they are on the class rail (C214 to C217) ----
 - code: C371
   kind: pinned-token
   severity: error
@@ -1682,8 +1665,7 @@
   token: 6
   cite: "§13.2 ledger, Event and journal subjects"
 
-# ---- what no untrusted holder has the broker write where it decides (D15, ADR 17) -------------------------------------------------
-
+# ---- no untrusted holder can make the broker write to an authoritative store (D15, ADR 17) ----
 - code: C690
   title: no untrusted credential can have the broker place bytes in a store that decides
   kind: no-deputy
@@ -1693,7 +1675,7 @@
   on: [EPF, EPW, EPT, EPC, WFJ, records, auth, members, acl, managerLease]
   cite: "§9 Consumer-delivery confused deputy; D15"
 
-- code: C691                             # the text's one account: known, and why split is the default
+- code: C691                             # the specification's single account has this known weakness, so split is the default
   title: no untrusted credential can have the broker place bytes in a store that decides
   kind: no-deputy
   severity: warning

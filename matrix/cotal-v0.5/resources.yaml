@@ -1,14 +1,11 @@
 # Streams, buckets and consumer names. Messaging plane: §7, §8, Appendix B; control surface: §13.9, §13.12, §14.4.
-#
-# One shape for all of them. Roll-up, atomic and batched publishing, counters, schedules and marker TTLs each hand an ordinary
-# publisher a power over subjects that its grant does not name; deletion and purge by the API are denied except where a row
-# declares PURGE. Consequence for the buckets: a KV delete is a put with a marker header and works; a KV purge needs roll-up
-# and does not, and no writer of one key can reach another.
-#
-# The messaging plane is deleted by teardown alone: the members and ACL records carry sequences of CHAT, so that they must not
-# outlive it. What the rest of the plane is authorized by (members, acl, both leases) is create-or-verify: it takes no update but
-# for more replicas (ADR 39). So is the control surface, and nobody deletes it: a space ends by deleting its accounts (D13).
-# There "protect" is a floor that a reader of the live configuration judges by, since no update can come that it would refuse.
+# All stores share the defaults below. Roll-up, atomic and batched publishing, counters, schedules and marker TTLs are off, because each
+# lets a publisher affect subjects outside its grant. Deletion and purge through the API are denied unless a row declares PURGE. So a KV
+# delete (a put with a marker header) works, a KV purge (a roll-up) does not, and the writer of one key cannot affect another.
+# Only teardown deletes the messaging plane. The members and ACL records hold sequences of CHAT, so they must not outlive it. The stores
+# that authorize (members, acl, both leases) and the control surface are create-or-verify: their only update is more replicas (ADR 39). The
+# control surface is never deleted; a space ends when its accounts are deleted (D13). As no other update can happen there, "protect" is the
+# floor against which the live configuration is judged.
 
 defaults:
   streams:
@@ -23,7 +20,7 @@ defaults:
     max_msg_size: -1
     num_replicas: 1
     no_ack: false                        # publishers need their acknowledgement (§8 publishes through JetStream)
-    duplicate_window: 2m                 # 0 would mean the same, but silently
+    duplicate_window: 2m                 # stated explicitly; 0 would also mean two minutes
     compression: none
     allow_direct: false
     mirror_direct: false
@@ -33,7 +30,7 @@ defaults:
     deny_purge: true
     allow_rollup_hdrs: false
     allow_msg_ttl: false
-    subject_delete_marker_ttl: 0s        # set, it would turn roll-up on and deny_purge off
+    subject_delete_marker_ttl: 0s        # any other value would turn roll-up on and deny_purge off
     allow_msg_counter: false
     allow_atomic: false
     allow_batched: false
@@ -50,7 +47,7 @@ defaults:
     no_ack: false
     duplicate_window: 100ms              # no KV writer sets a message id: the shortest window that the broker accepts
     compression: none
-    allow_direct: false                  # a get is the leader's, not a follower's, and never bears a reply of chosen content
+    allow_direct: false                  # the leader answers every get, and no reply has content that a holder chose
     mirror_direct: false
     discard_new_per_subject: false
     sealed: false
@@ -64,8 +61,8 @@ defaults:
     allow_batched: false
     allow_msg_schedules: false
 
-# closed: no row of an overlay reaches it (ADR 19). So is what decides or authorizes (D15), and what carries one principal's words or
-# work to another: what is left are chat, presence, the registry, the membership feed and the lease that agents read.
+# closed: an overlay's rows may not reach the store (ADR 19). That applies to every store that decides or authorizes (D15), or carries one
+# principal's messages or work to another. Chat, presence, the registry, the membership feed and the lease that agents read stay open.
 streams:
   CHAT:
     name: "CHAT_{space}"
@@ -74,7 +71,7 @@ streams:
     max_msgs_per_subject: 1000
     discard: old
     allow_direct: true                   # §8 asks for it; no profile holds a DIRECT.GET on it
-    deny_purge: false                    # purger
+    deny_purge: false                    # for the purger
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, deny_delete, allow_rollup_hdrs, allow_msg_ttl,
@@ -87,7 +84,7 @@ streams:
     subjects: ["{P}.inst.>"]
     account: space
     allow_direct: false                  # §8: Direct Get would bypass the consumer-create deny
-    deny_purge: false                    # purger
+    deny_purge: false                    # for the purger
     update: true
     delete: true
     protect: [subjects, mirror, sources, republish, subject_transform, storage, allow_direct, mirror_direct, deny_delete,
@@ -109,15 +106,15 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Backing streams"
 
-  # The mixed pre-auth fan-out store. A work queue: an entry stays until the reader acknowledges it, and the one reader is
-  # structural, because the broker refuses a second consumer whose filter overlaps.
+  # The mixed pre-auth fan-out store. As a work queue it keeps an entry until the reader acknowledges it, and it has only one reader,
+  # because the broker refuses a second consumer with an overlapping filter.
   INBOX:
     name: "INBOX_{space}"
     closed: true
     subjects: ["{P}.dinbox.>"]
     account: space
     retention: workqueue
-    max_age: 720h                        # §4 bounds durable delivery by retention; entries of retired lifecycles must end
+    max_age: 720h                        # §4 bounds durable delivery by retention; entries of retired lifecycles must expire
     allow_direct: false
     update: true
     delete: true
@@ -126,16 +123,16 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
 
-  # The per-member handoff. "The entry remains pending" in the member's durable until the member confirmed it (§8), and stays stored
-  # until its age: only then can that durable have one replica (ADR 67). An entry for a member without a durable waits; under
-  # interest retention it would be lost in silence.
+  # The per-member handoff. "The entry remains pending" in the member's durable until the member confirms it (§8). It stays stored until
+  # max_age, which lets that durable have one replica (ADR 67). An entry for a member without a durable waits; interest retention would
+  # silently lose it.
   DLV:
     name: "DLV_{space}"
     closed: true
     subjects: ["{P}.dlv.>"]
     account: space
     retention: limits
-    former-retention: workqueue          # the broker cannot change it: a space that was made so stays so
+    former-retention: workqueue          # the broker cannot change a retention, so older spaces keep this one
     max_age: 720h
     allow_direct: false
     update: true
@@ -145,16 +142,15 @@ streams:
               allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§8 Durable backstop (fixed here)"
 
-  # ---- control surface: ingress. What anybody with a grant appends, and no reader believes --------------------------------------
-
+  # ---- control surface: ingress. Any holder of a grant appends here, so readers do not trust it ----
   EPJ:
     name: "EPJ_{space}"
     closed: true
     subjects: ["{P}.epj.>"]
     account: space
     retention: limits
-    max_age: 72h                         # §13.12: at least recovery and redelivery lag; below what any decision fact is kept for
-    duplicate_window: 100ms              # the server's minimum: nobody sets Nats-Msg-Id, and a hostile id suppresses the fewest (§13.4)
+    max_age: 72h                         # §13.12: at least the recovery and redelivery lag, and shorter than any decision fact is kept
+    duplicate_window: 100ms              # the server's minimum: no client sets Nats-Msg-Id, and a hostile id suppresses the least (§13.4)
     allow_direct: false
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
               max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
@@ -201,19 +197,17 @@ streams:
     retention: limits
     max_age: 168h                        # space policy (§13.12): a week
     duplicate_window: 100ms
-    allow_direct: false                  # catch-up is the mediator's durable; nobody holds a direct get
+    allow_direct: false                  # catch-up uses the mediator's durable; no profile has a direct get
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
               max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
               mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
               allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPE"
 
-  # ---- control surface: what decides --------------------------------------------------------------------------------------------
-
-  # Every fact is the first and only message of its subject: the writers' create-only fence is also the broker's. An
-  # acknowledgement that somebody sends to an existing fact's subject is refused instead of hiding it. No age: the horizon is
-  # stated by outcome (§13.12 retention floor), and the longest of them is a receipt's 90 days, a pool item's expiry or a space's
-  # own choice; without an age no floor can be missed. Tombstones in place of evicted results are for stores that evict.
+  # ---- control surface: authoritative stores ----
+  # Each fact is the only message of its subject, so the broker enforces the writers' create-only fence. An acknowledgement redirected to an
+  # existing fact's subject is refused and cannot hide the fact. There is no max_age, so no retention floor (§13.12) can be missed: the
+  # longest is a receipt's 90 days, a pool item's expiry or the space's own choice. Only stores that evict need tombstones for results.
   EPF:
     name: "EPF_{space}"
     closed: true
@@ -225,7 +219,7 @@ streams:
     discard: new
     discard_new_per_subject: true
     duplicate_window: 100ms
-    allow_direct: true                   # §13.12: for reads that fence nothing; every read of the matrix is the leader's
+    allow_direct: true                   # §13.12: for reads that fence nothing; the leader serves every read in this contract
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
               max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
               mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
@@ -238,20 +232,20 @@ streams:
     subjects: ["{P}.epw.>"]
     account: authority
     retention: workqueue
-    max_age: 0s                          # §13.8: at least the longest work expiry and a margin; items end by settlement
+    max_age: 0s                          # §13.8: at least the longest work expiry plus a margin; settlement removes items
     max_msgs_per_subject: 1
     discard: new
     discard_new_per_subject: true
     duplicate_window: 100ms
-    allow_direct: false                  # §13.12: no reader can take the follower's path even by mistake
+    allow_direct: false                  # §13.12: no reader can reach a follower, even by mistake
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, discard_new_per_subject, max_age,
               max_msgs, max_bytes, max_msgs_per_subject, max_msg_size, no_ack, sealed, deny_delete, deny_purge, allow_direct,
               mirror_direct, allow_rollup_hdrs, allow_msg_ttl, subject_delete_marker_ttl, allow_msg_counter, allow_atomic,
               allow_batched, allow_msg_schedules, duplicate_window]
     cite: "§13.12 EPW; §13.8 Pool coupling"
 
-  # The broker turns roll-up on and deny_purge off wherever schedules are on, and refuses discard new beside them: what is
-  # written here is what a server stores. Nobody holds PURGE on it. allow_msg_ttl stays off: a schedule may ask for no TTL.
+  # With schedules on, the broker turns roll-up on and deny_purge off, and refuses discard: new. The values here are what a server stores.
+  # No profile may PURGE it. allow_msg_ttl stays off, so a schedule cannot ask for a TTL.
   EPT:
     name: "EPT_{space}"
     closed: true
@@ -261,7 +255,7 @@ streams:
     max_age: 0s                          # §13.12: at least the longest deadline and a margin
     duplicate_window: 100ms
     discard: old
-    allow_direct: false                  # the arm's sequence read is the leader's (§13.9)
+    allow_direct: false                  # the leader must answer the sequence read before arming (§13.9)
     allow_msg_schedules: true
     allow_rollup_hdrs: true
     deny_purge: false
@@ -270,7 +264,7 @@ streams:
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, duplicate_window]
     cite: "§13.12 EPT, timer scheduling"
 
-  # An evicted prefix is not a shorter journal: it is a run that performs its effects again. It ends by purge of its subject.
+  # Evicting the start of a journal would make the run repeat its effects. A journal ends only when its subject is purged.
   WFJ:
     name: "WFJ_{space}"
     closed: true
@@ -279,7 +273,7 @@ streams:
     retention: limits
     storage: file
     max_age: 0s
-    discard: new                         # a limit that somebody adds fails loud instead of evicting
+    discard: new                         # a limit added later refuses writes instead of evicting
     duplicate_window: 100ms
     allow_direct: false                  # §13.12: a stale miss reads as "this step never ran"
     deny_purge: false                    # run-purger (§14.4 Retirement)
@@ -362,7 +356,7 @@ buckets:
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§7 Channel membership (fixed here)"
 
-  acl:                                   # the read ACL that the trusted reader re-authorizes against
+  acl:                                   # lease and readiness of the delivery daemon; agents may read it, and it gates nothing
     name: "cotal_acl_{space}"
     closed: true
     account: space
@@ -400,9 +394,8 @@ buckets:
               allow_msg_schedules]
     cite: "App. B supervisor (fixed here)"
 
-  # ---- control surface ----------------------------------------------------------------------------------------------------------
-
-  # Primary, without any bucket-wide eviction: a finite limit would evict an authority key's only row when another key is written.
+  # ---- control surface ----
+  # A primary without bucket-wide eviction: a finite limit could evict an authority key's only row when another key is written.
   records:
     name: "cotal_records_{space}"
     closed: true
@@ -422,23 +415,23 @@ buckets:
     history: 1
     ttl: 0s                              # never a bucket-wide age: an aged-out gate would reopen minting
     allow_direct: false                  # §13.12: a follower's answer would defeat read-your-writes
-    allow_msg_ttl: true                  # per key, on cred, epcred and bysrc rows alone
+    allow_msg_ttl: true                  # per key, only on cred, epcred and bysrc rows
     protect: [subjects, mirror, sources, republish, subject_transform, retention, storage, discard, max_age, max_msgs, max_bytes,
               max_msgs_per_subject, no_ack, sealed, deny_delete, deny_purge, allow_direct, mirror_direct, allow_rollup_hdrs,
               subject_delete_marker_ttl, allow_msg_counter, allow_atomic, allow_batched, allow_msg_schedules]
     cite: "§13.12 auth, Retention floor; §13.1"
 
-# Every consumer pulls: a push consumer's delivery subject is not confined by any grant. max_deliver is -1, because a message
-# that has used up a finite ceiling stays stored and is never seen again.
+# Every consumer pulls, because no grant confines a push consumer's delivery subject. max_deliver is -1, because a message that exhausts a
+# finite limit stays stored but is never delivered again.
 consumers:
-  chatHistD:                             # one per read, then deleted; its filter is the row's, one channel of the read ACL
+  chatHistD:                             # one per read, then deleted; the row sets its filter to one channel of the read ACL
     name: "chathist_{owner}-{actor}-{uid}"
     stream: CHAT
     ephemeral: true
     start: all
     ack: none
     max_deliver: -1
-    inactive_threshold: 60s              # what an interrupted read leaves behind ends by itself
+    inactive_threshold: 60s              # removes the consumer of an interrupted read
     mem_storage: true
     unique: "owner, actor and uid admit neither '-' nor '.': the two dashes split the name"
     cite: "§8 Durable consumers; §9 item 4"
@@ -451,11 +444,11 @@ consumers:
     ack: explicit
     ack_wait: 60000ms
     max_deliver: -1
-    replicas: 1                          # with three, each agent is two Raft groups (ADR 67)
+    replicas: 1                          # with three, each agent would cost two Raft groups (ADR 67)
     unique: "as chatHistD"
     cite: "§8 Durable consumers"
 
-  # Start is all: the uid in the filter does what a frontier does. It is never reused, so that no predecessor's entry can carry it.
+  # It starts at "all" and needs no frontier: the uid in the filter is never reused, so no predecessor's entry matches.
   dlvD:
     name: "dlv_{owner}-{actor}-{uid}"
     stream: DLV
@@ -484,7 +477,7 @@ consumers:
     stream: CHAT
     filter: "{P}.chat.>"
     standing: true
-    start: all                           # recreated over a filled stream it must miss nothing; copies are deduplicated by id
+    start: all                           # must miss nothing if recreated over a filled stream; copies are deduplicated by id
     ack: explicit
     ack_wait: 60s
     max_deliver: -1
@@ -497,16 +490,15 @@ consumers:
     filter: "{P}.dinbox.>"
     standing: true
     start: all
-    ack: explicit                        # after the copy is in DLV, a per-member store with the same semantics
+    ack: explicit                        # acknowledged once the copy is in DLV, a per-member store with the same semantics
     ack_wait: 60s
     max_deliver: -1
     unique: "one literal, the only consumer of its stream"
     cite: "§8 Durable backstop (fixed here)"
 
-  # ---- control surface (§13.9 Consumer-name grammar) ----------------------------------------------------------------------------
-
-  # One at a time: "count, decide, enqueue" of a pool's admission may not overlap (§13.6 Virtual endpoints); the canonicalizer is
-  # a singleton, so that nothing else is lost.
+  # ---- control surface (§13.9 Consumer-name grammar) ----
+  # One message at a time, because a pool's "count, decide, enqueue" must not overlap (§13.6 Virtual endpoints). The canonicalizer is a
+  # singleton, so this costs no parallelism.
   canonD:
     name: "canon_{endpoint}"
     stream: EPJ
@@ -525,9 +517,9 @@ consumers:
     filter: "{P}.epw.{endpoint}.{pool}.>"
     start: all                           # work queue
     ack: explicit
-    ack_wait: 60s                        # redelivery to the owner, never the lease (§13.5)
+    ack_wait: 60s                        # times redelivery to the owner, never the lease (§13.5)
     max_ack_pending: 1024                # §13.8 Backpressure
-    max_deliver: -1                      # a finite ceiling strands items outside both counters of the occupancy
+    max_deliver: -1                      # a finite limit would strand items outside both occupancy counters
     unique: "a pool admits no '_', an endpoint does: the last '_' splits the name"
     cite: "§13.9 poolD; §13.12 EPW"
 
@@ -570,7 +562,7 @@ consumers:
     name: "dec_{uid}-{r.endpoint}"
     stream: EPF
     filter: "{P}.epf.{r.endpoint}.dec.{owner}.{actor}.{uid}.>"
-    start: all                           # the uid in the filter is never reused: no predecessor's fact can carry it
+    start: all                           # the uid in the filter is never reused, so no predecessor's fact matches
     ack: explicit
     ack_wait: 60s
     max_deliver: -1
@@ -588,7 +580,7 @@ consumers:
     unique: "as decD"
     cite: "§13.9 goalD"
 
-  eveD:                                  # its filter is the row's: below ev, or the holder's own goals
+  eveD:                                  # the row sets its filter: below ev, or the holder's own goals
     name: "eve_{uid}-{r.endpoint}-{r.gid}-{r.n}"
     stream: EPE
     start: all
@@ -601,15 +593,15 @@ consumers:
   recD:
     name: "rec_{uid}-{r.gid}-{r.n}"
     stream: records
-    start: all                           # history 1: the last of each key
+    start: all                           # with history 1, this is the last value of each key
     ack: explicit
     ack_wait: 60s
     max_deliver: -1
     unique: "uid, gid and n admit no '-'"
     cite: "§13.9 recD"
 
-  # The broker's scheduler stores a fire and sends it to no subscriber (measured), so that an instance reads its fires from the
-  # stream. Any epoch: a restarted instance must see, and refuse, what its predecessor armed.
+  # The broker's scheduler stores a fire but sends it to no subscriber (measured), so an instance reads its fires from the stream. The
+  # filter allows any epoch: a restarted instance must see, and refuse, the timers of its predecessor.
   fireD:
     name: "fire_{instance}-{endpoint}"
     stream: EPT
@@ -632,8 +624,8 @@ consumers:
     unique: "neither id admits '_' (D12): the two '_' split the name"
     cite: "§14.4; §14.6"
 
-  # The two sealed scans (§13.9): pull, ephemeral, no acknowledgement, in memory. "Last per subject" and "all" are the same set in
-  # a store of history 1; the process that creates one asks for the former, so that an overwrite during a scan is seen.
+  # The two sealed scans (§13.9): pull, ephemeral, unacknowledged, in memory. With history 1, "last per subject" and "all" give the same
+  # set. The process that creates a scan asks for the former, so that it sees an overwrite during the scan.
   ledgerScanD:
     name: "cotal-ledger-scan"
     stream: auth

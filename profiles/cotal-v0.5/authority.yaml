@@ -1,4 +1,4 @@
-# The trusted auth path and what retires a lifecycle (§13.1, §13.9, §13.13), and the two holders of an auth callout (§10).
+# The trusted auth path, the profiles that retire a lifecycle (§13.1, §13.9, §13.13), and the two users of an auth callout (§10).
 
 auth:
   account: authority
@@ -30,7 +30,7 @@ auth-barrier:                            # the sole writer of the plane claim
   lifetime: 24h
   cite: "§13.13; §13.9 Credential ledger"
 
-auth-listener:                           # the endpoint rail of the auth service: asks and answers, executes nothing
+auth-listener:                           # the auth service's endpoint rail: it relays requests and replies, and executes nothing
   account: space
   trust: single-purpose
   lifetime: 24h
@@ -59,9 +59,8 @@ retirement-requester:                    # one request, about one incarnation
   tags: [owner, actor, uid, principal]
   cite: "§13.9 Retirement requester"
 
-# ---- principals of one retirement operation. Minted for it, evicted by it before its frontiers close. -----------------------------
-# owner, actor: local and ep…_<opId-hash>, by which the barrier's sweep finds the connection.
-
+# ---- principals of one retirement operation, which mints them and evicts them before its frontiers close ----
+# owner and actor are local and ep…_<opId-hash>; the barrier's sweep finds the connection by them.
 retirement-cleaner:
   account: authority
   trust: single-purpose
@@ -159,17 +158,16 @@ drain-canceller:
   tags: [owner, actor, principal]
   cite: "§13.9 Drain effects canceller"
 
-# ---- auth callout -----------------------------------------------------------------------------------------------------------------
-# Both need an account of their own, since a callout's account sends it every connection that is not listed by key. The topology
-# split has one. In single they stand in the space's account, where neither is of use.
-
+# ---- auth callout ----
+# Both need their own account, because the callout receives every connection of its account that is not listed by key. The topology split
+# has one. In single they are in the space's account, where they are useless.
 callout:
   account: callout
   trust: single-purpose
   lifetime: 24h
   cite: "§10 Auth callout"
 
-sentinel:                                # admits to the callout and to nothing else: neither direction, no inbox
+sentinel:                                # only admits a connection to the callout: no publish, no subscribe, no inbox
   account: callout
   trust: untrusted
   lifetime:

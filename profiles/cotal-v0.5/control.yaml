@@ -1,15 +1,14 @@
-# The control surface: whoever serves an endpoint, decides for it, records for it, or reads for its callers (§13.9). Each holds the
-# rows of one transition. {endpoint} is one token wherever it stands in a subject or name.
+# The profiles of the control surface: they serve an endpoint, decide or record for it, or read for its callers (§13.9). Each has the rows
+# of one transition. {endpoint} is always one token. The optional owner, actor, uid and credential are explained in untrusted.yaml.
 
-# ---- one endpoint -----------------------------------------------------------------------------------------------------------------
-
+# ---- one endpoint ----
 endpoint-serve:                          # one instance, in one process epoch
   account: space
   trust: single-purpose
   lifetime: 24h
   gate: 16384                            # §13.9: the maximum-command serve credential is one of the fixtures
   params:
-    owner:                               # owner, actor: whom a connection sweep attributes it to (§13.1 epgate principal)
+    owner:                               # a connection sweep attributes the connection to owner and actor (§13.1 epgate principal)
       grammar: owner
       default: local
     actor:                               # a principal of its own, unless the registration recorded another
@@ -17,10 +16,10 @@ endpoint-serve:                          # one instance, in one process epoch
       from: instance
     endpoint:
       grammar: endpoint
-      also: name                         # as a serve file calls it: it is the service's own name there
+      also: name                         # the key that a serve file uses for it
     instance: instance
     epoch: epoch
-    commands:                            # the registered ones; describe comes of itself, cancel and resume with an action, lease and
+    commands:                            # the registered commands; describe is implicit, as are cancel and resume with an action, and lease and
                                          # commit with a pool
       list: serve-command
       unique: name                       # §13.6: a command name is declared once
@@ -37,7 +36,7 @@ endpoint-serve:                          # one instance, in one process epoch
           readable: true
           third-party: true
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -51,10 +50,10 @@ canonicalizer:                           # the endpoint's singleton
   lifetime: 24h
   params:
     endpoint: endpoint
-    pools:                               # of a virtual endpoint: whose occupancy an admission counts (§13.6)
+    pools:                               # for a virtual endpoint: the pools whose occupancy an admission counts (§13.6)
       list: pool
       optional: true
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -69,7 +68,7 @@ commit:
   lifetime: 24h
   params:
     endpoint: endpoint
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -78,13 +77,13 @@ commit:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Result facts, Claim / action / checkpoint commits"
 
-goal-writer:                             # commit and bind, where an endpoint accepts actions itself
+goal-writer:                             # commit and bind, for an endpoint that accepts actions itself
   account: authority
   trust: single-purpose
   lifetime: 24h
   params:
     endpoint: endpoint
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -99,7 +98,7 @@ admission-mediator:
   lifetime: 24h
   params:
     endpoint: endpoint
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -108,14 +107,14 @@ admission-mediator:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.8; §13.9 Acceptance obligation"
 
-activator:                               # watches one pool's occupancy; the start of an instance is no broker grant
+activator:                               # watches one pool's occupancy; starting an instance needs no broker grant
   account: authority
   trust: single-purpose
   lifetime: 24h
   params:
     endpoint: endpoint
     pool: pool
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -133,7 +132,7 @@ registration:
   params:
     endpoint: endpoint
     instance: instance
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -148,7 +147,7 @@ run-records:                             # the standing half of a run driver (D1
   lifetime: 24h
   params:
     endpoint: endpoint
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -157,14 +156,13 @@ run-records:                             # the standing half of a run driver (D1
   tags: [owner, actor, uid, principal, credential]
   cite: "§14.6; §13.9 Writer table"
 
-# ---- one per space ----------------------------------------------------------------------------------------------------------------
-
+# ---- one per space ----
 contract-publisher:
   account: authority
   trust: single-purpose
   lifetime: 24h
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -178,7 +176,7 @@ timer-writer:
   trust: single-purpose
   lifetime: 24h
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -187,8 +185,7 @@ timer-writer:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Timer request consume"
 
-# Split and readable are exactly the kinds that instances write through their ingress rail: svc, goal, cp, and what a contract of
-# one's own adds to them.
+# Instances write exactly the split and readable kinds through their ingress rail: svc, goal, cp, and those that an overlay adds.
 record-writer:
   family:
     kind:
@@ -200,7 +197,7 @@ record-writer:
   trust: single-purpose
   lifetime: 24h
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -209,8 +206,8 @@ record-writer:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Record writer consume"
 
-# Reads for callers and answers on their reply rails. It hears their requests with a serve credential of the same endpoint,
-# instance and epoch: reading and answering need no ingress.
+# Reads for callers and answers on their reply rails. It receives their requests through a separate serve credential of the same endpoint,
+# instance and epoch, so this profile needs no ingress.
 read-mediator:
   account: space
   trust: single-purpose
@@ -221,9 +218,9 @@ read-mediator:
     epoch: epoch
     callers:
       list: caller-readers
-      unique: uid                        # §13.1: of one lifecycle; the durables of events and records carry no more
+      unique: uid                        # §13.1: one entry per lifecycle, as the event and record durables are named by uid alone
       optional: true
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -251,7 +248,7 @@ mapping-reader:
   trust: single-purpose
   lifetime: 24h
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -260,8 +257,7 @@ mapping-reader:
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.9 Mediated reads; §13.12 records"
 
-# ---- one lifecycle, session, run --------------------------------------------------------------------------------------------------
-
+# ---- one lifecycle, session, run ----
 lifecycle-minter:                        # one operation on one alias; owner, actor and uid are its target's
   account: authority
   trust: single-purpose
@@ -286,8 +282,8 @@ session-caller:
   params:
     endpoint: endpoint
     sessionId: id
-    epoch: epoch                         # of the serving instance
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    epoch: epoch                         # the serving instance's epoch
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -296,7 +292,7 @@ session-caller:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -315,7 +311,7 @@ session-serve:
     endpoint: endpoint
     sessionId: id
     epoch: epoch
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -324,7 +320,7 @@ session-serve:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -339,7 +335,7 @@ run-driver:                              # one takeover of one run
   params:
     runId: runId
     takeoverId: takeoverId
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}

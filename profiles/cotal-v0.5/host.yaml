@@ -1,6 +1,6 @@
-# The duties of the former allow-all manager, one profile each (Appendix B "Scoped host profiles"). None is issued to an agent.
-# The owner, actor and uid of provisioner and deprovisioner are their target's, never their own: they carry no tags, so that the
-# eviction of that target does not take them for it.
+# The duties of the former allow-all manager, one profile each (Appendix B "Scoped host profiles"). None is issued to an agent. In
+# provisioner and deprovisioner, owner, actor and uid name the target; they are not tags, so that evicting the target spares these two.
+# Elsewhere they identify the holder, as untrusted.yaml explains.
 
 provisioner:
   account: space
@@ -9,7 +9,7 @@ provisioner:
     class: one-shot
     default: 5m
   params:
-    owner:                               # owner, actor, uid: the lifecycle whose durables it creates, if it is to create any
+    owner:                               # owner, actor, uid: the lifecycle whose durables it creates, if any
       grammar: owner
       optional: true
     actor:
@@ -24,7 +24,7 @@ provisioner:
     readers:                             # durables that the read mediator binds for that lifecycle (§13.9)
       list: reader
       optional: true
-    endpoint:                            # endpoint, pools, instance: whose effects, pool and fire durables it creates
+    endpoint:                            # endpoint, pools, instance: select the effects, pool and fire durables that it creates
       grammar: endpoint
       optional: true
     pools:
@@ -64,9 +64,9 @@ supervisor:                              # serves the endpoint manager; calls th
     uid: uid
     instance: instance
     epoch: epoch
-    credential: {optional: id}           # its ID in the ledger, so that it can be evicted alone
+    credential: {optional: id}
   derive:
-    endpoint: manager                    # the serve rows that it shares with every endpoint
+    endpoint: manager                    # selects the serve rows that all endpoints share
     cT: "{owner}.{actor}.{uid}"
     principal: "{owner}.{actor}"
   tags: [owner, actor, uid, principal, credential]
@@ -77,7 +77,7 @@ delivery:                                # serves the endpoint delivery: fan-out
   trust: single-purpose
   lifetime: 24h
   params:
-    owner:                               # owner, actor: whom a connection sweep attributes it to (§13.1); no row reads them
+    owner:                               # a connection sweep attributes the connection to owner and actor (§13.1); no row uses them
       grammar: owner
       default: local
     actor:
@@ -86,9 +86,9 @@ delivery:                                # serves the endpoint delivery: fan-out
     instance: instance
     epoch: epoch
     uid: {optional: uid}
-    credential: {optional: id}           # its ID in the ledger, so that it can be evicted alone
+    credential: {optional: id}
   derive:
-    endpoint: delivery                   # the serve rows that it shares with every endpoint
+    endpoint: delivery                   # selects the serve rows that all endpoints share
     principal: "{owner}.{actor}"
   tags: [owner, actor, uid, principal, credential]
   cite: "App. B delivery"
@@ -99,7 +99,7 @@ evictor:                                 # serves the commands of delivery that 
   lifetime:
     class: standing
     default: 24h
-    max: 720h                            # as the system credentials that its process holds
+    max: 720h                            # the same as the system credentials that its process holds
   params:
     instance: instance
     epoch: epoch
@@ -110,7 +110,7 @@ membership-rw:
   trust: single-purpose
   lifetime: 24h
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -126,7 +126,7 @@ purger:
     class: one-shot
     default: 5m
   params:
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -135,7 +135,7 @@ purger:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -158,7 +158,7 @@ channel-writer:
     class: one-shot
     default: 5m
   params:
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -167,7 +167,7 @@ channel-writer:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -175,7 +175,7 @@ channel-writer:
   tags: [owner, actor, uid, principal, credential]
   cite: "App. B Scoped host profiles"
 
-control-caller-privileged:               # creates; reaches no other agent
+control-caller-privileged:               # spawns agents; reaches no other agent
   account: space
   trust: single-purpose
   lifetime:
@@ -207,7 +207,7 @@ control-caller-admin:                    # acts on agents of every owner
   tags: [owner, actor, uid, principal]
   cite: "App. B Scoped host profiles"
 
-deployer:                                # creates, and takes back what its own owner has
+deployer:                                # spawns agents, and removes those of its own owner
   account: space
   trust: single-purpose
   lifetime:
@@ -223,14 +223,14 @@ deployer:                                # creates, and takes back what its own 
   tags: [owner, actor, uid, principal]
   cite: "App. B Scoped host profiles"
 
-inspector:                               # the half of a doctor's view that only the space's own account can answer
+inspector:                               # gives the doctor the facts that only the space's own account can see
   account: space
   trust: single-purpose
   lifetime:
     class: one-shot
     default: 5m
   params:
-    owner: {optional: owner}             # owner, actor, uid, credential: the holder, by which an eviction finds the connection
+    owner: {optional: owner}
     actor: {optional: actor}
     uid: {optional: uid}
     credential: {optional: id}
@@ -239,7 +239,7 @@ inspector:                               # the half of a doctor's view that only
   tags: [owner, actor, uid, principal, credential]
   cite: "§13.12 operator assertion (fixed here)"
 
-replica-scaler:                          # raises the number of replicas of what takes no other update (ADR 39)
+replica-scaler:                          # raises the replica count of stores that take no other update (ADR 39)
   account: space
   trust: provisioning
   lifetime:
@@ -248,7 +248,7 @@ replica-scaler:                          # raises the number of replicas of what
     max: 60s
   cite: "§13.12 Retention floor (fixed here)"
 
-schedule-probe:                          # arms one schedule where the timers stand, and hears it fire
+schedule-probe:                          # sets one schedule in the timers' account and waits for it to fire
   account: authority
   trust: single-purpose
   lifetime:

@@ -1,5 +1,5 @@
-# The sealed scanners (§13.13). The process that opens one mints it for itself and hands it to nobody; minting refuses to write
-# either. They are the only credentials without an expiry (D11): they end with the process.
+# The sealed scanners (§13.13). A process mints one for its own use, and minting refuses to write it to a file. They are the only
+# credentials without an expiry (D11): they end with the process.
 
 auth-scanner:
   account: authority

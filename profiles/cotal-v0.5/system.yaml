@@ -1,4 +1,4 @@
-# Holders in the broker's system account. Its signing seed is not kept: 30 days, then a system-account rotation (App. B).
+# Profiles in the system account. Its signing seed is not kept, so after 30 days the system account is rotated (App. B).
 
 membership-observer:                     # the broker's view of the connections of one account
   account: system
@@ -22,8 +22,8 @@ doctor:
   lifetime: 720h
   cite: "§13.12 operator assertion (fixed here)"
 
-# Ours: a space is an account (§9), and an account reaches a running broker as a JWT pushed into its resolver. The holder
-# carries JWTs that somebody else signed.
+# Not in the specification. A space is an account (§9), which reaches a running broker as a JWT pushed into its resolver. This profile
+# pushes JWTs that are already signed.
 claims-pusher:
   account: system
   trust: system

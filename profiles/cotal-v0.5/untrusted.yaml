@@ -1,5 +1,6 @@
-# Profiles that people and programs outside the host hold. Nothing they send is believed: what they may do is what the broker
-# lets them do. Every profile takes connId, which keys its reply inbox and nothing else (§2).
+# Profiles for people and programs outside the host. Only the broker's permissions confine them. Every profile takes connId, which keys its
+# reply inbox and nothing else (§2). owner, actor and uid identify the holder: an eviction finds a connection only if owner and actor are
+# given. credential is the credential's ID in the ledger, by which it can be evicted alone.
 
 agent:
   account: space
@@ -16,7 +17,7 @@ agent:
     role:
       grammar: role
       optional: true
-    subscribe:                           # channels joined at boot (§9); no row reads it
+    subscribe:                           # channels joined at boot (§9); no row uses it
       list: channel
       optional: true
       within: allowSubscribe             # §9: MUST be a subset
@@ -33,16 +34,16 @@ agent:
     capabilities:
       list: capability
       optional: true
-    readers:                             # durables that the read mediator binds for it: provisioning makes them, no row reads them
+    readers:                             # durables that the read mediator binds for it; provisioning creates them, and no row uses them
       list: reader
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
     cT: "{owner}.{actor}.{uid}"          # the caller, as every request and reply subject pins it (§13.2)
     principal: "{owner}.{actor}"
-  tags: [owner, actor, uid, principal, credential]   # whom a connection sweep attributes the connection to (§13.1)
+  tags: [owner, actor, uid, principal, credential]   # a connection sweep attributes the connection by these (§13.1)
   cite: "App. B Agent"
 
 observer:
@@ -53,7 +54,7 @@ observer:
     default: 24h
     max: 720h
   params:
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -62,7 +63,7 @@ observer:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -72,13 +73,13 @@ observer:
 
 admin:
   account: space
-  trust: untrusted                       # §13.9 counts it among the untrusted: it reads, and is told nothing else
+  trust: untrusted                       # §13.9 lists it as untrusted; it only reads
   lifetime:
     class: standing
     default: 24h
     max: 720h
   params:
-    owner:                               # owner, actor, uid: the holder; an eviction finds it only if owner and actor are given
+    owner:
       grammar: owner
       optional: true
     actor:
@@ -87,7 +88,7 @@ admin:
     uid:
       grammar: uid
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:
@@ -112,7 +113,7 @@ operator:                                # a human's command line: send, direct 
   tags: [owner, actor, principal]
   cite: "App. B Scoped host profiles"
 
-probe:                                   # connects, and that is all
+probe:                                   # only connects
   account: space
   trust: untrusted
   lifetime:
@@ -120,7 +121,7 @@ probe:                                   # connects, and that is all
     default: 60s
   cite: "App. B Scoped host profiles"
 
-redeemed:                                # what the redemption of a capability handle mints (§13.6): its grants, and the rail of their replies
+redeemed:                                # minted when a capability handle is redeemed (§13.6): its grants and their reply rail
   account: space
   trust: untrusted
   lifetime:
@@ -135,14 +136,14 @@ redeemed:                                # what the redemption of a capability h
     capabilities:
       list: conferred
       optional: true
-    reads:                               # record subtrees, confined as a capability's; the read mediator answers, so no row reads them
+    reads:                               # record subtrees, confined like a capability's; no row uses them, as the read mediator answers
       list:
         pattern: records
         within: "kinds where readable"
         never: "kinds where never-deleted"
         own: [owner, actor, uid]
       optional: true
-    credential:                          # its ID in the ledger, so that it can be evicted alone
+    credential:
       grammar: id
       optional: true
   derive:

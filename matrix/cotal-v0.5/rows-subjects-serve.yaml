@@ -1,15 +1,13 @@
-# Rows of an endpoint's own instances (§13.9 Serve grants). supervisor and delivery serve manager and delivery: their requests and
-# replies stand with the host rows, the rest of what a serve credential has stands here. The epoch is in everything that they
-# publish and in nothing that they hear.
+# Rows of an endpoint's own instances (§13.9 Serve grants). The profiles supervisor and delivery serve the endpoints manager and delivery;
+# their requests and replies are with the host rows, the rest is here. The epoch is in every published subject and in no subscription.
 
-# ---- requests and replies ---------------------------------------------------------------------------------------------------------
-
+# ---- requests and replies ----
 - id: SERVE-ONE
   profile: endpoint-serve
   each: [commands as k]
   serve:
     subject: "{P}.ep.one.{endpoint}.{k.name}.>"
-    queue: "{endpoint}"                  # never plain: nonces stay with the instance that the queue selects (§13.2)
+    queue: "{endpoint}"                  # never a plain subscribe: only the instance that the queue selects sees a nonce (§13.2)
   class: direct
   residuals: [INGRESS-EPOCH]
   cite: "§13.9 Serve subscribe; §13.2 Request subjects"
@@ -53,7 +51,7 @@
   residuals: [INGRESS-EPOCH]
   cite: "§13.7 Descriptor and describe; §13.9 Serve subscribe"
 
-- id: SERVE-ONE-CANCEL                   # reserved, and meaningful only beside an action
+- id: SERVE-ONE-CANCEL                   # reserved; meaningful only for an endpoint with actions
   profile: endpoint-serve
   when:
     commands:
@@ -88,7 +86,7 @@
   residuals: [INGRESS-EPOCH]
   cite: "§13.6 Action; §13.9 Serve subscribe"
 
-- id: SERVE-ONE-POOL                     # a pool's owner issues its leases and takes their commits
+- id: SERVE-ONE-POOL                     # a pool's owner issues its leases and accepts their commits
   profile: endpoint-serve
   each: ["[lease, commit] as command"]
   when:
@@ -162,8 +160,7 @@
   residuals: [REPLY-ADDRESS]
   cite: "§13.2 Replies; §13.9 Reply publish"
 
-# ---- what an instance publishes ---------------------------------------------------------------------------------------------------
-
+# ---- what an instance publishes ----
 - id: EVENTS
   profile: [endpoint-serve, supervisor, delivery]
   publish: "{P}.epe.{endpoint}.{instance}.{epoch}.>"
@@ -171,7 +168,7 @@
   residuals: [EVENT-FORGE, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Events"
 
-# The subject repeats the record's key, then spec or status (§13.7): an instance asks for its own records alone.
+# The subject repeats the record's key, then spec or status (§13.7), so an instance can submit only its own records.
 - id: RECORD-INGRESS
   profile: [endpoint-serve, supervisor]
   each: ["['svc.{endpoint}.{instance}', 'goal.{endpoint}', 'cp.{endpoint}'] as key"]
@@ -180,7 +177,7 @@
   residuals: [INGRESS-JUNK, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Record write ingress; §13.2"
 
-- id: RECORD-INGRESS-KIND                # a third party's, as the serve file lists them; none without an overlay
+- id: RECORD-INGRESS-KIND                # third-party kinds from the serve file; none without an overlay
   profile: endpoint-serve
   each: [kinds as kind]
   publish: "{P}.epr.{endpoint}.{instance}.{epoch}.{kind}.>"
@@ -195,7 +192,7 @@
   residuals: [INGRESS-JUNK, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.9 Record write ingress; §13.2"
 
-- id: CONTRACTS-INDEX                    # advisory: describe is the authority; delivery holds what App. B lists of it and no more
+- id: CONTRACTS-INDEX                    # advisory, as describe is authoritative; delivery gets only what App. B lists
   profile: [endpoint-serve, supervisor]
   kv:
     bucket: records
@@ -204,10 +201,9 @@
   residuals: [KV-BLIND, REDIRECT-ACK, HEADER-ORACLE]
   cite: "§13.9 Writer table contracts; §13.7"
 
-# ---- timers -----------------------------------------------------------------------------------------------------------------------
-# The text has an instance subscribe its fires. The broker's scheduler stores a fire and delivers it to no subscriber (measured), so
-# that the subscription hears nothing: the row stands as the text has it, and the durable is what works (ADR 18).
-
+# ---- timers ----
+# The specification has an instance subscribe to its fires. The broker's scheduler stores a fire but delivers it to no subscriber
+# (measured). So the subscribe row only follows the specification, and the durable does the work (ADR 18).
 - id: TIMER-REQUEST
   profile: endpoint-serve
   when:
@@ -260,9 +256,8 @@
   residuals: [FIRE-REPLAY, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Timer fire consume; §13.12 (fixed here)"
 
-# ---- accepted decisions and pools: bind only --------------------------------------------------------------------------------------
-
-- id: EFFECTS-BIND                       # whatever journals has decisions to effect or to skip
+# ---- accepted decisions and pools: bind only ----
+- id: EFFECTS-BIND                       # an endpoint that journals has decisions to effect or skip
   profile: endpoint-serve
   when:
     commands:
@@ -284,7 +279,7 @@
   residuals: [EFFECT-ONCE, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Accepted-fact consume; App. B supervisor"
 
-- id: POOL-BIND                          # the owning endpoint; its workers hold nothing on the pool
+- id: POOL-BIND                          # for the owning endpoint; its workers have no grant on the pool
   profile: endpoint-serve
   each: [pools as pool]
   consume:
@@ -294,8 +289,7 @@
   residuals: [POOL-DRAIN, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Work-pool consume; §13.5 claim"
 
-# ---- sessions: core only, both sides per session ----------------------------------------------------------------------------------
-
+# ---- sessions: core only, both sides per session ----
 - id: SESSION-IN
   profile: session-caller
   publish: "{P}.eps.{endpoint}.{sessionId}.{epoch}.in"

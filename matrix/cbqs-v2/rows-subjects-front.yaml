@@ -8,7 +8,6 @@
 # grant from tokens that the holder cannot choose. A method needs the same verbs as over the WebSocket.
 
 # ---- records ----
-
 - id: APPEND
   profile: holder
   each: [lanes as l]
@@ -53,7 +52,6 @@
   cite: "§11.1"
 
 # ---- leases and groups ----
-
 - id: LEASE
   profile: holder
   each: [lanes as l]
@@ -86,7 +84,6 @@
   cite: "§7 bit 4"
 
 # ---- lanes and settings ----
-
 - id: CREATE-LANE
   profile: holder
   each: [lanes as l]
@@ -118,8 +115,7 @@
   cite: "§7 bit 7"
 
 # ---- the plug-in ----
-
-- id: SERVE                       # in no queue group: there a frozen writer would take its share of the requests from its successor
+- id: SERVE                       # no queue group: a frozen writer in one would keep taking requests from its successor
   profile: plugin
   subscribe: "{P}.do.>"
   class: mediated

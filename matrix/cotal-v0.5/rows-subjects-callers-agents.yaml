@@ -1,18 +1,16 @@
-# Rows of everyone who calls and is not believed: agent, observer, admin, operator; and the caller side that host profiles
-# share with them. Subjects are relative to P where they start with {P}; API tails are spelled in full (§13.9).
+# Rows of the untrusted callers (agent, observer, admin, operator), and the caller rows that host profiles share with them. {P} is the
+# space's prefix; API subjects are spelled in full (§13.9).
 
-# ---- every profile ------------------------------------------------------------------------------------------------
-
+# ---- every profile ----
 - id: OWN-INBOX
   profile: "*"
-  except: [sentinel]                     # which may do nothing, in either direction
+  except: [sentinel]                     # a sentinel may neither publish nor subscribe
   subscribe: "_INBOX_{connId}.>"         # acknowledgements and pull answers, nothing else (§9 item 1)
   class: direct
   residuals: [INBOX-SHARED]
   cite: "§9 item 1; §10 inboxPrefix"
 
-# ---- agent: what it publishes -------------------------------------------------------------------------------------
-
+# ---- agent: what it publishes ----
 - id: CHAT-POST
   profile: [agent, operator]
   each: [allowPublish as channel]
@@ -23,7 +21,7 @@
 
 - id: DM-SEND
   profile: [agent, operator]
-  publish: "{P}.inst.*.*.{owner}.{actor}"        # to anyone, but only as oneself
+  publish: "{P}.inst.*.*.{owner}.{actor}"        # to any recipient, but only as oneself
   class: direct
   residuals: [EXHAUST, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "App. B Agent pub.allow; §3"
@@ -44,8 +42,7 @@
   residuals: [REDIRECT-ACK, HEADER-ORACLE, KV-BLIND]
   cite: "App. B Agent pub.allow; §6"
 
-# ---- agent: channels ----------------------------------------------------------------------------------------------
-
+# ---- agent: channels ----
 - id: CHAT-LIVE
   profile: agent
   each: [allowSubscribe as channel]
@@ -67,8 +64,7 @@
   residuals: [EXHAUST, REDIRECT-STORED, REDIRECT-STATUS, REDIRECT-API, READ-ALL-CHAT]
   cite: "App. B Agent pub.allow; §9 item 4"
 
-# ---- agent: its own durables, bind only ---------------------------------------------------------------------------
-
+# ---- agent: its own durables, bind only ----
 - id: DM-BIND
   profile: agent
   when:
@@ -103,9 +99,8 @@
   residuals: [REDIRECT-STATUS, REDIRECT-API, ROLE-SHARED]
   cite: "App. B Agent pub.allow; §9 item 3"
 
-# ---- agent: JetStream metadata and the world-readable buckets -----------------------------------------------------
-# A mediated agent has none of these: each is a JetStream request whose answer goes where the request says (§13.9).
-
+# ---- agent: JetStream metadata and the world-readable buckets ----
+# A mediated agent has none of these: each is a JetStream request whose reply can be redirected (§13.9).
 - id: AGENT-API-INFO
   profile: agent
   when:
@@ -163,7 +158,7 @@
   profile: agent
   when:
     reads: direct
-  api: "CONSUMER.CREATE.{presence}.>"    # the name is the client library's: a free token (App. B)
+  api: "CONSUMER.CREATE.{presence}.>"    # the client library chooses the name, so that token is free (App. B)
   class: direct
   residuals: [EXHAUST, KV-WATCH-FOREIGN, REDIRECT-STORED, REDIRECT-API, WATCH-ALL]
   cite: "App. B Agent pub.allow"
@@ -181,7 +176,7 @@
   profile: agent
   when:
     reads: direct
-  publish: "$JS.FC.>"                    # what a library's KV watch answers
+  publish: "$JS.FC.>"                    # a client library's KV watch answers flow control
   class: direct
   residuals: [FLOW-CONTROL]
   cite: "App. B Agent pub.allow"
@@ -228,7 +223,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "App. B Agent pub.allow"
 
-# It binds these and never creates them. On CHAT a deny would take the pinned history create away as well (App. B).
+# An agent binds these consumers and never creates them. CHAT has no deny, which would also block the pinned history create (App. B).
 - id: AGENT-DENY-CREATE
   profile: agent
   effect: deny
@@ -239,8 +234,7 @@
   class: direct
   cite: "App. B Agent pub.deny; §9 item 3"
 
-# ---- agent: endpoint requests that everyone has -------------------------------------------------------------------
-
+# ---- agent: endpoint requests that everyone has ----
 - id: DESCRIBE
   profile: agent
   publish: "{P}.ep.one.*.describe.{cT}.*"
@@ -264,8 +258,7 @@
   residuals: [REQUEST-UNTRUSTED]
   cite: "App. B Agent pub.allow; §13.2 self"
 
-# ---- agent: endpoint requests per minted capability ---------------------------------------------------------------
-
+# ---- agent: endpoint requests per minted capability ----
 - id: EP-ONE
   profile: [agent, redeemed]
   each: [capabilities as c, c.commands as k, k.targets as t]
@@ -299,7 +292,7 @@
     c.whole: false
     k.class: ephemeral
     k.rails:
-      has: inst                          # without an instance the row is refused, not left out
+      has: inst                          # a missing instance is an error; the row is not silently dropped
   publish: "{P}.ep.inst.{c.endpoint}.{k.instance}.{k.name}.{t...}.{cT}.*"
   class: direct
   residuals: [TARGET-ANY, REQUEST-UNTRUSTED]
@@ -316,8 +309,8 @@
   residuals: [TARGET-ANY, EXHAUST, REQUEST-UNTRUSTED, INGRESS-JUNK, REDIRECT-ACK, HEADER-ORACLE, DEDUP-SQUAT, JUNK-TOKEN]
   cite: "§13.2 Event and journal subjects; §13.9 Journal submission append"
 
-# A whole capability lists every command that its endpoint registers, cancel included, as its type holds it to (D2); it is granted
-# as one '*' per rail and target that some command of it has. The rest is as above.
+# A whole capability lists every command that its endpoint registers, including cancel; its type enforces that (D2). It is granted as one
+# '*' for each rail and target that one of its commands uses. Otherwise these rows are like those above.
 
 - id: EP-ONE-WHOLE
   profile: agent
@@ -352,7 +345,7 @@
     c.whole: true
     k.class: ephemeral
     k.rails:
-      has: inst                          # without an instance the row is refused, not left out
+      has: inst                          # a missing instance is an error; the row is not silently dropped
   publish: "{P}.ep.inst.{c.endpoint}.{k.instance}.*.{t...}.{cT}.*"
   class: direct
   residuals: [TARGET-ANY, REQUEST-UNTRUSTED]
@@ -384,23 +377,21 @@
 - id: EP-EVENTS
   profile: [agent, redeemed]
   each: [capabilities as c, c.events as topic]
-  subscribe: "{P}.epe.{c.endpoint}.*.*.ev.{topic}"       # cluster events alone: goals are each caller's own
+  subscribe: "{P}.epe.{c.endpoint}.*.*.ev.{topic}"       # only cluster events: goal events belong to each caller
   class: direct
   residuals: [EVENT-READ]
   cite: "App. B Agent sub.allow; §13.9 Live event progress"
 
-# ---- every caller -------------------------------------------------------------------------------------------------
-
+# ---- every caller ----
 - id: REPLY
   profile: [agent, supervisor, control-caller-privileged, control-caller-admin, deployer, auth, retirement-requester, redeemed]
-  account: space                         # where callers and endpoints meet, whatever account the profile is at home in
-  subscribe: "{P}.ep.reply.*.*.*.{cT}.*"                 # exact arity: answers to this caller triple, whoever gives them
+  account: space                         # callers and endpoints meet here, whatever the profile's home account
+  subscribe: "{P}.ep.reply.*.*.*.{cT}.*"                 # exact arity: replies to this caller triple from any endpoint
   class: direct
   residuals: [REPLY-UNTRUSTED]
   cite: "App. B Agent sub.allow; §13.2 Replies; §13.9 Reply subscribe"
 
-# ---- observer, and admin, which has all of it ---------------------------------------------------------------------
-
+# ---- observer; admin has these rows too ----
 - id: OBSERVE-CHAT
   profile: [observer, admin]
   subscribe: "{P}.chat.>"
@@ -536,7 +527,7 @@
   residuals: [FLOW-CONTROL]
   cite: "App. B Observer pub.allow"
 
-# Appendix B leaves the feed's read form open; §8 gives the feed to these two. The same watch form as presence.
+# §8 gives these two the feed, and Appendix B leaves open how they read it. They watch it as they watch presence.
 
 - id: OBSERVE-MEMBERSHIP-INFO
   profile: [observer, admin]
@@ -561,8 +552,7 @@
   residuals: [META, REDIRECT-API]
   cite: "§8 Derived channel-membership feed"
 
-# ---- admin: the rest of the plane, enumerated, so that no endpoint rail is in it (§13.11) --------------------------
-
+# ---- admin: the rest of the plane, enumerated, so that no endpoint rail is in it (§13.11) ----
 - id: ADMIN-DM-LIVE
   profile: admin
   subscribe: "{P}.inst.>"

@@ -1,10 +1,9 @@
-# Rows of the host profiles. None of them is issued to an agent; each has the verbs of its one function (Appendix B).
-# STREAM.MSG.GET stands only where a trusted single-purpose principal needs to read its own writes (§13.9 read service).
+# Rows of the host profiles. None is issued to an agent; each has the verbs of its one function (Appendix B). STREAM.MSG.GET appears only
+# where a trusted single-purpose principal must read its own writes (§13.9 read service).
 
-# ---- provisioner: streams and buckets -----------------------------------------------------------------------------
+# ---- provisioner: streams and buckets ----
 # CREATE and INFO of every named resource; UPDATE of what carries "update: true". Never DELETE, PURGE, NEXT or ACK. INFO is
 # also the leader-served read of an activation frontier (§13.1).
-
 - id: PROV-CHAT
   profile: provisioner
   stream:
@@ -113,9 +112,8 @@
   residuals: [STREAM-BODY, META, REDIRECT-API]
   cite: "App. B provisioner; App. B supervisor (fixed here)"
 
-# ---- provisioner: durables, by full literal tail ------------------------------------------------------------------
+# ---- provisioner: durables, by full literal tail ----
 # INFO proves that an existing one has the declared configuration: a pull consumer with this filter and no delivery subject.
-
 - id: PROV-FANOUT
   profile: provisioner
   consume:
@@ -171,7 +169,7 @@
   residuals: [CONSUMER-BODY, EXHAUST, REDIRECT-STORED, META, REDIRECT-API]
   cite: "App. B provisioner; §8 Durable consumers; §9 item 3"
 
-# The account's limit of consumers: a stream that is full is found before the first record of a lifecycle is written.
+# Reads the account's consumer limit, to detect a full stream before a lifecycle's first record is written.
 
 - id: PROV-USAGE
   profile: provisioner
@@ -189,8 +187,7 @@
   residuals: [REDIRECT-API, USAGE]
   cite: "App. B provisioner (fixed here)"
 
-# ---- provisioner: initial and lifecycle records -------------------------------------------------------------------
-
+# ---- provisioner: initial and lifecycle records ----
 - id: PROV-ACL-PUT
   profile: provisioner
   kv:
@@ -229,8 +226,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Read service; §7 ChannelDefaults (fixed here)"
 
-# ---- deprovisioner: exact names of one lifecycle; svc_ is the role's and stays -------------------------------------
-
+# ---- deprovisioner: the exact names of one lifecycle; svc_ belongs to the role and stays ----
 - id: DEPROV-DM-DURABLE
   profile: deprovisioner
   consume:
@@ -258,15 +254,14 @@
   residuals: [KV-BLIND, REDIRECT-ACK, HEADER-ORACLE]
   cite: "App. B deprovisioner; §13.1 Cross-plane scoping"
 
-# ---- supervisor: serves manager -----------------------------------------------------------------------------------
+# ---- supervisor: serves manager ----
 # The closed list of manager's commands: the reserved two (§13.6, §13.7) and the words of §13.6 and Appendix B.
-
 - id: MANAGER-SERVE-ONE
   profile: supervisor
   each: ["[describe, cancel, spawn, stop, despawn, attach, list] as command"]
   serve:
     subject: "{P}.ep.one.manager.{command}.>"
-    queue: manager                       # never plain: nonces stay with the instance that the queue selects (§13.2)
+    queue: manager                       # never a plain subscribe: only the instance that the queue selects sees a nonce (§13.2)
   class: direct
   residuals: [INGRESS-EPOCH]
   cite: "App. B supervisor; §13.9 Serve subscribe"
@@ -294,7 +289,7 @@
   residuals: [REPLY-ADDRESS]
   cite: "§13.2 Replies; §13.9 Reply publish"
 
-# Untargeted: the principal to evict is an argument. It need not be mapped any more, and mode any would resolve it (§13.2).
+# Untargeted: the principal to evict is an argument. Mode any would resolve it, but it may no longer be mapped (§13.2).
 - id: DELIVERY-ADMIN
   profile: supervisor
   each: ["[describe, reload-creds, evict-principal, live-channels] as command"]
@@ -317,13 +312,12 @@
   read:
     bucket: managerLease
     how: msg-get
-    why: cas-pinning                     # the revision that the renewal is pinned to
+    why: cas-pinning                     # reads the revision that the renewal expects
   class: mediated
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Read service (fixed here)"
 
-# ---- delivery: serves delivery ------------------------------------------------------------------------------------
-
+# ---- delivery: serves delivery ----
 - id: DELIVERY-SERVE-ONE
   profile: delivery
   each: ["[describe, join, leave, list, read, settle, reload-creds] as command"]
@@ -368,8 +362,7 @@
   residuals: [REPLY-ADDRESS]
   cite: "§13.2 Replies; §13.9 Reply publish"
 
-# ---- delivery: fan-out --------------------------------------------------------------------------------------------
-
+# ---- delivery: fan-out ----
 - id: FANOUT-BIND
   profile: delivery
   consume:
@@ -397,7 +390,7 @@
 
 - id: FANOUT-CHANNELS-GET
   profile: delivery
-  read:                                  # one resolution of the delivery class on every path (§7)
+  read:                                  # every path resolves the delivery class the same way (§7)
     bucket: channels
     how: msg-get
     why: fencing
@@ -407,7 +400,7 @@
 
 - id: FANOUT-PRESENCE-INFO
   profile: delivery
-  stream:                                # the keys of the roster; values by get, no consumer
+  stream:                                # lists the roster's keys; values are read by get, without a consumer
     bucket: presence
     verbs: [info]
   class: mediated
@@ -424,8 +417,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§4 durable mention routing (fixed here)"
 
-# ---- delivery: trusted reader and membership ----------------------------------------------------------------------
-
+# ---- delivery: trusted reader and membership ----
 - id: READER-BIND
   profile: delivery
   consume:
@@ -447,7 +439,7 @@
   read:
     bucket: acl
     how: msg-get
-    why: fencing                         # authorizes the handoff, so it is the leader's answer
+    why: fencing                         # authorizes the handoff, so the leader must answer
   class: mediated
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§9 item 5; §8 Durable backstop; App. B delivery"
@@ -473,7 +465,7 @@
 
 - id: MEMBERS-INFO
   profile: delivery
-  stream:                                # the keys, after a restart; no consumer is created
+  stream:                                # lists the keys after a restart, without a consumer
     bucket: members
     verbs: [info]
   class: mediated
@@ -499,8 +491,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Read service (fixed here)"
 
-# ---- membership-rw: the derived feed ------------------------------------------------------------------------------
-
+# ---- membership-rw: the derived feed ----
 - id: FEED-MEMBERS-INFO
   profile: membership-rw
   stream:
@@ -522,7 +513,7 @@
 
 - id: FEED-INFO
   profile: membership-rw
-  stream:                                # which of its own rows have gone stale
+  stream:                                # finds its own stale rows
     bucket: membership
     verbs: [info]
   class: mediated
@@ -538,8 +529,7 @@
   residuals: [DISPLAY-FORGE, KV-BLIND, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§8 Derived channel-membership feed; App. B membership-rw"
 
-# ---- purger -------------------------------------------------------------------------------------------------------
-
+# ---- purger ----
 - id: PURGE-CHAT
   profile: purger
   stream:
@@ -558,8 +548,7 @@
   residuals: [PURGE-BODY, REDIRECT-API]
   cite: "App. B Scoped host profiles; §9"
 
-# ---- teardown: the sole holder of STREAM.DELETE -------------------------------------------------------------------
-
+# ---- teardown: the sole holder of STREAM.DELETE ----
 - id: TEARDOWN-CHAT
   profile: teardown
   stream:
@@ -668,8 +657,7 @@
   residuals: [DELETE-ALL, REDIRECT-API]
   cite: "App. B Scoped host profiles; §13.9 Deletes beyond these rows"
 
-# ---- channel-writer -----------------------------------------------------------------------------------------------
-
+# ---- channel-writer ----
 - id: CHANNEL-PUT
   profile: channel-writer
   kv:
@@ -698,9 +686,8 @@
   residuals: [META, REDIRECT-API]
   cite: "App. B Scoped host profiles; §7"
 
-# ---- callers of manager -------------------------------------------------------------------------------------------
-# The tier is the set of rows: who may publish the request has the authority. describe comes first in every call (§13.7).
-
+# ---- callers of manager ----
+# A tier is a set of rows: the right to publish a request is the authority for it. Every call begins with describe (§13.7).
 - id: CALL-MANAGER-READ
   profile: [control-caller-privileged, control-caller-admin, deployer]
   each: ["[describe, list] as command"]
@@ -711,7 +698,7 @@
 
 - id: CALL-MANAGER-SPAWN
   profile: [control-caller-privileged, deployer]
-  publish: "{P}.ep.one.manager.spawn.{cT}.*"     # untargeted: there is no mapping yet that a target could resolve to
+  publish: "{P}.ep.one.manager.spawn.{cT}.*"     # untargeted: no mapping exists yet for a target to resolve to
   class: direct
   residuals: [REQUEST-UNTRUSTED]
   cite: "App. B Scoped host profiles; §13.9 Request publish"
@@ -732,8 +719,7 @@
   residuals: [TARGET-ANY, REQUEST-UNTRUSTED]
   cite: "App. B Scoped host profiles; §13.2 any"
 
-# ---- inspector: metadata of every resource ------------------------------------------------------------------------
-
+# ---- inspector: metadata of every resource ----
 - id: INSPECT-STREAM
   profile: inspector
   each: ["[CHAT, DM, TASK, INBOX, DLV, presence, channels, membership, members, acl, deliveryLease, managerLease] as s"]

@@ -1,17 +1,16 @@
 # Rows in the broker's system account. Subjects are below $SYS.REQ (request) or $SYS (subscribe).
 
-# ---- the delivery daemon's view of connections ---------------------------------------------------------------------
-
+# ---- the delivery daemon's view of connections ----
 - id: OBSERVER-CONNZ
   profile: membership-observer
   system:
     request: "ACCOUNT.{account}.CONNZ"   # one account, where SERVER.PING.CONNZ would show all
-  unbound: "*"                           # minted with the directory, before any space has an account: every account of the broker
+  unbound: "*"                           # minted before any space has an account, so it covers every account
   class: mediated
   residuals: [CONNZ-VIEW, REDIRECT-SYS]
   cite: "§8 Derived channel-membership feed; App. B Scoped host profiles"
 
-- id: OBSERVER-SERVERS                   # JSZ: which servers must answer a scan; STATSZ: no route or gateway leads to others
+- id: OBSERVER-SERVERS                   # JSZ lists the servers that must answer a scan; STATSZ shows that no route or gateway leads to others
   profile: membership-observer
   each: ["[JSZ, STATSZ] as what"]
   system:
@@ -33,13 +32,12 @@
 - id: EVICT
   profile: connection-evictor
   system:
-    request: "SERVER.*.KICK"             # a server's id is new at every start, so it cannot be named here
+    request: "SERVER.*.KICK"             # a server's id changes at every start, so it cannot be named here
   class: mediated
   residuals: [KICK-ANY, REDIRECT-SYS]
   cite: "App. B evictPrincipal; §13.1"
 
-# ---- doctor --------------------------------------------------------------------------------------------------------
-
+# ---- doctor ----
 - id: DOCTOR-PING
   profile: doctor
   each: ["[VARZ, JSZ, ROUTEZ, GATEWAYZ, LEAFZ, ACCOUNTZ, CONNZ, STATSZ] as what"]
@@ -65,8 +63,7 @@
   residuals: [REDIRECT-SYS]
   cite: "§13.12 operator assertion (fixed here)"
 
-# ---- claims-pusher -------------------------------------------------------------------------------------------------
-
+# ---- claims-pusher ----
 - id: CLAIMS-UPDATE
   profile: claims-pusher
   system:
@@ -78,7 +75,7 @@
 - id: CLAIMS-LOOKUP
   profile: claims-pusher
   system:
-    request: "ACCOUNT.*.CLAIMS.LOOKUP"   # what a push is compared with, before and after
+    request: "ACCOUNT.*.CLAIMS.LOOKUP"   # compared with the pushed JWT, before and after a push
   class: mediated
   residuals: [SERVER-VIEW, CLAIMS-SPREAD, REDIRECT-SYS]
   cite: "§9 Account = space (fixed here)"

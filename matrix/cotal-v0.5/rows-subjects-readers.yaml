@@ -1,8 +1,7 @@
-# Rows of mediated reads and of the durables that provisioning makes for the control surface (§13.9 Mediated reads, Reader/pool/effects
-# consumer provisioning). A reader's durable is one lifecycle's, by literal name; callers hold none of this.
+# Rows of mediated reads, and of the durables that provisioning creates for the control surface (§13.9 Mediated reads, Reader/pool/effects
+# consumer provisioning). Each reader durable belongs to one lifecycle, by literal name. Callers have none of these rows.
 
-# ---- read mediator ----------------------------------------------------------------------------------------------------------------
-
+# ---- read mediator ----
 - id: READER-REPLY
   profile: read-mediator
   publish: "{P}.ep.reply.{endpoint}.{instance}.{epoch}.*.*.*.*"
@@ -74,7 +73,7 @@
   residuals: [READER-ALL, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Caller durable reads"
 
-# What an agent with direct reads does itself (App. B), for a caller whose reads are mediated.
+# The mediator does for a mediated caller what an agent with direct reads does itself (App. B).
 
 - id: READER-HISTORY
   profile: read-mediator
@@ -128,7 +127,7 @@
   residuals: [READER-MESSAGES, ROLE-SHARED, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Mediated reads; §9 item 3"
 
-# What is the same for every caller: the mediator holds it with callers and without.
+# These rows are the same for every caller, so the mediator has them even without callers.
 
 - id: READER-INFO
   profile: read-mediator
@@ -163,13 +162,12 @@
   read:
     bucket: acl
     how: msg-get
-    why: fencing                         # authorizes each read, so it is the leader's answer
+    why: fencing                         # authorizes each read, so the leader must answer
   class: mediated
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Mediated reads; §9 item 5"
 
-# ---- provisioner: create, verify, delete. Full literal names and filters --------------------------------------------------------
-
+# ---- provisioner: create, verify, delete. Full literal names and filters ----
 - id: PROV-DEC
   profile: provisioner
   each: [readers as r]
@@ -230,7 +228,7 @@
   residuals: [CONSUMER-BODY, READER-DELETE, EXHAUST, REDIRECT-STORED, META, REDIRECT-API]
   cite: "§13.9 Reader/pool/effects consumer provisioning"
 
-- id: PROV-REC                           # the allow-list is the type of the subtree: readable kinds, and no kind that decides
+- id: PROV-REC                           # the subtree's type is the allow-list: readable kinds only, no authoritative kind
   profile: provisioner
   each: [readers as r]
   when:
@@ -280,8 +278,7 @@
   residuals: [CONSUMER-BODY, READER-DELETE, EXHAUST, REDIRECT-STORED, META, REDIRECT-API]
   cite: "§13.9 Timer fire consume; §13.12 (fixed here)"
 
-# ---- deprovisioner: the reader durables of its one lifecycle ----------------------------------------------------------------------
-
+# ---- deprovisioner: the reader durables of its one lifecycle ----
 - id: DEPROV-DEC
   profile: deprovisioner
   each: [readers as r]

@@ -1,7 +1,6 @@
 - {id: INBOX, profile: "*", subscribe: "_INBOX_{connId}.>", cite: "§8.1"}
 
 # ---- emit ----
-
 - id: EMIT-META                   # a ceiling includes the levels below it
   profile: [emitter, controller]
   each: [emits as e]
@@ -28,7 +27,6 @@
   cite: "AEP-0004 §4 item 3"
 
 # ---- be commanded ----
-
 - id: CLAIM
   profile: [emitter, controller]
   when: {emits: present}
@@ -39,7 +37,7 @@
   when: {emits: present}
   subscribe: "{P}.who"
   cite: "§4.1"
-- id: HEAR-COMMANDS               # not the cut copies, or a command would arrive twice
+- id: HEAR-COMMANDS               # excludes the cut copies, or a command would arrive twice
   profile: [emitter, controller]
   each: ["[meta, redacted, full] as level", "['control.>', 'x.*.control.>'] as type"]
   when: {emits: present}
@@ -47,7 +45,6 @@
   cite: "AEP-0004 §2"
 
 # ---- consume: each ceiling has three levels, which together hold every event once ----
-
 - id: SEE-METADATA
   profile: [consumer, controller]
   each: [views as v, "[meta, redacted-cut, full-cut] as level"]
@@ -104,21 +101,20 @@
   cite: "§4.1"
 
 # ---- command ----
-
 - id: COMMAND
   profile: controller
   each: [commands as c, c.verbs as v, "[meta, redacted, full] as level"]
   publish: "{P}.ev.{level}.{c.party}.{party}.*.{v...}"
   unbound: "*"
   cite: "AEP-0004 §4 item 3"
-- id: COMMAND-RULES               # whoever may add a rule may remove one
+- id: COMMAND-RULES               # the right to add a rule includes removing one
   profile: controller
   each: [commands as c, c.verbs as v, "[meta, redacted, full] as level"]
   when: {v: rules}
   publish: "{P}.ev.{level}.{c.party}.{party}.*.x.cotalctl.control.rule.remove"
   unbound: "*"
   cite: "AEP-0004 §4 item 3"
-- id: COMMAND-ANY                 # not control.>: control.accepted and control.rejected are the target's
+- id: COMMAND-ANY                 # not control.>: only the target publishes control.accepted and control.rejected
   profile: controller
   each:
     - commands as c
@@ -131,7 +127,6 @@
   cite: "AEP-0004 §4 item 3"
 
 # ---- relay ----
-
 - id: RELAY-READ                  # short-lived consumers with random names
   profile: relay
   consume: {stream: EVENTS, unnamed: true, filter: "{P}.ev.>", verbs: [create, info, next, delete]}
@@ -183,7 +178,6 @@
   cite: "§8.2"
 
 # ---- the rows that logins require ----
-
 - id: LOGIN-INFO
   profile: [login-reader, login-writer]
   stream: {bucket: logins, verbs: [info]}

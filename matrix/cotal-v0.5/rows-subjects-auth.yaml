@@ -1,9 +1,8 @@
-# Rows of the trusted auth path, of the operations that retire a lifecycle, and of the auth callout (§10, §13.1, §13.9, §13.13).
-# Nobody else holds anything on the auth store but whoever creates it.
+# Rows of the trusted auth path, of the operations that retire a lifecycle, and of the auth callout (§10, §13.1, §13.9, §13.13). The only
+# other profile with a grant on the auth store is the one that creates it.
 
-# ---- the auth path ----------------------------------------------------------------------------------------------------------------
-
-- id: LEDGER-PUT                         # the plane claim is not among them
+# ---- the auth path ----
+- id: LEDGER-PUT                         # excludes the plane claim
   profile: auth
   each: ["['session.*', 'cred.*.*', 'gate.*', 'epgate.*.*', 'epcred.*.*.*', 'stage.>', 'srcgate.*.*', 'bysrc.*.*.*.*'] as key"]
   kv:
@@ -36,7 +35,7 @@
   profile: auth
   account: space
   each: ["[evict-principal, principal-liveness, plane-liveness] as command"]
-  publish: "{P}.ep.one.delivery.{command}.{cT}.*"        # untargeted: the principal is an argument, and may be mapped no more
+  publish: "{P}.ep.one.delivery.{command}.{cT}.*"        # untargeted: the principal is an argument and may no longer be mapped
   class: direct
   residuals: [EVICT-CALL, REQUEST-UNTRUSTED]
   cite: "§13.1; App. B delivery; §13.9 Request publish"
@@ -50,8 +49,7 @@
   residuals: [PLANE-SEIZE, KV-BLIND, REDIRECT-ACK, HEADER-ORACLE]
   cite: "§13.13; §13.9 Credential ledger"
 
-# ---- the sealed scanners ----------------------------------------------------------------------------------------------------------
-
+# ---- the sealed scanners ----
 - id: SCAN-API-INFO
   profile: [auth-scanner, records-scanner]
   api: "INFO"
@@ -95,12 +93,11 @@
   residuals: [SEALED-SCAN, EXHAUST, REDIRECT-STORED, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Obligation enumeration"
 
-# ---- the auth endpoint's listener and its caller ----------------------------------------------------------------------------------
-
+# ---- the auth endpoint's listener and its caller ----
 - id: LISTENER-SERVE
   profile: auth-listener
   serve:
-    subject: "{P}.ep.one.auth.>"         # the one rail that is not enumerated by command: the text has it so
+    subject: "{P}.ep.one.auth.>"         # the only rail that the specification does not enumerate by command
     queue: auth
   class: mediated
   residuals: [ALIAS-GATE, INGRESS-EPOCH]
@@ -115,7 +112,7 @@
 
 - id: LISTENER-API-INFO
   profile: auth-listener
-  account: authority                     # beside the store that it reads
+  account: authority                     # the account of the store that it reads
   api: "INFO"
   class: mediated
   residuals: [REDIRECT-API, USAGE]
@@ -138,9 +135,8 @@
   residuals: [RETIRE-ASK]
   cite: "§13.9 Retirement requester"
 
-# ---- one retirement operation -----------------------------------------------------------------------------------------------------
-
-- id: CLEANER-POOL                       # it publishes nothing at all
+# ---- one retirement operation ----
+- id: CLEANER-POOL                       # it publishes no message of its own
   profile: retirement-cleaner
   each: [pools as pool]
   consume:
@@ -214,13 +210,12 @@
   residuals: [REDIRECT-API, USAGE]
   cite: "§13.9 Retirement settlement"
 
-# ---- drain repairs: exactly one subject each --------------------------------------------------------------------------------------
-
+# ---- drain repairs: exactly one subject each ----
 - id: APPLY-COMMIT
   profile: drain-applier
   kv:
     bucket: records
-    put: "{commit...}"                   # a case of a closed list: no head, no authority kind can be named
+    put: "{commit...}"                   # one case of a closed list, so no head or authority kind can be named
   class: mediated
   residuals: [ONE-SUBJECT, KILL-LIVE, KV-BLIND, REDIRECT-ACK, HEADER-ORACLE]
   cite: "§13.9 Drain commit applier; §13.8"
@@ -239,8 +234,7 @@
   residuals: [ONE-SUBJECT, KILL-LIVE, REDIRECT-ACK, HEADER-ORACLE]
   cite: "§13.9 Drain effects canceller; §13.8"
 
-# ---- auth callout -----------------------------------------------------------------------------------------------------------------
-
+# ---- auth callout ----
 - id: CALLOUT-HEAR
   profile: callout
   system:

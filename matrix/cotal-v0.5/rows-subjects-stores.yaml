@@ -1,8 +1,7 @@
-# Rows that create and inspect the stores of the control surface, and prove that schedules fire beside them. Create-or-verify: nobody
-# deletes one, and an update raises its number of replicas alone (D13, ADR 39).
+# Rows that create and inspect the stores of the control surface, and that prove that schedules fire there. The stores are create-or-verify:
+# no profile deletes one, and an update only raises the replica count (D13, ADR 39).
 
-# ---- provisioner ------------------------------------------------------------------------------------------------------------------
-
+# ---- provisioner ----
 - id: PROV-EPJ
   profile: provisioner
   stream:
@@ -102,10 +101,9 @@
   residuals: [STREAM-BODY, META, REDIRECT-API]
   cite: "App. B provisioner; §13.12 auth"
 
-# ---- replica-scaler ---------------------------------------------------------------------------------------------------------------
-# No subject confines an update to one setting. So the right to it is nobody's who works with the stores: this profile holds it for the
-# minute in which the tool raises the number of replicas (ADR 39).
-
+# ---- replica-scaler ----
+# No subject can limit an update to one setting, so no profile that works with the stores may update them. cotalctl uses this profile only
+# for the minute in which it raises the replica count (ADR 39).
 - id: SCALE-STORE
   profile: replica-scaler
   each: ["[EPJ, EPT_REQ, EPR, EPE, EPF, EPW, EPT, WFJ, EPC, records, auth, members, acl, deliveryLease, managerLease] as s"]
@@ -114,9 +112,8 @@
   residuals: [SCALE-BODY, REDIRECT-API]
   cite: "§13.12 Retention floor (fixed here)"
 
-# ---- inspector --------------------------------------------------------------------------------------------------------------------
-# Not the auth store: no host profile holds anything there (§13.12), and whoever binds it proves its shape.
-
+# ---- inspector ----
+# The auth store is excluded: no host profile has a grant there (§13.12), and the process that binds it verifies its configuration.
 - id: INSPECT-INGRESS
   profile: inspector
   each:
@@ -139,10 +136,9 @@
   residuals: [META, REDIRECT-API]
   cite: "§13.12 operator assertion (fixed here)"
 
-# ---- schedule-probe ---------------------------------------------------------------------------------------------------------------
-# A scratch stream, made for one probe and deleted after it: no store of the space is touched, and none is declared. Nothing is read
-# back: the scheduler stores a fire and sends it to nobody, but the stream's republish sends it on, to the inbox of whoever asked.
-
+# ---- schedule-probe ----
+# The probe creates an undeclared scratch stream and deletes it afterwards; it touches no store of the space. It reads nothing back: the
+# stream republishes the stored fire to the requester's inbox.
 - id: PROBE-SCRATCH
   profile: schedule-probe
   each: ["[CREATE, DELETE] as verb"]

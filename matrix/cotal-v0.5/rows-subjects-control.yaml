@@ -1,9 +1,7 @@
-# Rows of what decides and records for an endpoint, and of the space's own writers (§13.9). Every STREAM.MSG.GET here is a read whose
-# result gates a write: it is the leader's, and the body selects what it returns, so that its holder is trusted with the whole
-# store (§13.9 Read service).
+# Rows of the profiles that decide and record for an endpoint, and of the space's own writers (§13.9). Every STREAM.MSG.GET here gates a
+# write, so the leader answers it. Its body selects the message, so the holder is trusted with the whole store (§13.9 Read service).
 
-# ---- canonicalizer ----------------------------------------------------------------------------------------------------------------
-
+# ---- canonicalizer ----
 - id: CANON-CONSUME
   profile: canonicalizer
   consume:
@@ -13,7 +11,7 @@
   residuals: [DECIDE-ANY, EXHAUST, REDIRECT-STORED, REDIRECT-STATUS, REDIRECT-API]
   cite: "§13.9 Canonicalizer consume"
 
-- id: CANON-OCCUPANCY                    # of a virtual endpoint's pools, inside the admission
+- id: CANON-OCCUPANCY                    # counts a virtual endpoint's pools during admission
   profile: canonicalizer
   each: [pools as pool]
   consume:
@@ -33,7 +31,7 @@
 
 - id: CANON-FACTS-GET
   profile: canonicalizer
-  read:                                  # the winner of a lost create; the work terminal of the re-enqueue predicate
+  read:                                  # reads the winner of a lost create, and the work terminal for the re-enqueue test
     stream: EPF
     how: msg-get
     why: fencing
@@ -50,7 +48,7 @@
 
 - id: CANON-POOL-PROBE
   profile: canonicalizer
-  read:                                  # an authoritative absence arms work again: never a follower's
+  read:                                  # an absent item re-arms work, so a follower must not answer
     stream: EPW
     how: msg-get
     why: fencing
@@ -58,7 +56,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Work-pool reconciliation probe"
 
-- id: ACTIVATION-WATCH                   # watching is never draining
+- id: ACTIVATION-WATCH                   # it may watch but never drain
   profile: activator
   consume:
     durable: poolD
@@ -67,9 +65,8 @@
   residuals: [META, REDIRECT-API]
   cite: "§13.9 Virtual-endpoint activation watch"
 
-# ---- commit, and goal-writer: commit and bind --------------------------------------------------------------------------------------
-
-- id: COMMIT-FACTS                       # enumerated: no subtraction, and never dec or quar
+# ---- commit, and goal-writer: commit and bind ----
+- id: COMMIT-FACTS                       # enumerated, without denies; never dec or quar
   profile: [commit, goal-writer]
   each: ["['goal.*.*.*.*.result', 'eff.>', 'receipt.>', 'wrk.>', 'cp.>'] as fact"]
   publish: "{P}.epf.{endpoint}.{fact}"
@@ -132,13 +129,12 @@
   residuals: [COMMIT-ANY, KV-BLIND, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§13.7 goalidx"
 
-# ---- admission mediator -----------------------------------------------------------------------------------------------------------
-
+# ---- admission mediator ----
 - id: OBLIG-PUT
   profile: admission-mediator
   kv:
     bucket: records
-    put: "oblig.*.{endpoint}.*.*.*.*"    # any target: the target of a request is known when it comes
+    put: "oblig.*.{endpoint}.*.*.*.*"    # any target, which is known only when the request arrives
   class: mediated
   residuals: [OBLIG-REWRITE, KV-BLIND, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§13.9 Acceptance obligation; §13.8"
@@ -165,7 +161,7 @@
 
 - id: OBLIG-RECORDS-INFO
   profile: admission-mediator
-  stream:                                # the store's shape is proved at bind
+  stream:                                # the store's configuration is verified at bind
     bucket: records
     verbs: [info]
   class: mediated
@@ -174,13 +170,12 @@
 
 - id: OBLIG-REJECT
   profile: admission-mediator
-  publish: "{P}.epf.{endpoint}.dec.>"    # the terminal rejection: it must contend for the acceptance's own subject
+  publish: "{P}.epf.{endpoint}.dec.>"    # the terminal rejection must compete for the acceptance's own subject
   class: mediated
   residuals: [FORGE-ACCEPT, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§13.9 Acceptance obligation; §13.8"
 
-# ---- contract artifacts -----------------------------------------------------------------------------------------------------------
-
+# ---- contract artifacts ----
 - id: CONTRACT-PUBLISH
   profile: contract-publisher
   publish: "{P}.epc.*"
@@ -190,7 +185,7 @@
 
 - id: CONTRACT-READ
   profile: [contract-publisher, read-mediator]
-  read:                                  # callers fetch through the mediator: what is public is no risk, where it lands is
+  read:                                  # callers fetch through the mediator: the content is public, but a redirected reply is a risk
     stream: EPC
     how: direct-get
     key: "{P}.epc.>"
@@ -199,8 +194,7 @@
   residuals: [REDIRECT-STORED-GET]
   cite: "§13.9 Contract-artifact read"
 
-# ---- record writers, one per kind -------------------------------------------------------------------------------------------------
-
+# ---- record writers, one per kind ----
 - id: RECW-CONSUME
   profile: record-writer
   consume:
@@ -223,7 +217,7 @@
 
 - id: RECW-GET
   profile: record-writer
-  read:                                  # the mapping's epoch: current at state active alone
+  read:                                  # the mapping's epoch, which is current only in state active
     bucket: records
     how: msg-get
     why: fencing
@@ -231,8 +225,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Record writer consume"
 
-# ---- timer writer -----------------------------------------------------------------------------------------------------------------
-
+# ---- timer writer ----
 - id: TIMERW-CONSUME
   profile: timer-writer
   consume:
@@ -244,7 +237,7 @@
 
 - id: TIMERW-ARM
   profile: timer-writer
-  publish: "{P}.ept.*.*.*.*.armed"       # every endpoint's: the target comes from the request's subject
+  publish: "{P}.ept.*.*.*.*.armed"       # for every endpoint: the target comes from the request's subject
   class: mediated
   residuals: [TIMER-FORGE, EXHAUST, REDIRECT-ACK, REDIRECT-SCHEDULE, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§13.9 Timer request consume; §13.12"
@@ -261,7 +254,7 @@
 
 - id: TIMERW-ARMED-GET
   profile: timer-writer
-  read:                                  # the sequence that the arm is pinned to; the broker's compare is the fence
+  read:                                  # reads the sequence that arming expects; the broker's comparison is the fence
     stream: EPT
     how: msg-get
     why: cas-pinning
@@ -269,8 +262,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Timer request consume"
 
-# ---- lifecycle heads --------------------------------------------------------------------------------------------------------------
-
+# ---- lifecycle heads ----
 - id: HEAD-PUT                           # active, retiring, retired; never deleted
   profile: lifecycle-minter
   kv:
@@ -319,8 +311,7 @@
   residuals: [META, REDIRECT-API]
   cite: "§13.12 records shape"
 
-# ---- registration: governance, policies, service specs ----------------------------------------------------------------------------
-
+# ---- registration: governance, policies, service specs ----
 - id: REG-PUT
   profile: registration
   each: ["['govern.{endpoint}', 'policy.{endpoint}.*', 'svc.{endpoint}.{instance}.spec'] as key"]
@@ -341,8 +332,7 @@
   residuals: [BODY-READ, REDIRECT-API]
   cite: "§13.9 Governance head"
 
-# ---- trust anchors and handles ----------------------------------------------------------------------------------------------------
-
+# ---- trust anchors and handles ----
 - id: SIGNER-PUT
   profile: space-operator
   each: ["[spec, status] as half"]
@@ -353,7 +343,7 @@
   residuals: [ANCHOR-FORGE, KV-BLIND, EXHAUST, REDIRECT-ACK, HEADER-ORACLE, JUNK-TOKEN]
   cite: "§13.9 Writer table signer"
 
-- id: HANDLE-PUT                         # spec create-only, status monotonic: the writer's discipline
+- id: HANDLE-PUT                         # the writer itself keeps spec create-only and status monotonic
   profile: handle-writer
   each: ["[spec, status] as half"]
   kv:

@@ -1,9 +1,9 @@
-# Rows of a workflow run (§14). The driver's credential is one takeover's: one subject, one replay durable. Its records are the
-# standing half (D14).
+# Rows of a workflow run (§14). A driver's credential covers one takeover: one subject and one replay durable. The standing profile
+# run-records writes its records (D14).
 
 - id: RUN-APPEND
   profile: run-driver
-  publish: "{P}.wfj.{runId}"             # exactly: one run's driver never appends to another run's journal
+  publish: "{P}.wfj.{runId}"             # exact subject: a driver never appends to another run's journal
   class: mediated
   residuals: [JOURNAL-FORGE, EXHAUST, REDIRECT-ACK, HEADER-ORACLE]
   cite: "§14.6; §14.4"
