@@ -77,7 +77,7 @@ func (l *loader) gates() {
 	most := l.c.Broker.MostGate()
 	for _, p := range contract.Sorted(l.c.Profiles) {
 		if p.Gate > most && most > 0 && p.Overlay == l.overlay {
-			l.fail(p.Pos, "", fmt.Sprintf("gate of profile %s is not tighter than the transport", p.Name), fmt.Sprint(p.Gate),
+			l.fail(p.Pos, "", fmt.Sprintf("gate of profile %s is too large for max_control_line", p.Name), fmt.Sprint(p.Gate),
 				fmt.Sprintf("at most %d: max_control_line %d less the margin of %d and the %d bytes of a client", most, l.c.Broker.MaxControlLine,
 					l.c.Broker.Margin, contract.ConnectOverhead), "lower the gate, or raise max_control_line in the contract and on every server")
 		}

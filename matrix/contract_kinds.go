@@ -50,7 +50,7 @@ func (l *loader) kindKey(n source.Node, key contract.Template) {
 	}
 	for _, part := range key.Parts {
 		if strings.ContainsAny(part.Lit, "*>") {
-			n.Fail("key holds a wildcard", fmt.Sprintf("%q", key.Source), "literal tokens and placeholders", "what a row leaves open is for the row to say")
+			n.Fail("key holds a wildcard", fmt.Sprintf("%q", key.Source), "literal tokens and placeholders", "use a placeholder, and unbound: \"*\" in the row")
 			return
 		}
 	}
@@ -65,7 +65,7 @@ func (l *loader) thirdParty(n source.Node) {
 	name := declared(m.Need("name"), l.c.Grammars, "grammar")
 	t := &contract.ThirdParty{Kinds: l.c.Grammars[name], Where: profiles.Flags(m.Get("where"))}
 	if t.Kinds != nil && t.Kinds.AsToken == nil {
-		m.Get("name").Fail(fmt.Sprintf("grammar %q makes no token of a name", name), "", "a dotted grammar with as-token", "a kind is one token of subjects, names and keys")
+		m.Get("name").Fail(fmt.Sprintf("grammar %q cannot turn a name into one token", name), "", "a dotted grammar with as-token", "a kind is one token of subjects, names and keys")
 	}
 	l.c.ThirdParty = t
 }
@@ -77,7 +77,7 @@ func (l *loader) thirdPartyName(f source.Field) bool {
 	case l.c.Kinds[f.Name] != nil:
 		again(f.Key, fmt.Sprintf("kind %q is declared twice", f.Name), "another name", l.c.Kinds[f.Name].Pos)
 	case t == nil || t.Kinds == nil:
-		f.Key.Fail(fmt.Sprintf("kind %q: contract %s takes no kinds of others", f.Name, l.c.Base.Name), "", "", "its contract.yaml says so under third-party")
+		f.Key.Fail(fmt.Sprintf("kind %q: contract %s does not allow third-party kinds", f.Name, l.c.Base.Name), "", "", "its contract.yaml would need the key third-party")
 	case !strings.Contains(f.Name, "."):
 		f.Key.Fail(fmt.Sprintf("kind name %q is not reverse-DNS", f.Name), "", "two labels or more joined by '.'", "name it below a domain of your own, such as com.acme."+f.Name)
 	case !fitsDotted(t.Kinds, f.Name):
@@ -115,8 +115,8 @@ func (l *loader) thirdPartyKind(f source.Field, m source.Map, k *contract.Kind) 
 		if !at.Given() {
 			at = f.Key
 		}
-		at.Fail(fmt.Sprintf("kind %q is not one that contract %s takes of others", k.Name, l.c.Base.Name), fmt.Sprintf("%s: %t", flag, !where[flag]),
-			fmt.Sprintf("%s: %t", flag, where[flag]), "no row of the base writes or reads such a kind, and none of an overlay may")
+		at.Fail(fmt.Sprintf("kind %q lacks the flags that contract %s requires of third-party kinds", k.Name, l.c.Base.Name), fmt.Sprintf("%s: %t", flag, !where[flag]),
+			fmt.Sprintf("%s: %t", flag, where[flag]), "no row of the base covers such a kind, and an overlay's rows may not")
 	}
 	if key, token := m.Get("key"), k.Token(); key.IsText() && k.Key.Source != token && !strings.HasPrefix(k.Key.Source, token+".") {
 		key.Fail(fmt.Sprintf("key of kind %q is outside its own prefix", k.Name), fmt.Sprintf("%q", k.Key.Source), fmt.Sprintf("%q as its first token", token), "")

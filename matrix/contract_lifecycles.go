@@ -62,7 +62,7 @@ func (l *loader) lifecycleDurable(n source.Node, e *env, known bool) contract.Li
 	case c.Filter != nil && filter.Given():
 		filter.Fail(fmt.Sprintf("consumer %q has a filter of its own", c.ID), "", "none here", "")
 	case c.Filter == nil && !filter.Given():
-		at.Fail(fmt.Sprintf("consumer %q has no filter of its own", c.ID), "", "filter, which the broker pins to the create", "")
+		at.Fail(fmt.Sprintf("consumer %q has no filter of its own", c.ID), "", "a filter: key here", "")
 	}
 	r.checkConsumer(at, c, true)
 	return d

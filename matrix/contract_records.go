@@ -83,7 +83,7 @@ func (l *loader) siblings(n source.Node, r *contract.Record) {
 	for _, fields := range all {
 		for _, f := range fields {
 			if f.From != "" || f.Also != "" {
-				n.Fail(fmt.Sprintf("field %s of a record takes its value from elsewhere", f.Name), "", "neither also, from nor the default of a list, which are for parameters", "")
+				n.Fail(fmt.Sprintf("field %s of a record uses a key that only parameters may have", f.Name), "", "no also, from or list default", "")
 			}
 		}
 		profiles.Siblings(n, fields)
@@ -106,7 +106,7 @@ func (l *loader) needs(siblings []*contract.Param) {
 		for _, f := range n.Entries() {
 			if name, _, _ := strings.Cut(f.Name, "."); contract.IsName(name) && !slices.Contains(known, name) {
 				e.names[name] = binding{} // hide a resource of the same name
-				f.Key.Fail(fmt.Sprintf("%s needs %q, which is not beside it", p.Name, name), "", "", source.Suggest(name, known))
+				f.Key.Fail(fmt.Sprintf("%s needs %q, which is not one of its siblings", p.Name, name), "", "", source.Suggest(name, known))
 			}
 		}
 		p.Needs = conditions(n, []*env{e})

@@ -54,7 +54,7 @@ func accounts(n source.Node) []string {
 	for _, item := range n.Elements() {
 		name := textOf(item)
 		if name == contract.SystemAccount {
-			item.Fail(fmt.Sprintf("account %q stands in every topology", name), "", "the accounts of the space", "")
+			item.Fail(fmt.Sprintf("account %q is already in every topology", name), "", "the accounts of the space", "")
 		} else if name != "" && !contract.IsName(name) {
 			item.Fail(fmt.Sprintf("account name %q is not valid", name), "", "a letter, then letters, digits, '-' or '_'", "")
 		}
@@ -92,7 +92,7 @@ func (l *loader) places(t *contract.Topology, m source.Map) {
 		t.Place[f.Name] = accountIn(f.Value, t)
 	}
 	if _, rest := t.Place["*"]; place.IsMap() && !rest {
-		place.Fail(`place without "*"`, "", "an account for all that is not named", "")
+		place.Fail(`place without "*"`, "", "an account for everything that is not listed", "")
 	}
 }
 

@@ -58,7 +58,7 @@ func (l *loader) waivedAbout(n source.Node) string {
 		known := append(contract.SortedKeys(l.c.Profiles), contract.SortedKeys(l.c.Resources)...)
 		n.Fail(fmt.Sprintf("about, got %q", name), "", "a profile or resource", source.Suggest(name, known))
 	case l.overlay && (profile == nil || !profile.Overlay) && (resource == nil || !resource.Overlay):
-		n.Fail(fmt.Sprintf("%q is of %s", name, l.c.Base.Name), "", "a profile or resource of the overlay", "an overlay waives nothing of its base")
+		n.Fail(fmt.Sprintf("%q belongs to %s", name, l.c.Base.Name), "", "a profile or resource of the overlay", "an overlay waives nothing of its base")
 	}
 	return name
 }

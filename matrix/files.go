@@ -67,7 +67,7 @@ func (b *bundle) unread() error {
 		return nil
 	}
 	last := *list[len(list)-1]
-	last.Hint = cmp.Or(last.Hint, "mend it") + "; then run it again: the rest of the contract was not checked"
+	last.Hint = cmp.Or(last.Hint, "fix it") + "; then run it again: the rest of the contract was not checked"
 	list[len(list)-1] = &last
 	return list
 }

@@ -88,7 +88,7 @@ func (l *loader) invariants(files []source.Node) {
 				Severity: m.Need("severity").OneOf("error", "warning", "note"), Cite: profiles.Cite(l.stated(m, "cite"))}
 			inv.Code = matching(m.Need("code"), ruleCode(), `a letter and three digits, such as "C101"`)
 			if checkCode().MatchString(inv.Code) {
-				m.Get("code").Fail("code "+inv.Code+": A and digits are the generic checks'", "", "another letter", "take one such as C101")
+				m.Get("code").Fail("code "+inv.Code+" is reserved for the generic checks", "", "another letter", "take one such as C101")
 			}
 			if first, twice := l.ruleAt[inv.Code]; twice && inv.Code != "" {
 				again(m.Get("code"), fmt.Sprintf("invariant code %s is used twice", inv.Code), "another code", first)

@@ -24,7 +24,7 @@ func verbList(n source.Node) []string { return oneOfList(n, contract.VerbNames()
 func (l *loader) verbsOn(names []string, m source.Map) {
 	for _, name := range names {
 		if m.Get("on").Given() && !slices.ContainsFunc(contract.Verbs(name), func(v contract.Verb) bool { return !v.Account }) && len(contract.Verbs(name)) > 0 {
-			m.Get("on").Fail(fmt.Sprintf("verb %s is of a whole account", name), "", "no resources beside it", "")
+			m.Get("on").Fail(fmt.Sprintf("verb %s acts on a whole account", name), "", "no on: key", "")
 		}
 	}
 }
@@ -123,7 +123,7 @@ func (l *loader) within(inv *contract.Invariant, n source.Node) {
 			text, queue = r.m.Need("family"), r.m.Get("queue")
 			someOf(r.m, []string{"queue", "each", "when"})
 			if queue.Given() && inv.Direction != contract.DirSubscribe {
-				queue.Fail("queue of what is published", "", "direction: subscribe", "")
+				queue.Fail("queue in a rule about publishing", "", "direction: subscribe", "")
 			}
 			r.holdersOfLists()
 			r.eaches()
@@ -144,7 +144,7 @@ func (l *loader) withinVerbs(inv *contract.Invariant, m source.Map) contract.Bou
 	b := contract.Bound{Verbs: verbList(m.Need("verbs")), On: declaredList(m.Get("on"), l.c.Resources, "resource")}
 	l.verbsOn(b.Verbs, m)
 	if inv.Direction == contract.DirSubscribe {
-		m.Get("verbs").Fail("verbs of what is subscribed", "", "families", "verbs are published")
+		m.Get("verbs").Fail("verbs in a rule about subscribing", "", "families", "verbs are published")
 	}
 	return b
 }
@@ -219,7 +219,7 @@ func (l *loader) wholeTokens(n source.Node, b contract.Bound, t contract.Templat
 			}
 		}
 		if !known {
-			n.Fail(fmt.Sprintf("placeholder {%s} is of no use in an invariant", strings.Join(path, ".")), "", "a parameter or derived name: a credential states no more of itself", "")
+			n.Fail(fmt.Sprintf("placeholder {%s} cannot be used in an invariant", strings.Join(path, ".")), "", "a parameter or derived name, as a credential states nothing else", "")
 		}
 	}
 }

@@ -176,7 +176,7 @@ func (l *loader) overlayResources(base baseState) {
 	for _, c := range contract.Sorted(l.c.Consumers) {
 		r := l.c.Resources[c.Resource]
 		if r != nil && !r.Overlay && !slices.Contains(base.consumers, c.ID) {
-			l.fail(c.Pos, "", fmt.Sprintf("consumer %q is on %s, which is of %s (%s)", c.ID, r.ID, l.c.Base.Name, r.Pos), "", "a stream or bucket of the overlay", "")
+			l.fail(c.Pos, "", fmt.Sprintf("consumer %q is on %s, which belongs to %s (%s)", c.ID, r.ID, l.c.Base.Name, r.Pos), "", "a stream or bucket of the overlay", "")
 		}
 	}
 }
@@ -184,7 +184,7 @@ func (l *loader) overlayResources(base baseState) {
 func (l *loader) overlaySubject(r *contract.Resource, t contract.Template) {
 	text := l.spaceText(t)
 	if first, _, _ := strings.Cut(text, "."); first == "*" || first == ">" || strings.HasPrefix(first, "$") || strings.HasPrefix(first, "_") {
-		l.fail(r.Pos, "", fmt.Sprintf("resource %q stores the subjects of the broker or of everybody's replies", r.ID), fmt.Sprintf("%q", t.Source),
+		l.fail(r.Pos, "", fmt.Sprintf("resource %q would store broker subjects or replies", r.ID), fmt.Sprintf("%q", t.Source),
 			"a literal first token without a leading '$' or '_'", "")
 		return
 	}
@@ -236,7 +236,7 @@ func (l *loader) overlayLifecycles(base baseState) {
 		}
 		for _, id := range used {
 			if r := l.c.Resources[id]; r != nil && !r.Overlay {
-				l.fail(c.Pos, "", fmt.Sprintf("lifecycle %q makes something in %s, which is of %s (%s)", c.Name, id, l.c.Base.Name, r.Pos), "", "resources of the overlay", "")
+				l.fail(c.Pos, "", fmt.Sprintf("lifecycle %q makes something in %s, which belongs to %s (%s)", c.Name, id, l.c.Base.Name, r.Pos), "", "resources of the overlay", "")
 			}
 		}
 	}
@@ -246,10 +246,10 @@ func (l *loader) overlayLifecycles(base baseState) {
 func (l *loader) overlayRows() {
 	for _, row := range l.c.Rows {
 		if row.Overlay && row.Exception != "" {
-			l.fail(row.Pos, row.ID, "exception in an overlay", fmt.Sprintf("%q", row.Exception), "none", "which rules have exceptions is for the base to say")
+			l.fail(row.Pos, row.ID, "exception in an overlay", fmt.Sprintf("%q", row.Exception), "none", "only the base may declare exceptions")
 		}
 		if row.Overlay && (row.Op.Kind == contract.OpShare || row.Op.Kind == contract.OpSystem) {
-			l.fail(row.Pos, row.ID, fmt.Sprintf("operation %s in an overlay", row.Op.Kind), "", "an operation within one account of the space", "what crosses accounts is for the base to say")
+			l.fail(row.Pos, row.ID, fmt.Sprintf("operation %s in an overlay", row.Op.Kind), "", "an operation within one account of the space", "only the base may cross accounts")
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (l *loader) overlayPlaces(n source.Node) {
 			account := p.Value.Text()
 			switch {
 			case (r == nil || !r.Overlay) && (q == nil || !q.Overlay):
-				p.Key.Fail(fmt.Sprintf("%q is no resource or profile of the overlay", p.Name), "", "one that it declares", "the places of the base stay as they are")
+				p.Key.Fail(fmt.Sprintf("%q is not a resource or profile of the overlay", p.Name), "", "one that it declares", "an overlay cannot move the base's resources or profiles")
 			case slices.Contains(t.Accounts, accountIn(p.Value, t)):
 				t.Place[p.Name] = account
 			}
@@ -41,7 +41,7 @@ func (l *loader) overlayAccounts() {
 			return
 		}
 		open := slices.DeleteFunc(slices.Clone(t.Accounts), func(a string) bool { return slices.Contains(t.Closed, a) })
-		l.fail(pos, row, fmt.Sprintf("%s stands in account %s of topology %s, which is closed to overlays", what, account, t.Name), "", "one of "+strings.Join(open, ", "),
+		l.fail(pos, row, fmt.Sprintf("%s is in account %s of topology %s, which is closed to overlays", what, account, t.Name), "", "one of "+strings.Join(open, ", "),
 			"place it elsewhere: topologies: {"+t.Name+": {place: {…}}}")
 	}
 	for _, t := range l.c.Topologies {
@@ -57,7 +57,7 @@ func (l *loader) overlayAccounts() {
 		}
 		for _, row := range l.c.Rows {
 			if row.Overlay && row.Account != "" && row.In(t.Name) {
-				check(row.Pos, row.ID, "it", t, t.Account(row.ID, row.Account))
+				check(row.Pos, row.ID, "the row", t, t.Account(row.ID, row.Account))
 			}
 		}
 	}

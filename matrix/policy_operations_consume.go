@@ -160,7 +160,7 @@ func (pr *policyProfile) protectConsumers() {
 			continue
 		}
 		if pr.lists(r.store) && r.item.Name() == "read" && r.filter.text != "" && pr.hasFellowReaders(r) {
-			r.filter.fail("does not hold beside inspect, which lists other readers' consumers to pull from",
+			r.filter.fail("can be bypassed with inspect, which lists other readers' consumers to pull from",
 				"move inspect to another profile")
 		}
 		for _, c := range pr.policy.consumers {

@@ -55,7 +55,7 @@ func (p *policy) readStore(f source.Field, kind *storeKind) {
 		return
 	}
 	why := refused(streamKeys, keys)
-	why["name"] = "its name is the key that it stands under"
+	why["name"] = "the key above is already its name"
 	m := f.Value.InRow(label).MapRefusing(why, keys...)
 	for _, key := range keys {
 		st.stated[key] = m.Get(key)

@@ -70,7 +70,7 @@ func (r *rowReader) unbound(n source.Node) {
 		return
 	}
 	if r.row.Unbound != "" {
-		n.Fail("unbound stands twice", "", "once, in the row or inside kv", "")
+		n.Fail("unbound is given twice", "", "once, in the row or inside kv", "")
 	}
 	r.row.Unbound = n.OneOf("*")
 }

@@ -159,7 +159,7 @@ func asToken(n source.Node) map[string]string {
 		out[f.Name] = to
 	}
 	if _, ok := out["."]; n.IsMap() && !ok {
-		n.Fail("as-token leaves the dots", fmt.Sprintf("keys %s", strings.Join(contract.SortedKeys(out), ", ")), `a replacement for "."`, "")
+		n.Fail("as-token does not replace the dots", fmt.Sprintf("keys %s", strings.Join(contract.SortedKeys(out), ", ")), `a replacement for "."`, "")
 	}
 	return out
 }

@@ -108,7 +108,7 @@ func also(params source.Node, list []*contract.Param, names map[string]bool) {
 		case p.Also == "":
 			continue
 		case !contract.IsName(p.Also):
-			params.Fail(fmt.Sprintf("parameter %s: also names no key", p.Name), fmt.Sprintf("%q", p.Also), "a letter, then letters, digits, '-' or '_'", "")
+			params.Fail(fmt.Sprintf("parameter %s: also is not a valid name", p.Name), fmt.Sprintf("%q", p.Also), "a letter, then letters, digits, '-' or '_'", "")
 		case taken[p.Also]:
 			params.Fail(fmt.Sprintf("parameter %s: also is already taken in this profile", p.Name), fmt.Sprintf("%q", p.Also), "another name", "")
 		}

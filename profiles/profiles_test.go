@@ -82,7 +82,7 @@ func TestParseErrors(t *testing.T) {
 		"a: {account: m, trust: sealed, lifetime: {class: none}, family: {k: {of: kinds}, l: {of: kinds}}}":                                "family, got 2 parameters, want exactly one",
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {token: a, dotted: b}}}":                                      "token and dotted exclude each other",
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {token: a, as-token: {'.': '_'}}}}":                           "as-token belongs to a dotted grammar",
-		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {dotted: a, as-token: {'-': '_'}}}}":                          "as-token leaves the dots",
+		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {dotted: a, as-token: {'-': '_'}}}}":                          "as-token does not replace the dots",
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {dotted: a, as-token: {'.': '*'}}}}":                          "as-token replacement is not safe in a token",
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {of: kinds, where: {x: true}}}}":                              `unknown flag "x"`,
 		"a: {account: m, trust: sealed, lifetime: {class: none}, params: {x: {pattern: R, within: kinds with readable}}}":                  `within, got "kinds with readable"`,

@@ -125,7 +125,7 @@ func (s *Scope) boolean(p *contract.Param, m source.Map) {
 	if needs.Given() {
 		s.need(p, needs)
 	} else if hint.Given() {
-		hint.Fail("hint of a boolean without needs", "", "needs, of which the hint says how to meet them", "")
+		hint.Fail("hint of a boolean without needs", "", "needs beside the hint", "")
 	}
 }
 
@@ -204,8 +204,8 @@ func (s *Scope) own(n source.Node, t *contract.Type) {
 				continue
 			}
 			if found[name] = true; !certain && k.Admitted(t) {
-				n.Fail(fmt.Sprintf("own %q has no certain place in the key of kind %s", name, k.Name), fmt.Sprintf("%q", k.Key.Source),
-					"placeholders of one token each up to it, named as their grammars", "")
+				n.Fail(fmt.Sprintf("own %q has no fixed position in the key of kind %s", name, k.Name), fmt.Sprintf("%q", k.Key.Source),
+					"only one-token placeholders up to it, each named after its grammar", "")
 			}
 		}
 	}

@@ -105,6 +105,6 @@ func (p *phrases) limits(i *contract.Invariant) {
 	}
 	p.add("account %s", codes(i.Places()))
 	p.add("for %s", codes(i.Why))
-	p.add("but the exception %s", code(i.Exception))
+	p.add("except rows with the exception %s", code(i.Exception))
 	p.add("topology %s", codes(i.Topologies))
 }

@@ -31,7 +31,7 @@ func textIf(holds bool, text string) string {
 
 // consumers lists the consumer name templates, each with the reason why its names are unique.
 func (p *matrixPage) consumers() {
-	p.line("Every consumer pulls. The last column says why no two tuples of values give one name.")
+	p.line("Every consumer pulls. *Unique because* says why different parameter values cannot give the same name.")
 	p.line("")
 	var rows [][]string
 	for _, d := range contract.Sorted(p.c.Consumers) {

@@ -8,11 +8,11 @@ import (
 
 // grids writes who does what to which resource. Streams and buckets get separate tables, so that each fits a screen.
 func (p *matrixPage) grids() {
-	p.line("Who does what to which resource, over all topologies, from the rows as they resolve for a full holder. `m:` are the letters of")
-	p.line("mediated rows (one trusted writer per store, CAS and schema enforced there), `d:` those of direct rows (the broker confines the")
-	p.line("subject, readers parse closed). `%s` is what no stream stores, `%s` what the broker itself answers. The rows of every profile",
+	p.line("What each profile can do to each resource in any topology, with all its parameters given. Letters after `m:` come from mediated")
+	p.line("rows: one trusted writer per store enforces CAS and the schema. Letters after `d:` come from direct rows: the broker confines the")
+	p.line("subject, and readers parse strictly. `%s` means subjects that no stream stores, and `%s` requests that the broker answers itself.",
 		coreColumn, brokerColumn)
-	p.line("are left out.")
+	p.line("Rows that every profile has are left out.")
 	p.line("")
 	var letters [][]string
 	for _, o := range operations {

@@ -30,8 +30,8 @@ func (p *matrixPage) lifetimes() {
 
 // profiles writes the rows that every profile has, then each profile with its own.
 func (p *matrixPage) profiles() {
-	p.line("Operations and targets stand as the rows write them; a column per topology says in which account the row stands there, with a")
-	p.line("dash where it does not.")
+	p.line("Operations and targets are shown as the rows write them. Each topology's column names the account in which the row applies; a")
+	p.line("dash means that it does not apply there.")
 	var rows [][]string
 	for _, row := range p.c.Rows {
 		if slices.Contains(row.Profiles, "*") {
@@ -54,7 +54,7 @@ func (p *matrixPage) profile(profile *contract.Profile) {
 	for _, t := range p.c.Topologies {
 		home = append(home, fmt.Sprintf("%s in `%s`", t.Account(profile.Name, profile.Home), t.Name))
 	}
-	p.line("Trust %s; lifetime %s; at home in %s%s.", profile.Trust, lifetime(profile.Lifetime), strings.Join(home, ", "), cited(profile.Cite))
+	p.line("Trust %s; lifetime %s; home account %s%s.", profile.Trust, lifetime(profile.Lifetime), strings.Join(home, ", "), cited(profile.Cite))
 	if len(profile.Tags) > 0 {
 		p.line("Its tags: %s.", codes(profile.Tags))
 	}

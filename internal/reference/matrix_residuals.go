@@ -9,17 +9,17 @@ import (
 
 // residuals writes what a compromised holder can still do, and which rows allow it.
 func (p *matrixPage) residuals() {
-	p.line("What a compromised holder of a row can do beyond it, and what bounds that.")
+	p.line("What a compromised holder of a row can still do, and what limits the damage.")
 	for _, r := range contract.Sorted(p.c.Residuals) {
 		p.heading(3, "Residual "+r.ID)
 		p.line("- Who: %s.", escape(r.Who))
 		p.line("- Can: %s.", escape(r.Can))
 		p.line("- Bound: %s%s.", escape(r.Bound), cited(r.Cite))
 		if len(r.Reaches) > 0 {
-			p.line("- Of entries that reach %s.", codes(templates(r.Reaches)))
+			p.line("- Only for permissions that reach %s.", codes(templates(r.Reaches)))
 		}
 		if len(r.Deputy) > 0 {
-			p.line("- Declares what the server can be made to place: %s ([classes](https://github.com/cotalctl/cotalctl/blob/main/docs/contract-format.md#residuals)).", codes(r.Deputy))
+			p.line("- The server can be made to publish: %s ([classes](https://github.com/cotalctl/cotalctl/blob/main/docs/contract-format.md#residuals)).", codes(r.Deputy))
 		}
 		rows, holders := rowsWith(p.c, r)
 		switch {

@@ -23,8 +23,8 @@ func streamsFirst(c *contract.Contract) []*contract.Resource {
 }
 
 func (p *matrixPage) resources() {
-	p.line("The floor of a resource may never be weakened: provisioning refuses a plan that would. Settings that are off, unlimited or the")
-	p.line("broker's own default are left out of the rest.")
+	p.line("*Floor* lists the settings that may never be weakened: provisioning refuses such a plan. *Other settings* omits those that")
+	p.line("have the broker's default value.")
 	for _, r := range streamsFirst(p.c) {
 		p.resource(r)
 	}
@@ -60,7 +60,7 @@ func (p *matrixPage) resource(r *contract.Resource) {
 		p.line("- Floor: %s.", codes(floor))
 	}
 	if len(rest) > 0 {
-		p.line("- Else: %s.", codes(rest))
+		p.line("- Other settings: %s.", codes(rest))
 	}
 }
 

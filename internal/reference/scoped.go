@@ -37,11 +37,11 @@ func Scoped(c *contract.Contract) (string, error) {
 			scoped = append(scoped, []string{code(profile.Name), account, tags(template), codes(template.Keys)})
 		}
 	}
-	d.heading(2, "Profiles that tags tell apart")
-	d.line("With what must be fixed fixed. A tag in bold is required; ⋯ may have several values.")
+	d.heading(2, "Profiles that can be scoped by tags")
+	d.line("Each template fixes only the parameters that it must. A tag in bold is required; one with ⋯ may have several values.")
 	d.line("")
 	d.table([]string{"profile", "account", "tags", "the user's key"}, scoped)
-	d.heading(2, "Profiles that they do not")
+	d.heading(2, "Profiles that cannot")
 	d.table([]string{"profile", "account", "row", "why", "a template"}, refused)
 	return d.String(), nil
 }

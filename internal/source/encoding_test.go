@@ -70,7 +70,7 @@ func TestText(t *testing.T) {
 // Syntax errors have exact positions, which stoppedAt reads from the parser's private fields. This fails if a new parser version moves
 // those fields.
 func TestSyntaxPlaces(t *testing.T) {
-	const copied = ", want a plain space, or none | type it anew: text that was copied from a page or a chat may have it\n"
+	const copied = ", want a plain space, or none | retype it: text copied from a web page or a chat often has such characters\n"
 	for _, tt := range []struct{ in, want string }{
 		{"a: b: c", "f:1:5: not valid YAML: mapping values are not allowed in this context\n"},
 		{"# c\n\n\nä: ö: c", "f:4:5: not valid YAML: mapping values are not allowed in this context\n"},

@@ -178,7 +178,7 @@ var blankNames = map[rune]string{0xA0: "no-break space", 0x202F: "narrow no-brea
 // wrong returns the error for a blank outside quotes.
 func (b blank) wrong(file string) Error {
 	return Error{Pos: b.pos(file), What: fmt.Sprintf("%s (%U)", cmp.Or(blankNames[b.char], "invisible character"), b.char), Want: "a plain space, or none",
-		Hint: "type it anew: text that was copied from a page or a chat may have it"}
+		Hint: "retype it: text copied from a web page or a chat often has such characters"}
 }
 
 // trimBlanks strips blanks from the edges of an unquoted string, as YAML does with spaces. It leaves them on a number or boolean, whose
