@@ -52,13 +52,10 @@ func (s *Scope) missing(path []string) *contract.Problem {
 	return nil
 }
 
-// fieldsOf are the fields of a record at a path, as a file writes it, with their values.
+// fieldsOf returns the path of a record's fields as a file writes it, their declarations and their values.
 func fieldsOf(v *value, path string) (string, []*contract.Param, map[string]*value) {
-	switch {
-	case v.record == nil:
-		return path, nil, nil
-	case v.branch != "":
-		return path + "." + v.branch, v.record.Cases[v.branch], v.fields
+	if v.branch != "" {
+		path += "." + v.branch
 	}
-	return path, v.record.Fields, v.fields
+	return path, v.declaredFields(), v.fields
 }

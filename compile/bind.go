@@ -26,11 +26,12 @@ const SpaceParam = "space"
 
 // binder checks values against declared types and collects what is wrong.
 type binder struct {
-	c      *contract.Contract
-	params []*contract.Param // of the profile
-	input  Input
-	holes  holes // their marks fit every grammar
-	probs  contract.Problems
+	c       *contract.Contract
+	params  []*contract.Param // of the profile
+	input   Input
+	holes   holes // their marks fit every grammar
+	probs   contract.Problems
+	scratch []byte // for value.identity
 }
 
 // bind checks every parameter of p and returns them by name. Problems name the parameter by its path.
@@ -208,7 +209,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 		if e == nil {
 			continue
 		}
-		key := e.identity()
+		key := e.identity(&b.scratch)
 		if seen[key] {
 			b.fail(at, "stands twice in the list", show(item), "each element once", "")
 			continue
@@ -246,8 +247,11 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 	v := &value{record: r, fields: map[string]*value{}}
 	if r.Cases != nil {
 		branch, inner, ok := oneCase(given)
-		if fields, ok = caseFields(r, branch, ok); !ok {
-			b.fail(path, "is no case of "+r.Name, show(given), "one of "+strings.Join(caseNames(r), ", "), "")
+		if ok {
+			fields, ok = r.Cases[branch]
+		}
+		if !ok {
+			b.fail(path, "is no case of "+r.Name, show(given), "one of "+strings.Join(contract.SortedKeys(r.Cases), ", "), "")
 			return nil
 		}
 		path += "." + branch
@@ -275,7 +279,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 func oneCase(given any) (branch string, fields any, ok bool) {
 	switch g := given.(type) {
 	case string:
-		return g, map[string]any{}, true
+		return g, map[string]any(nil), true
 	case map[string]any:
 		if len(g) != 1 {
 			return "", nil, false
@@ -288,21 +292,4 @@ func oneCase(given any) (branch string, fields any, ok bool) {
 		}
 	}
 	return "", nil, false
-}
-
-func caseFields(r *contract.Record, branch string, ok bool) ([]*contract.Param, bool) {
-	if !ok {
-		return nil, false
-	}
-	fields, known := r.Cases[branch]
-	return fields, known
-}
-
-func caseNames(r *contract.Record) []string {
-	names := make([]string, 0, len(r.Cases))
-	for name := range r.Cases {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }

@@ -16,7 +16,10 @@ import (
 // emitted only where, for every other subscribe allow E widened by its own over-admission, and every stored family F that a
 // grant of the credential pulls onto the inbox, E ∩ D = ∅ and F ∩ D = ∅. Where another plain allow covers A, A adds nothing
 // and is dropped first; [fold] joins a.* and a.*.>, which would take each other away. Else the set is refused with both rows named.
-func Close(grants []Grant) ([]Grant, error) {
+func Close(grants []Grant) ([]Grant, error) { return closeInPlace(slices.Clone(grants)) }
+
+// closeInPlace is [Close] for a caller that no longer needs grants.
+func closeInPlace(grants []Grant) ([]Grant, error) {
 	kept := dropCovered(fold(grants))
 	var probs contract.Problems
 	out := kept // appending leaves kept as it is
@@ -41,8 +44,8 @@ func Close(grants []Grant) ([]Grant, error) {
 // dropCovered removes the plain subscribe allows ending in "*" that another plain allow covers, and adds their rows to it. The
 // coverer ends in ">" and so covers the over-admission too, or in "*" and is closed itself: either way the set admits what it
 // did. Queue entries restrict and are never dropped (broker-facts P8).
-func dropCovered(grants []Grant) []Grant {
-	kept, dropped := slices.Clone(grants), make([]bool, len(grants))
+func dropCovered(kept []Grant) []Grant {
+	dropped := make([]bool, len(kept))
 	for i := range kept {
 		g := &kept[i]
 		if g.Dir != Sub || g.Deny || g.Entry.Queue != "" || subject.Widen(g.Entry.Pattern) == g.Entry.Pattern {

@@ -19,7 +19,7 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	if err != nil {
 		return nil, err
 	}
-	if grants, err = Close(grants); err != nil {
+	if grants, err = closeInPlace(grants); err != nil {
 		return nil, err
 	}
 	space, _ := s.Param(SpaceParam)

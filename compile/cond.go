@@ -64,21 +64,30 @@ func allFields(conds []contract.Cond, e *value) (bool, error) {
 	return true, nil
 }
 
-// Each calls do for every binding of the each items, innermost last, that meets the conditions. What it takes counts as used.
+// Each calls do for every binding of the each items that meets the conditions; the last item varies fastest. It marks the bound
+// values as used.
 func (s *Scope) Each(items []contract.Each, when []contract.Cond, do func(*Scope) error) error {
-	return s.bindings(items, func(s *Scope) error {
-		ok, err := s.Holds(when)
-		if err != nil || !ok {
+	return s.clone().bindings(items, func(s *Scope) error {
+		if ok, err := s.use(when); !ok {
 			return err
 		}
-		for i := range s.frames {
-			s.frames[i].v.used = true
-		}
-		return do(s)
+		return do(s.clone()) // do may keep the scope
 	})
 }
 
-// bindings calls do for every binding of the each items, innermost last, whatever conditions there are.
+// use reports whether the current binding meets the conditions, and if so marks its values as used.
+func (s *Scope) use(when []contract.Cond) (bool, error) {
+	ok, err := s.Holds(when)
+	if ok {
+		for i := range s.frames {
+			s.frames[i].v.used = true
+		}
+	}
+	return ok, err
+}
+
+// bindings calls do for every binding of the each items, without checking conditions. It pushes and pops frames on s
+// instead of copying s, so s must be a clone, and do must not keep it.
 func (s *Scope) bindings(items []contract.Each, do func(*Scope) error) error {
 	if len(items) == 0 {
 		return do(s)
@@ -87,9 +96,12 @@ func (s *Scope) bindings(items []contract.Each, do func(*Scope) error) error {
 	if err != nil {
 		return err
 	}
+	depth := len(s.frames)
 	for _, v := range elements {
 		v.iterated = true
-		if err := s.with(items[0].As, v).bindings(items[1:], do); err != nil {
+		s.frames = append(s.frames, frame{items[0].As, v})
+		err := s.bindings(items[1:], do)
+		if s.frames = s.frames[:depth]; err != nil {
 			return err
 		}
 	}

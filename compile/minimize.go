@@ -1,7 +1,7 @@
 package compile
 
 import (
-	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -27,66 +27,59 @@ func newList(allow, deny []Entry) List {
 	return List{Mode: ModePatterns, Allow: allow, Deny: deny}
 }
 
-// kept is an entry under reduction.
-type kept struct {
-	entry subject.Entry
-	rows  []string
-	lead  string // of a wildcard entry: the tokens before its first wildcard, with their dots
+// candidate is an entry that minimizing may keep or drop.
+type candidate struct {
+	entry   subject.Entry
+	rows    []string
+	covered bool // another entry covers this one
+	covers  bool // this entry covers another one
 }
 
-// coverers are plain wildcard entries, sorted by lead and then by pattern. What an entry covers begins with its lead, so that only
-// those of the leads of a pattern need be looked at, however many entries there are.
-type coverers []*kept
-
-// of finds the first plain wildcard entry other than k, in the order of patterns, that covers it; nil where none does.
-func (c coverers) of(k *kept) *kept {
-	if k.entry.Queue != "" {
-		return nil
-	}
-	var first *kept
-	p := string(k.entry.Pattern)
-	for end := 0; end >= 0; end = next(p, end) {
-		i, _ := slices.BinarySearchFunc(c, p[:end], func(w *kept, lead string) int { return strings.Compare(w.lead, lead) })
-		if c = c[i:]; len(c) == 0 || !strings.HasPrefix(c[0].lead, p[:end]) {
-			break // no lead is this one or a longer one
-		}
-		for i = 0; i < len(c) && c[i].lead == p[:end]; i++ {
-			if c[i] != k && subject.Covers(c[i].entry.Pattern, k.entry.Pattern) {
-				if first == nil || c[i].entry.Pattern < first.entry.Pattern {
-					first = c[i]
-				}
-				break
+// reduce drops the covered entries of a sorted list. The rows of each go to the first remaining entry that covers it. Such an
+// entry exists, because distinct patterns never cover each other.
+func reduce(list []*candidate) []Entry {
+	for i, wide := range list {
+		if !wide.covered { // otherwise a wider entry marks everything that this one covers
+			for c := range coveredBy(list, i) {
+				c.covered, wide.covers = true, true
 			}
 		}
 	}
-	return first
-}
-
-// next is the end of the token that begins at start, its dot included, or -1 for the last token.
-func next(p string, start int) int {
-	i := strings.IndexByte(p[start:], '.')
-	if i < 0 {
-		return -1
-	}
-	return start + i + 1
-}
-
-// reduce drops what another entry of the list covers, and joins its rows to that one.
-func reduce(list []*kept) []Entry {
-	top := maximal(list)
-	out := make([]*kept, 0, len(list))
-	for _, k := range list {
-		if by := top.of(k); by != nil {
-			by.rows = append(by.rows, k.rows...)
-			continue
+	for i, wide := range list {
+		if wide.covers && !wide.covered {
+			for c := range coveredBy(list, i) {
+				wide.rows, c.rows = append(wide.rows, c.rows...), nil
+			}
 		}
-		out = append(out, k)
 	}
-	return written(out)
+	return entriesOf(slices.DeleteFunc(list, func(c *candidate) bool { return c.covered }))
 }
 
-// written are entries with their rows sorted, each once.
-func written(list []*kept) []Entry {
+// coveredBy yields the plain entries that list[i] covers. They all start with the text before its first wildcard, so in a sorted list
+// they are among its neighbours.
+func coveredBy(list []*candidate, i int) iter.Seq[*candidate] {
+	return func(yield func(*candidate) bool) {
+		wide := list[i].entry
+		wildcard := strings.IndexByte(string(wide.Pattern), '*')
+		if wildcard < 0 {
+			wildcard = strings.IndexByte(string(wide.Pattern), '>')
+		}
+		if wildcard < 0 || wide.Queue != "" {
+			return
+		}
+		prefix := string(wide.Pattern[:wildcard])
+		for _, step := range [...]int{-1, 1} {
+			for j := i + step; j >= 0 && j < len(list) && strings.HasPrefix(string(list[j].entry.Pattern), prefix); j += step {
+				if c := list[j]; c.entry.Queue == "" && subject.Covers(wide.Pattern, c.entry.Pattern) && !yield(c) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// entriesOf are entries with their rows sorted, each once.
+func entriesOf(list []*candidate) []Entry {
 	entries := make([]Entry, len(list))
 	for i, k := range list {
 		slices.Sort(k.rows)
@@ -95,49 +88,42 @@ func written(list []*kept) []Entry {
 	return entries
 }
 
-// maximal returns the plain wildcard entries that no other one covers. Distinct patterns never cover each other, so every
-// covered entry has a maximal coverer.
-func maximal(list []*kept) coverers {
-	var wild coverers
-	for _, k := range list {
-		if k.entry.Queue == "" && !k.entry.Pattern.IsLiteral() {
-			k.lead = string(k.entry.Pattern[:strings.IndexAny(string(k.entry.Pattern), "*>")])
-			wild = append(wild, k)
-		}
-	}
-	slices.SortStableFunc(wild, func(a, b *kept) int { return strings.Compare(a.lead, b.lead) })
-	return slices.DeleteFunc(slices.Clone(wild), func(k *kept) bool { return wild.of(k) != nil })
-}
-
 // listed returns the entries of one list, sorted, exact repeats joined.
-func listed(grants []Grant, dir Dir, deny bool) []*kept {
+func listed(grants []Grant, dir Dir, deny bool) []*candidate {
 	n := 0
 	for i := range grants {
 		if grants[i].Dir == dir && grants[i].Deny == deny {
 			n++
 		}
 	}
-	backing := make([]kept, 0, n)
+	backing := make([]candidate, 0, n)
 	for i := range grants {
 		if g := &grants[i]; g.Dir == dir && g.Deny == deny {
-			backing = append(backing, kept{entry: g.Entry, rows: g.Rows[:len(g.Rows):len(g.Rows)]})
+			backing = append(backing, candidate{entry: g.Entry, rows: g.Rows[:len(g.Rows):len(g.Rows)]})
 		}
 	}
 	return distinct(backing)
 }
 
-// distinct sorts entries and joins exact repeats.
-func distinct(backing []kept) []*kept {
-	slices.SortStableFunc(backing, func(a, b kept) int {
-		return cmp.Or(strings.Compare(string(a.entry.Pattern), string(b.entry.Pattern)), strings.Compare(a.entry.Queue, b.entry.Queue))
+// distinct sorts entries and merges duplicates.
+func distinct(all []candidate) []*candidate {
+	list := make([]*candidate, len(all))
+	for i := range all {
+		list[i] = &all[i]
+	}
+	slices.SortFunc(list, func(a, b *candidate) int {
+		if order := strings.Compare(string(a.entry.Pattern), string(b.entry.Pattern)); order != 0 {
+			return order
+		}
+		return strings.Compare(a.entry.Queue, b.entry.Queue)
 	})
-	list := make([]*kept, 0, len(backing))
-	for i := range backing {
-		if n := len(list); n > 0 && list[n-1].entry == backing[i].entry {
-			list[n-1].rows = append(list[n-1].rows, backing[i].rows...)
+	out := list[:0]
+	for _, c := range list {
+		if n := len(out); n > 0 && out[n-1].entry == c.entry {
+			out[n-1].rows = append(out[n-1].rows, c.rows...)
 			continue
 		}
-		list = append(list, &backing[i])
+		out = append(out, c)
 	}
-	return list
+	return out
 }

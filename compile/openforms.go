@@ -117,7 +117,7 @@ func (r *formRun) unknown(h Hole) *value {
 			break
 		}
 		v.open.branch = func() (*value, error) { return r.branch(h.Name, record) }
-		h.Type = &contract.Type{Kind: contract.TypeEnum, Enum: caseNames(record)}
+		h.Type = &contract.Type{Kind: contract.TypeEnum, Enum: contract.SortedKeys(record.Cases)}
 	}
 	v.text = r.holes.mark(h)
 	return v
@@ -125,7 +125,7 @@ func (r *formRun) unknown(h Hole) *value {
 
 // cases are those of a record that the site's conditions admit.
 func (r *formRun) cases(name string, record *contract.Record) []string {
-	out := caseNames(record)
+	out := contract.SortedKeys(record.Cases)
 	for _, c := range r.When {
 		if strings.Join(c.Path, ".") == name && (c.Kind == contract.CondEqual || c.Kind == contract.CondIn) {
 			out = slices.DeleteFunc(out, func(branch string) bool { return !slices.Contains(c.Values, branch) })

@@ -3,6 +3,7 @@ package compile
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cotalctl/cotalctl/internal/contract"
@@ -50,11 +51,12 @@ type Grant struct {
 // Problems carry the position and id of the row.
 func Resolve(s *Scope, account string) ([]Grant, error) {
 	r := &resolver{account: account, grants: make([]Grant, 0, 64)}
+	s = s.clone()
 	for _, row := range s.c.Rows {
 		if !appliesTo(row, s.profile.Name, s.topology.Name) || row.Op.Kind == contract.OpShare {
 			continue
 		}
-		r.row, r.rows, r.from = row, []string{row.ID}, nil
+		r.row, r.rows, r.from = row, nil, nil
 		if err := s.bindings(row.Each, r.binding); err != nil {
 			if errors.Is(err, errTooMany) {
 				return nil, &contract.Problem{Pos: row.Pos, Row: row.ID, What: "the credential grew too large", Got: fmt.Sprintf("more than %d grants", MaxGrants), Want: "less",
@@ -111,11 +113,9 @@ func (r *resolver) binding(s *Scope) error {
 	if r.bindings++; r.bindings > 10*MaxGrants {
 		return errTooMany
 	}
-	return s.Each(nil, r.row.When, r.bound)
-}
-
-// bound emits the row's grants for a binding that meets its conditions.
-func (r *resolver) bound(s *Scope) error {
+	if ok, err := s.use(r.row.When); !ok {
+		return err
+	}
 	for i := range s.frames {
 		if v := s.frames[i].v; v.pos != (contract.Pos{}) {
 			r.from = v
@@ -151,6 +151,12 @@ func (r *resolver) add(dir Dir, text, queue string, stored ...subject.Pattern) e
 	}
 	if len(r.grants) >= MaxGrants {
 		return errTooMany
+	}
+	if r.rows == nil {
+		r.rows = []string{r.row.ID}
+	}
+	if len(r.grants) == cap(r.grants) {
+		r.grants = slices.Grow(r.grants, len(r.grants)+1) // append would grow a long list by only a quarter
 	}
 	r.grants = append(r.grants, Grant{Row: r.row, Rows: r.rows, Deny: r.row.Deny, Dir: dir,
 		Entry: subject.Entry{Pattern: inDomain(r.domain, p), Queue: queue}, Stored: stored})

@@ -87,6 +87,13 @@ func (s *Scope) with(name string, v *value) *Scope {
 	return &child
 }
 
+// clone returns a copy of the scope with frames of its own.
+func (s *Scope) clone() *Scope {
+	child := *s
+	child.frames = slices.Clone(s.frames)
+	return &child
+}
+
 // outer is the scope without the names that iteration and splices have added: derived names, symbols and resource names mean
 // the same wherever they stand.
 func (s *Scope) outer() *Scope {

@@ -74,9 +74,9 @@ func widened(l List, stored []subject.Pattern) List {
 	for _, e := range l.Allow {
 		w.acted = append(w.acted, subject.Widen(subject.Pattern(e.Pattern))) // of a publish allow no more than it admits: fail closed
 	}
-	denies := make([]kept, len(l.Deny))
+	denies := make([]candidate, len(l.Deny))
 	for i, e := range l.Deny {
-		denies[i] = kept{entry: subject.Entry{Pattern: subject.Pattern(e.Pattern), Queue: e.Queue}, rows: slices.Clone(e.Rows)}
+		denies[i] = candidate{entry: subject.Entry{Pattern: subject.Pattern(e.Pattern), Queue: e.Queue}, rows: slices.Clone(e.Rows)}
 		if e.Queue == "" {
 			w.denied = append(w.denied, subject.Pattern(e.Pattern))
 		}

@@ -1,6 +1,9 @@
 package compile
 
 import (
+	"slices"
+	"strings"
+
 	"github.com/cotalctl/cotalctl/internal/contract"
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
@@ -37,25 +40,41 @@ func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 		return nil, nil
 	}
 	var out []subject.Pattern
-	for _, r := range s.resources() {
-		if stream, err := s.StreamName(r.ID); err == nil && anyMatch(streams, stream) { // an error is reported where a row names it
-			stored, err := s.held(r)
-			if err != nil {
-				return nil, err
-			}
-			out = append(out, stored...)
+	for _, r := range s.resourcesMatching(streams...) {
+		stored, err := s.held(r)
+		if err != nil {
+			return nil, err
 		}
+		out = append(out, stored...)
 	}
 	return out, nil
 }
 
-func anyMatch(patterns []string, token string) bool {
-	for _, p := range patterns {
-		if subject.Pattern(p).Matches(token) {
-			return true
+// resourcesMatching returns the resources whose stream name matches one of the tokens, sorted by id. It skips a name that does not
+// evaluate: the row that uses the resource reports that error.
+func (s *Scope) resourcesMatching(tokens ...string) (out []*contract.Resource) {
+	for _, r := range s.c.Resources {
+		if !slices.ContainsFunc(tokens, func(token string) bool { return mayMatch(token, r) }) {
+			continue
+		}
+		stream, err := s.StreamName(r.ID)
+		if err == nil && slices.ContainsFunc(tokens, func(token string) bool { return subject.Pattern(token).Matches(stream) }) {
+			out = append(out, r)
 		}
 	}
-	return false
+	slices.SortFunc(out, func(a, b *contract.Resource) int { return strings.Compare(a.ID, b.ID) })
+	return out
+}
+
+// mayMatch rules out a resource by the literal start of its name, which is cheaper than evaluating the name.
+func mayMatch(token string, r *contract.Resource) bool {
+	if token == "*" || token == ">" || len(r.Name.Parts) == 0 {
+		return true
+	}
+	if r.Bucket {
+		token = bucketOf(token)
+	}
+	return strings.HasPrefix(token, r.Name.Parts[0].Lit)
 }
 
 // resources are those of the contract in the order of their ids.
@@ -100,10 +119,8 @@ func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 	if p, err := subject.ParseStrict(c.filter); err == nil {
 		return []subject.Pattern{p}, nil
 	}
-	for _, r := range s.resources() {
-		if stream, err := s.StreamName(r.ID); err == nil && stream == c.stream {
-			return s.held(r)
-		}
+	if found := s.resourcesMatching(c.stream); len(found) > 0 {
+		return s.held(found[0])
 	}
 	return nil, nil
 }

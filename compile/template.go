@@ -96,7 +96,7 @@ func accountFor(t *contract.Topology, p *contract.Profile, account string) (stri
 // templateList is one direction of a template. Exact repeats are joined and nothing else: whether one entry covers another is not
 // the same for every user.
 func templateList(grants []Grant, dir Dir) List {
-	return newList(written(listed(grants, dir, false)), written(listed(grants, dir, true)))
+	return newList(entriesOf(listed(grants, dir, false)), entriesOf(listed(grants, dir, true)))
 }
 
 // Scope is the template as the scope of a signing key: limits and connection types are the scope's, since a user of the key may

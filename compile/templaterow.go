@@ -27,10 +27,10 @@ func (t *templater) resolve(account string) ([]Grant, error) {
 		}
 		own, guards, err := t.opened(row)
 		before := len(r.grants)
-		r.row, r.rows, r.from = row, []string{row.ID}, nil
+		r.row, r.rows, r.from = row, nil, nil
 		if err == nil {
 			r.row = own
-			err = t.s.bindings(own.Each, r.binding)
+			err = t.s.clone().bindings(own.Each, r.binding)
 		}
 		for i := before; i < len(r.grants) && err == nil; i++ {
 			r.grants[i].Row = row

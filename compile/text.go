@@ -162,8 +162,8 @@ func (s *Scope) splice(part *contract.Part) error {
 		return fmt.Errorf("splice {%s...}: record %s has no variant", strings.Join(part.Path, "."), v.record.Name)
 	}
 	inner := s
-	for _, name := range contract.SortedKeys(v.fields) {
-		inner = inner.with(name, v.fields[name])
+	for name, field := range v.fields {
+		inner = inner.with(name, field)
 	}
 	for i, t := range variant.Cases[v.branch] {
 		if i > 0 {

@@ -8,11 +8,8 @@ import (
 
 // value is a bound parameter, field, list element, resource or collection member. A nil *value is absent.
 type value struct {
-	text     string   // of a scalar, enum or bool; of a resource or member its name
-	list     []*value // of a list
-	isList   bool
-	number   bool               // text is a JSON number
-	boolean  bool               // text is "true" or "false" of a boolean
+	text     string             // of a scalar, enum or bool; of a resource or member its name
+	list     []*value           // of a list
 	fields   map[string]*value  // of a record
 	record   *contract.Record   // of a record
 	branch   string             // case of a one-of record
@@ -21,9 +18,12 @@ type value struct {
 	kind     *contract.Kind     // of a member of kinds
 	path     string             // of an element of a list: the parameter's dotted path
 	pos      contract.Pos       // of the same, where it came from a file
-	iterated bool               // some row iterated the list that the record is in
-	used     bool               // some row that iterated it met its conditions
-	open     *openValue         // of a hole that may have fields
+	isList   bool
+	number   bool       // text is a JSON number
+	boolean  bool       // text is "true" or "false" of a boolean
+	iterated bool       // some row iterated the list that the record is in
+	used     bool       // some row that iterated it met its conditions
+	open     *openValue // of a hole that may have fields
 }
 
 // openValue makes the parts of an unknown value when a template asks for them.
@@ -38,11 +38,12 @@ func textValue(s string) *value { return &value{text: s} }
 func (v *value) present() bool { return v != nil && (!v.isList || len(v.list) > 0) }
 
 // identity is equal for equal values only: what makes two elements of a list the same.
-func (v *value) identity() string {
+func (v *value) identity(buf *[]byte) string {
 	if v.fields == nil && !v.isList {
 		return v.text
 	}
-	return string(v.appendIdentity(nil))
+	*buf = v.appendIdentity((*buf)[:0])
+	return string(*buf)
 }
 
 // appendIdentity writes every text with its length before it, so that no text can be taken for structure.
@@ -56,10 +57,23 @@ func (v *value) appendIdentity(b []byte) []byte {
 		b = e.appendIdentity(b)
 	}
 	b = append(strconv.AppendInt(b, int64(len(v.fields)), 10), '{')
-	for _, name := range contract.SortedKeys(v.fields) {
-		b = v.fields[name].appendIdentity(appendSized(b, name))
+	for _, p := range v.declaredFields() {
+		if field := v.fields[p.Name]; field != nil {
+			b = field.appendIdentity(appendSized(b, p.Name))
+		}
 	}
 	return b
+}
+
+// declaredFields returns the fields that the value's record, or its case of a one-of record, declares.
+func (v *value) declaredFields() []*contract.Param {
+	switch {
+	case v.record == nil:
+		return nil
+	case v.branch != "":
+		return v.record.Cases[v.branch]
+	}
+	return v.record.Fields
 }
 
 func appendSized(b []byte, text string) []byte {

@@ -6,7 +6,6 @@ package contract
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 )
@@ -210,11 +209,18 @@ type Choice struct {
 // Sorted returns the values of m in key order, so that no map order reaches an output.
 func Sorted[V any](m map[string]V) []V {
 	out := make([]V, 0, len(m))
-	for _, k := range slices.Sorted(maps.Keys(m)) {
+	for _, k := range SortedKeys(m) {
 		out = append(out, m[k])
 	}
 	return out
 }
 
 // SortedKeys returns the keys of m in order.
-func SortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
+func SortedKeys[V any](m map[string]V) []string {
+	keys := slices.Grow([]string(nil), len(m)) // one allocation, where slices.Sorted makes several
+	for k := range m {
+		keys = append(keys, k)
+	}
+	slices.Sort(keys)
+	return keys
+}

@@ -34,6 +34,11 @@ func (g *Grammar) OneToken(text string) string {
 	if g == nil || len(g.AsToken) == 0 {
 		return text
 	}
+	if len(g.AsToken) == 1 { // the usual case; building a Replacer costs more than the replacement
+		for from, to := range g.AsToken {
+			return strings.ReplaceAll(text, from, to)
+		}
+	}
 	pairs := make([]string, 0, 2*len(g.AsToken))
 	for _, from := range SortedKeys(g.AsToken) {
 		pairs = append(pairs, from, g.AsToken[from])
