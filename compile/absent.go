@@ -8,11 +8,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// absentError is a placeholder without a value. Whoever wrote the row is told how to guard it; whoever gave the parameters, which
-// one is missing.
+// absentError reports a placeholder without a value. Its text tells the row's author how to guard the row; missing is the problem to show a
+// user who left the parameter out.
 type absentError struct {
 	name    string
-	missing *contract.Problem // nil: the parameters are a sample, or the name is of none
+	missing *contract.Problem // nil for sample input, or if the placeholder is no parameter
 }
 
 func (e *absentError) Error() string {
@@ -23,8 +23,8 @@ func (s *Scope) absent(path []string) error {
 	return &absentError{strings.Join(path, "."), s.missing(path)}
 }
 
-// missing is the parameter, or the field of one, at which a path ends without a value; it stands
-// where the element of a list stands that lacks it.
+// missing returns a problem that names the first parameter or field on the path without a value. Its position is that of the enclosing list
+// element.
 func (s *Scope) missing(path []string) *contract.Problem {
 	if !s.given || s.profile == nil {
 		return nil

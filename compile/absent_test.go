@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestAbsent: whoever gave the parameters hears which one is missing, and where; whoever checks a contract with samples, how to
+// TestAbsent checks both messages for a missing value: a user learns which parameter is missing and where, and a contract's author how to
 // guard the row.
 func TestAbsent(t *testing.T) {
 	t.Parallel()

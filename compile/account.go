@@ -7,13 +7,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Accounts returns the accounts in which a profile has rows of its own in a topology, its home first, the rest sorted. A row
-// counts whatever its conditions say.
+// Accounts returns the accounts in which a profile has rows of its own: its home account first, the rest sorted. It ignores the rows'
+// conditions.
 func Accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile) []string {
 	return accounts(c, t, p, func(*contract.Row) bool { return true })
 }
 
-// accounts is Accounts for some of the rows.
+// accounts is Accounts for the rows that some accepts.
 func accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, some func(*contract.Row) bool) []string {
 	home := t.Account(p.Name, p.Home)
 	var rest []string
@@ -31,7 +31,7 @@ func accounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, s
 	return append([]string{home}, rest...)
 }
 
-// rowAccounts lists where a row can stand: one account, or those of the resources that its each items name.
+// rowAccounts returns the accounts that a row can apply in: usually one, or several if it iterates over resources.
 func rowAccounts(c *contract.Contract, t *contract.Topology, p *contract.Profile, row *contract.Row) []string {
 	if row.Account != "" {
 		return []string{t.Account(row.ID, row.Account)}
@@ -51,7 +51,7 @@ func rowAccounts(c *contract.Contract, t *contract.Topology, p *contract.Profile
 	return []string{t.Account(p.Name, p.Home)}
 }
 
-// resourceOf is the resource that an operation declares, or "".
+// resourceOf returns the id of the resource that an operation names, or "".
 func resourceOf(c *contract.Contract, op *contract.Op) string {
 	if op.Consumer != "" {
 		return c.Consumers[op.Consumer].Resource
@@ -59,7 +59,7 @@ func resourceOf(c *contract.Contract, op *contract.Op) string {
 	return op.Resource
 }
 
-// subjectParts are the parts of a subject that may name a resource: an API request, or a publish below a "$" prefix.
+// subjectParts returns the parts of a subject that may name a resource. Only API requests and publishes below a "$" prefix can.
 func subjectParts(op *contract.Op) []contract.Part {
 	if op.Kind == contract.OpAPI || op.Kind == contract.OpPublish && strings.HasPrefix(op.Subject.Source, "$") {
 		return op.Subject.Parts
@@ -67,7 +67,7 @@ func subjectParts(op *contract.Op) []contract.Part {
 	return nil
 }
 
-// resourcesNamed are the resources that a placeholder can stand for in a row.
+// resourcesNamed returns the ids of the resources that a placeholder of the row can refer to.
 func resourcesNamed(c *contract.Contract, row *contract.Row, part contract.Part) []string {
 	if part.Path == nil {
 		return nil
@@ -91,8 +91,8 @@ func resourcesNamed(c *contract.Contract, row *contract.Row, part contract.Part)
 	return nil
 }
 
-// rowAccount is where the current row stands for one binding of its names: as it says, else with the resource that it names,
-// else with its profile.
+// rowAccount returns the account of the current row for one binding: the account that the row states, else its resource's, else its
+// profile's.
 func (r *resolver) rowAccount(s *Scope) string {
 	if r.row.Account != "" {
 		return s.topology.Account(r.row.ID, r.row.Account)
@@ -109,7 +109,7 @@ func (r *resolver) rowAccount(s *Scope) string {
 		}
 	}
 	if r.row.Builtin || slices.Contains(r.row.Profiles, "*") {
-		return r.account // a row of the base or of every profile stands wherever the profile has a credential
+		return r.account // builtin rows and rows for "*" apply in every account of the profile
 	}
 	return s.topology.Account(s.profile.Name, s.profile.Home)
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Alternative is an input that differs from another in one way that makes the set smaller, perhaps.
+// Alternative is an input with one change that may make the permission set smaller.
 type Alternative struct {
-	Text    string // what it does, as a parameter file would say it: "reads: mediated"
+	Text    string // the change, in the syntax of a parameter file: "reads: mediated"
 	Changed int    // how many values differ
 	Input   Input
 }
 
-// Choices are the inputs in which one parameter of a few values has another one, and those in which a record of a list, or every
-// record, turns on a flag that is off, with what its type says the flag needs.
+// Choices returns alternatives to an input: each other value of an enum, each true boolean turned off, and each flag of a list's records
+// turned on together with the fields that the flag needs.
 func Choices(p *contract.Profile, in Input) []Alternative {
 	var out []Alternative
 	for _, param := range p.Params {
@@ -52,14 +52,14 @@ func otherChoices(param *contract.Param, have any) []any {
 	return out
 }
 
-// with is an input with another value for one parameter. Positions are left out: they are of what was given.
+// with returns a copy of the input with one parameter replaced. It drops the positions, which describe the original.
 func with(in Input, name string, v any) Input {
 	values := maps.Clone(in.Values)
 	values[name] = v
 	return Input{Values: values, UserKey: in.UserKey}
 }
 
-// Shorter is the input in which a list parameter lacks its n largest elements, with the text of the largest.
+// Shorter returns the input without the n largest elements of a list parameter, and the text of the largest.
 func Shorter(in Input, list string, n int) (Input, string) {
 	have := slices.Clone(listOf(in.Values[list]))
 	order := make([]int, len(have))
@@ -68,7 +68,7 @@ func Shorter(in Input, list string, n int) (Input, string) {
 	}
 	slices.SortStableFunc(order, func(a, b int) int { return len(fmt.Sprint(have[b])) - len(fmt.Sprint(have[a])) })
 	drop, largest := map[int]bool{}, fmt.Sprint(have[order[0]])
-	if record, ok := have[order[0]].(map[string]any); ok { // a record goes by the first text of its own
+	if record, ok := have[order[0]].(map[string]any); ok { // name a record by its first string field
 		for _, key := range contract.SortedKeys(record) {
 			if text, ok := record[key].(string); ok {
 				largest = text
@@ -88,7 +88,7 @@ func Shorter(in Input, list string, n int) (Input, string) {
 	return with(in, list, rest), largest
 }
 
-// Lists are the list parameters of an input that have elements, with how many.
+// Lists returns the length of each non-empty list parameter of an input.
 func Lists(p *contract.Profile, in Input) map[string]int {
 	out := map[string]int{}
 	for _, param := range p.Params {
@@ -99,7 +99,7 @@ func Lists(p *contract.Profile, in Input) map[string]int {
 	return out
 }
 
-// flags turns on each boolean of the records of a list: in all of them that lack it.
+// flags returns one alternative for each boolean field with needs, in which the field is turned on in every record that allows it.
 func flags(param *contract.Param, in Input) []Alternative {
 	var out []Alternative
 	fields := param.Type.Elem.Record.Fields
@@ -126,7 +126,7 @@ func flags(param *contract.Param, in Input) []Alternative {
 	return out
 }
 
-// needs says what a holder must be sure of before it turns a flag on.
+// needs describes the conditions under which a flag may be turned on.
 func needs(f *contract.Param) string {
 	var out []string
 	for _, c := range f.Needs {
@@ -135,8 +135,8 @@ func needs(f *contract.Param) string {
 	return "each needs: " + strings.Join(out, "; ")
 }
 
-// turnedOn is a record with a flag that it meets the needs of already or is made to meet: lists that must cover its records' names do, and
-// what its records list under the name of a list of its own moves up into that.
+// turnedOn returns a copy of the record with the flag set and the other fields adjusted to the flag's needs, or nil if that is impossible.
+// Lists of nested records move up into the record's own list of the same name.
 func turnedOn(fields []*contract.Param, flag *contract.Param, record map[string]any) map[string]any {
 	m := maps.Clone(record)
 	for _, f := range fields {
@@ -168,7 +168,7 @@ func hoist(fields []*contract.Param, m map[string]any, list *contract.Param) {
 		for _, v := range listOf(m[list.Name]) {
 			record, ok := v.(map[string]any)
 			if !ok {
-				return // the binder says what is wrong with it
+				return // the binder reports the malformed element
 			}
 			for _, e := range listOf(record[own.Name]) {
 				if !slices.ContainsFunc(union, func(have any) bool { return reflect.DeepEqual(have, e) }) {

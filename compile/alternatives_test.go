@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// records are the profile's parameters for the alternatives: a choice, a flag, a list of records that a flag may hold whole.
+// alternativesProfile has an enum, a boolean and a list of records with a flag.
 func alternativesProfile() *contract.Profile {
 	name := &contract.Type{Kind: contract.TypeScalar}
 	modes := &contract.Type{Kind: contract.TypeList, Elem: &contract.Type{Kind: contract.TypeEnum, Enum: []string{"a", "b"}}}

@@ -7,17 +7,17 @@ import (
 	"pgregory.net/rapid"
 )
 
-// apart is one way in which two holders differ, and the profiles that are told apart by it.
+// apart is one difference between two holders, and the profiles whose subjects it must separate.
 type apart struct {
 	name     string
 	profiles []string // empty: every profile of a space
-	against  []string // the second holder's, where they are others
+	against  []string // the second holder's profiles, if they differ
 	differ   func(t *rapid.T, one, two *identity)
 	table    []func(one, two *identity)
 	shared   []share
 }
 
-// share is a family that two holders both write on purpose. Each must be needed.
+// share is a subject pattern that both holders may write on purpose. An unused share fails the test.
 type share struct{ family, why string }
 
 const (
@@ -107,7 +107,7 @@ var aparts = []apart{
 		differ: func(t *rapid.T, one, two *identity) { two.session = near(t, one.session, wordChars+"-", 1) }},
 }
 
-// durable is one that several holders bind.
+// durable returns the shares of a durable consumer that several holders bind.
 func durable(stream, name, why string) []share {
 	return []share{{"$JS.API.CONSUMER.INFO." + stream + "." + name, why}, {"$JS.API.CONSUMER.MSG.NEXT." + stream + "." + name, why},
 		{"$JS.ACK." + stream + "." + name + ".>", why}}

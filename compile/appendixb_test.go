@@ -10,14 +10,14 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// clause is one line of the specification's Appendix B, written as it stands there, with the list that it belongs to. Where the
-// text gives a rule instead of a subject ("every agent gets …"), it is the form of §13.2.
+// clause is one line of the specification's Appendix B, verbatim, with the list that it belongs to. Where the text gives a rule instead of
+// a subject ("every agent gets …"), the subject is from §13.2.
 type clause struct {
 	list string // "pub.allow", "pub.deny", "sub.allow", "sub.deny"
 	text string
 	each string // "allowSubscribe", "allowPublish": once for every channel, as <ch>
 	when string // "role": only where it is set
-	why  string // of a documented difference from the text: its reason
+	why  string // the reason for a documented difference from the text
 }
 
 const (
@@ -118,7 +118,7 @@ var adminReads = slices.Concat(observerReads, []clause{
 	{list: pubAllow, text: "$JS.ACK.<DM>.>"},
 })
 
-// principal is who the placeholders of Appendix B stand for.
+// principal has the values for the placeholders of Appendix B.
 type principal struct {
 	role                         string
 	allowSubscribe, allowPublish []string
@@ -191,8 +191,7 @@ func setLists(set *compile.PermissionSet) map[string][]string {
 		subAllow: entryTexts(set.Sub.Allow), subDeny: entryTexts(set.Sub.Deny)}
 }
 
-// TestAppendixB holds the compiled sets against the normative text, entry by entry: nothing missing, nothing extra but the
-// documented differences of the table.
+// TestAppendixB compares the compiled sets with the normative text, entry by entry. Only the documented differences are allowed.
 func TestAppendixB(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -14,7 +14,7 @@ func BenchmarkCompileAgent(b *testing.B) {
 	})
 }
 
-// BenchmarkCompileMaxAgent is the agent whose denies are shortened.
+// BenchmarkCompileMaxAgent compiles an agent that is large enough to have its denies shortened.
 func BenchmarkCompileMaxAgent(b *testing.B) { benchmarkAgent(b, maxAgent(b)) }
 
 func benchmarkAgent(b *testing.B, values map[string]any) {

@@ -9,29 +9,27 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Input is what a caller gives for a profile's parameters: string, bool, []any and map[string]any, as a parameter file or
-// [ParseSet] yields them.
+// Input holds the values of a profile's parameters: string, bool, []any and map[string]any, as read from a parameter file or by [ParseSet].
 type Input struct {
 	Values  map[string]any
-	Pos     map[string]contract.Pos // of values from a file, by dotted path; nil: a sample, with which something is wrong in the contract
+	Pos     map[string]contract.Pos // file positions by dotted path; nil for a sample, whose problems are the contract's
 	UserKey string                  // public user key for parameters that default to it; "" leaves them at PlaceholderKey
 }
 
-// PlaceholderKey stands for the credential's own key where none exists yet: a compile that mints nothing. It has the length of
-// a real public key, so sizes are true.
+// PlaceholderKey replaces the user's key in a compile that mints nothing. It is as long as a real public key, so sizes are exact.
 const PlaceholderKey = "UAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"
 
 // SpaceParam is the implicit parameter of every profile.
 const SpaceParam = "space"
 
-// binder checks values against declared types and collects what is wrong.
+// binder checks values against their declared types and collects the problems.
 type binder struct {
 	c       *contract.Contract
-	params  []*contract.Param // of the profile
+	params  []*contract.Param // the profile's parameters
 	input   Input
-	holes   holes // their marks fit every grammar
+	holes   holes // a hole's mark is accepted by every grammar
 	probs   contract.Problems
-	scratch []byte // for value.identity
+	scratch []byte // buffer for value.identity
 }
 
 // bind checks every parameter of p and returns them by name. Problems name the parameter by its path.
@@ -51,8 +49,8 @@ func bind(c *contract.Contract, p *contract.Profile, in Input, hs holes) (map[st
 	return out, b.probs
 }
 
-// parameters are all that a profile takes: the space, the member of a family, and what it declares. A nil contract leaves out
-// the grammar of the space.
+// parameters returns all parameters of a profile: the space, the family member and the declared ones. If c is nil, the space has no
+// grammar.
 func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 	space := &contract.Type{Kind: contract.TypeScalar}
 	if c != nil {
@@ -67,7 +65,7 @@ func parameters(c *contract.Contract, p *contract.Profile) []*contract.Param {
 	return append(out, p.Params...)
 }
 
-// maxProblems is how many problems one binding reports: a hostile list must not become a million lines.
+// maxProblems limits the problems of one binding, so that a hostile list cannot produce a million lines.
 const maxProblems = 100
 
 func (b *binder) fail(path, what, got, want, hint string) {
@@ -77,7 +75,7 @@ func (b *binder) fail(path, what, got, want, hint string) {
 	b.probs = append(b.probs, &contract.Problem{Pos: b.pos(path), What: "parameter " + path + ": " + what, Got: got, Want: want, Hint: hint})
 }
 
-// pos is where a value stands in a file: what is missing stands in what surrounds it.
+// pos returns the file position of a value, or of its nearest parent if the value is missing.
 func (b *binder) pos(path string) contract.Pos {
 	for {
 		if pos, ok := b.input.Pos[path]; ok {
@@ -92,7 +90,7 @@ func (b *binder) pos(path string) contract.Pos {
 }
 
 func (b *binder) unknown(given map[string]any, known []*contract.Param, prefix, noun string) {
-	for name := range given { // sorted when the problems are
+	for name := range given { // the problems are sorted later
 		if slices.ContainsFunc(known, func(p *contract.Param) bool { return p.Name == name }) {
 			continue
 		}
@@ -107,7 +105,7 @@ func (b *binder) unknown(given map[string]any, known []*contract.Param, prefix, 
 
 const listParameters = "matrix show --profile lists the parameters"
 
-// param binds one parameter or field, applying its default; nil is absent (optional) or reported.
+// param binds one parameter or field, using its default if needed. It returns nil for an absent optional value and after a problem.
 func (b *binder) param(p *contract.Param, given any, path string) *value {
 	if given == nil {
 		given = b.fallback(p)
@@ -129,7 +127,7 @@ func (b *binder) param(p *contract.Param, given any, path string) *value {
 	return nil
 }
 
-// ofRecords reports whether a type needs more shape than a flag has.
+// ofRecords reports whether a type is a record or a list of records, which --set cannot express.
 func ofRecords(t *contract.Type) bool {
 	return t.Kind == contract.TypeRecord || t.Kind == contract.TypeList && ofRecords(t.Elem)
 }
@@ -223,7 +221,7 @@ func (b *binder) list(t *contract.Type, given any, path string) *value {
 	return v
 }
 
-// unique reports whether an element differs from those before it in the field that tells them apart.
+// unique reports whether e differs from the earlier elements in the list's unique field, and records a problem if not.
 func (b *binder) unique(field string, e *value, before []*value) bool {
 	if field == "" || e.fields[field] == nil {
 		return true
@@ -268,7 +266,7 @@ func (b *binder) recordValue(r *contract.Record, given any, path string) *value 
 			v.fields[f.Name] = fv
 		}
 	}
-	if len(b.probs) == before { // what did not bind would be missed in what refers to it
+	if len(b.probs) == before { // a field that failed to bind would cause follow-up errors
 		b.siblings(fields, v.fields, path+".")
 	}
 	b.unknown(m, fields, path+".", "field")

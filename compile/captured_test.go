@@ -10,8 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestCapturedBinds: a subject of a stream that does not bind is an error at the resource, wherever what the stream stores is asked
-// for, and not one subject fewer.
+// TestCapturedBinds checks that a stream subject that does not evaluate is reported at the resource and never skipped.
 func TestCapturedBinds(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, &txtar.Archive{})

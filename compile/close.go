@@ -8,21 +8,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Close adds what makes the broker hold the arity that a row states. A subscribe allow A that ends in "*" also admits every
-// deeper subject (broker-facts P1); the closing deny D is A with "*.>" for its last token, queue-qualified where A is.
+// Close adds a closing deny for each subscribe allow that ends in "*". The server lets such an allow admit every deeper subject too
+// (broker-facts P1). The closing deny of foo.* is foo.*.>, with the same queue. First, [fold] merges a.* and a.*.>, and allows that
+// another plain allow covers are dropped.
 //
-// Proof obligation: D must take nothing away but A's over-admission. D acts on every SUB of the credential and, once loaded,
-// on every message delivered to a wildcard SUB, including messages pulled from JetStream under their stored subject. So D is
-// emitted only where, for every other subscribe allow E widened by its own over-admission, and every stored family F that a
-// grant of the credential pulls onto the inbox, E ∩ D = ∅ and F ∩ D = ∅. Where another plain allow covers A, A adds nothing
-// and is dropped first; [fold] joins a.* and a.*.>, which would take each other away. Else the set is refused with both rows named.
+// A closing deny must remove nothing else. It applies to every SUB of the credential and, once the server has loaded it, to the stored
+// subjects of messages pulled from JetStream. So it must overlap no other subscribe allow, widened in the same way, and no stored
+// subject that a grant pulls into the inbox. Otherwise Close fails and names both rows.
 func Close(grants []Grant) ([]Grant, error) { return closeInPlace(slices.Clone(grants)) }
 
 // closeInPlace is [Close] for a caller that no longer needs grants.
 func closeInPlace(grants []Grant) ([]Grant, error) {
 	kept := dropCovered(fold(grants))
 	var probs contract.Problems
-	out := kept // appending leaves kept as it is
+	out := kept // appending does not change kept
 	for i := range kept {
 		g := &kept[i]
 		if g.Dir != Sub || g.Deny {
@@ -41,9 +40,9 @@ func closeInPlace(grants []Grant) ([]Grant, error) {
 	return out, probs.Err()
 }
 
-// dropCovered removes the plain subscribe allows ending in "*" that another plain allow covers, and adds their rows to it. The
-// coverer ends in ">" and so covers the over-admission too, or in "*" and is closed itself: either way the set admits what it
-// did. Queue entries restrict and are never dropped (broker-facts P8).
+// dropCovered removes, in place, each plain subscribe allow that ends in "*" and is covered by another plain allow, which inherits its
+// rows. The set admits the same subjects: the covering allow either ends in ">" or gets a closing deny of its own. Queue entries restrict,
+// so they are never dropped (broker-facts P8).
 func dropCovered(kept []Grant) []Grant {
 	dropped := make([]bool, len(kept))
 	for i := range kept {

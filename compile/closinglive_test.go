@@ -53,7 +53,7 @@ func (b *dmBench) send(t *testing.T, body string) {
 	}
 }
 
-// pull asks for direct messages, for half a second, and returns what comes first: a stored message, or the status at the end.
+// pull fetches direct messages for half a second and returns the first reply: a stored message or the final status.
 func pull(t *testing.T, r *natstest.Raw, batch int) natstest.Msg {
 	t.Helper()
 	request := fmt.Sprintf(`{"batch":%d,"expires":500000000}`, batch)
@@ -82,8 +82,8 @@ func subjectsOf(reply natstest.Reply, sid string) []string {
 	return out
 }
 
-// TestClosingOnBroker: the compiled agent's reply rail holds its arity, whatever the agent subscribes with, and its closing deny
-// withholds nothing that it pulls; in its smallest form just so.
+// TestClosingOnBroker checks that no subscription of the agent receives subjects deeper than its reply rail, and that the closing deny
+// withholds no pulled message. It also checks the smallest form.
 func TestClosingOnBroker(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -121,7 +121,7 @@ func closedOnBroker(t *testing.T, set *compile.PermissionSet) {
 			t.Errorf("SUB %s: got %v, want a violation", refused, errs)
 		}
 	}
-	// A marker on the inbox ends each round: what was to come has come before it.
+	// A marker on the inbox ends each round, so all earlier messages have arrived.
 	b.sender.Do(natstest.PubOp(rail+".nonce", "", "answer"), natstest.PubOp(rail+".nonce.deep", "", "deep"), natstest.PubOp(inbox+"marker", "", ""))
 	got := awaitMarker(r)
 	for sid, want := range map[string][]string{"exact": {rail + ".nonce"}, "widened": {rail + ".nonce"}, "inbox": {inbox + "marker"}} {
@@ -146,8 +146,8 @@ func awaitMarker(r *natstest.Raw) natstest.Reply {
 	}
 }
 
-// TestRefusedClosingHarms: a closing deny that overlaps what the credential pulls is refused by the compiler, and where it is
-// forced onto a credential it withholds messages in silence, so the refusal is no pedantry.
+// TestRefusedClosingHarms shows why the compiler refuses a closing deny that overlaps pulled messages: added by hand, it withholds them
+// silently.
 func TestRefusedClosingHarms(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -168,7 +168,7 @@ func TestRefusedClosingHarms(t *testing.T) {
 	b := newDMBench(t)
 	perms := compileSet(t, embedded(t), "single", "agent", agentValues()).JWT()
 	perms.Sub.Allow.Add("cotal.main.inst." + owner + ".*")
-	perms.Sub.Deny.Add("cotal.main.inst." + owner + ".*.>") // what Close refuses to emit
+	perms.Sub.Deny.Add("cotal.main.inst." + owner + ".*.>") // the deny that Close refuses to add
 	r := b.Raw(t, b.User(t, perms))
 	r.Do(natstest.SubOp(inbox+">", "", "inbox"))
 	subscribe := func(subject string) {

@@ -1,3 +1,8 @@
+// Package compile turns the rows of a contract into the permission set of one user. It is pure: no I/O, clock or randomness.
+//
+// Start at [Compile] in compile.go: parameters are bound (bind*.go), rows become grants (resolve*.go), closing denies are added
+// (close.go) and covered entries dropped (minimize.go). template*.go compiles for scoped signing keys, open*.go with unknown
+// parameters, overlay*.go limits overlays, and sample*.go generates inputs.
 package compile
 
 import (
@@ -5,8 +10,8 @@ import (
 	"slices"
 )
 
-// Compile resolves, closes and minimizes the rows of the scope's profile in one account of its topology ("" is the profile's
-// own) and returns the permission set, a large one in its [Smallest] form. What is wrong with rows gives [contract.Problems].
+// Compile returns the permission set of the scope's profile in one account ("" for the profile's own). It resolves, closes and minimizes
+// the rows, and applies [Smallest] to a large set. Invalid rows give [contract.Problems].
 func Compile(s *Scope, account string) (*PermissionSet, error) {
 	if s.profile == nil {
 		return nil, fmt.Errorf("compile needs a profile")
@@ -28,8 +33,7 @@ func Compile(s *Scope, account string) (*PermissionSet, error) {
 	return s.smallest(set)
 }
 
-// Tags returns the claims for humans and audits that a user JWT of this scope carries, "name:value", sorted. Authority is the
-// permission set alone.
+// Tags returns the sorted "name:value" tags of a user JWT of this scope. They inform people and audits, and grant nothing.
 func (s *Scope) Tags() ([]string, error) {
 	if s.profile == nil {
 		return nil, fmt.Errorf("tags need a profile")

@@ -7,7 +7,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Holds reports whether all conditions are met. Absence fails every test but "absent".
+// Holds reports whether all conditions are met. An absent value meets only the condition "absent".
 func (s *Scope) Holds(conds []contract.Cond) (bool, error) {
 	for i := range conds {
 		v, err := s.path(conds[i].Path)

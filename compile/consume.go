@@ -8,9 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// consumer is a consumer as one row names it: stream, name, filter.
+// consumer is a JetStream consumer with its templates evaluated.
 type consumer struct {
-	stream, name, filter string // no name: the client chooses it
+	stream, name, filter string // name is empty if the client chooses it
 	unpinned             bool
 }
 
@@ -58,7 +58,7 @@ func (r *resolver) consume(s *Scope) error {
 }
 
 func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Pattern) error {
-	// Any name is "*" inside a subject and ">" at its end, where a "*" cannot be closed.
+	// An unnamed consumer is "*" inside a subject but ">" at its end, because a final "*" cannot be closed.
 	inner, last := c.stream+"."+cmp.Or(c.name, "*"), c.stream+"."+cmp.Or(c.name, ">")
 	switch verb {
 	case "create":
@@ -72,7 +72,7 @@ func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Patter
 	case "next":
 		return r.add(Pub, apiPrefix+"CONSUMER.MSG.NEXT."+last, "", stored...)
 	case "ack":
-		// An acknowledgement can carry +NXT, so it reads as NEXT does (broker-facts J4c).
+		// An acknowledgement with +NXT pulls messages, like MSG.NEXT (broker-facts J4c).
 		return r.add(Pub, ackPrefix+inner+".>", "", stored...)
 	case "ack-v2":
 		// At least eleven tokens. With fewer, the two wildcards would match the stream and consumer of any short acknowledgement.
@@ -83,7 +83,7 @@ func (r *resolver) consumerVerb(c consumer, verb string, stored []subject.Patter
 	return fmt.Errorf("consumer verb %q is not known", verb)
 }
 
-// create grants a consumer with its filter, which the broker pins to the request's body.
+// create allows creating a consumer with its filter. The server checks that the request body has the filter named in the subject.
 func (r *resolver) create(c consumer, id string) error {
 	switch {
 	case c.filter != "":

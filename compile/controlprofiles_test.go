@@ -10,17 +10,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// held is what one credential holds in one account beside its own inbox: these entries and no other.
+// held lists all entries of one credential in one account, apart from its inbox.
 type held struct{ pub, sub []string }
 
-// control is one line of the control surface's table of principals, transcribed from the text (§13.9, §14.6) and not from what is
-// compiled. The accounts are those of the topology split: what touches a store stands with the store, a core subject with the
-// rails. In single they are all one.
+// control is one line of the table of control principals, transcribed from the specification (§13.9, §14.6) and not from compiler output.
+// Accounts follow the topology split: store subjects are in the store's account, core subjects in that of the rails. The topology single
+// has one account.
 type control struct {
 	profile                   string
-	with                      map[string]any // parameters beside those that identify
+	with                      map[string]any // parameters other than the identity
 	space, authority, callout held
-	never                     []string // no publish grant may overlap one of these: the neighbours
+	never                     []string // no publish grant may overlap these neighbouring subjects
 	neverIn                   []string // no subscribe grant may overlap one of these
 }
 
@@ -31,13 +31,13 @@ var controlNames = strings.NewReplacer(
 	"<token>", "t-1_Z", "<run>", "run-7", "<takeover>", "take-2",
 	"<REC>", "KV_cotal_records_main", "<AUTH>", "KV_cotal_auth_main")
 
-// controlRoots begin the lines of the table; "P." is also the space's prefix within an API tail.
+// controlRoots are the prefixes of the table's lines. "P." is also the space's prefix inside an API subject.
 var controlRoots = map[string]string{"P.": "cotal.main.", "API.": "$JS.API.", "ACK.": "$JS.ACK.", "records.": "$KV.cotal_records_main.",
 	"auth.": "$KV.cotal_auth_main."}
 
 const victim = "u_bbbbbbbbbbbbbbbbbbbbbbbbbb.bob.z1b2c3d4e5f6g7h8i9j0k1l2m3"
 
-// lines writes out one list of the table.
+// lines expands one list of the table.
 func lines(texts []string) []string {
 	var out []string
 	for _, text := range expandAll(mapAll(texts, controlNames.Replace)) {
@@ -61,17 +61,18 @@ func mapAll(texts []string, f func(string) string) []string {
 	return out
 }
 
-// bind is a durable that another created: INFO, MSG.NEXT and its acknowledgements, never CREATE, never DELETE.
+// bind returns the subjects for using a durable created by another principal: INFO, MSG.NEXT and acknowledgements, but not CREATE or
+// DELETE.
 func bind(stream, name string) []string {
 	return []string{"API.CONSUMER.<INFO|MSG.NEXT>." + stream + "." + name, "ACK." + stream + "." + name + ".>"}
 }
 
-// own is a durable that its holder creates under a literal name with a full filter.
+// own returns the subjects for a durable that the holder creates, with a literal name and a full filter.
 func own(stream, name, filter string) []string {
 	return append(bind(stream, name), "API.CONSUMER.CREATE."+stream+"."+name+"."+filter)
 }
 
-// TestControlProfiles holds every principal of the control surface against the table, entry by entry, in both topologies.
+// TestControlProfiles compares every control principal with the table, entry by entry, in both topologies.
 func TestControlProfiles(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -96,7 +97,7 @@ func TestControlProfiles(t *testing.T) {
 		t.Errorf("checked %d cases, want %d lines in each topology", cases, len(controls))
 	}
 	for _, name := range contract.SortedKeys(c.Profiles) {
-		if !tabled[name] && !slices.Contains([]string{"agent", "observer", "admin"}, name) { // TestAppendixB
+		if !tabled[name] && !slices.Contains([]string{"agent", "observer", "admin"}, name) { // TestAppendixB covers these
 			t.Errorf("profile %s stands in no table", name)
 		}
 	}
@@ -130,7 +131,7 @@ func (l control) check(t *testing.T, c *contract.Contract, topology *contract.To
 		}
 		slices.Sort(sub)
 		denied := []string{}
-		for _, text := range sub { // D3: what ends in a star holds its arity by a closing deny
+		for _, text := range sub { // D3: an entry that ends in "*" needs a closing deny
 			if strings.HasSuffix(text, ".*") {
 				denied = append(denied, text+".>")
 			}
@@ -148,7 +149,7 @@ func (l control) check(t *testing.T, c *contract.Contract, topology *contract.To
 	}
 }
 
-// values gives a profile what it takes of the identities, and what its line says.
+// values returns the identity parameters that the profile declares, plus those of the table line.
 func (l control) values(p *contract.Profile) map[string]any {
 	target := strings.Split(victim, ".")
 	known := map[string]any{"owner": owner, "actor": "alice", "uid": uid, "endpoint": "com.acme.deploy", "instance": instance, "epoch": "7",

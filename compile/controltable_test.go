@@ -34,7 +34,7 @@ var controls = []control{
 				"P.ep.inst.<e>.<iid>.<plan|deploy|describe|cancel|resume|lease|commit>.>", "P.ept.<e>.<iid>.<epoch>.*.fire"}},
 		authority: held{pub: slices.Concat([]string{"records.contracts.<e>"}, bind("EPF_<space>", "eff_<e>"), bind("EPW_<space>",
 			"pool_<e>_<pool>"),
-			bind("EPT_<space>", "fire_<iid>-<e>"))}, // a fire is stored and sent to no subscriber: the durable is what works (ADR 18)
+			bind("EPT_<space>", "fire_<iid>-<e>"))}, // a fire is stored and never sent to subscribers, so it needs a durable (ADR 18)
 		never: slices.Concat(manage, []string{"P.ep.reply.<e>.<iid>.8.>", "P.ep.reply.com_acme.>", "P.epe.<e>.<iid>.8.>",
 			"P.epr.<e>.<iid>.<epoch>.<lease|lifecycle|oblig>.>", "P.epr.*.*.*.*.com_acme.>", "P.epr.*.*.*.svc.<e>." + callerUID + ".>",
 			"P.ept.<e>.<iid>.<epoch>.*.<armed|fire>", "P.<epf|epw|epc|epj|eps|wfj>.>", "API.STREAM.MSG.GET.>", "API.DIRECT.GET.>",
@@ -42,7 +42,7 @@ var controls = []control{
 			"API.CONSUMER.MSG.NEXT.EPW_<space>.pool_<e>_prod", "records.<svc|goal|cp|lease|govern|lifecycle>.>", "auth.>"}),
 		neverIn: []string{"P.ep.one.<e>.destroy.>", "P.ep.all.com_acme.>", "P.ep.inst.<e>.z1b2c3d4e5f6g7h8i9j0k1l2m3.>", "P.ep.reply.>",
 			"P.eps.>", "P.epe.>"}},
-	{profile: "endpoint-serve", // no action: no cancel; nothing journaled: nothing decided that it could effect; no pool, no timer
+	{profile: "endpoint-serve", // without actions, journaled commands, pools or timers, it gets none of their subjects
 		with: map[string]any{"commands": []any{map[string]any{"name": "plan", "class": "ephemeral"}}},
 		space: held{
 			pub: []string{"P.ep.reply.<e>.<iid>.<epoch>.*.*.*.*", "P.epe.<e>.<iid>.<epoch>.>",
@@ -61,7 +61,7 @@ var controls = []control{
 			"auth.>", "API.CONSUMER.MSG.NEXT.EPW_<space>.>", "ACK.EPW_<space>.>",
 			"API.STREAM.MSG.GET.<KV_cotal_records_main|KV_cotal_auth_main>", "API.DIRECT.GET.>"}),
 		neverIn: []string{"P.>"}},
-	{profile: "canonicalizer", // of an endpoint that is not virtual: no pool to look at
+	{profile: "canonicalizer", // the endpoint is not virtual, so it has no pool
 		space: held{pub: own("EPJ_<space>", "canon_<e>", "P.epj.<e>.>")},
 		authority: held{pub: []string{"P.epf.<e>.<dec|quar>.>", "P.epf.<e>.goal.*.*.*.*.bind", "API.STREAM.MSG.GET.<EPF_main|EPW_main>",
 			"P.epw.<e>.>"}},
@@ -113,7 +113,7 @@ var controls = []control{
 			"API.DIRECT.GET.<EPF_main|EPE_main|KV_cotal_records_main>.>", "P.ep.reply.<e>.<iid>.8.>", "P.<epf|epe|epr|epj|epw|epc>.>",
 			"records.>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.dec_<uid>-<e>", "API.CONSUMER.<INFO|MSG.NEXT>.EPF_<space>.eff_<e>"}),
 		neverIn: []string{"P.>"}},
-	{profile: "read-mediator", // of a caller's messages: what that caller holds itself where its reads are direct
+	{profile: "read-mediator", // for a caller's messages: the same subjects that the caller has with direct reads
 		with: map[string]any{"callers": []any{map[string]any{"owner": "local", "actor": "bob", "uid": callerUID, "messages": true,
 			"role": "r", "allowSubscribe": []any{"team.>"}}}},
 		space: held{pub: slices.Concat(registries, bind("DM_<space>", "dm_local-bob-"+callerUID), bind("DLV_<space>", "dlv_local-bob-"+callerUID),
@@ -225,7 +225,7 @@ var controls = []control{
 		never: slices.Concat(rawReads, []string{"API.STREAM.PURGE.<EPF_main|CHAT_main|KV_cotal_records_main>",
 			"API.STREAM.<DELETE|UPDATE>.>", "P.>", "$KV.>"})},
 
-	{profile: "callout", // in its own account; no grant in the data account. It answers where the server asks it to (fixed here).
+	{profile: "callout", // in its own account, with no grant in the data account; the server chooses the reply subject (fixed here)
 		callout: held{sub: []string{"$SYS.REQ.USER.AUTH"}, pub: []string{"$SYS._INBOX.*.*"}},
 		never:   []string{"P.>", "API.>", "$KV.>", "$SYS.REQ.>"}, neverIn: []string{"P.>", "$SYS.REQ.USER.INFO", "$SYS.ACCOUNT.>"}},
 	{profile: "sentinel", never: []string{">"}, neverIn: []string{">"}}, // deny ">" both ways
@@ -249,7 +249,7 @@ func recordWriter(kind, key string, others ...string) control {
 		authority: held{pub: []string{"records." + key + ".<spec|status>", "API.STREAM.MSG.GET.<REC>"}}, never: never}
 }
 
-// scanner is a sealed scanner: exactly these, and nothing else; an AckPolicy of none acknowledges nothing.
+// scanner returns the line of a sealed scanner. It has no acknowledgement subject, because its AckPolicy is none.
 func scanner(profile, store, name, filter, other string) control {
 	return control{profile: profile,
 		authority: held{pub: []string{"API.INFO", "API.STREAM.INFO." + store, "API.CONSUMER.CREATE." + store + "." + name + "." + filter,
@@ -269,7 +269,7 @@ func drain(profile, param, kase string, fields map[string]any, subject string) c
 			"P.epf.*.dec.>", "auth.>"})}
 }
 
-// What a read mediator holds whatever its callers are.
+// The entries that every read mediator has, whatever its callers are.
 var (
 	registries = []string{"API.STREAM.INFO.CHAT_<space>", "API.STREAM.<INFO|MSG.GET>.<KV_cotal_presence_main|KV_cotal_channels_main>"}
 

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// credential is what one holder may write, as one profile.
+// credential lists the subjects that one holder may write as one profile.
 type credential struct {
 	profile string
 	writes  []subject.Pattern
@@ -24,8 +24,8 @@ var writing = []string{"cotal.", "$KV.", "$JS.API.CONSUMER.CREATE.", "$JS.API.CO
 	"$JS.API.CONSUMER.DELETE.",
 	"$JS.ACK."}
 
-// writesOf are the entries that name application subjects, keys or a consumer: what a holder can write, or take from another. The
-// rest is the API of whole streams, which the rows of trusted principals share.
+// writesOf returns the entries that name application subjects, keys or a consumer. It leaves out the API of whole streams, which trusted
+// principals share.
 func writesOf(set *compile.PermissionSet) []subject.Pattern {
 	var out []subject.Pattern
 	for _, e := range set.Pub.Allow {
@@ -38,7 +38,7 @@ func writesOf(set *compile.PermissionSet) []subject.Pattern {
 	return out
 }
 
-// holdersOf compiles the profiles for one identity; who they call and act for is the other one.
+// holdersOf compiles the profiles for self, with other as the identity that they call and act for.
 func holdersOf(t rapid.TB, c *contract.Contract, topology *contract.Topology, profiles []string, self, other identity) []credential {
 	t.Helper()
 	var out []credential
@@ -65,7 +65,7 @@ func holdersOf(t rapid.TB, c *contract.Contract, topology *contract.Topology, pr
 	return out
 }
 
-// overlapsOf calls yield for each pair of entries of two holders that some subject is in.
+// overlapsOf calls yield for each overlapping pair of entries of two holders.
 func overlapsOf(a, b []credential, yield func(x, y subject.Pattern, who string)) (pairs int) {
 	for _, h := range a {
 		for _, g := range b {
@@ -82,7 +82,7 @@ func overlapsOf(a, b []credential, yield func(x, y subject.Pattern, who string))
 	return pairs
 }
 
-// comparison is what one difference was found to hold for.
+// comparison records what was compared for one difference between holders.
 type comparison struct {
 	apart
 	c        *contract.Contract
@@ -93,7 +93,7 @@ type comparison struct {
 	pairs    int
 }
 
-// holds compares all that the two write, either way round for those that both hold.
+// holds checks that the subjects that two identities write are disjoint, in both directions.
 func (k *comparison) holds(t rapid.TB, one, two identity) {
 	t.Helper()
 	mine, theirs := holdersOf(t, k.c, k.topology, k.apart.profiles, one, two), holdersOf(t, k.c, k.topology, k.others(), two, one)
@@ -113,8 +113,8 @@ func (k *comparison) holds(t rapid.TB, one, two identity) {
 	}
 }
 
-// TestHoldersAreDisjoint: what two holders write does not overlap, but for what they share on purpose, for names of the maximum
-// length of each grammar that collide as nearly as the grammar lets them. The topology is single, where all stand in one account.
+// TestHoldersAreDisjoint checks that two holders write no common subject, apart from deliberate shares. Their names have the maximum length
+// and differ as little as possible. It uses the topology single, with one account.
 func TestHoldersAreDisjoint(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -146,7 +146,7 @@ func TestHoldersAreDisjoint(t *testing.T) {
 				}
 			}
 			for _, name := range a.profiles {
-				if k.profiles[name] == 0 && name != "activator" { // which watches and writes nothing, but names a consumer
+				if k.profiles[name] == 0 && name != "activator" { // the exception writes nothing, but its watch names a consumer
 					t.Errorf("profile %s was not compared", name)
 				}
 			}
@@ -158,8 +158,8 @@ func TestHoldersAreDisjoint(t *testing.T) {
 	}
 }
 
-// TestOneHolderOverlapsItself is the positive control: a second credential of the same holder, with an inbox of its own, writes all
-// that the first one does.
+// TestOneHolderOverlapsItself is the positive control: a second credential of the same holder, with another inbox, overlaps everything that
+// the first writes.
 func TestOneHolderOverlapsItself(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -221,7 +221,7 @@ func (id identity) inputs(c *contract.Contract, p *contract.Profile, other ident
 			}
 		}
 		with(p.Family.Param, kinds...)
-	case p.Name == "redeemed": // its targets name an owner each: there is no own one, and no any
+	case p.Name == "redeemed": // each of its targets must name an owner
 		with("capabilities", id.conferred(other))
 	case p.Name == "drain-applier":
 		with("commit", id.commits(other)...)
@@ -231,14 +231,14 @@ func (id identity) inputs(c *contract.Contract, p *contract.Profile, other ident
 	return out
 }
 
-// pattern writes out a family for this identity.
+// pattern fills this identity into a subject pattern.
 func (id identity) pattern(family string) subject.Pattern {
 	return subject.Pattern(strings.NewReplacer("<space>", id.space, "<owner>", id.owner, "<actor>", id.actor, "<uid>", id.uid, "<role>",
 		id.role, "<pool>", id.pool, "<run>", id.run, "<gid>", id.gid, "<n>", id.n,
 		"<e>", strings.ReplaceAll(id.endpoint, ".", "_")).Replace(family))
 }
 
-// String names what a failing draw is made of.
+// String describes the identity in a failure message.
 func (id identity) String() string {
 	return fmt.Sprintf("space %s, %s.%s.%s, endpoint %s, instance %s", id.space, id.owner, id.actor, id.uid, id.endpoint, id.instance)
 }

@@ -17,7 +17,7 @@ type Document struct {
 	ConnectBytes int    `json:"connect_bytes"` // size of the CONNECT line that carries it
 }
 
-// Document returns the set's JSON form; sizes are the caller's to fill in.
+// Document returns the set's JSON form. The caller fills in the sizes.
 func (s *PermissionSet) Document() *Document {
 	return &Document{Schema: DocumentSchema, Contract: s.Contract, Profile: s.Profile, Space: s.Space,
 		Topology: s.Topology, Account: s.Account, Pub: s.Pub, Sub: s.Sub}

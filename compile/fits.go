@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Fits reports whether a text could be a value of a parameter's type where a profile takes it. A subtree that must be the holder's own
-// is held to what holder says of the holder; what it leaves open is taken from the text.
+// Fits reports whether text is a valid value of type t in profile p. If t is a subtree that must belong to the holder, it is checked
+// against the values in holder; values missing there are taken from text.
 func Fits(c *contract.Contract, p *contract.Profile, t *contract.Type, text string, holder map[string]string) bool {
 	switch t.Kind {
 	case contract.TypeScalar:

@@ -7,14 +7,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// fold joins siblings whose union is one pattern: a.*.> and a.*, or what covers it, are together exactly a.>. It is the one union of
-// several patterns that is a pattern: any other wildcard over them admits a token, or a length, that none of them does. It comes before
-// [Close], which would find that the closing deny of a.* takes a.*.> away.
+// fold rewrites a.*.> to a.> if another plain grant of the same list covers a.*. The two together match exactly a.>; no other union of
+// patterns is itself a pattern. [Close] folds first, because the closing deny of a.* would remove a.*.>.
 //
-// Proof obligation: a plain grant g of Q.*.> becomes Q.> only where another plain grant of its list covers Q.*. Both stand for the
-// entry then, and its row stays g's, whose problems have a position.
+// The folded grant lists the rows of both and keeps its own Row, for the position of problems.
 func fold(grants []Grant) []Grant {
-	var out []Grant // a copy, once something is folded
+	var out []Grant // copied on the first change
 	for i := 0; i < len(grants); i++ {
 		short, ok := strings.CutSuffix(string(grants[i].Entry.Pattern), "*.>")
 		if !ok || short != "" && !strings.HasSuffix(short, ".") || grants[i].Entry.Queue != "" {
@@ -33,7 +31,7 @@ func fold(grants []Grant) []Grant {
 		g := &grants[i]
 		g.Entry.Pattern = subject.Pattern(short + ">")
 		g.Rows = slices.Concat(g.Rows, grants[other].Rows)
-		i = -1 // what was folded may fold others
+		i = -1 // start over: the new pattern may allow further folds
 	}
 	return grants
 }

@@ -13,8 +13,8 @@ import (
 
 var hostile = []string{"*", ">", "a.b", "", " ", "a b", "local", "u_aaaaaaaaaaaaaaaaaaaaaaaaaa", "{owner}", "a\x00", "a\u00a0b", "$JS", "..", "team.>", "team.*", "=", "\xff"}
 
-// FuzzParams compiles whatever flags and parameter files say. Nothing panics; what compiles holds only patterns that ParseStrict
-// takes, the broker reads all of them, and none leaves the subjects that its row names before the first parameter.
+// FuzzParams compiles arbitrary flags and parameter files. Nothing may panic. Every compiled pattern must pass ParseStrict, be accepted by
+// the server and keep the literal prefix of its row.
 func FuzzParams(f *testing.F) {
 	all := contracts(f)
 	names := contract.SortedKeys(all)
@@ -82,7 +82,7 @@ func fuzzed(t *testing.T, s *compile.Scope, c *contract.Contract, account string
 	}
 }
 
-// checkShown: a message stays short and shows no control character, however hostile the value.
+// checkShown checks that a message is short and has no control characters.
 func checkShown(t *testing.T, err error) {
 	t.Helper()
 	for _, line := range strings.Split(err.Error(), "\n") {
@@ -101,7 +101,7 @@ func hasPrefix(text string, heads []string) bool {
 	return false
 }
 
-// literalHeads are what the patterns of a row begin with, whatever its parameters are.
+// literalHeads returns the prefixes that a row's patterns have for any parameters.
 func literalHeads(t *testing.T, s *compile.Scope, c *contract.Contract, row *contract.Row) []string {
 	t.Helper()
 	op := &row.Op
@@ -144,7 +144,7 @@ func head(t *testing.T, s *compile.Scope, c *contract.Contract, tpl contract.Tem
 		t.Fatal(err)
 	}
 	if n < len(tpl.Parts) && tpl.Parts[n].Splice {
-		return strings.TrimSuffix(text, ".") // an empty splice takes the "." along
+		return strings.TrimSuffix(text, ".") // an empty splice removes the "."
 	}
 	return text
 }

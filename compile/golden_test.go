@@ -24,7 +24,7 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden permission texts of testdata/*.txtar")
 
-// goldenInput is a file "NAME.in" of an archive: what is compiled. NAME.out holds the permission text, or the errors.
+// goldenInput is the content of an archive's NAME.in. NAME.out has the expected permissions or errors.
 type goldenInput struct {
 	Profile  string
 	Topology string
@@ -32,7 +32,7 @@ type goldenInput struct {
 	Values   map[string]any
 }
 
-// TestGolden compiles every input of the archives in testdata with the contract that the archive lays over base.txtar.
+// TestGolden compiles every input of the archives in testdata. Each archive's YAML files override those of base.txtar.
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	paths, err := filepath.Glob("testdata/*.txtar")

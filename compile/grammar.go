@@ -9,7 +9,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// GrammarError says how a value misses its grammar.
+// GrammarError describes how a value violates its grammar.
 type GrammarError struct {
 	Want string
 	Hint string
@@ -17,7 +17,7 @@ type GrammarError struct {
 
 func (e *GrammarError) Error() string { return "want " + e.Want }
 
-// CheckGrammar reports whether text fits g; nil means it does.
+// CheckGrammar returns nil if text fits g, and the violation otherwise.
 func CheckGrammar(g *contract.Grammar, text string) *GrammarError {
 	if isSeed(text) {
 		return &GrammarError{Want: "no secret key: it would stand in every subject, and be printed"}
@@ -55,8 +55,8 @@ func isSeed(text string) bool {
 	return strings.Trim(text, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
 }
 
-// literalToken reports whether text is one token of a subject without wildcards, whatever an expression says: no grammar admits
-// what the broker would read as more, or what splits a permission entry.
+// literalToken reports whether text is one subject token without wildcards or white space. Every grammar is limited to such tokens,
+// whatever its expression admits.
 func literalToken(text string) bool {
 	p, err := subject.ParseStrict(text)
 	return err == nil && p.IsLiteral() && !strings.Contains(text, ".")
@@ -101,7 +101,7 @@ func show(v any) string {
 	return fmt.Sprint(v)
 }
 
-// quote shows a value in a message, cut so that a hostile one cannot flood it.
+// quote quotes a value for a message and truncates a long one.
 func quote(s string) string {
 	const most = 80
 	if len(s) > most {

@@ -9,22 +9,21 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// guard judges what an overlay gives: no grant of a row or profile of an overlay reaches a closed resource of its base, or a
-// consumer or configuration of any, every stream of the account, or a subject of the base that none of its open resources holds: the
-// base says who hears and who speaks on those by giving nobody else a row. A row that an overlay gives to a profile of the base
-// reaches nothing of the base at all: the base's invariants name its profiles as holders, and would pass what such a row adds.
+// guard limits the grants of an overlay's rows and profiles. They must not reach a closed resource of the base, the consumers or
+// configuration of any base resource, every stream of the account, or a base subject outside the open resources. A row that an overlay adds
+// to a base profile must reach nothing of the base at all: the base's invariants trust that profile and would not report the row.
 type guard struct {
 	s         *Scope
-	stores    []store           // of the base
+	stores    []store           // the base's resources
 	roots     []subject.Pattern // everything below the base's symbols
-	open      []subject.Pattern // what its stores that are not closed hold of that
-	exclusive []family          // what only profiles that the base names may publish
-	past      []subject.Pattern // what reaches past single streams
-	deputies  []subject.Pattern // requests that have the server publish what is stored
-	accounts  []string          // in which the profile has rows of the base
+	open      []subject.Pattern // subjects stored by the resources that are not closed
+	exclusive []family          // subjects reserved for profiles of the base
+	past      []subject.Pattern // subjects that reach more than one stream
+	deputies  []subject.Pattern // requests that make the server publish stored messages
+	accounts  []string          // accounts in which the base gives the profile rows
 }
 
-// family are subjects of an invariant of the base.
+// family is one subject pattern of an invariant of the base.
 type family struct {
 	*contract.Invariant
 	pattern subject.Pattern
@@ -55,7 +54,7 @@ func (s *Scope) newGuard() (*guard, error) {
 		}
 		g.stores = append(g.stores, store{r, captured, manage, read})
 	}
-	slices.SortStableFunc(g.stores, func(a, b store) int { // what is worst is told
+	slices.SortStableFunc(g.stores, func(a, b store) int { // closed first, to report the worst violation
 		switch {
 		case a.Closed == b.Closed:
 			return 0
@@ -83,8 +82,8 @@ func (s *Scope) newGuard() (*guard, error) {
 	return g, nil
 }
 
-// families are those of the base's invariants: of the exclusive ones, which name no profile of an overlay, and for a profile of the
-// base, which they may name, of all.
+// families collects the subjects that the base's invariants protect. For an overlay's profile only exclusive-write invariants count. For a
+// base profile all but confined and placement count, because they may name it.
 func (g *guard) families() error {
 	for _, inv := range g.s.c.Invariants {
 		if inv.Overlay || inv.Kind == contract.Confined || inv.Kind == contract.Placement || g.s.profile.Overlay && inv.Kind != contract.ExclusiveWrite {
@@ -101,11 +100,11 @@ func (g *guard) families() error {
 	return nil
 }
 
-// check returns what is wrong with a grant, or nil.
+// check returns the first problem with a grant, or nil.
 func (g *guard) check(grant *Grant, account string) *contract.Problem {
 	s := g.s
 	if grant.Deny && s.profile.Overlay {
-		return nil // it gives nothing
+		return nil // a deny grants nothing
 	}
 	p := grant.Entry.Pattern
 	if grant.Dir == Sub {
@@ -133,7 +132,7 @@ func (g *guard) check(grant *Grant, account string) *contract.Problem {
 		return g.problem(grant, "acknowledges by a subject that is not one consumer's own", string(hit), "a consume row on a stream of the overlay")
 	}
 	switch {
-	case !grant.Row.Overlay: // of everybody; it stands where the others do
+	case !grant.Row.Overlay: // a base row for every profile applies in any account
 	case slices.Contains(s.topology.Closed, account):
 		return g.problem(grant, fmt.Sprintf("stands in account %s of topology %s, which is closed to overlays", account, s.topology.Name), "", "another account")
 	case !s.profile.Overlay && !slices.Contains(g.accounts, account):
@@ -143,8 +142,8 @@ func (g *guard) check(grant *Grant, account string) *contract.Problem {
 	return nil
 }
 
-// ownAck reports whether a pattern is "$JS.ACK.<stream>.<consumer>.>" of a stream of the overlay. The server also takes a longer shape,
-// with its own domain and an account hash before the stream: whatever stands there, the subject may reach any stream.
+// ownAck reports whether a pattern is "$JS.ACK.<stream>.<consumer>.>" for a stream of the overlay. Any other form may reach every stream,
+// because the server also accepts a domain and an account hash before the stream name.
 func (g *guard) ownAck(p subject.Pattern) bool {
 	t := p.Tokens()
 	if len(t) != 5 || t[1] != "ACK" || t[4] != ">" || strings.ContainsAny(t[2]+t[3], "*>") {
@@ -156,7 +155,7 @@ func (g *guard) ownAck(p subject.Pattern) bool {
 	})
 }
 
-// rail judges the subjects of the base that no store of it holds, or an open one.
+// rail checks a grant against the base's subjects that are stored in an open resource or in none.
 func (g *guard) rail(grant *Grant, p subject.Pattern) *contract.Problem {
 	base, overlay := g.s.c.Base.Name, g.s.profile.Overlay
 	for _, root := range g.roots {
@@ -203,8 +202,8 @@ func (g *guard) store(grant *Grant, p subject.Pattern, r *store) *contract.Probl
 	return g.problem(grant, what, string(hit), "subjects outside it")
 }
 
-// beyond is what reaches past single streams. A stream's configuration is for the profile that makes those of the base too, so that
-// it learns no more than it can do anyway.
+// beyond returns the subjects that reach more than one stream. Creating and updating streams is among them, except for the provisioning
+// profile, which already configures the base's streams.
 func (g *guard) beyond() []subject.Pattern {
 	if g.s.c.Roles[contract.RoleProvision] == g.s.profile.Name {
 		return accountReach()
@@ -212,7 +211,7 @@ func (g *guard) beyond() []subject.Pattern {
 	return append(accountReach(), verbs(configVerbs)...)
 }
 
-// verbs are the requests of some verbs on any stream.
+// verbs returns the API subjects of the named verbs on any stream.
 func verbs(names []string) []subject.Pattern {
 	out := make([]subject.Pattern, len(names))
 	for i, name := range names {
@@ -221,7 +220,7 @@ func verbs(names []string) []subject.Pattern {
 	return out
 }
 
-// overlapping returns what the first of the patterns that p overlaps has in common with it.
+// overlapping returns the intersection of p with the first of the patterns that it overlaps.
 func overlapping(p subject.Pattern, patterns []subject.Pattern) (subject.Pattern, bool) {
 	for _, q := range patterns {
 		if hit, ok := subject.Intersect(p, q); ok {

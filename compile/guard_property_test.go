@@ -33,7 +33,7 @@ func streamRequests(stream string) []string {
 		fmt.Sprintf("$JS.ACK.%s.a.1.2.3.4.5", stream), fmt.Sprintf("$JS.ACK._.a.%s.a.1.2.3.4.5.6.a", stream), fmt.Sprintf("$JS.FC.%s.a.b", stream))
 }
 
-// closedSubjects are subjects of every closed store: what it stores, and every request on it.
+// closedSubjects returns stored subjects and API requests for every closed store.
 func closedSubjects(t testing.TB, s *Scope) []string {
 	t.Helper()
 	var out []string
@@ -58,7 +58,7 @@ func closedSubjects(t testing.TB, s *Scope) []string {
 		server.JSApiMetaRescue, "$JS.EVENT.ADVISORY.API", "$SYS.REQ.ACCOUNT.PING.CONNZ", "$JS.hub.API.STREAM.INFO.a")
 }
 
-// blur draws a pattern that is near a subject: some tokens open or others, the end cut or open.
+// blur draws a pattern similar to a subject: some tokens are changed or made wildcards, and the end may be cut or opened.
 func blur(t *rapid.T, text string) subject.Pattern {
 	tokens := strings.Split(text, ".")
 	for i := range tokens {
@@ -79,8 +79,8 @@ func blur(t *rapid.T, text string) subject.Pattern {
 	return p
 }
 
-// TestGuardProperty: what the guard passes admits no subject of any closed store, of the server's own list of requests; what it
-// refuses it refuses with a subject that the grant admits; and what stands below the overlay's own root it passes.
+// TestGuardProperty checks three properties of the guard. An accepted grant admits no subject of a closed store. A refusal names a subject
+// that the grant admits. Subjects below the overlay's own root are accepted.
 func TestGuardProperty(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "acme")
 	if err := matrix.ScaffoldOverlay(dir, "cotal-v0.5"); err != nil {
@@ -105,7 +105,7 @@ func TestGuardProperty(t *testing.T) {
 		t.Fatalf("%d subjects of closed stores, want hundreds", len(closed))
 	}
 	row := &contract.Row{ID: "R", Overlay: true}
-	// Controls of either outcome: a draw of few cases may hold one alone.
+	// Fixed cases for both outcomes, since a short run may draw only one.
 	open := []string{"com_example.main.log.a.b", "$JS.API.CONSUMER.INFO.com_example_buildlog_main.a", "cotal.main.chat.a.b.c"}
 	for i, text := range []string{open[0], open[1], closed[0]} {
 		problem := g.check(&Grant{Row: row, Dir: Pub, Entry: subject.Entry{Pattern: subject.Pattern(text)}}, "space")

@@ -43,7 +43,6 @@ func compileSet(t testing.TB, c *contract.Contract, topology, profile string, va
 	return set
 }
 
-// sampleSet is one compiled sample with its name.
 type sampleSet struct {
 	name string
 	set  *compile.PermissionSet
@@ -80,7 +79,7 @@ func entryTexts(entries []compile.Entry) []string {
 	return out
 }
 
-// model is what the broker makes of a set, read from the very lists that a JWT carries.
+// model parses the set's JWT lists as the server would.
 func model(t testing.TB, set *compile.PermissionSet) subject.Permissions {
 	t.Helper()
 	j := set.JWT()

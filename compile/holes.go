@@ -12,7 +12,7 @@ type Hole struct {
 	Name     string         // as the contract writes it: "owner", "r.endpoint"
 	Type     *contract.Type // nil: any text
 	Optional bool           // the value may be absent
-	Param    bool           // it is a parameter of the profile, not a field or a list element
+	Param    bool           // a parameter of the profile, not a field or a list element
 }
 
 // Segment is literal text, or a hole if it has a name.
@@ -25,7 +25,7 @@ type Segment struct {
 // and the literal text of a template cannot contain braces.
 type holes map[string]Hole
 
-// mark registers a hole and returns the text that stands for it. Different holes of one name get different marks.
+// mark registers a hole and returns its mark. Different holes with the same name get different marks.
 func (hs holes) mark(h Hole) string {
 	for name := h.Name; ; name += "'" {
 		mark := "{" + name + "}"
@@ -59,8 +59,8 @@ func (hs holes) split(text string) (out []Segment) {
 	return out
 }
 
-// What is left of a hole in a pattern that entries are matched against, from narrow to wide. These are control characters, which no
-// grammar and no strictly parsed subject admits.
+// Tokens that replace holes in a pattern, from narrow to wide. They are control characters, which no grammar and no strictly parsed subject
+// admits.
 const (
 	oneToken   = "\x00" // one literal token
 	someTokens = "\x01" // one or more literal tokens
@@ -72,7 +72,7 @@ func isHole(token string) bool {
 	return token == oneToken || token == someTokens || token == wildTokens
 }
 
-// width says which tokens a value of a grammar can become.
+// width returns the hole token that matches every value of a grammar.
 func width(g *contract.Grammar) string {
 	switch {
 	case g.Tail || g.Star != contract.StarNone:
@@ -87,7 +87,7 @@ func width(g *contract.Grammar) string {
 // server does.
 func isToken(text string) bool { return text != "" && !strings.ContainsAny(text, ".*> \t\r\n\f") }
 
-// alignment says what the tokens of a grant match besides themselves.
+// alignment selects how align treats wildcards.
 type alignment int
 
 const (
@@ -107,7 +107,7 @@ func align(own, tokens []string, how alignment) bool {
 			if t := tokens[n]; wild || o == t || isHole(o) && isToken(t) || o == "*" && how&covering != 0 && t != ">" {
 				next |= 2 << n
 				if wild || o == someTokens || o == wildTokens {
-					rest |= 2 << n & all // it may match the next token too
+					rest |= 2 << n & all // o may match the next token too
 				}
 			}
 		}

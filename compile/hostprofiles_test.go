@@ -12,12 +12,12 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// holder is one line of the messaging plane's table of host profiles: what it must hold, and what it must not reach.
+// holder is one line of the table of host profiles: the entries that a profile must have and the subjects that it must not reach.
 type holder struct {
 	profile string
 	pub     []string // essential publish grants, exact entries
 	sub     []string // essential subscribe grants, exact entries
-	only    bool     // pub and sub are all that it holds beside its own inbox
+	only    bool     // it has nothing but pub, sub and its inbox
 	never   []string // no publish grant may overlap one of these
 	neverIn []string // no subscribe grant may overlap one of these
 }
@@ -55,7 +55,7 @@ var holders = []holder{
 			"$KV.cotal_manager_main.lease"},
 		sub: []string{"cotal.main.ep.one.manager." + managerAll + ".> manager", "cotal.main.ep.all.manager." + managerAll + ".>",
 			"cotal.main.ep.inst.manager." + instance + "." + managerAll + ".>", "cotal.main.ep.reply.*.*.*." + who + ".*"},
-		// Of consumers only those of the endpoint-serve rows: its effects and its fires.
+		// Its only consumers are those of the endpoint-serve rows, for effects and fires.
 		never: append([]string{"$JS.API.CONSUMER.<CREATE|DELETE>.>", "$JS.API.CONSUMER.<INFO|MSG.NEXT>." + streams + ".>", "$JS.API.CONSUMER.<INFO|MSG.NEXT>." + kvStreams + ".>",
 			"$JS.ACK." + streams + ".>", "$JS.ACK." + kvStreams + ".>", "$JS.API.STREAM.<CREATE|UPDATE|DELETE|PURGE>.>", "cotal.main.ep.reply.delivery.>", "cotal.main.ep.one.delivery.<join|leave>.>"},
 			applications...),
@@ -97,7 +97,7 @@ var holders = []holder{
 		pub: []string{"cotal.main.ep.one.manager.<describe|list|spawn>." + who + ".*", "cotal.main.ep.one.manager.<stop|despawn>.owner." + owner + "." + who + ".*"},
 		sub: []string{"cotal.main.ep.reply.*.*.*." + who + ".*"}, only: true},
 	{profile: "probe", only: true, never: []string{">"}},
-	// Without a handle it has the rail of its replies, and nothing of the messaging plane whatever the handle says.
+	// Without a handle it has only its reply rail. No handle gives it anything of the messaging plane.
 	{profile: "redeemed", sub: []string{"cotal.main.ep.reply.*.*.*." + who + ".*"}, only: true, never: []string{">"}},
 	{profile: "doctor",
 		pub:  []string{"$SYS.REQ.SERVER.PING.<VARZ|JSZ|ROUTEZ|GATEWAYZ|LEAFZ|ACCOUNTZ|CONNZ|STATSZ>", "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP", "$SYS.REQ.USER.INFO"},
@@ -108,16 +108,16 @@ var holders = []holder{
 	{profile: "replica-scaler", pub: []string{"$JS.API.STREAM.UPDATE." + unupdated, "$JS.API.STREAM.UPDATE." + controlStreams, "$JS.API.STREAM.UPDATE.KV_cotal_auth_main"},
 		only: true, never: []string{"$JS.API.STREAM.UPDATE." + updatable}},
 	{profile: "schedule-probe", pub: []string{"$JS.API.STREAM.<CREATE|DELETE>.DOCTOR_main", "cotal.main.doctor.armed"}, only: true},
-	// Not in the table: the JWT push of this tool, and the profiles of Appendix B itself.
+	// Not in the specification's table: the profile that pushes JWTs, and the profiles of Appendix B.
 	{profile: "claims-pusher", pub: []string{"$SYS.REQ.CLAIMS.UPDATE", "$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP"}, only: true},
 }
 
-// controlStreams are those of the control surface that an inspector reads the metadata of: all but the auth store (D6).
+// controlStreams are the control streams whose metadata an inspector may read: all but the auth store (D6).
 const controlStreams = "<EPC_main|EPE_main|EPF_main|EPJ_main|EPR_main|EPT_main|EPT_REQ_main|EPW_main|WFJ_main|KV_cotal_records_main>"
 
 var accountKey = "A" + strings.Repeat("B", 55)
 
-// values gives a profile what it takes, each identity the same for all.
+// values returns the profile's parameters, with the same identity for every profile.
 func (h holder) values(p *contract.Profile) map[string]any {
 	known := map[string]any{"owner": owner, "actor": "alice", "uid": uid, "role": "reviewer", "instance": instance, "epoch": "3",
 		"allowPublish": []any{"general"}, "account": accountKey}
@@ -130,7 +130,7 @@ func (h holder) values(p *contract.Profile) map[string]any {
 	return values
 }
 
-// TestHostProfiles holds every host profile of the messaging plane against the table: least privilege, spelled out.
+// TestHostProfiles compares every host profile of the messaging plane with the table.
 func TestHostProfiles(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -201,7 +201,8 @@ func checkNever(t *testing.T, profile string, entries []compile.Entry, never []s
 	}
 }
 
-// TestSentinelHoldsNothing: it connects only to be bound anew, so that it has neither a grant nor an inbox, in any account.
+// TestSentinelHoldsNothing checks that the sentinel has no grant and no inbox in any account. It connects only to be replaced by the
+// callout.
 func TestSentinelHoldsNothing(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -223,7 +224,7 @@ func TestSentinelHoldsNothing(t *testing.T) {
 	}
 }
 
-// TestSoleHolders holds that a power stands in the named profiles and in no other, whatever the parameters.
+// TestSoleHolders checks that only the listed profiles can reach each sensitive subject, for any parameters.
 func TestSoleHolders(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -260,7 +261,7 @@ func TestSoleHolders(t *testing.T) {
 	}
 	held := map[subject.Pattern][]string{}
 	for _, s := range sampleSets(t, c, topology, 1) {
-		// A sample's capabilities name endpoints of its own, so that none of them reaches the core ones.
+		// A sample's capabilities name made-up endpoints, so they never reach the core ones.
 		for _, e := range s.set.Pub.Allow {
 			for p := range powers {
 				if subject.Overlaps(subject.Pattern(e.Pattern), p) && !slices.Contains(held[p], s.set.Profile) && !strings.Contains(e.Pattern, ".ep.one.*.describe.") {

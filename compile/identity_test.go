@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// identity is one of everything that a name is made of, each at the maximum length of its grammar.
+// identity has one value for each kind of name, each at its grammar's maximum length.
 type identity struct {
 	space, owner, actor, uid, role, connID          string
 	endpoint, instance, epoch, pool, command        string
@@ -49,7 +49,7 @@ func drawIdentity(t *rapid.T) identity {
 		n: "9999"}
 }
 
-// drawEndpoint is a name of the maximum length, cut into labels by dots and holding dashes.
+// drawEndpoint draws a name of maximum length with dots and dashes.
 func drawEndpoint(t *rapid.T) string {
 	name := []byte(text(t, "endpoint", lowerDigits, maxName))
 	for i := 1; i < len(name)-1; i++ {
@@ -63,7 +63,7 @@ func drawEndpoint(t *rapid.T) string {
 	return string(name)
 }
 
-// near is another text of the same alphabet, as near to the first as a grammar lets it be: one character changed, or a prefix.
+// near draws a text that differs minimally from base: one changed character, or a prefix.
 func near(t *rapid.T, base, chars string, least int) string {
 	if len(base) > least && rapid.Bool().Draw(t, "prefix") {
 		return base[:len(base)-1]
@@ -75,7 +75,7 @@ func near(t *rapid.T, base, chars string, least int) string {
 
 var endpointName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*$`)
 
-// nearEndpoint is a parent or a prefix, or has one separator changed for the other or for a letter.
+// nearEndpoint draws a parent or prefix of base, or base with one separator changed.
 func nearEndpoint(t *rapid.T, base string) string {
 	var names []string
 	for i := 1; i < len(base)-1; i++ {
@@ -96,7 +96,7 @@ func nearEndpoint(t *rapid.T, base string) string {
 	return rapid.SampledFrom(fit).Draw(t, "near endpoint")
 }
 
-// known are the parameters by name; the other identity is whom this one calls, reads for and settles for.
+// known returns the parameters by name. other is the identity that this one calls, reads for and settles for.
 func (id identity) known(c *contract.Contract, other identity) map[string]any {
 	everyTarget := []any{map[string]any{"none": map[string]any{}}, map[string]any{"self": map[string]any{}},
 		map[string]any{"owner": map[string]any{}}, map[string]any{"any": map[string]any{}},
@@ -159,7 +159,7 @@ func (id identity) completions(other identity) []any {
 		map[string]any{"result": merge(map[string]any{"goalId": id.goal}, who)}}
 }
 
-// TestIdentitiesAreOfMaximumLength: one more character is no name any more, so that the draws are the longest there are.
+// TestIdentitiesAreOfMaximumLength checks that one more character makes each drawn name invalid.
 func TestIdentitiesAreOfMaximumLength(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -53,8 +53,8 @@ func (b *binder) subtree(t *contract.Type, text, path string) *value {
 	return textValue(text)
 }
 
-// kindTrees are patterns that hold every key of a kind and its halves: the literal tokens in front, and all below them. How many
-// tokens a placeholder becomes is for the row to say, so that nothing narrower is certain.
+// kindTrees returns patterns that cover every key of a kind and its halves: the key's literal prefix and everything below it. Nothing
+// narrower is safe, because a row decides how many tokens a placeholder has.
 func kindTrees(k *contract.Kind) []subject.Pattern {
 	literal, whole := "", true
 	for _, part := range k.Key.Parts {
@@ -70,8 +70,8 @@ func kindTrees(k *contract.Kind) []subject.Pattern {
 	return []subject.Pattern{subject.Pattern(literal[:strings.LastIndexByte(literal, '.')+1] + ">")}
 }
 
-// openKey is what a placeholder of a kind's key becomes where the row leaves it open. A name that some profile derives from
-// several tokens stands for as many: "{owner}.{actor}.{uid}" becomes "*.*.*". A nil value is one token.
+// openKey returns the wildcards for a placeholder in a kind's key that the row leaves unbound. A name derived from several tokens gets as
+// many: "{owner}.{actor}.{uid}" becomes "*.*.*". A nil value means one token.
 func (s *Scope) openKey(name string) (*value, error) {
 	shape := ""
 	for _, p := range contract.Sorted(s.c.Profiles) {
@@ -93,7 +93,7 @@ func (s *Scope) openKey(name string) (*value, error) {
 	return textValue(shape), nil
 }
 
-// joinShapes leaves open the tokens in which two forms of one name differ; forms of different lengths do not join.
+// joinShapes merges two forms of a name, with open for each token that differs. It fails if their lengths differ.
 func joinShapes(a, b, open string) (string, bool) {
 	if a == "" {
 		return b, true
@@ -110,7 +110,7 @@ func joinShapes(a, b, open string) (string, bool) {
 	return strings.Join(x, "."), true
 }
 
-// openShape is the text of a derived name with all of its placeholders left open; it sees the names derived before it.
+// openShape returns the text of p.Derive[at] with every placeholder unbound. Earlier derived names are expanded.
 func (s *Scope) openShape(p *contract.Profile, at int) string {
 	var b strings.Builder
 	for _, part := range p.Derive[at].Text.Parts {

@@ -13,8 +13,8 @@ import (
 // tally counts what the broker answered to the operations of one profile.
 type tally struct{ allowed, denied int }
 
-// TestLiveProfiles holds the compiled set of every profile against the broker: each entry's witness is admitted, and on every
-// neighbour of every entry the model and the broker say the same.
+// TestLiveProfiles tries every profile's set on a server. Each entry's witness must be admitted, and the model must agree with the server
+// on every neighbour of every entry.
 func TestLiveProfiles(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -38,7 +38,7 @@ func TestLiveProfiles(t *testing.T) {
 	total := 0
 	for _, name := range contract.SortedKeys(c.Profiles) {
 		n := counts[name]
-		if name == "sentinel" { // holds nothing, not even an inbox: there is no entry to probe
+		if name == "sentinel" { // it has no entry to probe, not even an inbox
 			continue
 		}
 		if n == nil || n.allowed == 0 || n.denied == 0 {
@@ -80,8 +80,8 @@ func live(t *testing.T, s *natstest.Server, sample sampleSet, n *tally) {
 	}
 }
 
-// operations are the neighbours of every entry of a set, once each, publishes first; every allow entry admits its own witness and
-// text, and refuses some neighbour; every deny entry refuses its witness.
+// operations returns the distinct neighbours of a set's entries, publishes first. It also checks that each allow admits its witness and
+// text and refuses some neighbour, and that each deny refuses its witness.
 func operations(t *testing.T, sample sampleSet, m subject.Permissions) []probe.Op {
 	t.Helper()
 	for g := range m.Written() {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestLongestText holds the text to its grammar and to the length that the grammar bounds.
+// TestLongestText checks that the text fits its grammar and has the maximum length.
 func TestLongestText(t *testing.T) {
 	for name, c := range map[string]struct {
 		token  string

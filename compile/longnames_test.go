@@ -14,10 +14,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// maxBrokerName is the server's bound of a stream's or consumer's name (JSMaxNameLen): a file name holds no more.
+// maxBrokerName is the server's limit on stream and consumer names (JSMaxNameLen).
 const maxBrokerName = 255
 
-// create is one consumer create that a compiled set admits: the subject states all three.
+// create is a consumer that a compiled set may create, as named in the API subject.
 type create struct{ stream, name, filter string }
 
 // createsOf are the creates of literal consumers in the sets of an identity.
@@ -44,8 +44,8 @@ func createsOf(t *testing.T, c *contract.Contract, topology *contract.Topology, 
 	return out
 }
 
-// TestLongestNamesOnTheBroker: every stream, bucket and durable of the contract, named by the longest identities that the grammars
-// admit, is created by the broker and found again under its name; and the longest is within the broker's bound, which is real.
+// TestLongestNamesOnTheBroker creates and looks up every stream, bucket and durable with the longest names that the grammars admit. It also
+// checks that the server enforces its name limit.
 func TestLongestNamesOnTheBroker(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"gopkg.in/yaml.v3"
 
 	"github.com/cotalctl/cotalctl/audit"
 	"github.com/cotalctl/cotalctl/compile"
@@ -19,7 +18,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// maxAgent are the parameters of the maximum-capability agent, whose file is also what the command line takes.
+// maxAgent reads the parameter file of the maximum-capability agent.
 func maxAgent(t testing.TB) map[string]any {
 	t.Helper()
 	data, err := os.ReadFile("testdata/max-agent.yaml")
@@ -34,7 +33,7 @@ func maxAgent(t testing.TB) map[string]any {
 	return values
 }
 
-// enumerated is the same agent with its commands listed, all but the last: a capability that does not cover what is registered.
+// enumerated returns the agent with all commands but the last listed one by one, so that no wildcard can replace them.
 func enumerated(values map[string]any) map[string]any {
 	out := maps.Clone(values)
 	var capabilities []any
@@ -54,7 +53,7 @@ func enumerated(values map[string]any) map[string]any {
 	return out
 }
 
-// encoded is the size of the credential of an agent.
+// encoded returns an agent's set and the size of its credential.
 func encoded(t testing.TB, c *contract.Contract, topology string, values map[string]any) (*compile.PermissionSet, int) {
 	t.Helper()
 	top, _ := c.Topology(topology)
@@ -77,7 +76,7 @@ func encoded(t testing.TB, c *contract.Contract, topology string, values map[str
 	return set, size
 }
 
-// plain is the set of an agent with its denies as rows and closing state them.
+// plain returns an agent's set without shortened denies.
 func plain(t testing.TB, c *contract.Contract, topology string, values map[string]any) *compile.PermissionSet {
 	t.Helper()
 	top, _ := c.Topology(topology)
@@ -97,8 +96,8 @@ func plain(t testing.TB, c *contract.Contract, topology string, values map[strin
 	return set
 }
 
-// TestMaxAgentFits: SPEC 13.9: the size envelope is validated against a normative maximum-capability fixture. It is at every bound of the
-// grammars, and only its smallest form is within the gate; enumerated it is far above.
+// TestMaxAgentFits checks the size limit against the maximum-capability fixture (SPEC 13.9). The agent is at every bound of the grammars.
+// Only its smallest form fits the gate, and with enumerated commands it is far above.
 func TestMaxAgentFits(t *testing.T) {
 	t.Parallel()
 	c, values := embedded(t), maxAgent(t)
@@ -124,7 +123,7 @@ func TestMaxAgentFits(t *testing.T) {
 	shorter(t, c, values, 976, 766)
 }
 
-// shorter holds that no agent of shorter channels is left above the gate because its denies stand as stated.
+// shorter checks that no agent with shorter channels exceeds the gate because its denies were left unshortened.
 func shorter(t *testing.T, c *contract.Contract, values map[string]any, read, post int) {
 	t.Helper()
 	values = maps.Clone(values)
@@ -144,7 +143,7 @@ func shorter(t *testing.T, c *contract.Contract, values map[string]any, read, po
 	t.Logf("owner of %d bytes: at most %d, %d of %d with denies as stated", len(values["owner"].(string)), largest, stated, tried)
 }
 
-// atBounds holds that the agent is the one that the fixture is about: a longer channel, or a fourth endpoint, is another.
+// atBounds checks that the set has the channel length and the number of endpoints that the fixture is meant to have.
 func atBounds(t *testing.T, set *compile.PermissionSet) {
 	t.Helper()
 	count, longest := map[string]int{}, 0
@@ -176,7 +175,7 @@ func documentOf(t *testing.T, set *compile.PermissionSet) string {
 	return string(data)
 }
 
-// TestMaxAgentAudits: the shorter denies are all that the audit asks for, and it misses one that would withhold something.
+// TestMaxAgentAudits checks that the audit accepts the shortened denies and notices when a needed one is missing.
 func TestMaxAgentAudits(t *testing.T) {
 	t.Parallel()
 	c, values := embedded(t), maxAgent(t)
@@ -214,8 +213,8 @@ func TestMaxAgentAudits(t *testing.T) {
 	}
 }
 
-// TestMaxAgentDecidesAlike has the broker decide every neighbour of every entry of the agent in both forms, denies as stated and
-// shortest, on a connection of each.
+// TestMaxAgentDecidesAlike checks on a server that the agent's original and shortened denies decide alike for every neighbour of every
+// entry.
 func TestMaxAgentDecidesAlike(t *testing.T) {
 	t.Parallel()
 	c, values := embedded(t), maxAgent(t)
@@ -258,7 +257,7 @@ func TestMaxAgentDecidesAlike(t *testing.T) {
 	t.Logf("%d allowed, %d denied", n.allowed, n.denied)
 }
 
-// families are what the streams of a space store.
+// families returns the subjects that a space's streams store.
 func families(t *testing.T, c *contract.Contract, values map[string]any) []subject.Pattern {
 	t.Helper()
 	top, _ := c.Topology("split")
@@ -277,7 +276,7 @@ func families(t *testing.T, c *contract.Contract, values map[string]any) []subje
 	return out
 }
 
-// TestMaxAgentIsTheFixture: the contract's fixture has the parameters of the file, and a role, which no row reads.
+// TestMaxAgentIsTheFixture checks that the contract's fixture has the file's parameters, plus a role that no row reads.
 func TestMaxAgentIsTheFixture(t *testing.T) {
 	c := contracts(t)["cotal-v0.5"]
 	at := slices.IndexFunc(c.Fixtures.Credentials, func(f *contract.Fixture) bool { return f.Name == "agent-maximum" })
@@ -285,7 +284,7 @@ func TestMaxAgentIsTheFixture(t *testing.T) {
 		t.Fatal("the contract has no fixture agent-maximum")
 	}
 	want, got := maxAgent(t), maps.Clone(c.Fixtures.Credentials[at].Params)
-	delete(want, "space") // of the same length
+	delete(want, "space") // the names differ but have the same length
 	delete(got, "role")
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("parameters (-file +fixture):\n%s", diff)

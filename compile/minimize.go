@@ -8,9 +8,9 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Minimize drops what another entry of the same list covers and returns the two directions, sorted. It never widens: an entry
-// goes only where a plain entry admits (or denies) every operation that it does. Queue entries go only as exact repeats,
-// because beside a plain entry they restrict (broker-facts P8). A direction without an allow is "none".
+// Minimize returns the sorted publish and subscribe lists without the entries that another entry of the same list covers. It never widens
+// the set. Queue entries are dropped only as exact duplicates, because next to a plain entry they restrict it (broker-facts P8). A
+// direction without an allow gets [ModeNone].
 func Minimize(grants []Grant) (pub, sub List) {
 	return direction(grants, Pub), direction(grants, Sub)
 }
@@ -19,7 +19,7 @@ func direction(grants []Grant, dir Dir) List {
 	return newList(reduce(listed(grants, dir, false)), reduce(listed(grants, dir, true)))
 }
 
-// newList is a direction of these entries, "none" where nothing is allowed.
+// newList returns a List of the entries, with ModeNone if nothing is allowed.
 func newList(allow, deny []Entry) List {
 	if len(allow) == 0 {
 		return List{Mode: ModeNone, Allow: []Entry{}, Deny: []Entry{}}
@@ -78,7 +78,7 @@ func coveredBy(list []*candidate, i int) iter.Seq[*candidate] {
 	}
 }
 
-// entriesOf are entries with their rows sorted, each once.
+// entriesOf converts candidates to entries with sorted, unique rows.
 func entriesOf(list []*candidate) []Entry {
 	entries := make([]Entry, len(list))
 	for i, k := range list {
@@ -88,7 +88,7 @@ func entriesOf(list []*candidate) []Entry {
 	return entries
 }
 
-// listed returns the entries of one list, sorted, exact repeats joined.
+// listed returns the sorted, distinct entries of one of the four lists.
 func listed(grants []Grant, dir Dir, deny bool) []*candidate {
 	n := 0
 	for i := range grants {

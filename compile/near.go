@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// mostNear is how many causes a hint names.
+// mostNear limits the causes that a hint names.
 const mostNear = 3
 
-// near is what keeps a row, or a durable of a lifecycle, from taking a record.
+// near describes why a row, or a lifecycle's durable, does not apply to a record.
 type near struct {
 	ids   []string
-	met   int // conditions that hold
+	met   int // number of conditions met
 	lacks []lack
 }
 
@@ -24,7 +24,8 @@ type lack struct {
 	want []string
 }
 
-// nearest says of the rows that come closest to taking a record what they lack; "" where none iterates it.
+// nearest describes the unmet conditions of the rows that come closest to applying to a record. It returns "" if no row iterates over the
+// record.
 func (s *Scope) nearest(v *value) string {
 	var all []near
 	try := func(id string, each []contract.Each, when []contract.Cond) {
@@ -54,8 +55,8 @@ func (s *Scope) nearest(v *value) string {
 	return strings.Join(texts, "; ")
 }
 
-// closest are those that lack least, and of them those of which most holds already; a row of which nothing holds is near only
-// where that is so of all. Rows that ask for different values of one field are one cause.
+// closest returns the rows with the lowest cost, those with the most conditions met first. Rows that meet no condition are left out unless
+// all are like that. Rows that want different values of one field are merged.
 func closest(all []near) []near {
 	if len(all) == 0 {
 		return nil
@@ -82,7 +83,7 @@ func closest(all []near) []near {
 	return out
 }
 
-// cost counts what lacks; that the record would have to be another weighs more than anything that it could be given.
+// cost counts the unmet conditions. A condition on the record itself counts twice, because no added field can meet it.
 func (n near) cost() int {
 	sum := len(n.lacks)
 	for _, l := range n.lacks {
@@ -119,7 +120,7 @@ func (l lack) String() string {
 	}
 }
 
-// finder looks for the binding of a record that lacks the fewest conditions.
+// finder searches for the binding of a record with the fewest unmet conditions.
 type finder struct {
 	of    *value
 	when  []contract.Cond
@@ -127,7 +128,7 @@ type finder struct {
 	best  near
 }
 
-// each walks the bindings as a resolver does, but only those in which the record stands.
+// each visits the bindings that contain the record.
 func (f *finder) each(s *Scope, rest []contract.Each, bound bool) {
 	if len(rest) == 0 {
 		if bound {
@@ -151,7 +152,8 @@ func (f *finder) each(s *Scope, rest []contract.Each, bound bool) {
 	}
 }
 
-// judge counts what holds and what lacks; empty is an inner list without elements, whose names no condition can be held to.
+// judge evaluates the conditions for one binding and keeps the best result. If empty is not nil, it is an inner list without elements, and
+// conditions on its names are skipped.
 func (f *finder) judge(s *Scope, empty *contract.Each) {
 	var n near
 	if empty != nil {
@@ -178,7 +180,7 @@ func (f *finder) judge(s *Scope, empty *contract.Each) {
 	}
 }
 
-// place is a path as a file writes it, from the record on.
+// place returns a path as a parameter file writes it, relative to the record.
 func (f *finder) place(s *Scope, path []string) string {
 	for i := len(s.frames) - 1; i >= 0; i-- {
 		if s.frames[i].name == path[0] && s.frames[i].v.path != "" {

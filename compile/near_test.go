@@ -10,7 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestGrantsNothing: what grants nothing is answered with what the nearest rows ask for, and beside each stands what they take.
+// TestGrantsNothing checks the hint for a record that grants nothing: it names the conditions of the nearest rows. Each case has a
+// corrected record that compiles.
 func TestGrantsNothing(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

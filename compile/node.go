@@ -78,7 +78,7 @@ func (s *Scope) sole(part contract.Part) (any, bool, error) {
 	return v.text, true, nil
 }
 
-// written is a value as a parameter file gives it, with its defaults.
+// written returns the value in the form of a parameter file, with defaults filled in.
 func (v *value) written() any {
 	switch {
 	case v.isList:

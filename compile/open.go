@@ -16,10 +16,10 @@ type Evaluator struct {
 	c        *contract.Contract
 	topology *contract.Topology
 	compared map[string]bool // names whose value a row's condition tests; nil until needed
-	symbols  bool            // one of them is a symbol
+	symbols  bool            // compared contains a symbol
 	profiles map[string]*openProfile
-	holder   Known  // of the last call of Boundaries
-	bound    *Scope // of that holder
+	holder   Known  // the holder in the last call of Boundaries
+	bound    *Scope // that holder's scope
 }
 
 // maxOpenProfiles bounds the cache: hostile tags can ask for any number of entries.
@@ -45,8 +45,8 @@ func (e *Evaluator) Compares(p *contract.Profile, param string) bool {
 	return e.compared[param] || e.symbols || slices.ContainsFunc(p.Derive, func(d contract.Derive) bool { return e.compared[d.Name] })
 }
 
-// Open returns what the rows of a profile can give, in all of its accounts, to a holder who states some parameters. stated holds
-// raw values by name and may be nil. A value that does not fit its parameter is an error.
+// Open returns the grants that a profile's rows can give, in all accounts, when only the stated parameters are known. stated has raw values
+// by name and may be nil. A value that does not fit its parameter is an error.
 func (e *Evaluator) Open(p *contract.Profile, space string, stated map[string]string) (*OpenSet, error) {
 	// A value that only fills a token is put in afterwards, so that many holders share one compilation.
 	late, fixed := map[string]string{}, map[string]string{SpaceParam: space}

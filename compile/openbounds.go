@@ -9,10 +9,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Boundary is a family of subjects within which the entries of a confined holder must lie.
+// Boundary is a subject pattern that the entries of a confined holder must stay within.
 type Boundary struct {
 	Family subject.Pattern
-	Queue  string // "": any queue, or none; compare it with Admits, as it may stand for an unknown one
+	Queue  string // "" admits any queue or none; may be a hole, so compare with Admits
 }
 
 // Admits reports whether an entry with this queue can lie within the boundary.
@@ -20,12 +20,12 @@ func (b Boundary) Admits(queue string) bool {
 	return b.Queue == "" || b.Queue == queue || b.Queue == oneToken && queue != ""
 }
 
-// Known is what is known about a holder.
+// Known holds the known parameters of a holder.
 type Known struct {
 	Profile *contract.Profile // may be nil
 	Space   string
 	Scope   *Scope            // all parameters, or nil
-	Values  map[string]string // parameters and derived names, as they stand in subjects
+	Values  map[string]string // parameters and derived names, in their subject form
 	Open    []string          // parameters that this kind of credential never states
 }
 
@@ -37,7 +37,7 @@ func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
 	if s == nil || len(b.Each)+len(b.When) == 0 {
 		s, b.Each = e.holderScope(of).openLists(b.Each)
 		b.When = nil
-	} else if b.Unbound != "" { // only here: a tag that a credential lacks must not become a wildcard
+	} else if b.Unbound != "" { // only with a Scope: a missing tag must not become a wildcard
 		child := *s
 		child.unbound, s = b.Unbound, &child
 	}
@@ -60,7 +60,7 @@ func (e *Evaluator) Boundaries(b contract.Bound, of Known) (out []Boundary) {
 	return out
 }
 
-// holderScope binds what is known. It keeps the last scope, because callers ask for all bounds of one holder in a row.
+// holderScope returns a scope with the known values. It caches the last one, because callers ask for all bounds of one holder in turn.
 func (e *Evaluator) holderScope(of Known) *Scope {
 	if h := &e.holder; e.bound != nil && h.Profile == of.Profile && h.Space == of.Space &&
 		maps.Equal(h.Values, of.Values) && slices.Equal(h.Open, of.Open) {
@@ -80,7 +80,7 @@ func (e *Evaluator) holderScope(of Known) *Scope {
 	return e.bound
 }
 
-// literalValue is absent for text with a wildcard or a hole, with which a credential could widen its own boundaries.
+// literalValue returns nil for text with a wildcard or a hole, which would let a credential widen its own boundaries.
 func literalValue(text string) *value {
 	if p, err := subject.ParseStrict(text); err != nil || !p.IsLiteral() {
 		return nil
@@ -102,7 +102,7 @@ func (s *Scope) openLists(each []contract.Each) (_ *Scope, rest []contract.Each)
 	return s, rest
 }
 
-// wildcards turns holes into wildcards. An unknown first token gives nothing, because such a family would confine nobody.
+// wildcards turns holes into wildcards. It returns nothing if the first token is a hole, because such a boundary would admit everything.
 func (e *Evaluator) wildcards(text string) (out []string) {
 	if before, after, ok := strings.Cut(text, anyVariant); ok {
 		longest := 0

@@ -9,16 +9,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Site is where a template stands: in a row or a lifecycle, for one profile.
+// Site is the context of a template: a row or a lifecycle, and one profile.
 type Site struct {
 	Profile *contract.Profile // may be nil
-	Space   string            // "": a hole, like the other parameters
+	Space   string            // "" makes it a hole, like the other parameters
 	Each    []contract.Each
-	When    []contract.Cond // only those that select cases of a one-of record count
+	When    []contract.Cond // only conditions that select cases of a one-of record are used
 }
 
-// Forms returns what a template can become at a site when no parameter is known: one form for each combination of the one-of
-// cases that it uses.
+// Forms returns the forms that a template can take when no parameter is known: one for each combination of the one-of cases that it uses.
 func (e *Evaluator) Forms(at Site, t contract.Template) (out [][]Segment, err error) {
 	for n, todo := 0, [][]int{nil}; len(todo) > 0; n++ {
 		if n == MaxGrants {
@@ -83,7 +82,7 @@ func (r *formRun) scope(e *Evaluator) *Scope {
 	return s
 }
 
-// oneOf is an element of a list that the contract spells out: an enumeration, unless the elements have holes themselves.
+// oneOf returns a value for any element of a literal list: an enum hole, or one element per run if the elements contain holes.
 func (r *formRun) oneOf(s *Scope, name string, list []*value) *value {
 	t := &contract.Type{Kind: contract.TypeEnum}
 	for _, v := range list {
@@ -123,7 +122,7 @@ func (r *formRun) unknown(h Hole) *value {
 	return v
 }
 
-// cases are those of a record that the site's conditions admit.
+// cases returns the cases of a record that the site's conditions admit.
 func (r *formRun) cases(name string, record *contract.Record) []string {
 	out := contract.SortedKeys(record.Cases)
 	for _, c := range r.When {

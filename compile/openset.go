@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// OpenSet is the grants that rows can give one holder, with holes where a parameter is not known. It never changes.
+// OpenSet holds the grants that rows can give one holder, with holes for unknown parameters. It is immutable.
 type OpenSet struct {
 	grants    []openGrant
 	byToken   map[string][]int // indexes of grants, by indexKey
@@ -87,7 +87,7 @@ func (g *openGrant) token(hs holes, at int, text string) string {
 	return text
 }
 
-// indexAt is the token by which grants are indexed: the first after the prefixes that most of them share.
+// indexAt is the position of the token that indexes grants: the first after the prefix that most of them share.
 const indexAt = 3
 
 // indexKey is the token that an entry must have at indexAt to match the grant; "" if there is no single one.
@@ -125,7 +125,7 @@ func (s *OpenSet) filled(values map[string]string) *OpenSet {
 // entry without rows may come from one of them.
 func (s *OpenSet) Unreached() []string { return slices.Clone(s.unreached) }
 
-// Denies returns what deny rows give to every holder: rows without a condition, a list parameter or an unknown token. A deny in an
+// Denies returns the denies that every holder gets: those of rows without a condition, a list parameter or an unknown token. A deny with an
 // unknown queue is returned without a queue.
 func (s *OpenSet) Denies() (out []Grant) {
 	for i := range s.grants {
@@ -149,7 +149,7 @@ func (g *openGrant) entry() subject.Entry {
 	return subject.Entry{Pattern: subject.Pattern(strings.Join(tokens, ".")), Queue: strings.TrimPrefix(g.queue, oneToken)}
 }
 
-// Gives reports whether a row that by accepts allows the whole entry. Here no hole stands for a wildcard.
+// Gives reports whether the whole entry is allowed by a row for which by returns true. Holes do not match wildcards here.
 func (s *OpenSet) Gives(dir Dir, e subject.Entry, by func(*contract.Row) bool) (found bool) {
 	s.candidates(dir, false, e, func(g *openGrant, tokens []string) {
 		found = found || by(g.row) && align(g.tokens, tokens, covering|literally)
@@ -174,7 +174,7 @@ func (s *OpenSet) Rows(dir Dir, deny bool, e subject.Entry) []string {
 	return slices.Compact(rows)
 }
 
-// folded is matching, and also finds the rows of a.* and a.*.>, which the compiler folds to a.>.
+// folded is like matching, but for a.> it also finds the rows of a.* and a.*.>, which the compiler folds into a.>.
 func (s *OpenSet) folded(dir Dir, deny bool, e subject.Entry) []string {
 	rows := s.matching(dir, deny, e)
 	if rows != nil || e.Queue != "" || e.Pattern != ">" && !strings.HasSuffix(string(e.Pattern), ".>") {
@@ -209,7 +209,7 @@ func (s *OpenSet) matching(dir Dir, deny bool, e subject.Entry) []string {
 // maxTokens bounds the entries that are matched: no row compiles to a longer one.
 const maxTokens = 2 * MaxSubjectTokens
 
-// candidates calls do, with the tokens of an entry, for the grants that admit its queue and may match it.
+// candidates calls do, with the entry's tokens, for each grant that admits the entry's queue and may match it.
 func (s *OpenSet) candidates(dir Dir, deny bool, e subject.Entry, do func(*openGrant, []string)) {
 	tokens, lists := e.Pattern.Tokens(), [2][]int{s.byToken[""]}
 	if len(tokens) > maxTokens {

@@ -38,7 +38,7 @@ func (e *Evaluator) OpenDirectly(p *contract.Profile, values map[string]string) 
 // Cached counts the cached compilations.
 func (e *Evaluator) Cached() int { return len(e.profiles) }
 
-// TestFoldedSiblings: an entry that the compiler folded of siblings has the rows of all, and one of which a sibling is missing has none.
+// TestFoldedSiblings checks that a folded entry has the rows of all its parts, and no rows if a part is missing.
 func TestFoldedSiblings(t *testing.T) {
 	g := newOpenSet(madeOf(false, "ONE app.log.*", "MORE app.log.*.>", "DEEP app.deep.*.*.>", "TWO app.*.*.*", "LAST app.log.x.>"), nil)
 	for _, tt := range []struct {
@@ -62,7 +62,7 @@ func TestFoldedSiblings(t *testing.T) {
 	}
 }
 
-// TestRowsUnderAWiderDeny: a deny that stands for several has the rows of those that it covers, and of no other.
+// TestRowsUnderAWiderDeny checks that a widened deny has the rows of exactly the denies that it covers.
 func TestRowsUnderAWiderDeny(t *testing.T) {
 	list := madeOf(true, "CREATE api.create.s", "CREATE api.create.s.>", "DELETE api.delete.?", "REPLY app.reply.?.>")
 	list = append(list, madeOf(false, "GIVEN api.create.s")...)
@@ -137,14 +137,14 @@ func TestAlign(t *testing.T) {
 	}
 }
 
-// TestOpenedBounds: what is not stated becomes wildcards, a variant any number of them; a root stays closed.
+// TestOpenedBounds checks that unknown values become wildcards and a variant any number of them, but never in the first token.
 func TestOpenedBounds(t *testing.T) {
 	e := &Evaluator{c: &contract.Contract{Variants: map[string]*contract.Variant{
 		"v": {Cases: map[string][]contract.Template{"two": make([]contract.Template, 2)}}}}}
 	for text, want := range map[string][]string{
 		"a.b":                      {"a.b"},
 		"a." + oneToken + ".c":     {"a.*.c"},
-		"a.x_" + oneToken:          {"a.*"}, // no pattern holds a wildcard inside a token
+		"a.x_" + oneToken:          {"a.*"}, // a hole inside a token makes the whole token a wildcard
 		"a.x-" + someTokens + ".c": {"a.*.c"},
 		"a." + someTokens:          {"a.>"},
 		oneToken + ".b":            nil,
@@ -157,7 +157,7 @@ func TestOpenedBounds(t *testing.T) {
 	}
 }
 
-// TestUnknownQueueIsOne: a row that serves in an unknown queue gives no entry without a queue, and none for every queue.
+// TestUnknownQueueIsOne checks that a row with an unknown queue matches neither a plain entry nor a wildcard queue.
 func TestUnknownQueueIsOne(t *testing.T) {
 	grants := madeOf(false, "PLAIN a.>", "SERVED a.>")
 	grants[1].Entry.Queue = oneToken

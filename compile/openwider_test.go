@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// TestWiderIsNoRow: an entry of a profile with one token made a wildcard, or all behind it, is given by no row of it, but where the
-// grammar of what the row writes there admits just that: so that no residual of a row makes a note of what the row does not grant.
+// TestWiderIsNoRow checks that an entry widened by a wildcard is attributed to no row, unless the row's grammar admits that wildcard.
+// Otherwise a row's residual could excuse a permission that the row does not give.
 func TestWiderIsNoRow(t *testing.T) {
 	t.Parallel()
 	// By row, the prefixes below which it may give wildcards: for a channel, an event topic or a whole endpoint.
@@ -57,7 +57,7 @@ func TestWiderIsNoRow(t *testing.T) {
 							if slices.ContainsFunc(grants, func(o compile.Grant) bool {
 								return o.Row.ID == row && o.Dir == g.Dir && !o.Deny && o.Entry.Queue == w.Queue && subject.Covers(o.Entry.Pattern, w.Pattern)
 							}) {
-								continue // another entry of the row, that it stands in as it is
+								continue // the row also gives this wider entry
 							}
 							if !slices.ContainsFunc(admitted[row], func(prefix string) bool { return strings.HasPrefix(string(w.Pattern), prefix) }) {
 								t.Errorf("%s: row %s gives %s, which is wider than its entry %s", name, row, w, g.Entry)
@@ -74,7 +74,7 @@ func TestWiderIsNoRow(t *testing.T) {
 	}
 }
 
-// widerThan returns an entry with each token in turn made a wildcard, and with all from there on.
+// widerThan returns the entries that result from replacing one token with "*", or a tail with ">".
 func widerThan(e subject.Entry) []subject.Entry {
 	var out []subject.Entry
 	tokens := e.Pattern.Tokens()

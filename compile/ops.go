@@ -73,7 +73,7 @@ func (r *resolver) one(s *Scope, dir Dir, prefix string, t, queue contract.Templ
 	return r.add(dir, text, q, stored...)
 }
 
-// checkToken refuses anything but one literal token: every consumer-name and queue token in a grant is a literal.
+// checkToken requires one literal token, as every consumer name and queue in a grant must be.
 func checkToken(what, text string) error {
 	if !literalToken(text) {
 		return &contract.Problem{What: what + " is not one literal token", Got: quote(text), Want: "a token without '.', '*', '>' or spaces"}
@@ -118,7 +118,7 @@ func (r *resolver) kv(s *Scope) error {
 	case "put":
 		return r.add(Pub, subj, "")
 	case "get":
-		// A client's get is a direct get where the bucket allows it, else a leader-served message get of the whole bucket.
+		// Clients use a direct get if the bucket allows it. Otherwise they use a message get, which cannot be limited to a key.
 		if direct, _ := s.c.Resources[op.Resource].Config["allow_direct"].(bool); direct {
 			return r.add(Pub, apiPrefix+"DIRECT.GET."+stream+"."+subj, "")
 		}
@@ -129,7 +129,7 @@ func (r *resolver) kv(s *Scope) error {
 	return fmt.Errorf("kv verb %q is not known", op.Verbs[0])
 }
 
-// watch grants a filtered consumer under a literal name: a "*" name token would reach foreign durables (broker-facts J4).
+// watch allows a filtered consumer with a literal name. A "*" as name would reach other clients' durables (broker-facts J4).
 func (r *resolver) watch(s *Scope, stream, filter string) error {
 	name, err := s.Text(r.row.Op.Name)
 	if err != nil {
@@ -184,7 +184,7 @@ func (r *resolver) stream(s *Scope) error {
 	return nil
 }
 
-// inDomain is the subject by which a client reaches the API or a key in another JetStream domain. Other subjects cross unchanged.
+// inDomain rewrites an API or KV subject for another JetStream domain. It returns other subjects unchanged.
 func inDomain(domain string, p subject.Pattern) subject.Pattern {
 	tail, api := strings.CutPrefix(string(p), apiPrefix)
 	if domain == "" || !api && !strings.HasPrefix(tail, kvPrefix) {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// guarded judges the grants of one resolution: those of an overlay's rows, and all that a profile of an overlay holds.
+// guarded runs the overlay guard on the grants of an overlay's rows, and on all grants of an overlay's profile.
 func (s *Scope) guarded(grants []Grant, account string) contract.Problems {
 	if s.c.Base == nil || !s.profile.Overlay && !slices.ContainsFunc(grants, func(g Grant) bool { return g.Row.Overlay }) {
 		return nil
@@ -28,8 +28,8 @@ func (s *Scope) guarded(grants []Grant, account string) contract.Problems {
 	return probs
 }
 
-// ownNames checks that no resource of an overlay has the name of one of its base in this space: provisioning would make the one
-// with the rights and the configuration of the other.
+// ownNames checks that no overlay resource has the name of a base resource in this space. Provisioning would mix up their permissions and
+// configurations.
 func (s *Scope) ownNames() contract.Problems {
 	if s.c.Base == nil {
 		return nil
@@ -37,7 +37,7 @@ func (s *Scope) ownNames() contract.Problems {
 	var probs contract.Problems
 	taken := map[string]*contract.Resource{}
 	resources := slices.Clone(s.resources())
-	slices.SortStableFunc(resources, func(a, b *contract.Resource) int { // the base's first
+	slices.SortStableFunc(resources, func(a, b *contract.Resource) int { // base resources first
 		switch {
 		case a.Overlay == b.Overlay:
 			return 0
@@ -59,8 +59,8 @@ func (s *Scope) ownNames() contract.Problems {
 	return probs
 }
 
-// CheckOverlay compiles the sample inputs of every profile that an overlay declares, gives a row or a kind, in every account of every
-// topology: an overlay that reaches too far is refused before anything of it is used. A contract of its own passes.
+// CheckOverlay rejects an overlay that reaches too far, before it is used. It compiles the samples of every profile that the overlay
+// declares or extends, in every account of every topology. A contract without a base always passes.
 func CheckOverlay(c *contract.Contract, space string) error {
 	var probs contract.Problems
 	told := map[string]bool{}
@@ -82,7 +82,7 @@ func CheckOverlay(c *contract.Contract, space string) error {
 	return probs.Err()
 }
 
-// compileSample returns what is wrong with one input of a profile.
+// compileSample compiles one input in all accounts and returns the problems.
 func compileSample(c *contract.Contract, t *contract.Topology, p *contract.Profile, in Input) (probs contract.Problems) {
 	add := func(err error) {
 		var several contract.Problems

@@ -55,7 +55,7 @@ func compileAll(t testing.TB, c *contract.Contract, topology, profile string) er
 	return errors.Join(all...)
 }
 
-// TestOverlayGrants adds one row to an overlay: what it may give, and what it may not, with a subject that shows why.
+// TestOverlayGrants adds one row to an overlay and checks whether the guard accepts it. A refusal must name a subject that shows why.
 func TestOverlayGrants(t *testing.T) {
 	t.Parallel()
 	const (
@@ -68,7 +68,7 @@ func TestOverlayGrants(t *testing.T) {
 		rail    = "reaches subjects of cotal-v0.5 that are for its own profiles"
 	)
 	for _, tt := range []struct{ profile, op, want, witness string }{
-		// what decides, by every way to its subjects, keys and API
+		// closed resources, through their subjects, keys and API
 		{"builder", `publish: "{P}.epf.>"`, closed, "cotal.main.epf.rest"},
 		{"builder", `publish: "{P}.epf.deploy.dec.{buildId}.a.b.c"`, closed, "cotal.main.epf.deploy.dec.a.a.b.c"},
 		{"builder", `publish: "{P}.*.deploy.x"`, closed, ""},
@@ -98,19 +98,19 @@ func TestOverlayGrants(t *testing.T) {
 		{"builder", `publish: "$KV.{acl.bucket}.x"`, closed, "$KV.cotal_acl_main.x"},
 		{"builder", `publish: "$JS.ACK._.hash.EPW_{space}.x"`, "acknowledges by a subject", ""},
 		{"builder", `publish: "$JS.FC.EPF_{space}.x"`, closed, ""},
-		{"builder", `publish: "$JS.ACK.hub.*.EPF_{space}.>"`, "acknowledges by a subject", ""}, // of a server with a domain
+		{"builder", `publish: "$JS.ACK.hub.*.EPF_{space}.>"`, "acknowledges by a subject", ""}, // on a server with a domain
 		{"builder", `publish: "$JS.ACK.{buildId}.*.DM_{space}.>"`, "acknowledges by a subject", ""},
 		{"builder", `publish: "$JS.ACK.com_example_buildlog_{space}.*.DM_{space}.>"`, "acknowledges by a subject", ""},
 		{"builder", `publish: "$JS.FC._.*.EPF_{space}.>"`, "reaches the family of invariant C828", ""},
 		{"build-reader", `subscribe: "$KV.{members.bucket}.>"`, closed, ""},
-		// what is open, but by the one namespace of its consumers
+		// open resources, whose consumers still belong to the base
 		{"builder", `consume: {stream: CHAT, name: "fanout", filter: "{P}.chat.>", verbs: [create]}`, managed, "$JS.API.CONSUMER.CREATE.CHAT_main.fanout.cotal.main.chat.rest"},
 		{"builder", `kv: {bucket: presence, watch: ">", name: "w"}`, managed, ""},
 		{"builder", `stream: {stream: CHAT, verbs: [purge]}`, managed, ""},
 		{"builder", `consume: {stream: EPR, name: "recw_main-svc", verbs: [next]}`, closed, ""},
 		{"builder", `publish: "{P}.epr.deploy.x.0.com_example_build.y"`, closed, ""},
 		{"builder", `subscribe: "{P}.epj.>"`, closed, ""},
-		// rails that no store holds, and what the base's own profiles alone may publish
+		// rails that are not stored, and subjects that only base profiles may publish
 		{"builder", `subscribe: "{P}.ep.reply.>"`, rail, "cotal.main.ep.reply.rest"},
 		{"builder", `publish: "{P}.ep.one.manager.start.any.*.a.b.c.d"`, rail, ""},
 		{"builder", `subscribe: "{P}.eps.>"`, rail, ""},
@@ -118,7 +118,7 @@ func TestOverlayGrants(t *testing.T) {
 		{"builder", `subscribe: "cotal.*.chat.>"`, "", ""},
 		{"builder", `publish: "{P}.chat.a.b.team"`, "family of invariant C127", "cotal.main.chat.a.b.team"},
 		{"builder", `kv: {bucket: presence, put: "x"}`, "family of invariant C128", "$KV.cotal_presence_main.x"},
-		// past single streams
+		// subjects that reach more than one stream
 		{"builder", `stream: {stream: BUILDLOG, verbs: [create]}`, account, "$JS.API.STREAM.CREATE.com_example_buildlog_main"},
 		{"builder", `stream: {stream: BUILDLOG, verbs: [update]}`, account, ""},
 		{"provisioner", `api: "STREAM.RESTORE.{BUILDLOG}"`, deputy, ""},
@@ -134,7 +134,7 @@ func TestOverlayGrants(t *testing.T) {
 		{"builder", `publish: "$SYS.REQ.ACCOUNT.PING.CONNZ"`, account, ""},
 		{"build-reader", `subscribe: "_INBOX_{buildId}.>"`, inbox, ""},
 		{"build-reader", `subscribe: "*.x"`, inbox, ""},
-		// a profile of the base keeps to what the base says nothing of
+		// a base profile may gain only subjects outside the base
 		{"agent", `publish: "{P}.mine.x"`, foreign, "cotal.main.mine.x"},
 		{"agent", `publish: "{P}.chat.x.{owner}.{actor}.y"`, foreign, ""},
 		{"agent", `{effect: deny, publish: "{P}.chat.>"}`, foreign, ""},
@@ -181,7 +181,7 @@ func TestOverlayGrants(t *testing.T) {
 	}
 }
 
-// TestThirdPartyKind: a registered kind is what the base's own families carry, in its token form, and nothing of its neighbours.
+// TestThirdPartyKind checks that the base's families cover a registered kind in its token form, and no neighbouring kind.
 func TestThirdPartyKind(t *testing.T) {
 	t.Parallel()
 	c := overlayWith(t, "")
@@ -227,8 +227,7 @@ func TestThirdPartyKind(t *testing.T) {
 	}
 }
 
-// TestOverlayKeepsBase: every profile of the base compiles to the same set with an overlay beside it, but for what the overlay
-// gives to the profile that makes its streams.
+// TestOverlayKeepsBase checks that an overlay changes no base profile, except for the rows that it gives the provisioning profile.
 func TestOverlayKeepsBase(t *testing.T) {
 	t.Parallel()
 	with, alone := overlayWith(t, ""), embedded(t)
@@ -274,8 +273,8 @@ func compileSample(t testing.TB, c *contract.Contract, topology, profile string,
 	return texts
 }
 
-// TestOverlayResourceNames: an overlay's stream of a base's name would be provisioned with the base's rights. Which names meet
-// depends on the space.
+// TestOverlayResourceNames checks that an overlay's stream cannot take the name, and thus the permissions, of a base stream. Whether names
+// collide depends on the space.
 func TestOverlayResourceNames(t *testing.T) {
 	t.Parallel()
 	for name, want := range map[string]map[string]string{
@@ -323,7 +322,7 @@ func TestOverlayParameter(t *testing.T) {
 	}
 }
 
-// TestWhyOverlayNamesAreChecked: what the names that the loader refuses would do. Each changes what a profile of the base compiles to.
+// TestWhyOverlayNamesAreChecked shows that each name that the loader refuses in an overlay would change the set of a base profile.
 func TestWhyOverlayNamesAreChecked(t *testing.T) {
 	t.Parallel()
 	for name, tt := range map[string]struct {

@@ -9,8 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// own holds a subtree to the holder: where the key has one of the named placeholders, the subtree has the holder's parameter of
-// that name, or is too short to reach a key. A profile that declares no such parameter holds subtrees for others.
+// own checks that a subtree belongs to the holder. For each placeholder of the key listed in t.Own, the subtree must have the holder's
+// value or be too short to match a key. A profile without that parameter acts for other holders and is exempt.
 func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path string) bool {
 	got, certain := p.Tokens(), true
 	for i, token := range k.Tokens() {
@@ -30,7 +30,7 @@ func (b *binder) own(t *contract.Type, k *contract.Kind, p subject.Pattern, path
 	return true
 }
 
-// holders is the holder's own value of a parameter, or "".
+// holders returns the holder's value of a parameter, or "".
 func (b *binder) holders(name string) string {
 	for _, p := range b.params {
 		if p.Name != name {
@@ -49,7 +49,7 @@ func (b *binder) declares(name string) bool {
 	return slices.ContainsFunc(b.params, func(p *contract.Param) bool { return p.Name == name })
 }
 
-// ownTree is the widest subtree of a kind that is the holder's own.
+// ownTree returns the widest subtree of a kind that belongs to the holder.
 func (b *binder) ownTree(t *contract.Type, k *contract.Kind) string {
 	var tokens []string
 	last := 0
@@ -67,7 +67,7 @@ func (b *binder) ownTree(t *contract.Type, k *contract.Kind) string {
 	return strings.Join(tokens[:last+1], ".") + ".>"
 }
 
-// allowedTrees lists the kinds that a subtree may be of, each as a pattern that holds all of it.
+// allowedTrees lists, for a hint, one covering pattern for each kind that t allows.
 func (b *binder) allowedTrees(t *contract.Type) string {
 	var out []string
 	for _, k := range contract.Sorted(b.c.Kinds) {

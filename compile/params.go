@@ -39,8 +39,8 @@ func ParseSet(p *contract.Profile, flags []string) (map[string]any, error) {
 	return out, probs.Err()
 }
 
-// Join puts the parameters of several files together under their declared names. What is given twice is refused, in one file under
-// both of its keys or in two files: which of two values was meant is not for the order of flags to say.
+// Join merges the parameters of several files under their declared names. A parameter given twice, in two files or under both of its keys,
+// is an error: the order of flags must not decide which value wins.
 func Join(p *contract.Profile, files ...Input) (Input, error) {
 	out := Input{Values: map[string]any{}, Pos: map[string]contract.Pos{}}
 	type source struct {
@@ -75,7 +75,7 @@ func Join(p *contract.Profile, files ...Input) (Input, error) {
 	return out, probs.Err()
 }
 
-// declaredName is the parameter that a key of a file gives.
+// declaredName returns the parameter's name for a key of a file, which may be an alias.
 func declaredName(p *contract.Profile, key string) string {
 	for _, param := range p.Params {
 		if param.Also == key {

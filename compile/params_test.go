@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestNode: values keep their type, what is absent is left out, and records have no text.
+// TestNode checks that values keep their type, absent values are omitted, and a record cannot be used as text.
 func TestNode(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, parseArchive(t, "testdata/names.txtar"))
@@ -42,7 +42,6 @@ func TestNode(t *testing.T) {
 	}
 }
 
-// TestParseSet reads flags as the command line gives them.
 func TestParseSet(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, parseArchive(t, "testdata/names.txtar"))
@@ -73,7 +72,7 @@ func TestParseSet(t *testing.T) {
 	}
 }
 
-// TestUserKey: a parameter that is the credential's own key takes the key, the placeholder of its length, or what is given.
+// TestUserKey checks the three sources of a parameter that defaults to the user's key: the key, the placeholder and a given value.
 func TestUserKey(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, &txtar.Archive{})
@@ -101,7 +100,7 @@ func TestUserKey(t *testing.T) {
 	}
 }
 
-// TestCheckGrammar: a token grammar never admits what is more than one token, whatever its expression says.
+// TestCheckGrammar checks that a token grammar admits only single tokens, whatever its expression allows.
 func TestCheckGrammar(t *testing.T) {
 	t.Parallel()
 	loose := &contract.Grammar{Token: regexp.MustCompile(`^(?s:.*)$`), Source: ".*"}

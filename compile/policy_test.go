@@ -98,7 +98,7 @@ func TestPolicyValues(t *testing.T) {
 	}
 }
 
-// A grant of the long acknowledgement that ends right after the consumer also matches the short one of every other consumer.
+// A grant for the long acknowledgement form that ends right after the consumer would also match the short form of every other consumer.
 func TestLongAckReachesNoOtherConsumer(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)

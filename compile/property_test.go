@@ -45,7 +45,7 @@ func drawGrants(t *rapid.T) []Grant {
 	return grants
 }
 
-// raw is the permission set of the grants as they are, with "none" where a direction has no allow.
+// raw returns the grants as permissions without minimizing. A direction without an allow admits nothing.
 func raw(grants []Grant) subject.Permissions {
 	var p subject.Permissions
 	for _, g := range grants {
@@ -80,8 +80,7 @@ func compiled(l List) subject.List {
 	return subject.List{Allow: conv(l.Allow), Deny: conv(l.Deny)}
 }
 
-// TestMinimizeDecidesAlike holds the minimized set against the raw one on every operation of a small universe, deliveries
-// included.
+// TestMinimizeDecidesAlike compares the minimized and the raw set on every operation and delivery of a small universe.
 func TestMinimizeDecidesAlike(t *testing.T) {
 	subjects, subs := universe([]string{"a", "b"}, 4), universe([]string{"a", "b", "*", ">"}, 3)
 	operations, dropped := 0, 0
@@ -101,7 +100,7 @@ func TestMinimizeDecidesAlike(t *testing.T) {
 	t.Logf("compared %d operations, %d entries dropped", operations, dropped)
 }
 
-// checkRows holds that no entry is without a row.
+// checkRows checks that every entry has a row.
 func checkRows(t *rapid.T, grants []Grant, l List) {
 	for _, e := range slices.Concat(l.Allow, l.Deny) {
 		if len(e.Rows) == 0 || !slices.IsSorted(e.Rows) {
@@ -127,8 +126,8 @@ func drawAllows(t *rapid.T) []Grant {
 	return grants
 }
 
-// TestClosingHoldsArity draws subscribe allows, closes them, and holds the result against what the patterns say: a subject is
-// delivered exactly when some allow matches it, whatever wildcard the holder subscribes with.
+// TestClosingHoldsArity checks that, after closing, a subject is delivered exactly when some allow matches it, whatever wildcard the holder
+// subscribes with.
 func TestClosingHoldsArity(t *testing.T) {
 	subjects, subs := universe([]string{"a", "b"}, 4), universe([]string{"a", "b", "*", ">"}, 4)
 	deliveries, refusedSets, closed := 0, 0, 0
@@ -151,7 +150,7 @@ func TestClosingHoldsArity(t *testing.T) {
 	t.Logf("%d deliveries, %d refused sets, %d closing denies", deliveries, refusedSets, closed)
 }
 
-// checkArity holds a closed list against the grants that it was made of, subject by subject, and returns how many it tried.
+// checkArity compares a closed list with its grants on each subject, and returns the number of comparisons.
 func checkArity(t *rapid.T, grants []Grant, list List, subjects, subs []string) int {
 	perms := subject.Permissions{Sub: compiled(list)}
 	for _, g := range grants {

@@ -5,19 +5,19 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// readVerbs read what is stored and change nothing that anybody else uses: no consumer, no configuration.
+// readVerbs are the API verbs that only read, and touch no consumer or configuration.
 var readVerbs = map[string]bool{"DIRECT.GET": true, "STREAM.MSG.GET": true, "STREAM.INFO": true}
 
-// configVerbs take a stream's whole configuration in the request's body, which can source any stream of the account, capture any
-// subject and publish anywhere: the name in the subject confines nothing.
+// configVerbs carry a whole stream configuration in the request body. It can source any stream, capture any subject and republish anywhere,
+// so the stream name in the subject limits nothing.
 var configVerbs = []string{"STREAM.CREATE", "STREAM.UPDATE"}
 
-// deputyVerbs have the server publish what is stored, headers and all, on any subject of the account: of a direct get it is the
-// reply (measured), of a snapshot its body names it, and a restore takes a configuration. Whoever can also store a message writes
-// what they like wherever they like.
+// deputyVerbs make the server publish stored messages, with headers, on any subject of the account: a direct get on its reply subject
+// (measured), a snapshot on a subject in its body, a restore through its configuration. A client that can also store messages can then
+// publish anything anywhere.
 var deputyVerbs = []string{"DIRECT.GET", "STREAM.SNAPSHOT", "STREAM.RESTORE"}
 
-// apiReach are the subjects by which a stream is managed, consumed or read; without the reads where they are free.
+// apiReach returns the subjects that manage or consume a stream and, if reads is set, those that read it.
 func apiReach(stream string, reads bool) []subject.Pattern {
 	var out []subject.Pattern
 	for _, v := range contract.APIVerbs() {
@@ -30,11 +30,11 @@ func apiReach(stream string, reads bool) []subject.Pattern {
 	return append(out, subject.Pattern(ackPrefix+stream+".>"), subject.Pattern(flowPrefix+stream+".>"))
 }
 
-// accountReach are the subjects that reach every stream of an account, or beyond it.
+// accountReach returns the subjects that reach every stream of an account, or beyond the account.
 func accountReach() []subject.Pattern {
-	out := []subject.Pattern{"$JS.*.API.>", "$JS.EVENT.>", "$SYS.>"} // another domain's API; advisories, which quote requests; the broker
+	out := []subject.Pattern{"$JS.*.API.>", "$JS.EVENT.>", "$SYS.>"} // advisories in $JS.EVENT quote requests
 	for _, v := range contract.APIVerbs() {
-		if v.Account && v.API != "INFO" { // that one counts and limits, and names nothing
+		if v.Account && v.API != "INFO" { // INFO shows only counts and limits
 			out = append(out, subject.Pattern(apiPrefix+v.API), subject.Pattern(apiPrefix+v.API+".>"))
 		}
 	}

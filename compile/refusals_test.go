@@ -20,8 +20,8 @@ func template(t testing.TB, text string) contract.Template {
 	return tpl
 }
 
-// TestRefusedRows compiles rows that the loader would not let through, or could not see through: the compiler does not rely on
-// it. Each is refused with the row's position and id; the control compiles.
+// TestRefusedRows checks that the compiler refuses invalid rows itself, without relying on the loader. Each error has the row's position
+// and id.
 func TestRefusedRows(t *testing.T) {
 	t.Parallel()
 	tpl := func(text string) contract.Template { return template(t, text) }
@@ -31,7 +31,7 @@ func TestRefusedRows(t *testing.T) {
 		op   contract.Op
 		when []contract.Cond
 		each []contract.Each
-		want string // of the error, behind position and row; "" compiles
+		want string // the error after position and row; "" if it compiles
 	}{
 		{name: "control", op: contract.Op{Kind: contract.OpPublish, Subject: tpl("{P}.x")}},
 		{name: "create without a filter", op: contract.Op{Kind: contract.OpConsume, Consumer: "svcD", Verbs: []string{"create"}},
@@ -116,7 +116,7 @@ func compileRow(t *testing.T, row *contract.Row) string {
 	return err.Error()
 }
 
-// TestOpenKeyForms: a placeholder of a kind's key that two profiles derive differently has no one number of tokens.
+// TestOpenKeyForms checks the error for a key placeholder that two profiles derive with different numbers of tokens.
 func TestOpenKeyForms(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, parseArchive(t, "testdata/example.txtar"))
@@ -161,7 +161,7 @@ func TestScopeWithoutProfile(t *testing.T) {
 	}
 }
 
-// TestTags: the claims of a JWT, sorted, absent parameters left out, derived names as they evaluate.
+// TestTags checks that tags are sorted, omit absent parameters and evaluate derived names.
 func TestTags(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, parseArchive(t, "testdata/names.txtar"))
@@ -187,7 +187,7 @@ func TestTags(t *testing.T) {
 	}
 }
 
-// TestAccounts: a profile has a credential in every account that one of its rows stands in, raw API rows included.
+// TestAccounts checks that a profile has a credential in every account in which it has a row, including raw API rows.
 func TestAccounts(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, &txtar.Archive{Files: []txtar.File{{Name: "rows.yaml", Data: []byte(`

@@ -13,17 +13,17 @@ import (
 	"github.com/nats-io/jwt/v2"
 )
 
-// residualRule says which residuals a publish grant has by what its subject is on the broker, whatever its row says.
+// residualRule derives a residual from a publish grant's subject, regardless of what the row declares.
 type residualRule struct {
 	ids  []string
 	what string
 	hit  func(p subject.Pattern, by capture) bool
 }
 
-// capture says what a stream does with what is published on a pattern.
+// capture describes how streams treat messages published on a pattern.
 type capture struct {
-	acked bool // it stores and acknowledges some of it
-	grows bool // and can hold more than one message of it: a single subject of which one message is kept fills nothing
+	acked bool // some are stored and acknowledged
+	grows bool // more than one can be stored, so the publisher can fill the stream
 }
 
 func overlapping(families ...subject.Pattern) func(subject.Pattern, capture) bool {
@@ -50,13 +50,13 @@ var residualRules = []residualRule{
 	{[]string{"CLAIMS-SPREAD"}, "is answered with an account's JWT", overlapping("$SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP")},
 }
 
-// answeredByJSON: a pull and a direct get are not, whatever is wrong with them (measured on 2.15.3).
+// answeredByJSON reports whether a request gets a JSON reply. Pulls and direct gets never do, even on errors (measured on 2.15.3).
 func answeredByJSON(p subject.Pattern, _ capture) bool {
 	return subject.Overlaps(p, "$JS.API.>") && !subject.Covers("$JS.API.CONSUMER.MSG.NEXT.>", p) && !subject.Covers("$JS.API.DIRECT.GET.>", p)
 }
 
-// TestRowsNameTheirResiduals: what a compromised holder can do follows from what the grants are on the broker, decided by the
-// algebra over every compiled sample. A row names all of it, and nothing of the kind that no grant of it has.
+// TestRowsNameTheirResiduals derives from every compiled sample what a compromised holder could do. Each row must declare exactly those
+// residuals.
 func TestRowsNameTheirResiduals(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -68,7 +68,7 @@ func TestRowsNameTheirResiduals(t *testing.T) {
 		}
 	}
 	need := map[string]map[string]string{} // row → residual → the grant that has it, and why
-	reached := map[string]bool{}           // a row that stands for what another contract adds has no grant here
+	reached := map[string]bool{}           // rows for kinds that an overlay adds have no grant here
 	grants := 0
 	for _, topology := range c.Topologies {
 		eachGrant(t, c, topology, func(account string, g compile.Grant) {
@@ -147,7 +147,7 @@ func eachGrant(t *testing.T, c *contract.Contract, topology *contract.Topology, 
 	}
 }
 
-// capturing says what the streams and buckets of the account do with what is published on the pattern.
+// capturing returns how the account's streams and buckets treat messages published on the pattern.
 func capturing(t *testing.T, c *contract.Contract, topology *contract.Topology, account string, p subject.Pattern) capture {
 	t.Helper()
 	s, err := compile.NewScope(c, topology, nil, compile.Input{Values: map[string]any{"space": "main"}})
@@ -169,7 +169,7 @@ func capturing(t *testing.T, c *contract.Contract, topology *contract.Topology, 
 	return by
 }
 
-// stored is what a resource of the space captures.
+// stored returns the subjects that a resource stores.
 func stored(t *testing.T, s *compile.Scope, r *contract.Resource) []subject.Pattern {
 	t.Helper()
 	if r.Bucket {
@@ -190,8 +190,8 @@ func stored(t *testing.T, s *compile.Scope, r *contract.Resource) []subject.Patt
 	return out
 }
 
-// TestSystemAnswersAreRedirected measures what REDIRECT-SYS says: the answer to a system request goes where the request says,
-// within the system account, onto a subject that the asker may neither publish nor subscribe.
+// TestSystemAnswersAreRedirected demonstrates REDIRECT-SYS: the reply to a system request goes to any subject of the system account, even
+// one that the requester may not publish or subscribe to.
 func TestSystemAnswersAreRedirected(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)

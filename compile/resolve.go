@@ -13,14 +13,13 @@ import (
 // Bounds of any subject that a row may name.
 const (
 	MaxSubjectBytes  = 1024
-	MaxSubjectTokens = 16 // of an application subject or KV subject, and of a filter behind an API prefix
+	MaxSubjectTokens = 16 // API subjects may have apiTokens more
 )
 
 // apiTokens is the longest prefix in front of a filter: $JS.API.CONSUMER.CREATE.<stream>.<consumer>.
 const apiTokens = 6
 
-// MaxGrants bounds what one credential may resolve to. The size gate of a credential is a hundred times lower: this only ends
-// work on hostile input early.
+// MaxGrants limits the grants of one credential, to stop work on hostile input early. The size gate is about a hundred times lower.
 const MaxGrants = 20000
 
 // errTooMany ends a resolution that grew beyond any credential.
@@ -35,20 +34,19 @@ const (
 	Sub Dir = "sub"
 )
 
-// Grant is one permission that a row resolves to, before the broker's gaps are closed.
+// Grant is one permission that a row resolves to.
 type Grant struct {
-	Row   *contract.Row // of a closing deny: the row of the allow that it closes
-	Rows  []string      // row ids that the grant stands for
+	Row   *contract.Row // for a closing deny, the row of the allow that it closes
+	Rows  []string      // ids of all rows merged into this grant
 	Deny  bool
 	Dir   Dir
 	Entry subject.Entry
-	// Stored are the subjects of messages that the grant pulls out of a stream onto the holder's inbox: a deny that
-	// matches one withholds the message silently (broker-facts "Closing denies").
+	// Stored are the subjects of the stream messages that the grant lets the holder pull into its inbox. A subscribe deny that matches one
+	// withholds the message silently (broker-facts "Closing denies").
 	Stored []subject.Pattern
 }
 
-// Resolve binds the rows of the scope's profile that stand in the given account and returns their grants in row order.
-// Problems carry the position and id of the row.
+// Resolve returns the grants of the scope's profile in one account, in row order. Problems carry the row's position and id.
 func Resolve(s *Scope, account string) ([]Grant, error) {
 	r := &resolver{account: account, grants: make([]Grant, 0, 64)}
 	s = s.clone()
@@ -80,12 +78,12 @@ type resolver struct {
 	rows     []string // the row's id, shared by its grants
 	grants   []Grant
 	probs    contract.Problems
-	bindings int    // of each items, whether they met their conditions or not
-	from     *value // the innermost element that a file gave, of the binding that is emitted
+	bindings int    // bindings tried so far, including those that failed their conditions
+	from     *value // innermost list element of the current binding that came from a file
 }
 
-// fail reports a row that cannot be granted as it is bound: where the input that it iterates stands, else where the row does.
-// What its input lacks is the input's problem alone.
+// fail records a row's error, at the position of the list element that caused it or else of the row. A missing parameter is reported as a
+// problem of the input.
 func (r *resolver) fail(err error) {
 	var absent *absentError
 	if errors.As(err, &absent) && absent.missing != nil {
@@ -177,7 +175,7 @@ func checkBounds(text string) error {
 	return nil
 }
 
-// checkTail refuses an API tail that ends in "*": it also admits ">" and no deny can remove only that (broker-facts J1, J4b).
+// checkTail rejects an API subject that ends in "*". It would also admit ">", and no deny can remove only that (broker-facts J1, J4b).
 func checkTail(text string) error {
 	if strings.HasPrefix(text, apiPrefix) && strings.HasSuffix(text, ".*") {
 		return &contract.Problem{What: "API tail ends in *, which also admits every deeper subject and cannot be closed",

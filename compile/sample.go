@@ -9,29 +9,28 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Sample is a generated input of a profile: what an audit compiles when it is given the contract alone.
+// Sample is a generated input of a profile. An audit compiles samples when it has only the contract.
 type Sample struct {
-	Name  string // "full", "minimal", "full reads=mediated", "full kind=goal": which choices it stands for
+	Name  string // such as "full", "minimal", "full reads=mediated", "full kind=goal"
 	Input Input
 }
 
-// Samples returns inputs that reach the rows of a profile: one with every optional parameter given, one more for each further
-// value of an enumerated, boolean or one-of parameter, one with whole subtrees where a grammar admits them, one without
-// optional fields where rows make wildcards of them, and one with the required parameters alone; all of them once per member of a family.
-// Lists of records hold every combination of their enumerated and boolean fields. Only a row whose condition asks
-// for one text of a grammar may stay out of reach. n picks the identities: different n give different values of every grammar
-// that admits as many.
+// Samples returns inputs that together reach the rows of a profile. "full" has every optional parameter, with a variant for each other
+// value of an enum, boolean or one-of parameter. "minimal" has only required parameters, "widest" uses ">" where a grammar admits it, and
+// "sparse" omits optional fields that rows turn into wildcards. A family repeats all of them for each member. Lists of records contain
+// every combination of their enum and boolean fields. A row whose condition asks for one particular text may be missed. Different n give
+// different values, as far as each grammar allows.
 func Samples(c *contract.Contract, p *contract.Profile, space string, n int) []Sample {
 	return SamplesOf(c, p, space, n, nil)
 }
 
-// SamplesOf is Samples for a caller that puts the stated parameters in: what must be the holder's own names those.
+// SamplesOf is Samples for a caller that will put in the stated parameters. Subtrees that must belong to the holder use those values.
 func SamplesOf(c *contract.Contract, p *contract.Profile, space string, n int, stated map[string]string) []Sample {
 	return sampler{c: c, n: n, stated: stated}.samples(p, space)
 }
 
-// LongestSample is the full one of [Samples] with texts as long as their grammars admit, once per member of a family: how large a
-// credential of the profile becomes by its identities.
+// LongestSample returns the "full" sample with the longest texts that the grammars admit, once per member of a family. It shows how large
+// names can make a credential.
 func LongestSample(c *contract.Contract, p *contract.Profile, space string) []Sample {
 	s := sampler{c: c, longest: true}
 	out := []Sample{{"longest", s.input(p, space, true)}}
@@ -51,7 +50,7 @@ func (s sampler) samples(p *contract.Profile, space string) []Sample {
 		for i := range s.choices(param.Type) {
 			v := s.value(param.Type, i, true)
 			if v == param.Default || param.Default == nil && i == 0 {
-				continue // the full one has it
+				continue // "full" already has this value
 			}
 			in := s.input(p, space, true)
 			in.Values[param.Name] = v
@@ -70,7 +69,7 @@ func (s sampler) samples(p *contract.Profile, space string) []Sample {
 	return out
 }
 
-// widen gives every parameter that admits a whole subtree just that: what an audit of literal samples would not see.
+// widen sets every parameter that admits ">" to ">", a case that literal samples miss.
 func widen(p *contract.Profile, full Input) (Input, bool) {
 	values, found := maps.Clone(full.Values), false
 	for _, param := range p.Params {
@@ -91,14 +90,14 @@ func widensByAbsence(c *contract.Contract, p *contract.Profile) bool {
 	})
 }
 
-// chosen reports whether a type has a few values of its own to choose from.
+// chosen reports whether a type has a small, fixed set of values or cases.
 func chosen(t *contract.Type) bool {
 	return t.Kind == contract.TypeEnum || t.Kind == contract.TypeBool || t.Kind == contract.TypeRecord && t.Record.Cases != nil
 }
 
 func choiceName(v any) string {
 	if m, ok := v.(map[string]any); ok {
-		return contract.SortedKeys(m)[0] // the one case
+		return contract.SortedKeys(m)[0] // the map has one key, the case
 	}
 	return fmt.Sprint(v)
 }
@@ -108,12 +107,12 @@ type sampler struct {
 	c       *contract.Contract
 	n       int
 	stated  map[string]string
-	longest bool                                        // texts are as long as may be
+	longest bool                                        // use the longest texts
 	sparse  bool                                        // records leave out their optional texts
-	open    func(g *contract.Grammar, i, of int) string // if set, it replaces text
+	open    func(g *contract.Grammar, i, of int) string // if set, used instead of SampleText
 }
 
-// text is number i of the texts that an identity needs of a grammar.
+// text returns the i-th text of a grammar for this identity; of is the number of texts per identity.
 func (s sampler) text(g *contract.Grammar, i, of int) string {
 	if s.open != nil {
 		return s.open(g, i, of)
@@ -152,7 +151,7 @@ func (s sampler) input(p *contract.Profile, space string, full bool) Input {
 	return Input{Values: values}
 }
 
-// param leaves defaults to the binder where there is nothing to choose, except that a full sample fills optional parameters.
+// param returns a sample value, or nil where the default applies or where an optional parameter is omitted because full is false.
 func (s sampler) param(p *contract.Param, pick int, full bool) any {
 	defaulted := p.Default != nil && p.Default != contract.DefaultUserKey
 	if defaulted && (pick == 0 || !chosen(p.Type)) || p.Optional && !full {
@@ -183,8 +182,8 @@ func (s sampler) value(t *contract.Type, pick int, full bool) any {
 	return s.text(t.Grammar, 0, 1)
 }
 
-// list holds every value of an enumeration, every case of a one-of record, every member and subtree, as many records as make
-// every choice of their fields, else two values.
+// list returns elements that cover every enum value, case, member, subtree or combination of record fields. For scalars it returns two
+// texts.
 func (s sampler) list(t *contract.Type) []any {
 	if t.Kind == contract.TypeScalar {
 		two := []any{s.text(t.Grammar, 0, 2), s.text(t.Grammar, 1, 2)}
@@ -192,7 +191,7 @@ func (s sampler) list(t *contract.Type) []any {
 	}
 	list := []any{}
 	for i := range s.choices(t) {
-		// Two choices may have become one value where a field holds another to something.
+		// Two choices can give the same value after agree has adjusted the fields.
 		if v := s.value(t, i, true); v != nil && !slices.ContainsFunc(list, func(have any) bool { return reflect.DeepEqual(have, v) }) {
 			list = append(list, v)
 		}
@@ -200,8 +199,7 @@ func (s sampler) list(t *contract.Type) []any {
 	return list
 }
 
-// distinct gives each record a text of its own in the field that tells the list's elements apart; those for which the grammar has
-// none are left out.
+// distinct gives each record a different text in the list's unique field. It drops records when the grammar runs out of texts.
 func (s sampler) distinct(t *contract.Type, list []any) []any {
 	at := -1
 	if t.Unique != "" {
@@ -222,10 +220,10 @@ func (s sampler) distinct(t *contract.Type, list []any) []any {
 	return out
 }
 
-// mostRecords bounds the combinations of fields that a list of records holds; above it, each choice stands in some element.
+// mostRecords limits the field combinations in a list of records. Above it, each choice only appears in some element.
 const mostRecords = 16
 
-// choices counts the values that a list needs to hold every choice of its elements' type.
+// choices returns how many elements a list needs to cover every choice of type t.
 func (s sampler) choices(t *contract.Type) int {
 	switch t.Kind {
 	case contract.TypeEnum:
@@ -247,7 +245,7 @@ func (s sampler) choices(t *contract.Type) int {
 	return 1
 }
 
-// combinations counts all combinations of the chosen fields, and the most choices of one of them.
+// combinations returns the number of combinations of the fields' choices, and the largest number of choices of one field.
 func (s sampler) combinations(fields []*contract.Param) (all, most int) {
 	all, most = 1, 1
 	for _, f := range fields {
@@ -290,7 +288,7 @@ func (s sampler) member(t *contract.Type, pick int) any {
 	return nil
 }
 
-// subtree is everything below the literal tokens of an allowed kind, or below its holder where it must be the holder's own.
+// subtree returns the widest pattern for an allowed kind, limited to the holder's keys if t requires that.
 func (s sampler) subtree(t *contract.Type, pick int) any {
 	kinds := s.allowed(t)
 	if len(kinds) == 0 {
@@ -303,8 +301,8 @@ func (s sampler) subtree(t *contract.Type, pick int) any {
 	return string(trees[len(trees)-1])
 }
 
-// Idle reports whether a row gives a profile nothing whatever its input: it iterates a list of members of which the contract has
-// none, such as the kinds of third parties where no overlay registers any.
+// Idle reports whether a row can never give the profile anything, because it iterates over kinds of which the contract has none. An example
+// is third-party kinds without an overlay that registers any.
 func Idle(c *contract.Contract, p *contract.Profile, row *contract.Row) bool {
 	s := sampler{c: c}
 	return slices.ContainsFunc(row.Each, func(e contract.Each) bool {
@@ -314,7 +312,7 @@ func Idle(c *contract.Contract, p *contract.Profile, row *contract.Row) bool {
 	})
 }
 
-// allowed are the kinds that a member or subtree may be of.
+// allowed returns the kinds that a member or subtree type admits.
 func (s sampler) allowed(t *contract.Type) []*contract.Kind {
 	return slices.DeleteFunc(contract.Sorted(s.c.Kinds), func(k *contract.Kind) bool {
 		return !k.Admitted(t)

@@ -8,8 +8,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// agree makes sampled siblings meet what they say of each other: a list within a field of another list's records holds the texts
-// of that field, and a boolean is true only where what it needs could be given.
+// agree adjusts sampled parameters to the constraints between them. A list declared within a field of another list gets that field's texts,
+// and a boolean stays true only if its needs can be met.
 func agree(params []*contract.Param, m map[string]any) {
 	for _, p := range params {
 		list, field, ok := strings.Cut(p.Within, ".")
@@ -38,7 +38,7 @@ func listOf(v any) []any {
 	return list
 }
 
-// give makes one sibling meet a condition, and reports whether it could.
+// give changes m to meet a condition and reports whether it succeeded.
 func give(params []*contract.Param, m map[string]any, c contract.Cond) bool {
 	name := c.Path[0]
 	v, given := m[name]
@@ -71,7 +71,7 @@ func give(params []*contract.Param, m map[string]any, c contract.Cond) bool {
 	return true
 }
 
-// ownSubtree is everything below a holder's own keys of a kind; false where the kind's keys have no holder.
+// ownSubtree returns the pattern of the holder's own keys of a kind, or false if the keys name no holder.
 func (s sampler) ownSubtree(t *contract.Type, k *contract.Kind) (string, bool) {
 	tokens, last := k.Tokens(), -1
 	for i, token := range tokens {

@@ -2,8 +2,8 @@ package compile
 
 import "github.com/cotalctl/cotalctl/internal/contract"
 
-// EachSample calls do for every profile of a contract with each of its [Samples], bound in one topology. A sample that does not
-// bind has no scope, and err says why: do decides whether that matters. The first error that do returns ends the loop.
+// EachSample calls do for each of the [Samples] of every profile, bound in one topology. If a sample does not bind, do gets a nil scope and
+// the error. The first error that do returns ends the loop.
 func EachSample(c *contract.Contract, t *contract.Topology, do func(p *contract.Profile, s *Scope, err error) error) error {
 	space := SampleText(c.Grammars[SpaceParam], 0)
 	for _, p := range contract.Sorted(c.Profiles) {

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// contracts are all that the tests of this repository have: the embedded ones, the tiny one, those of testdata.
+// contracts returns every test contract: the embedded ones, the tiny one and those in testdata.
 func contracts(t testing.TB) map[string]*contract.Contract {
 	t.Helper()
 	out := map[string]*contract.Contract{}
@@ -37,7 +37,7 @@ func contracts(t testing.TB) map[string]*contract.Contract {
 	return out
 }
 
-// identities are the entries of a set that name its holder: all but what every holder has.
+// identities returns the entries of a set that depend on the holder's identity.
 func identities(set *compile.PermissionSet) string {
 	return fmt.Sprint(set.Pub.Allow, set.Sub.Allow)
 }
@@ -53,7 +53,7 @@ func TestSamplesCompile(t *testing.T) {
 			for n := range 4 {
 				for _, s := range sampleSets(t, c, topology, n) {
 					sets++
-					alike := s.set.Profile == "sentinel" || name == "cotal-v0.3" && s.set.Profile == "manager" // may do nothing, or everything
+					alike := s.set.Profile == "sentinel" || name == "cotal-v0.3" && s.set.Profile == "manager" // these sets do not depend on the holder
 					if text := identities(s.set); !alike && slices.Contains(byName[s.name], text) {
 						t.Errorf("%s/%s: %s: n=%d gives the set of another n", name, topology.Name, s.name, n)
 					} else {
@@ -72,7 +72,7 @@ func TestSamplesCompile(t *testing.T) {
 // unreached are the rows of testdata whose conditions ask for one text of a grammar, or for an empty list.
 var unreached = []string{"WHEN-IN", "WHEN-HAS", "WHEN-ANY-ABSENT"}
 
-// TestSamplesReachEveryRow: a row that no sample reaches is a row that no audit of the contract sees.
+// TestSamplesReachEveryRow guards the audit of a contract, which sees only rows that some sample reaches.
 func TestSamplesReachEveryRow(t *testing.T) {
 	t.Parallel()
 	rows := 0
@@ -120,7 +120,7 @@ func grantsOf(t *testing.T, c *contract.Contract, topology *contract.Topology) [
 	return out
 }
 
-// TestSampleTextFitsDeclared holds the sample texts of every declared grammar against the grammar.
+// TestSampleTextFitsDeclared checks the sample texts of every declared grammar.
 func TestSampleTextFitsDeclared(t *testing.T) {
 	t.Parallel()
 	texts := 0
@@ -145,7 +145,7 @@ func TestSampleTextFitsDeclared(t *testing.T) {
 	}
 }
 
-// TestSampleTextFits draws expressions: every sample fits, and samples differ while the expression has more to give.
+// TestSampleTextFits checks on random expressions that every sample fits, and that samples differ as long as the expression allows.
 func TestSampleTextFits(t *testing.T) {
 	texts := 0
 	rapid.Check(t, func(t *rapid.T) {
@@ -183,7 +183,7 @@ func drawExpression(t *rapid.T, depth int) string {
 	return class.Draw(t, "class")
 }
 
-// TestSampleNames: what a sample stands for is in its name, and names are unique within a profile.
+// TestSampleNames checks that a sample's name shows its choices and is unique within the profile.
 func TestSampleNames(t *testing.T) {
 	t.Parallel()
 	c := loadOver(t, &txtar.Archive{})

@@ -8,20 +8,20 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// SampleText returns a short text that fits a grammar, one segment of a dotted one. Different n give different texts where the
-// grammar admits as many; it is a function of its arguments alone.
+// SampleText returns a short text that fits a grammar, or one segment for a dotted grammar. It is deterministic, and different n give
+// different texts as far as the grammar allows.
 func SampleText(g *contract.Grammar, n int) string {
 	re, err := syntax.Parse(g.Token.String(), syntax.Perl)
 	if err != nil {
-		return "" // a compiled expression parses
+		return "" // unreachable: the expression has been compiled
 	}
 	var b strings.Builder
 	sampleRegexp(&b, re.Simplify(), &n)
 	return b.String()
 }
 
-// LongestText is SampleText of the greatest length that a grammar bounds, by its expression or by its maximum; where it bounds
-// none, it is SampleText.
+// LongestText is like SampleText, but returns the longest text that the grammar's expression or maximum allows. Without either limit it
+// returns SampleText.
 func LongestText(g *contract.Grammar, n int) string {
 	re, err := syntax.Parse(g.Token.String(), syntax.Perl)
 	if err != nil {
@@ -32,7 +32,7 @@ func LongestText(g *contract.Grammar, n int) string {
 		longestRegexp(&b, re, &n, 0)
 		return b.String()
 	}
-	for more := g.Max; more > 0; more-- { // further repeats of what has no bound of its own
+	for more := g.Max; more > 0; more-- { // extra repeats for unbounded parts
 		var b strings.Builder
 		rest := n
 		if longestRegexp(&b, re, &rest, more); b.Len() <= g.Max {
@@ -46,8 +46,8 @@ func unbounded(re *syntax.Regexp) bool {
 	return re.Op == syntax.OpStar || re.Op == syntax.OpPlus || re.Op == syntax.OpRepeat && re.Max < 0 || slices.ContainsFunc(re.Sub, unbounded)
 }
 
-// longestRegexp writes one match: of each alternative the longest, every optional part, every repeat. What has no bound is repeated
-// more times than it must be.
+// longestRegexp writes a match with the longest alternatives, every optional part and every repeat. An unbounded repeat gets its minimum
+// plus more.
 func longestRegexp(b *strings.Builder, re *syntax.Regexp, n *int, more int) {
 	times := 1
 	switch re.Op {
@@ -87,8 +87,7 @@ func longestLen(re *syntax.Regexp, more int) int {
 	return b.Len()
 }
 
-// sampleRegexp writes one match: the last alternative (but the n-th of literal ones), the fewest repeats that n needs, and of
-// every character class the n-th character, the rest of n carried on.
+// sampleRegexp writes the n-th short match. Each choice of an alternative, a repeat or a character consumes a part of n.
 func sampleRegexp(b *strings.Builder, re *syntax.Regexp, n *int) {
 	switch re.Op {
 	case syntax.OpLiteral:
@@ -113,7 +112,7 @@ func sampleRegexp(b *strings.Builder, re *syntax.Regexp, n *int) {
 	}
 }
 
-// sampleMore repeats while some of n is left to spend, at most so many times; -1 is no bound.
+// sampleMore repeats re until n is used up, at most most times; -1 means no limit.
 func sampleMore(b *strings.Builder, re *syntax.Regexp, n *int, most int) {
 	for ; *n > 0 && most != 0; most-- {
 		*n--
@@ -121,7 +120,7 @@ func sampleMore(b *strings.Builder, re *syntax.Regexp, n *int, most int) {
 	}
 }
 
-// pickAlternative takes the last alternative where it has choices of its own, else the n-th from the end.
+// pickAlternative returns the n-th alternative from the end if all are literals, and the last one otherwise.
 func pickAlternative(subs []*syntax.Regexp, n *int) int {
 	last := len(subs) - 1
 	if slices.ContainsFunc(subs, func(re *syntax.Regexp) bool { return re.Op != syntax.OpLiteral }) {
@@ -132,11 +131,11 @@ func pickAlternative(subs []*syntax.Regexp, n *int) int {
 	return at
 }
 
-// pickRune takes the n-th rune of a class, letters first where it has any, and carries the rest of n to the next class. Of the
-// runes that separate or end tokens it takes one only where the class has no other.
+// pickRune returns the n-th rune of a class, letters first, and leaves the rest of n for the next class. It avoids ".", "*" and ">" unless
+// the class has nothing else.
 func pickRune(class []rune, n *int) rune {
 	const ascii = 128
-	runes := make([]rune, 0, ascii) // a class has a rune once; without a sort, for a sample takes one of these a character
+	runes := make([]rune, 0, ascii) // filled in rank order, because sorting for each character would be slow
 	for of := range ranks {
 		for i := 0; i+1 < len(class); i += 2 {
 			for r := max(class[i], '!'); r <= min(class[i+1], '~'); r++ {

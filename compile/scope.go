@@ -8,18 +8,18 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Scope binds the names of a contract's templates for one holder of a profile, or for a space alone. It is not safe for
+// Scope gives values to the placeholders of a contract's templates, for one holder of a profile or for a space alone. It is not safe for
 // concurrent use.
 type Scope struct {
 	c        *contract.Contract
 	topology *contract.Topology
 	profile  *contract.Profile // nil: a space without a holder
 	params   map[string]*value
-	in       Input   // what params were bound from
+	in       Input   // the input that params came from
 	frames   []frame // each bindings and extra names, innermost last
-	unbound  string  // what an absent optional, or an unbound placeholder of a kind's key, becomes
-	given    bool    // the parameters are somebody's, whom a message helps; else they are a sample of the contract
-	inKey    bool    // within the key of a kind, whose placeholders need not be declared here
+	unbound  string  // replaces absent optionals and unbound placeholders of a kind's key; "" makes them errors
+	given    bool    // the input came from a user, not from a sample
+	inKey    bool    // evaluating a kind's key, whose placeholders may be undeclared
 	memo     *memo
 
 	anyVariant bool // every splice becomes a hole
@@ -30,10 +30,10 @@ type frame struct {
 	v    *value
 }
 
-// memo holds what a scope and its children have evaluated; none of it depends on their frames.
+// memo caches results for a scope and its children. None of them depends on frames.
 type memo struct {
 	derived   map[string]*value    // derived names and symbols
-	names     map[string]*value    // resources
+	names     map[string]*value    // stream names by resource id
 	resources []*contract.Resource // in the order of their ids; nil: not yet sorted
 	text      []byte               // templates under evaluation, as a stack
 }
@@ -44,7 +44,7 @@ func NewScope(c *contract.Contract, topology *contract.Topology, profile *contra
 	return bindScope(c, topology, profile, in, nil)
 }
 
-// bindScope is NewScope for input in which the marks of hs may stand for texts.
+// bindScope is NewScope for input that may contain the marks of hs.
 func bindScope(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, in Input, hs holes) (*Scope, error) {
 	bound := profile
 	if profile == nil {
@@ -66,7 +66,7 @@ func scopeOf(c *contract.Contract, topology *contract.Topology, profile *contrac
 		memo: &memo{derived: map[string]*value{}, names: map[string]*value{}, text: make([]byte, 0, 512)}}
 }
 
-// Fork binds the same parameters anew, for somebody who uses them at the same time.
+// Fork returns an independent scope with the same parameters, for use in another goroutine.
 func (s *Scope) Fork() (*Scope, error) { return NewScope(s.c, s.topology, s.profile, s.in) }
 
 // WithText adds a name to the scope, such as a value that provisioning has measured.
@@ -94,8 +94,8 @@ func (s *Scope) clone() *Scope {
 	return &child
 }
 
-// outer is the scope without the names that iteration and splices have added: derived names, symbols and resource names mean
-// the same wherever they stand.
+// outer returns the scope without the names that iteration and splices added, so that derived names, symbols and resource names mean the
+// same in every row.
 func (s *Scope) outer() *Scope {
 	if len(s.frames) == 0 && !s.inKey {
 		return s
@@ -133,7 +133,7 @@ func (s *Scope) lookup(name string) (*value, error) {
 			return nil, err
 		}
 		v := textValue(text)
-		if s.unbound == "" { // else the text may hold what stands for an absent value, which other rows must not see
+		if s.unbound == "" { // otherwise the text may contain this row's wildcard, which other rows must not see
 			s.memo.derived[name] = v
 		}
 		return v, nil
@@ -211,7 +211,7 @@ func (s *Scope) BucketName(resource string) (string, error) {
 	return bucketOf(stream), nil
 }
 
-// Account returns the account in which a declared resource stands in the scope's topology, "" for an undeclared one.
+// Account returns the account of a resource in the scope's topology, or "" if the resource is not declared.
 func (s *Scope) Account(resource string) string {
 	r, ok := s.c.Resources[resource]
 	if !ok {

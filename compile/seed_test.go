@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// TestSeedsAreNoNames: the grammar of a connection id admits the form of a seed, which a permission list would carry to everybody.
+// TestSeedsAreNoNames checks that a seed is refused as a connection id. It fits the grammar, but the permission list would publish it.
 func TestSeedsAreNoNames(t *testing.T) {
 	t.Parallel()
 	g := embedded(t).Grammars["connId"]

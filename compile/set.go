@@ -1,5 +1,3 @@
-// Package compile turns the rows of a contract into the permission set of one principal: resolve, close, minimize. It is pure:
-// no YAML, no I/O, no clock, no randomness. It owns what a row means on the broker; it refuses what the broker cannot hold.
 package compile
 
 import "github.com/nats-io/jwt/v2"
@@ -14,7 +12,7 @@ const (
 	ModePatterns Mode = "patterns"
 )
 
-// Entry is one line of a permission list with the rows that it stands for.
+// Entry is one line of a permission list, with the rows that it comes from.
 type Entry struct {
 	Pattern string   `json:"pattern"`
 	Queue   string   `json:"queue,omitempty"`

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// siblings holds parameters, or the fields of a record, to what their types say of each other.
+// siblings checks the constraints between parameters, or between the fields of a record.
 func (b *binder) siblings(params []*contract.Param, bound map[string]*value, prefix string) {
 	for _, p := range params {
 		b.within(p, bound, prefix)
@@ -16,8 +16,8 @@ func (b *binder) siblings(params []*contract.Param, bound map[string]*value, pre
 	}
 }
 
-// within holds the elements of a list against those of the list that must cover them, such as the channels joined at boot against
-// the read ACL, or all that is registered against what a capability lists.
+// within checks that each element of a list is covered by the list named in p.Within. For example, the channels joined at boot must be in
+// the read ACL.
 func (b *binder) within(p *contract.Param, bound map[string]*value, prefix string) {
 	list := bound[p.Name]
 	if p.Within == "" || list == nil || b.holes != nil { // holes cannot be compared
@@ -43,7 +43,7 @@ func (b *binder) within(p *contract.Param, bound map[string]*value, prefix strin
 	}
 }
 
-// limits are the texts of a list, or of one field of its records.
+// limits returns the texts of a list, or of one field of its records.
 func limits(v *value, field string) []string {
 	if v == nil {
 		return nil
@@ -60,7 +60,7 @@ func limits(v *value, field string) []string {
 	return out
 }
 
-// needs holds the siblings of a boolean that is true to its conditions.
+// needs checks the conditions that a true boolean puts on its siblings.
 func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string) {
 	if v := bound[p.Name]; v == nil || v.text != "true" {
 		return
@@ -79,7 +79,7 @@ func (b *binder) needs(p *contract.Param, bound map[string]*value, prefix string
 	}
 }
 
-// unmet says how a condition failed, asked what would meet it.
+// unmet describes how a condition failed.
 func unmet(kind contract.CondKind) string {
 	switch kind {
 	case contract.CondPresent:

@@ -12,7 +12,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// capable is an agent with one capability on endpoint "build": commands by name, and what it says of the whole.
+// capable returns an agent with one capability on the endpoint "build", with the given commands, whole flag and registered commands.
 func capable(commands []string, whole any, registered []string) compile.Input {
 	list := []any{}
 	for _, name := range commands {
@@ -41,7 +41,7 @@ func bindCapable(t testing.TB, c *contract.Contract, in compile.Input) contract.
 	return probs
 }
 
-// TestWhole: '*' in the command position needs a list of all that the endpoint registers, cancel among it (D2).
+// TestWhole checks that "*" in the command position requires a list of all registered commands, including cancel (D2).
 func TestWhole(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -82,7 +82,7 @@ func TestWhole(t *testing.T) {
 	}
 }
 
-// TestWholeExhaustive: over all lists of four names, a whole capability binds exactly where the registered commands hold cancel and
+// TestWholeExhaustive tries all lists of four names. A whole capability must bind exactly when the registered commands include cancel and
 // are all listed.
 func TestWholeExhaustive(t *testing.T) {
 	t.Parallel()
@@ -113,7 +113,7 @@ func TestWholeExhaustive(t *testing.T) {
 	}
 }
 
-// TestJoin: what two files, or two keys of one, give is refused with both places; a second key is the parameter's own name after it.
+// TestJoin checks that a parameter given twice is refused with both positions, and that an alias becomes the declared name.
 func TestJoin(t *testing.T) {
 	t.Parallel()
 	p := embedded(t).Profiles["endpoint-serve"]
@@ -165,7 +165,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestOwn: a subtree of a kind whose key has a caller is the holder's own, in a reader and in a capability's reads (§13.9).
+// TestOwn checks that a subtree of a kind keyed by caller must be the holder's own, in a reader and in a capability's reads (§13.9).
 func TestOwn(t *testing.T) {
 	t.Parallel()
 	c, mine := embedded(t), owner+".alice."+uid
@@ -208,21 +208,21 @@ func TestOwn(t *testing.T) {
 			}
 		})
 	}
-	// a mediator holds readers of several callers, and none of its own
+	// a mediator reads for several callers and has no identity of its own here
 	topology, _ := c.Topology("")
 	if _, err := compile.NewScope(c, topology, c.Profiles["read-mediator"], compile.Input{Values: map[string]any{"space": "main", "endpoint": "build",
 		"instance": uid, "epoch": "0", "callers": []any{map[string]any{"owner": owner, "actor": "bob", "uid": uid,
 			"readers": []any{map[string]any{"record": map[string]any{"gid": "g", "n": "0", "subtree": "goal.build." + mine + ".>"}}}}}}}); err != nil {
 		t.Errorf("read-mediator: %v", err)
 	}
-	// a provisioner that was not told whose they are makes none
+	// a provisioner must be told whose readers to create
 	if _, err := compile.NewScope(c, topology, c.Profiles["provisioner"], compile.Input{Values: map[string]any{"space": "main", "uid": uid,
 		"readers": []any{map[string]any{"record": map[string]any{"gid": "g", "n": "0", "subtree": "goal.build." + mine + ".>"}}}}}); err == nil {
 		t.Error("provisioner: bound without an owner, want refused")
 	}
 }
 
-// TestFrom: an endpoint that states no principal is one of its own, by its instance.
+// TestFrom checks that an endpoint without a stated principal gets one derived from its instance.
 func TestFrom(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -9,33 +9,31 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// besides is the most of an encoded JWT that is not an entry of its lists, rounded up: header, signature, claims and tags.
+// besides is an upper bound for the bytes of a JWT outside its permission lists: header, signature, claims and tags.
 const besides = 2048
 
-// worthFreeing is the length from which a token of a deny is made "*": a shorter one saves less than it tells a reader.
+// worthFreeing is the shortest token of a deny that is replaced by "*". Replacing shorter ones saves little and makes the deny harder to
+// read.
 const worthFreeing = 5
 
-// Smallest returns the set with its denies in a shorter form that decides alike. What allows admit is never touched: two that differ
-// in a token have no wildcard in common that admits no more than they do, since it also admits a token that neither names; [fold]
-// joins those that do not differ so.
+// Smallest returns the set with shorter denies that give the same decisions. Allows are never changed: a wildcard in place of two
+// tokens would admit others too.
 //
-// Proof obligation. Let L be the plain denies of one direction, and E every subject that they can act on: each allow of that direction,
-// for subscribe widened by its over-admission, and for subscribe also each family that a stream stores, as a message pulled from one is
-// withheld by its stored subject. A deny D gives way to a wider C only where E ∩ C ⊆ ∪L for each E. Then ∪L grows outside every E
-// alone, so that
-//   - every subject of a PUB and every text of a SUB that an allow matches meets a deny as before;
-//   - every message of an accepted SUB, and every stored one, is withheld as before;
-//   - a SUB overlaps a deny, and so loads the connection's filter, as before: what it has in common with C lies in some E.
+// Let L be the plain denies of one direction. Let E be any pattern that they can act on: an allow of that direction, widened for
+// subscribe, or for subscribe also a stored subject, since denies apply to pulled messages. A deny is replaced by a wider C only if
+// E ∩ C ⊆ ∪L for every E. The denied subjects then grow only outside every E, so
+//   - every PUB and SUB that an allow matches is denied as before;
+//   - every live or stored message is withheld as before;
+//   - a SUB loads the connection's deny filter as before, because its overlap with C lies in some E.
 //
-// Queue denies stay as they are. Denies that a wider one then covers are dropped, their rows joined to it.
+// Queue denies stay as they are. Denies covered by a wider one are dropped, and their rows move to it.
 func Smallest(set *PermissionSet, stored []subject.Pattern) *PermissionSet {
 	out := *set
 	out.Pub, out.Sub = widened(set.Pub, nil), widened(set.Sub, stored)
 	return &out
 }
 
-// smallest applies [Smallest] where minting might refuse the set by its size, and would not refuse the allows alone: elsewhere the
-// denies stand as rows and closing state them.
+// smallest applies [Smallest] only if the denies might push the set over the size gate. Other sets keep their denies as written.
 func (s *Scope) smallest(set *PermissionSet) (*PermissionSet, error) {
 	gate := s.c.GateOf(s.profile)
 	allows := encodedSize(set.Pub.Allow) + encodedSize(set.Sub.Allow)
@@ -54,7 +52,7 @@ func (s *Scope) smallest(set *PermissionSet) (*PermissionSet, error) {
 	return Smallest(set, stored), nil
 }
 
-// encodedSize is what entries add to an encoded JWT.
+// encodedSize returns the bytes that entries add to an encoded JWT.
 func encodedSize(entries []Entry) int {
 	n := 0
 	for _, e := range entries {
@@ -68,11 +66,11 @@ func textSize(pattern string) int {
 	return len(pattern) + strings.Count(pattern, ">")*(len(`\u003e`)-1)
 }
 
-// widened returns the list with its plain denies as short as what they act on lets them be.
+// widened returns the list with each plain deny shortened as far as is safe.
 func widened(l List, stored []subject.Pattern) List {
 	w := &widening{acted: stored[:len(stored):len(stored)]}
 	for _, e := range l.Allow {
-		w.acted = append(w.acted, subject.Widen(subject.Pattern(e.Pattern))) // of a publish allow no more than it admits: fail closed
+		w.acted = append(w.acted, subject.Widen(subject.Pattern(e.Pattern))) // more than a publish allow admits, which errs on the safe side
 	}
 	denies := make([]candidate, len(l.Deny))
 	for i, e := range l.Deny {
@@ -94,12 +92,12 @@ func widened(l List, stored []subject.Pattern) List {
 	return l
 }
 
-// widening is the proof obligation of [Smallest] for one direction.
+// widening checks the safety condition of [Smallest] for one direction: acted is E there, and denied is L.
 type widening struct {
 	acted, denied []subject.Pattern
 }
 
-// holds reports whether a deny of c takes nothing from what is acted on that is not denied already.
+// holds reports whether denying c leaves every decision unchanged.
 func (w *widening) holds(c subject.Pattern) bool {
 	for _, e := range w.acted {
 		if both, ok := subject.Intersect(e, c); ok && !subject.CoveredBy(both, w.denied) {
@@ -109,7 +107,8 @@ func (w *widening) holds(c subject.Pattern) bool {
 	return true
 }
 
-// shortest cuts a deny behind as few tokens as it can, then frees its tokens, the longest first and of equals the first.
+// shortest truncates a deny to the shortest safe prefix followed by ">". Then it replaces tokens with "*" where that is safe, longest
+// first.
 func (w *widening) shortest(d subject.Pattern) subject.Pattern {
 	tokens := d.Tokens()
 	for n := 1; n < len(tokens); n++ {

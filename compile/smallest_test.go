@@ -11,12 +11,12 @@ import (
 	"pgregory.net/rapid"
 )
 
-// drawStored draws what streams store of the universe of [drawGrants].
+// drawStored draws stored subjects from the universe of [drawGrants].
 func drawStored(t *rapid.T) []subject.Pattern {
 	return rapid.SliceOfN(rapid.SampledFrom([]subject.Pattern{"a.>", "b.*", "*.b.*", "c.a.b", "a"}), 0, 2).Draw(t, "stored")
 }
 
-// drawDenied draws few allows beside many denies, which are close to each other.
+// drawDenied draws a few allows and many similar denies.
 func drawDenied(t *rapid.T) []Grant {
 	patterns := universe([]string{"a", "b", "*"}, 3)
 	draw := func(from []string, deny bool, i int) Grant {
@@ -39,7 +39,7 @@ func drawDenied(t *rapid.T) []Grant {
 	return out
 }
 
-// longer gives a set the longer tokens that widening looks for: a letter is not worth freeing.
+// longer lengthens tokens, because widening leaves tokens shorter than worthFreeing alone.
 var longer = strings.NewReplacer("a", "alpha", "b", "bravo")
 
 func lengthened(grants []Grant) []Grant {
@@ -57,7 +57,7 @@ func spelled(texts []string) []string {
 	return out
 }
 
-// checkUntil checks a property once, and again until what was drawn has shown enough: under -short few are drawn at a time.
+// checkUntil repeats a property check until enough returns true. Under -short one check draws too few cases.
 func checkUntil(t *testing.T, enough func() bool, property func(*rapid.T)) {
 	t.Helper()
 	for range 50 {
@@ -67,8 +67,8 @@ func checkUntil(t *testing.T, enough func() bool, property func(*rapid.T)) {
 	}
 }
 
-// TestSmallestDecidesAlike holds the smallest form of drawn sets against the set itself on every operation of a small universe:
-// publishes, subscriptions with and without a queue, what each delivers, what of a stored message, and whether it loads the filter.
+// TestSmallestDecidesAlike compares random sets with their smallest form on a small universe: publishes, plain and queue subscriptions,
+// live and stored deliveries, and loading of the deny filter.
 func TestSmallestDecidesAlike(t *testing.T) {
 	subjects := spelled(universe([]string{"a", "b", "c"}, 4))
 	subs := spelled(universe([]string{"a", "b", "*", ">"}, 3))
@@ -114,7 +114,7 @@ func alike(t *rapid.T, before, after subject.Permissions, stored []subject.Patte
 			t.Fatalf("publish %s: before %t, after %t", s, x, y)
 		}
 	}
-	var kept []string // what streams may store
+	var kept []string // subjects that streams may store
 	for _, s := range subjects {
 		if slices.ContainsFunc(stored, func(p subject.Pattern) bool { return p.Matches(s) }) {
 			kept = append(kept, s)
@@ -150,7 +150,7 @@ func alike(t *rapid.T, before, after subject.Permissions, stored []subject.Patte
 	return n
 }
 
-// checkDenies holds that every deny is covered by one of the shorter form that names its rows, and every queue deny is there as it was.
+// checkDenies checks that each deny is covered by a shortened deny that names its rows, and that queue denies are unchanged.
 func checkDenies(t *rapid.T, before, after []Entry) {
 	for _, e := range before {
 		if !slices.ContainsFunc(after, func(w Entry) bool {
@@ -259,13 +259,13 @@ func TestFold(t *testing.T) {
 	}
 }
 
-// TestFoldDecidesAlike holds folded grants against the grants themselves on every operation of a small universe.
+// TestFoldDecidesAlike compares folded and original grants on every operation of a small universe.
 func TestFoldDecidesAlike(t *testing.T) {
 	subjects, subs := universe([]string{"a", "b"}, 4), universe([]string{"a", "b", "*", ">"}, 3)
 	operations, folded := 0, 0
 	checkUntil(t, func() bool { return folded > 0 }, func(t *rapid.T) {
 		grants := drawGrants(t)
-		for i := range grants { // most of them siblings
+		for i := range grants { // make most grants foldable
 			if rapid.Bool().Draw(t, "sibling") {
 				grants[i].Entry = subject.Entry{Pattern: rapid.SampledFrom([]subject.Pattern{"a.*", "a.*.>", "*.*", "*.*.>", "*"}).Draw(t, "entry")}
 			}

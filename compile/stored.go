@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// shape is a form of API subject that delivers stored messages under their own subject; at is the index of its stream token.
+// shape is an API subject pattern that delivers stored messages under their original subject; at is the index of its stream token.
 type shape struct {
 	pattern subject.Pattern
 	at      int
 }
 
-// pulling are those forms: an acknowledgement can carry +NXT, and a create can name the holder's inbox as delivery subject.
+// pulling lists those patterns. An acknowledgement can carry +NXT, and a create can name the holder's inbox as delivery subject.
 var pulling = []shape{
 	{apiPrefix + "CONSUMER.MSG.NEXT.*.>", 5},
 	{ackPrefix + "*.>", 2},
@@ -24,8 +24,7 @@ var pulling = []shape{
 	{apiPrefix + "CONSUMER.DURABLE.CREATE.*.>", 5},
 }
 
-// storedBy finds what a raw publish grant can pull onto the inbox: all that is captured by the streams that it lets the holder
-// consume.
+// storedBy returns the subjects of all stored messages that a raw publish grant lets the holder pull into its inbox.
 func (s *Scope) storedBy(p subject.Pattern) ([]subject.Pattern, error) {
 	if !subject.Overlaps(p, apiPrefix+"CONSUMER.>") && !subject.Overlaps(p, ackPrefix+">") {
 		return nil, nil
@@ -77,7 +76,7 @@ func mayMatch(token string, r *contract.Resource) bool {
 	return strings.HasPrefix(token, r.Name.Parts[0].Lit)
 }
 
-// resources are those of the contract in the order of their ids.
+// resources returns the contract's resources, sorted by id.
 func (s *Scope) resources() []*contract.Resource {
 	if s.memo.resources == nil {
 		s.memo.resources = contract.Sorted(s.c.Resources)
@@ -85,8 +84,8 @@ func (s *Scope) resources() []*contract.Resource {
 	return s.memo.resources
 }
 
-// captured is what a stream stores: the subjects of a stream, the keys of a bucket. A subject that does not bind is an error: left
-// out, nobody would be held to it.
+// captured returns the subjects that a stream or bucket stores. A subject that does not evaluate is an error, because skipping it would
+// exempt it from every check.
 func (s *Scope) captured(r *contract.Resource, stream string) ([]subject.Pattern, error) {
 	if r.Bucket {
 		return []subject.Pattern{subject.Pattern(kvPrefix + bucketOf(stream) + ".>")}, nil
@@ -102,7 +101,7 @@ func (s *Scope) captured(r *contract.Resource, stream string) ([]subject.Pattern
 	return out, nil
 }
 
-// Captured returns the stream of a declared stream or bucket, and the subjects that it stores. An error is at the resource.
+// Captured returns the stream name of a declared stream or bucket, and the subjects that it stores. An error has the resource's position.
 func (s *Scope) Captured(resource string) (stream string, stored []subject.Pattern, err error) {
 	if stream, err = s.StreamName(resource); err != nil {
 		if r := s.c.Resources[resource]; r != nil {
@@ -114,7 +113,7 @@ func (s *Scope) Captured(resource string) (stream string, stored []subject.Patte
 	return stream, stored, err
 }
 
-// storedFamilies is what a consumer can deliver: its filter, else all that its stream captures.
+// storedFamilies returns the subjects that a consumer can deliver: its filter, or everything in its stream.
 func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 	if p, err := subject.ParseStrict(c.filter); err == nil {
 		return []subject.Pattern{p}, nil
@@ -125,7 +124,7 @@ func (s *Scope) storedFamilies(c consumer) ([]subject.Pattern, error) {
 	return nil, nil
 }
 
-// held is what a stream captures itself and what it copies from other streams.
+// held returns the subjects in a stream, including those that it mirrors or sources from other streams.
 func (s *Scope) held(r *contract.Resource) ([]subject.Pattern, error) {
 	var out []subject.Pattern
 	for _, origin := range s.c.Origins(r) {

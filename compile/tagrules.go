@@ -7,15 +7,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TagRule says what the values of a tag may be, whoever minted the user. A template confines the shape of what its users may do,
-// never whose it is.
+// TagRule describes the valid values of a tag. A template limits only the form of a user's permissions; the tags decide whose subjects they
+// cover.
 type TagRule struct {
-	About    string // in words: a parameter, or what a joined tag is made of
+	About    string // for messages: the parameter, or the parts of a joined tag
 	Optional bool   // a user may lack the tag
 
-	gram *contract.Grammar // of the value as it stands
-	expr *regexp.Regexp    // else
-	most int               // bytes, 0: as expr bounds it
+	gram *contract.Grammar // grammar of the tag's value
+	expr *regexp.Regexp    // used if gram is nil
+	most int               // maximum bytes; 0 leaves the limit to expr
 }
 
 // Fits reports whether a value is one that minting could have written.
@@ -26,8 +26,8 @@ func (r *TagRule) Fits(value string) bool {
 	return (r.most == 0 || len(value) <= r.most) && r.expr.MatchString(value)
 }
 
-// TagRules are the rules of all tags that a template of the profile can name, and of the parameters that every credential of it
-// carries as tags, by name. A joined tag is judged token by token.
+// TagRules returns the rules, by name, of every tag that the profile's templates can use or that its credentials carry. A joined tag is
+// checked token by token.
 func TagRules(c *contract.Contract, topology *contract.Topology, p *contract.Profile) map[string]*TagRule {
 	out := map[string]*TagRule{}
 	tags := newTags(c, topology, p, Input{})
@@ -91,7 +91,7 @@ func typeExpr(t *contract.Type) string {
 	return anyToken
 }
 
-// grammarExpr is a grammar as its text stands in a subject.
+// grammarExpr returns a regular expression for a grammar's values in their subject form.
 func grammarExpr(g *contract.Grammar) string {
 	segment := "(?:" + g.Source + ")"
 	if !g.Dotted {

@@ -7,8 +7,8 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// TestTagRulesTakeWhatMintingWrites: every tag of every sample that a template can be made for fits its rule, and none of a few
-// hostile values does where the grammar has no wildcards.
+// TestTagRulesTakeWhatMintingWrites checks that every tag of every sample fits its rule, and that hostile values do not unless the grammar
+// has wildcards.
 func TestTagRulesTakeWhatMintingWrites(t *testing.T) {
 	t.Parallel()
 	fits, joined := 0, 0
@@ -47,7 +47,7 @@ func TestTagRulesTakeWhatMintingWrites(t *testing.T) {
 	}
 }
 
-// TestTagRulesRefuse: what no minting writes fits no rule.
+// TestTagRulesRefuse checks that the rules reject values that minting never writes.
 func TestTagRulesRefuse(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

@@ -11,41 +11,41 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// Template is the permission set of a profile as the scope of a signing key: what its users differ in stands as "{{tag(x)}}",
-// what was fixed when it was made stands as text. The broker puts a user's tags in when it connects.
+// Template is a profile's permission set as the scope of a signing key. Values that differ between users appear as "{{tag(x)}}", and the
+// server fills them in from the user's tags at connect. Fixed values appear as text.
 type Template struct {
 	Set  *PermissionSet
-	Tags []*Tag   // that users carry, by name
-	Keys []string // parameters that are the user's own public key, and so no tag
+	Tags []*Tag   // the tags that users carry, sorted by name
+	Keys []string // parameters that are the user's own public key and need no tag
 
 	row map[string]*contract.Row // by id, for messages
 }
 
 // Tag is a tag that the users of a template carry.
 type Tag struct {
-	Name     string `json:"name"`     // as the broker looks it up: in lower case
-	Param    string `json:"param"`    // the parameter whose value it is; "" for a joined tag
-	Row      string `json:"row"`      // of a joined tag: the row for each of whose bindings it has one value
-	Text     string `json:"text"`     // of a joined tag: what a value is made of, in the words of the contract
+	Name     string `json:"name"`     // in lower case, as the server looks it up
+	Param    string `json:"param"`    // the parameter that gives the value; "" for a joined tag
+	Row      string `json:"row"`      // joined tag only: the row; each of its bindings gives one value
+	Text     string `json:"text"`     // joined tag only: the part of the row's template that a value replaces
 	Several  bool   `json:"several"`  // a user may carry several values
 	Optional bool   `json:"optional"` // the parameter, or the iteration, may be without a value
-	Required string `json:"required"` // the row that cannot stand without it, "" where a user may lack it
+	Required string `json:"required"` // id of a row that needs the tag; "" if a user may lack it
 
 	dotted bool              // a value may be several tokens
-	gram   *contract.Grammar // of a parameter's tag
-	joined *joinedRow        // of a joined tag
+	gram   *contract.Grammar // nil for a joined tag
+	joined *joinedRow        // nil for a parameter's tag
 }
 
-// fixHint says what to do about what a template cannot leave open.
+// fixHint is the hint for parameters that a template cannot leave to tags.
 func fixHint(names ...string) string {
 	return "fix " + strings.Join(names, ", ") + " in the template, with --set or in -f FILE (there [] is the empty list, and null no value): " +
 		"it then is for holders with that value alone"
 }
 
-// NewTemplate compiles a profile for the scope of a signing key in one account ("" is the profile's own). The values of fixed
-// are the template's; the space, families, enumerations and whatever else decides which rows there are must be among them or
-// have a default; contract.Null fixes an optional one to be absent. Every other parameter is left to the users' tags. Rows that
-// the broker would not hold to what they say, once they are templates, are refused.
+// NewTemplate compiles a profile as the scope of a signing key in one account ("" for the profile's own). The values in fixed become part
+// of the template, and contract.Null fixes an optional parameter as absent. Parameters that decide which rows apply, such as the space,
+// families and enums, must be fixed or have a default. All others are left to the users' tags. Rows that the server would not enforce
+// correctly in a template are refused.
 func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *contract.Profile, fixed Input, account string) (*Template, error) {
 	account, err := accountFor(topology, profile, account)
 	if err != nil {
@@ -81,7 +81,7 @@ func NewTemplate(c *contract.Contract, topology *contract.Topology, profile *con
 	return out, t.queues(out).Err()
 }
 
-// accountFor is the account that a profile is compiled for: the named one, else its own.
+// accountFor validates an account name, and returns the profile's own account for "".
 func accountFor(t *contract.Topology, p *contract.Profile, account string) (string, error) {
 	home := t.Account(p.Name, p.Home)
 	switch {
@@ -93,14 +93,14 @@ func accountFor(t *contract.Topology, p *contract.Profile, account string) (stri
 	return account, nil
 }
 
-// templateList is one direction of a template. Exact repeats are joined and nothing else: whether one entry covers another is not
-// the same for every user.
+// templateList returns one direction of a template. It merges only exact duplicates, because whether one entry covers another depends on
+// the user's tags.
 func templateList(grants []Grant, dir Dir) List {
 	return newList(entriesOf(listed(grants, dir, false)), entriesOf(listed(grants, dir, true)))
 }
 
-// Scope is the template as the scope of a signing key: limits and connection types are the scope's, since a user of the key may
-// state none.
+// Scope returns the template as the scope of a signing key. It includes the profile's limits and connection types, because a scoped user
+// may not state any.
 func (t *Template) Scope(key, role, description string, profile *contract.Profile) *jwt.UserScope {
 	us := jwt.NewUserScope()
 	us.Key, us.Role, us.Description = key, role, description
@@ -117,7 +117,7 @@ func (t *Template) Scope(key, role, description string, profile *contract.Profil
 	return us
 }
 
-// used are the tags that the entries name, by name.
+// used returns the tags that the set's entries refer to, sorted by name.
 func (t *templater) used(set *PermissionSet) []*Tag {
 	named := map[string]bool{}
 	for _, list := range set.lists() {
@@ -136,13 +136,13 @@ func (t *templater) used(set *PermissionSet) []*Tag {
 	return out
 }
 
-// lists are the four lists of a set: what it allows and denies to publish, then to subscribe.
+// lists returns publish allow, publish deny, subscribe allow and subscribe deny.
 func (s *PermissionSet) lists() [4][]Entry {
 	return [4][]Entry{s.Pub.Allow, s.Pub.Deny, s.Sub.Allow, s.Sub.Deny}
 }
 
-// queues refuses queue entries beside a template: the broker drops them from an allow list, and refuses every user over one in a
-// deny list (broker-facts "Scoped signing keys").
+// queues refuses queue entries in a list that contains a template. The server drops them from an allow list, and rejects every user if one
+// is in a deny list (broker-facts "Scoped signing keys").
 func (t *templater) queues(out *Template) contract.Problems {
 	var probs contract.Problems
 	told := map[string]bool{}
@@ -164,7 +164,7 @@ func (t *templater) queues(out *Template) contract.Problems {
 	return probs
 }
 
-// names are the parameters that templates of a list stand for.
+// names returns the parameters whose templates appear in a list.
 func (t *templater) names(list []Entry) []string {
 	var out []string
 	for _, e := range list {
@@ -180,7 +180,7 @@ func (t *templater) names(list []Entry) []string {
 	return slices.Compact(out)
 }
 
-// operations are the templates of an entry in their order, each once.
+// operations returns the distinct "{{…}}" templates of an entry, in order.
 func operations(entry string) []string {
 	var out []string
 	for {
@@ -204,8 +204,7 @@ const subjectOperation = "{{subject()}}"
 
 func tagOperation(name string) string { return "{{tag(" + name + ")}}" }
 
-// close is [Close] for templates: the closing deny of every subscribe allow that ends in "*", proven to take nothing else away whatever
-// values the users' tags have within their grammars.
+// close is [Close] for templates. Each closing deny must be safe for every value that the users' tags can have.
 func (t *templater) close(grants []Grant) ([]Grant, error) {
 	var probs contract.Problems
 	out := slices.Clone(grants)

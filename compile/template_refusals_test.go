@@ -22,14 +22,14 @@ func rowsContract(t *testing.T, rows string) *contract.Contract {
 
 const inboxRow = `- {id: INBOX, profile: "*", subscribe: "_INBOX_{connId}.>", class: direct, cite: "§9"}` + "\n"
 
-// TestTemplateRefusals: rows that a template cannot hold to what they say, each with its id, beside one that can.
+// TestTemplateRefusals checks that rows that a template cannot express are refused with their id. Similar valid rows must compile.
 func TestTemplateRefusals(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name, row string
 		profile   string // "" is the agent
 		fixed     map[string]any
-		want      string // of the error; "" compiles
+		want      string // part of the error; "" if it compiles
 	}{
 		{name: "control", row: `each: [allowPublish as ch], publish: "{P}.chat.{owner}.{ch}"`},
 		{name: "a queue beside a template", row: `serve: {subject: "{P}.jobs", queue: "q"}`,
@@ -75,7 +75,7 @@ func TestTemplateRefusals(t *testing.T) {
 	}
 }
 
-// TestTemplateUsers: whom a template is not for, and what would be another authority than the parameters give.
+// TestTemplateUsers checks that a user is refused if the template does not fit or would give other permissions than the parameters.
 func TestTemplateUsers(t *testing.T) {
 	t.Parallel()
 	c := rowsContract(t, inboxRow+

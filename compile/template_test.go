@@ -74,8 +74,8 @@ func bothForms(t *testing.T, c *contract.Contract, topology *contract.Topology, 
 	return templateCase{name, p, template, s, flat, tags}
 }
 
-// TestTemplatesAreTheProfile: whoever holds a template's tags has exactly the entries that the same parameters give without it, for
-// every sample of every profile of every contract; only a row that needs a tag keeps a user from having the template.
+// TestTemplatesAreTheProfile checks for every sample that a template with the user's tags gives the same entries as a direct compile. The
+// only allowed refusal is a missing required tag.
 func TestTemplatesAreTheProfile(t *testing.T) {
 	t.Parallel()
 	same, lacking, byFix := 0, 0, map[string]int{}
@@ -100,7 +100,7 @@ func TestTemplatesAreTheProfile(t *testing.T) {
 	t.Logf("%d cases, %v; %d users without a tag that they need", same, byFix, lacking)
 }
 
-// permissionsOf is the broker's own view of a connection, as a smallest set.
+// permissionsOf returns the minimized permissions that the server reports for a connection.
 func permissionsOf(t *testing.T, r *natstest.Raw) [4][]string {
 	t.Helper()
 	r.Do(natstest.SubOp(probeInbox, "", "probe"))
@@ -127,8 +127,8 @@ const (
 	probeInbox = "_INBOX.probe"
 )
 
-// TestTemplatesOnTheBroker connects the flattened and the scoped credential of one principal: the broker gives both the same
-// permissions, and decides alike on every operation near any of their entries.
+// TestTemplatesOnTheBroker connects with the flattened and the scoped credential of one principal. The server must give both the same
+// permissions and the same decisions on every operation near their entries.
 func TestTemplatesOnTheBroker(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -191,7 +191,7 @@ func TestTemplatesOnTheBroker(t *testing.T) {
 		})
 	}
 	for name, n := range counts {
-		if name != "sentinel" && (n.denied == 0 || n.allowed == 0) { // which holds nothing: there is no entry to probe
+		if name != "sentinel" && (n.denied == 0 || n.allowed == 0) { // the sentinel has no entry to probe
 			t.Errorf("%s: got %+v, want operations of both outcomes", name, n)
 		}
 	}
@@ -226,8 +226,8 @@ func alike(t *testing.T, tt templateCase, flat, scoped *natstest.Raw, n *tally) 
 	return len(ops)
 }
 
-// TestStolenTemplateKey: who holds the key of a template writes any tag, and reaches what ADR 26 says: the literal text of an entry and
-// then anything, its own inbox alone, and no deny less.
+// TestStolenTemplateKey checks the limits in ADR 26 for an attacker with a template's key, who can write any tag. The attacker reaches
+// anything below an entry's literal prefix, but no other inbox, and escapes no deny.
 func TestStolenTemplateKey(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)

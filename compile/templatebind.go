@@ -10,28 +10,28 @@ import (
 // openParam is a parameter that a template leaves to its users.
 type openParam struct {
 	param *contract.Param
-	op    string // what stands for its value; "" for a list that is only iterated into joined tags
+	op    string // its "{{…}}" template; "" for a list that only feeds joined tags
 	tag   *Tag   // nil for the user's own key, and where op is ""
 }
 
-// tagSet is what the users of a profile's templates differ in.
+// tagSet holds the parameters that a template leaves open, and their tags.
 type tagSet struct {
 	open   map[string]*openParam // by parameter
 	byName map[string]*Tag
 	joined []*joinedRow
 }
 
-// joinedRow is a row that iterates an open list of anything but plain texts. All that differs from one binding to the next is one
-// tag with one value for each: several tags in one entry would multiply.
+// joinedRow is a row that iterates over an open list whose elements are not plain texts. Everything that varies between its bindings
+// becomes one tag with a value per binding, because the server would multiply several tags in one entry.
 type joinedRow struct {
 	row   *contract.Row
 	span  contract.Template // from the first part that depends on the iteration to the last
-	first int               // part of the row's template at which it begins
-	when  []contract.Cond   // that only a user's own values decide
+	first int               // index of span's first part in the row's template
+	when  []contract.Cond   // conditions that depend on the user's values
 	tag   *Tag
 }
 
-// newTags finds what is open where fixed is given.
+// newTags returns the tags for the parameters that fixed leaves open.
 func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Profile, fixed Input) *tagSet {
 	t := &tagSet{open: map[string]*openParam{}, byName: map[string]*Tag{}}
 	for _, param := range parameters(c, p) {
@@ -69,8 +69,8 @@ func newTags(c *contract.Contract, topology *contract.Topology, p *contract.Prof
 	return t
 }
 
-// tagName is that of a parameter's tag. Tags that every credential carries for its readers have the same name and the parameter's
-// text: where a subject has another form of it, or none of those is meant, the tag has a name of its own.
+// tagName returns the name of a parameter's tag. It adds "-token" where the plain name could clash with a descriptive tag, which has the
+// parameter's raw text and not its subject form.
 func tagName(p *contract.Profile, param *contract.Param, g *contract.Grammar) string {
 	name := strings.ToLower(param.Name)
 	if len(g.AsToken) > 0 || name == "profile" || name == SpaceParam || name != param.Name && slices.Contains(p.Tags, name) {
@@ -79,7 +79,7 @@ func tagName(p *contract.Profile, param *contract.Param, g *contract.Grammar) st
 	return name
 }
 
-// opTemplate is where the text of a row stands that its bindings differ in; nil for operations that have several, or none.
+// opTemplate returns the one template of an operation that can vary between bindings, or nil if there are several or none.
 func opTemplate(op *contract.Op) *contract.Template {
 	switch {
 	case op.Kind == contract.OpKV && op.Verbs[0] == "put", op.Kind == contract.OpRead && op.How == "direct-get" && op.Key != nil:
@@ -90,7 +90,7 @@ func opTemplate(op *contract.Op) *contract.Template {
 	return nil
 }
 
-// join returns the joined tag of a row; nil where it iterates no list that needs one. Without a span the row cannot be a template.
+// join returns the joined tag of a row, or nil if the row needs none. If the result has no span, the row cannot be a template.
 func (t *tagSet) join(row *contract.Row) *joinedRow {
 	if !slices.ContainsFunc(row.Each, t.joins) {
 		return nil
@@ -118,7 +118,7 @@ func (t *tagSet) join(row *contract.Row) *joinedRow {
 	return j
 }
 
-// joins reports whether an each item iterates an open list whose elements are no plain texts.
+// joins reports whether an each item iterates over an open list whose elements are not plain texts.
 func (t *tagSet) joins(e contract.Each) bool {
 	if e.Path == nil {
 		return false
@@ -127,7 +127,7 @@ func (t *tagSet) joins(e contract.Each) bool {
 	return o != nil && o.op == ""
 }
 
-// spanOf is from the first to the last part that names something iterated; -1 where none does.
+// spanOf returns the first and last part that use one of the names; first is -1 if none does.
 func spanOf(parts []contract.Part, names map[string]bool) (first, last int) {
 	first = -1
 	for i, p := range parts {
@@ -140,8 +140,8 @@ func spanOf(parts []contract.Part, names map[string]bool) (first, last int) {
 	return first, last
 }
 
-// scope binds what is fixed, and what stands for the rest. What parameters say of each other is left to whoever mints a user: it
-// is known then.
+// scope binds fixed parameters to their values and open ones to their templates. Constraints between parameters are checked later, when a
+// user is minted.
 func (t *templater) scope(fixed Input) (*Scope, error) {
 	params := parameters(t.c, t.profile)
 	b := &binder{c: t.c, params: params, input: fixed}

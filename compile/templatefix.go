@@ -9,9 +9,9 @@ import (
 // Fix says how many parameters of a profile a template fixes. What it does not fix is left to the tags of its users.
 type Fix string
 
-// How much a template fixes, from what it must to a template for one holder.
+// The values of Fix, from the required minimum to a template for a single holder.
 const (
-	FixLeast Fix = "least" // what decides which rows there are: the space, the member of a family, enumerations, booleans, records
+	FixLeast Fix = "least" // the space, family member, enums, booleans and records, which select the rows
 	FixLists Fix = "lists" // also every list
 	FixAll   Fix = "all"   // everything but the user's own key
 )
@@ -34,7 +34,7 @@ func Fixed(p *contract.Profile, values map[string]any, fix Fix) Input {
 	return Input{Values: out}
 }
 
-// fixAbsent gives every parameter without a value its default, or states that it has none.
+// fixAbsent gives each parameter without a value its default, an empty list or contract.Null.
 func fixAbsent(p *contract.Profile, values map[string]any) {
 	for _, param := range p.Params {
 		if _, given := values[param.Name]; given || param.Default == contract.DefaultUserKey {

@@ -17,8 +17,8 @@ type templater struct {
 	s        *Scope
 }
 
-// resolve is Resolve with open parameters. What depends on them is one entry with a template in it: the broker drops the entry for
-// a user without the tag, which is what the row's condition says.
+// resolve is Resolve with open parameters. A row that depends on one gives a single entry with a template. The server drops that entry for
+// a user without the tag, which implements the row's condition.
 func (t *templater) resolve(account string) ([]Grant, error) {
 	r := &resolver{account: account}
 	for _, row := range t.c.Rows {
@@ -44,8 +44,8 @@ func (t *templater) resolve(account string) ([]Grant, error) {
 	return r.grants, r.probs.Err()
 }
 
-// opened is a row whose conditions on open parameters are left out, and whose joined iteration is one tag. guards are the
-// templates without which the row gives nothing.
+// opened returns a copy of the row without its conditions on open parameters, and with a joined tag in place of its iteration. guards are
+// the templates that must have a value for the row to apply.
 func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []string, err error) {
 	copied := *row
 	own = &copied
@@ -57,7 +57,7 @@ func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []strin
 		}
 		guards = append(guards, tagOperation(j.tag.Name))
 	}
-	elements := map[string]*openParam{} // name → the open list that it is an element of, nil for another
+	elements := map[string]*openParam{} // the open list that each name iterates over; nil for other lists
 	for _, e := range row.Each {
 		elements[e.As] = nil
 		if j == nil && e.Path != nil && t.tags.open[e.Path[0]] != nil {
@@ -86,7 +86,7 @@ func (t *templater) opened(row *contract.Row) (own *contract.Row, guards []strin
 	return own, guards, nil
 }
 
-// spliced puts the row's joined tag in the place of all that its iteration decides.
+// spliced replaces the varying span of the row's template with its joined tag.
 func (t *templater) spliced(own *contract.Row, j *joinedRow) error {
 	var lists []string
 	for _, e := range own.Each {
@@ -110,7 +110,7 @@ func (t *templater) spliced(own *contract.Row, j *joinedRow) error {
 	return nil
 }
 
-// entry holds one entry of a row to what a template can say.
+// entry checks that a template can express a grant, and marks the tags that the grant requires.
 func (t *templater) entry(g *Grant, guards []string) error {
 	text := g.Entry.String()
 	ops := operations(text)
@@ -126,7 +126,7 @@ func (t *templater) entry(g *Grant, guards []string) error {
 	}
 	for _, op := range guards {
 		if !slices.Contains(ops, op) {
-			t.require(op, g.Row) // the entry stands whether the user has the tag or not
+			t.require(op, g.Row) // the server would keep the entry for a user without the tag
 		}
 	}
 	if g.Deny || g.Row.Unbound != "" {
@@ -155,7 +155,7 @@ func (t *templater) requireAll(entry string, row *contract.Row) {
 	}
 }
 
-// soundClosing is that of Close, for every value that the templates may take.
+// soundClosing is like the function soundClosing, for every value that the tags may have.
 func (t *templater) soundClosing(grants []Grant, i int, d subject.Pattern) *contract.Problem {
 	g, denied := &grants[i], t.tokens(d)
 	for j := range grants {
@@ -172,11 +172,11 @@ func (t *templater) soundClosing(grants []Grant, i int, d subject.Pattern) *cont
 	return nil
 }
 
-// openToken is a token of a pattern whose text users decide in part.
+// openToken is a pattern token that may contain tag values.
 type openToken struct {
-	pre, suf string // of what is fixed of it
-	any      bool   // more may stand between them
-	many     bool   // it may be several tokens, wildcards among them
+	pre, suf string // fixed prefix and suffix
+	any      bool   // any text may come between pre and suf
+	many     bool   // may expand to several tokens, including wildcards
 	rest     bool
 }
 
@@ -198,8 +198,7 @@ func (t *templater) tokens(p subject.Pattern) []openToken {
 	return out
 }
 
-// meet reports whether some values make two patterns overlap. Two templates of one tag count as independent, which errs on the
-// safe side.
+// meet reports whether two patterns overlap for some tag values. It treats two uses of one tag as independent, which errs on the safe side.
 func meet(a, b []openToken) bool {
 	switch {
 	case len(a) == 0 || len(b) == 0:

@@ -9,11 +9,11 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// MaxExpansions is the broker's bound on what one list of a template becomes for a user.
+// MaxExpansions is the server's limit on the entries that one list of a template expands to.
 const MaxExpansions = 4096
 
-// UserTags are the tags of a user of the template whose parameters a scope binds: those that every credential of the profile
-// carries, and what the entries name. A value is text of its grammar, because the scope's binding has checked it.
+// UserTags returns the tags for the user whose parameters s binds: the profile's usual tags and those that the template uses. NewScope has
+// already checked the values against their grammars.
 func (t *Template) UserTags(s *Scope) ([]string, error) {
 	tags, err := s.Tags()
 	if err != nil {
@@ -43,7 +43,7 @@ func (t *Template) UserTags(s *Scope) ([]string, error) {
 	return slices.Compact(tags), probs.Err()
 }
 
-// about says in words what the values of a tag are.
+// about describes the tag's values for a message.
 func (tag *Tag) about() string {
 	if tag.joined != nil {
 		return tag.Text
@@ -51,7 +51,7 @@ func (tag *Tag) about() string {
 	return "parameter " + tag.Param
 }
 
-// values are those of a tag for the parameters of a scope.
+// values returns the tag's values for the parameters of s.
 func (tag *Tag) values(s *Scope) ([]string, error) {
 	if tag.joined != nil {
 		return tag.joined.values(s)
@@ -70,7 +70,7 @@ func (tag *Tag) values(s *Scope) ([]string, error) {
 	return out, nil
 }
 
-// values are what the row's bindings make of its span.
+// values evaluates the span for each binding of the row.
 func (j *joinedRow) values(s *Scope) ([]string, error) {
 	outer := *s
 	outer.unbound = j.row.Unbound
@@ -87,8 +87,8 @@ func (j *joinedRow) values(s *Scope) ([]string, error) {
 	return slices.Compact(out), err
 }
 
-// Expand is what the broker makes of the template for a user with these tags and this public key
-// (nats-server processUserPermissionsTemplate).
+// Expand returns the permissions that the server gives a user with these tags and this public key (nats-server
+// processUserPermissionsTemplate).
 func (t *Template) Expand(tags []string, userKey string) (*PermissionSet, error) {
 	var grants []Grant
 	for i, list := range t.Set.lists() {
@@ -117,7 +117,7 @@ func (t *Template) Expand(tags []string, userKey string) (*PermissionSet, error)
 	return &out, nil
 }
 
-// expandEntry puts the values of tags in; an allow entry whose tag is missing is none.
+// expandEntry substitutes tag values. A missing tag drops an allow entry and is an error in a deny entry.
 func expandEntry(entry string, tags []string, userKey string, deny bool) ([]string, error) {
 	entry = strings.ReplaceAll(entry, subjectOperation, userKey)
 	ops := operations(entry)
@@ -147,8 +147,7 @@ func expandEntry(entry string, tags []string, userKey string, deny bool) ([]stri
 	return out, nil
 }
 
-// Same reports that the template gives a user of these tags exactly what the scope's own parameters resolve to, no entry more and
-// none less, before either form is made smaller.
+// Same returns an error unless the template gives a user with these tags the same permissions as compiling s directly, without [Smallest].
 func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 	set, err := t.Expand(tags, userKey)
 	if err != nil {
@@ -173,8 +172,8 @@ func (t *Template) Same(s *Scope, tags []string, userKey string) error {
 	return probs.Err()
 }
 
-// differs finds entries of a list that the other one does not hold: as an entry with this queue, or a plain one in all of its plain
-// entries together.
+// differs reports the entries of list that from does not cover. A queue entry needs an identical entry; a plain one must lie within the
+// union of the plain entries.
 func (t *Template) differs(what string, list, from []Entry) contract.Problems {
 	var plain []subject.Pattern
 	for _, f := range from {

@@ -30,7 +30,7 @@ func (s *Scope) path(path []string) (*value, error) {
 	return v, nil
 }
 
-// field returns a field of a value; nil and true is an optional one that was not given.
+// field returns a field of a value. A nil value with true is an absent optional field.
 func (s *Scope) field(v *value, field string) (*value, bool, error) {
 	switch {
 	case v.open != nil:
@@ -85,10 +85,10 @@ func (s *Scope) textBelow(prefix string, t contract.Template) (string, error) {
 	return string(out), nil
 }
 
-// write appends a template that starts at byte start of the memo's text.
+// write appends an evaluated template to memo.text; start is the offset at which the template begins.
 func (s *Scope) write(t contract.Template, start int) error {
 	m := s.memo
-	dropDot := false // the token before a following "." was an empty splice at the start
+	dropDot := false // an empty splice began the template, so drop the next "."
 	for i := range t.Parts {
 		part := &t.Parts[i]
 		n := len(m.text)
@@ -145,7 +145,7 @@ func (s *Scope) scalar(part *contract.Part, v *value) (string, error) {
 // asToken applies the grammar's transform, such as the dots of an endpoint name to "_": all replacements at once.
 func (v *value) asToken() string { return v.grammar.OneToken(v.text) }
 
-// splice writes the tokens of a one-of value's variant; its fields are visible to them, and so is the scope around it.
+// splice writes the variant tokens of a one-of value. They can use the value's fields and the enclosing scope.
 func (s *Scope) splice(part *contract.Part) error {
 	v, err := s.path(part.Path)
 	if err == nil && v != nil && v.open != nil && v.open.branch != nil {

@@ -9,7 +9,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestUnique: what a list declares once, it declares once, whatever else the two say (§13.6 "A command name is declared once").
+// TestUnique checks that two elements with the same unique field are refused even if they differ otherwise (§13.6 "A command name is
+// declared once").
 func TestUnique(t *testing.T) {
 	t.Parallel()
 	c := embedded(t)
@@ -66,7 +67,7 @@ func TestUnique(t *testing.T) {
 	}
 }
 
-// grantless is a command as an endpoint registers it.
+// grantless returns a command in the form that an endpoint registers.
 func grantless(name, class string) map[string]any {
 	return map[string]any{"name": name, "class": class}
 }

@@ -6,9 +6,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Unused returns the records of list parameters that granted nothing in the last compile: rows iterate them, and none of those
-// rows met its conditions for them. A caller that was given parameters by a person refuses them, because whoever wrote a
-// capability meant one.
+// Unused reports the records in list parameters that granted nothing in the last compile, because they met the conditions of no row that
+// iterates over them. In a user's input such a record is almost certainly a mistake.
 func (s *Scope) Unused() error {
 	var probs contract.Problems
 	for _, name := range contract.SortedKeys(s.params) {

@@ -8,28 +8,28 @@ import (
 
 // value is a bound parameter, field, list element, resource or collection member. A nil *value is absent.
 type value struct {
-	text     string             // of a scalar, enum or bool; of a resource or member its name
-	list     []*value           // of a list
-	fields   map[string]*value  // of a record
-	record   *contract.Record   // of a record
-	branch   string             // case of a one-of record
-	grammar  *contract.Grammar  // of a scalar, for its as-token transform
-	resource *contract.Resource // of a resource
-	kind     *contract.Kind     // of a member of kinds
-	path     string             // of an element of a list: the parameter's dotted path
-	pos      contract.Pos       // of the same, where it came from a file
+	text     string // a scalar, enum or bool, or the name of a resource or member
+	list     []*value
+	fields   map[string]*value
+	record   *contract.Record  // the declaration of fields
+	branch   string            // case of a one-of record
+	grammar  *contract.Grammar // a scalar's grammar, for its as-token transform
+	resource *contract.Resource
+	kind     *contract.Kind // set for a member
+	path     string         // dotted path of a list element
+	pos      contract.Pos   // file position of a list element
 	isList   bool
 	number   bool       // text is a JSON number
 	boolean  bool       // text is "true" or "false" of a boolean
 	iterated bool       // some row iterated the list that the record is in
 	used     bool       // some row that iterated it met its conditions
-	open     *openValue // of a hole that may have fields
+	open     *openValue // set for a hole that may have fields
 }
 
-// openValue makes the parts of an unknown value when a template asks for them.
+// openValue creates the parts of an unknown value on demand.
 type openValue struct {
 	field  func(name string) (*value, error) // nil: no such field
-	branch func() (*value, error)            // of a one-of record: one of its cases
+	branch func() (*value, error)            // picks a case of a one-of record
 }
 
 func textValue(s string) *value { return &value{text: s} }
@@ -37,7 +37,7 @@ func textValue(s string) *value { return &value{text: s} }
 // present reports whether a value was given: an empty list and an absent optional are not.
 func (v *value) present() bool { return v != nil && (!v.isList || len(v.list) > 0) }
 
-// identity is equal for equal values only: what makes two elements of a list the same.
+// identity returns a key that is equal only for equal values, to detect duplicates in a list. buf is scratch space.
 func (v *value) identity(buf *[]byte) string {
 	if v.fields == nil && !v.isList {
 		return v.text
@@ -46,7 +46,7 @@ func (v *value) identity(buf *[]byte) string {
 	return string(*buf)
 }
 
-// appendIdentity writes every text with its length before it, so that no text can be taken for structure.
+// appendIdentity prefixes every text with its length, so that no text can be mistaken for structure.
 func (v *value) appendIdentity(b []byte) []byte {
 	if v.fields == nil && !v.isList {
 		return appendSized(b, v.text)

@@ -14,15 +14,14 @@ import (
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
-// Granted compiles a profile in each account. Every set that is minted or printed comes from here: it refuses parameters that grant nothing
-// in any account, and sets that an invariant of the contract calls an error.
+// Granted compiles a profile in each account. Every set that is minted or printed passes through here. It refuses parameters that grant
+// nothing in any account, and sets that violate an invariant of the contract.
 func Granted(c *contract.Contract, t *contract.Topology, scope *compile.Scope, profile *contract.Profile,
 	accounts []string) ([]*compile.PermissionSet, error) {
 	return Order{Contract: c, Topology: t, Profile: profile}.Granted(scope, accounts)
 }
 
-// Judge keeps the resolved invariants of a space from one credential to the next, until they are collected as garbage. The zero value is
-// ready, and safe for concurrent use.
+// Judge caches the resolved invariants of a space between credentials, in a sync.Pool. The zero value is ready and safe for concurrent use.
 type Judge struct{ idle sync.Pool }
 
 type keptJudge struct {
@@ -44,13 +43,13 @@ func (j *Judge) compiled(cfg audit.Config, scope *compile.Scope, p *contract.Pro
 		kept = &keptJudge{judge, cfg.Contract, cfg.Topology, cfg.Space}
 	}
 	found, err := kept.Compiled(scope, p, set)
-	if err == nil { // it reports a problem only once
+	if err == nil { // a judge reports each error only once, so drop it after one
 		j.idle.Put(kept)
 	}
 	return found, err
 }
 
-// Granted is the function [Granted] with the judge of the order.
+// Granted is like the function [Granted], but uses o.Judge.
 func (o Order) Granted(scope *compile.Scope, accounts []string) ([]*compile.PermissionSet, error) {
 	return o.judged(scope, accounts, func(set *compile.PermissionSet) ([]audit.Finding, error) {
 		return o.Judge.compiled(audit.Config{Contract: o.Contract, Topology: o.Topology.Name, Space: set.Space}, scope, o.Profile, set)
@@ -84,7 +83,7 @@ func (o Order) judged(scope *compile.Scope, accounts []string, judge judgeFunc) 
 	return out, nil
 }
 
-// Document adds the sizes that the set would have as a credential.
+// Document returns the set's JSON form with the sizes that its credential would have.
 func Document(c *contract.Contract, set *compile.PermissionSet, profile *contract.Profile, scope *compile.Scope) (*compile.Document, error) {
 	doc := set.Document()
 	tags, err := scope.Tags()
@@ -98,8 +97,8 @@ func Document(c *contract.Contract, set *compile.PermissionSet, profile *contrac
 	return doc, nil
 }
 
-// gate refuses a set that the contract's own invariants call an error: parameters may name what belongs to another profile, such as
-// a command of a core endpoint that one service alone may ask for.
+// gate refuses a set that violates an invariant of the contract. Parameters can cause that by naming something reserved for another
+// profile, such as a command that only one service may call.
 func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet) error {
 	findings, err := judge(set)
 	if err != nil || len(findings) == 0 {
@@ -114,14 +113,13 @@ func gate(judge judgeFunc, profile *contract.Profile, set *compile.PermissionSet
 	return exit.Refused(probs.Err(), "")
 }
 
-// scope binds the parameters; what does not fit is a usage error where it came from a flag.
+// NewScope is [compile.NewScope], with invalid flag values reported as usage errors.
 func NewScope(c *contract.Contract, t *contract.Topology, p *contract.Profile, in compile.Input) (*compile.Scope, error) {
 	s, err := compile.NewScope(c, t, p, in)
 	return s, BadInput(err)
 }
 
-// BadInput makes a usage error of problems that came from flags; those of a file keep their positions and mean that the command
-// could not run.
+// BadInput turns problems without a file position, which came from flags, into a usage error. It returns other errors unchanged.
 func BadInput(err error) error {
 	var problems contract.Problems
 	if errors.As(err, &problems) && !slices.ContainsFunc(problems, func(p *contract.Problem) bool { return p.Pos != (contract.Pos{}) }) {
@@ -130,7 +128,7 @@ func BadInput(err error) error {
 	return err
 }
 
-// Unscopable is why no scoped key of the profile can be: none of its credentials is written, or its account takes no key.
+// Unscopable returns an error if the profile cannot have a scoped signing key, because it is sealed or in the system account.
 func Unscopable(profile *contract.Profile, account string) error {
 	if profile.Trust == contract.TrustSealed || profile.Lifetime.Class == contract.LifetimeNone {
 		return &mint.SealedError{Profile: profile.Name, Reason: "trust " + profile.Trust + ", lifetime " + profile.Lifetime.Class}

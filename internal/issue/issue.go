@@ -1,4 +1,5 @@
-// Package issue turns a profile and its parameters into a credential: it compiles, checks the invariants and mints.
+// Package issue turns a profile and its parameters into a credential: it compiles, checks the invariants and mints. Start at [Minter.Issue]
+// in issue.go.
 package issue
 
 import (
@@ -31,13 +32,13 @@ type Order struct {
 	Account  string // "" is the profile's own
 	Input    compile.Input
 	TTL      time.Duration
-	Window   Window            // if it has an end, it stands in place of TTL
+	Window   Window            // replaces TTL if Expires is set
 	Gate     int               // bytes; 0 is the profile's own
-	Template *compile.Template // the scope of the issuer's key; nil: the permissions stand in the credential
-	After    int64             // Unix seconds: everything that was issued until then is revoked
+	Template *compile.Template // the scope of the issuer's key; nil puts the permissions in the credential
+	After    int64             // users issued up to this Unix time are revoked
 	Name     string            // "" is made from the profile and its values
 	Key      string            // the user's public key; "" draws a new one
-	Seed     []byte            // of Key; nil if the holder keeps it
+	Seed     []byte            // Key's raw seed; nil if only the holder has it
 	Marks    []string          // further tags, which no template reads
 	Judge    *Judge            // nil: the invariants are resolved for this one credential
 	Sample   bool              // Input may be generated, so parameters that grant nothing are no error
@@ -96,7 +97,8 @@ func (e Minter) Issue(o Order, issuer *mint.Issuer) (_ *mint.Credential, err err
 	return cred, nil
 }
 
-// Tags are those of the credential; with a template, which gives its user by them what the parameters compile to, neither more nor less.
+// Tags returns the credential's tags. With a template, it also checks that the tags give exactly the permissions that the parameters
+// compile to.
 func (o Order) Tags(scope *compile.Scope) ([]string, error) {
 	if o.Template == nil {
 		return scope.Tags()
@@ -111,11 +113,11 @@ func (o Order) Tags(scope *compile.Scope) ([]string, error) {
 	return tags, nil
 }
 
-// longestWait is how far in the future a revocation may lie for minting to wait until it is past.
+// longestWait limits how long minting waits for a revocation time to pass.
 const longestWait = 3 * time.Second
 
-// IssueTime is now, once that is after a revocation of every user: the broker refuses what was issued in its second. A credential
-// of the future would be let in, and survive the next revocation, so minting waits instead.
+// IssueTime returns the current time, waiting if needed until it is later than after, the time of a revocation of all users. The server
+// rejects credentials issued in that second. Postdating is no option, because such a credential would survive the next revocation.
 func (e Minter) IssueTime(after int64) (time.Time, error) {
 	now := e.Now()
 	if now.Unix() > after {
@@ -146,13 +148,13 @@ func IssuerFrom(kp nkeys.KeyPair, account string) (*mint.Issuer, error) {
 	return mint.NewIssuer(seed, account)
 }
 
-// UnfitError says that a template cannot give one user what that user's parameters compile to.
+// UnfitError reports that a template cannot give a user the permissions that the user's parameters compile to.
 type UnfitError struct{ error }
 
 func (e UnfitError) Unwrap() error { return e.error }
 
-// UserName is the name in a credential. In a policy it is the profile and the value of each parameter that is no list, in the
-// alphabetical order of the parameters: web.alice.
+// UserName returns the name in a credential. For a policy it is the profile followed by the string parameters in order of their names, such
+// as web.alice.
 func (o Order) UserName() string {
 	if !o.Contract.Policy || o.Profile.Builtin {
 		if o.Template != nil {

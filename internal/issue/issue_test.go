@@ -8,13 +8,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/exit"
 )
 
-// TestIssueTime: what is minted is issued after the last revocation of everybody, and never in the future.
+// TestIssueTime checks that the issue time is after the last revocation of all users and never in the future.
 func TestIssueTime(t *testing.T) {
 	const second = 1_800_000_000
 	for _, tt := range []struct {
 		name  string
 		after int64
-		tick  bool // the clock has gone on when it is read again
+		tick  bool // the clock advances between readings
 		want  int64
 	}{
 		{"nothing was revoked", 0, false, second},

@@ -61,5 +61,5 @@ func RecordOf(c *jwt.UserClaims) trust.Issued {
 		IssuedAt: c.IssuedAt, Expires: cmp.Or(c.Expires, Never)}
 }
 
-// Never is when a credential without an expiry expires.
+// Never is the expiry time recorded for a credential that does not expire.
 const Never = 1<<62 - 1

@@ -14,14 +14,14 @@ import (
 // way is a change of the parameters that makes the credential smaller.
 type way struct {
 	compile.Alternative
-	size int // bytes of the JWT
+	size int // size of the JWT in bytes
 }
 
-// waysShown bounds what a message lists.
+// waysShown limits the suggestions in a message.
 const waysShown = 3
 
-// cheaper adds to a refusal by the gate what would make the credential fit: what changes the fewest values first, of these what gives up
-// the least. Every size is measured on the set that the change compiles to.
+// cheaper adds suggestions to a [mint.GateError]: changes that make the credential fit, those with the fewest changed values and the
+// smallest loss first. Each is compiled and measured.
 func (o Order) cheaper(err error, issuer *mint.Issuer, r mint.Request) error {
 	var gate *mint.GateError
 	if !errors.As(err, &gate) {
@@ -58,7 +58,7 @@ func (o Order) cheaper(err error, issuer *mint.Issuer, r mint.Request) error {
 	return err
 }
 
-// scopedSize is the size of the credential as a user of a scoped key that fixes no more than it must, which gives up nothing.
+// scopedSize returns the size of the credential under a scoped signing key with [compile.FixLeast], which loses no permission.
 func (o Order) scopedSize(issuer *mint.Issuer, r mint.Request) (int, bool) {
 	if o.Template != nil || Unscopable(o.Profile, o.Account) != nil {
 		return 0, false
@@ -83,8 +83,8 @@ func (o Order) scopedSize(issuer *mint.Issuer, r mint.Request) (int, bool) {
 	return claims.JWTBytes, true
 }
 
-// waysDown are the changes that bring a credential under the gate, the cheapest first: another choice, a list that is shorter, a shorter
-// list beside the choice that saves most where that alone does not suffice.
+// waysDown returns the changes that bring a credential under the gate, cheapest first. It tries another choice, a shorter list, and a
+// shorter list combined with the best choice that is not enough alone.
 func waysDown(p *contract.Profile, in compile.Input, gate *mint.GateError, measure func(compile.Input) (int, bool)) []way {
 	var fit []way
 	best := way{Alternative: compile.Alternative{Input: in}, size: gate.Size}
@@ -108,7 +108,7 @@ func waysDown(p *contract.Profile, in compile.Input, gate *mint.GateError, measu
 	return fit
 }
 
-// shorterLists are the shortest cuts of one list that suffice, beside what was changed before.
+// shorterLists returns, for each list, the smallest cut that fits the gate when added to the change from.
 func shorterLists(p *contract.Profile, from way, gate int, measure func(compile.Input) (int, bool)) []way {
 	var out []way
 	lists := compile.Lists(p, from.Input)

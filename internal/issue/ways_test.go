@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
-// TestWaysDown ranks changes of made-up sizes: a list of n texts of 100 bytes each, halved where the choice is "small".
+// TestWaysDown checks the ranking with made-up sizes: 100 bytes per list element, halved if the choice is "small".
 func TestWaysDown(t *testing.T) {
 	p := &contract.Profile{Name: "p", Params: []*contract.Param{
 		{Name: "form", Type: &contract.Type{Kind: contract.TypeEnum, Enum: []string{"large", "small"}}, Default: "large"},

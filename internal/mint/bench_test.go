@@ -97,7 +97,7 @@ func plain(b *testing.B, m *minting, pair nkeys.KeyPair) {
 	}
 }
 
-// bare is the floor of a mint: one key and one signature over as many bytes, with a key that has signed before.
+// bare is the baseline of a mint: one new key, and one signature of the same length with an existing key.
 type bare struct {
 	key     ed25519.PrivateKey
 	message []byte
@@ -118,7 +118,6 @@ func (x *bare) run(b *testing.B) {
 	ed25519.Sign(x.key, x.message)
 }
 
-// BenchmarkBareEd25519 is the floor.
 func BenchmarkBareEd25519(b *testing.B) {
 	x := newBare(b, newMinting(b, agentLike()))
 	b.ReportAllocs()
@@ -127,8 +126,8 @@ func BenchmarkBareEd25519(b *testing.B) {
 	}
 }
 
-// BenchmarkRatio measures each way to mint and the floor in alternation, so that both see the same machine, and reports the
-// way's throughput as a share of the floor's: of the total times, and of the medians, which a busy machine disturbs less.
+// BenchmarkRatio alternates each way to mint with the baseline and reports its relative throughput. It gives the ratio of total times and
+// the ratio of medians, which is steadier on a busy machine.
 func BenchmarkRatio(b *testing.B) {
 	fresh, ready := newMinting(b, agentLike()), newMinting(b, agentLike())
 	prepare(b, ready)

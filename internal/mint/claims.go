@@ -6,15 +6,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Claims are what a credential says before it is signed.
+// Claims are the content of a credential before it is signed.
 type Claims struct {
 	Payload   []byte // JSON, as a JWT carries it
-	JWTBytes  int    // of the JWT that it would become
+	JWTBytes  int    // size of the JWT once signed
 	PublicKey string // of the user
 }
 
-// Claims are those of the credential that the request asks for. It answers also for a sealed profile, whose credentials have no
-// expiry, and above the gate: nothing is signed, and nobody can connect with what it gives.
+// Claims returns the claims that Mint would sign. Since nothing is signed, it also works above the size gate and for sealed profiles,
+// including those without an expiry.
 func (i *Issuer) Claims(r Request) (*Claims, error) {
 	never := r.Profile != nil && r.Profile.Lifetime.Class == contract.LifetimeNone
 	if never || r.Profile != nil && r.Profile.Trust == contract.TrustSealed {

@@ -123,8 +123,8 @@ func upstream(t testing.TB, pair nkeys.KeyPair, account string, r *Request, subj
 	return token
 }
 
-// withoutEmpty signs a token again without the two empty objects that jwt/v2 writes for a user without permissions: they say
-// nothing, and a scoped credential is there to be small.
+// withoutEmpty re-signs a token without the two empty objects that jwt/v2 writes for a user without permissions. Scoped credentials omit
+// them to save space.
 func withoutEmpty(t testing.TB, pair nkeys.KeyPair, token string) string {
 	t.Helper()
 	parts := strings.Split(token, ".")

@@ -14,7 +14,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestConnectLine compares with the bytes that nats.go really sends to a listener that speaks INFO.
+// TestConnectLine compares ConnectLine with the bytes that nats.go sends to a fake server.
 func TestConnectLine(t *testing.T) {
 	if nats.Version != natsGoVersion {
 		t.Fatalf("nats.go, got %s, want %s: measure the CONNECT line anew", nats.Version, natsGoVersion)
@@ -89,7 +89,7 @@ func captureConnect(t *testing.T, cred *Credential, name, nonce string) []byte {
 	return line
 }
 
-// TestWithoutSeed mints for a key that the caller does not hold: the same JWT, and no form that needs the key.
+// TestWithoutSeed mints for a public key only. The JWT is the same, and the forms that need the private key fail.
 func TestWithoutSeed(t *testing.T) {
 	issuer, _ := counted(t)
 	r := request()

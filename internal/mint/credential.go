@@ -10,10 +10,10 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// Credential is a signed user JWT, with the user's key where the caller gave it. Its printed forms show the public key only.
+// Credential is a signed user JWT, with the user's private key if the caller supplied it. Printing it shows only the public key.
 type Credential struct {
 	JWT       string
-	PublicKey string // of the user ("U…")
+	PublicKey string // the user's key ("U…")
 	IssuedAt  int64  // Unix seconds
 	Expires   int64  // Unix seconds
 	key       ed25519.PrivateKey
@@ -22,10 +22,10 @@ type Credential struct {
 // String names the credential without its JWT and key.
 func (c *Credential) String() string { return "credential of " + c.PublicKey }
 
-// GoString is String: no verb prints the key.
+// GoString keeps %#v from printing the key.
 func (c *Credential) GoString() string { return c.String() }
 
-// Claims reads the JWT without checking its signature, which was made here.
+// Claims decodes the JWT without verifying the signature, which this package made.
 func (c *Credential) Claims() (*jwt.UserClaims, error) {
 	_, rest, _ := strings.Cut(c.JWT, ".")
 	payload, _, _ := strings.Cut(rest, ".")
@@ -75,10 +75,10 @@ func (c *Credential) Creds() ([]byte, error) {
 	return append(b, credsEnd...), nil
 }
 
-// natsGoVersion is the client whose CONNECT line is measured; a test compares it with the library in use.
+// natsGoVersion is the nats.go version in the measured CONNECT line. A test compares it with the library in use.
 const natsGoVersion = "1.55.0"
 
-// The parts of a CONNECT line of nats.go with default options, to a server that speaks headers.
+// The parts of the CONNECT line that nats.go sends with default options to a server that supports headers.
 const (
 	connectVerb  = "CONNECT "
 	connectJWT   = `{"verbose":false,"pedantic":false,"jwt":"`
@@ -88,13 +88,13 @@ const (
 	connectBreak = "\r\n"
 )
 
-// ConnectBytes is what the broker holds against max_control_line when a nats.go client of this name connects with the
-// credential: the bytes between "CONNECT " and the line break. A client that sets no name gives "".
+// ConnectBytes returns the size that the server compares with max_control_line when a nats.go client connects with the credential: the
+// bytes between "CONNECT " and the line break. clientName may be empty.
 func (c *Credential) ConnectBytes(clientName string) int {
 	return ConnectBytes(len(c.JWT), clientName)
 }
 
-// ConnectBytes is that of a user JWT of so many bytes.
+// ConnectBytes is [Credential.ConnectBytes] for a JWT of the given size.
 func ConnectBytes(jwtBytes int, clientName string) int {
 	return len(connectJWT) + jwtBytes + len(connectSig) + signatureSize + len(connectName) + len(appendText(nil, clientName)) + len(connectTail)
 }

@@ -52,8 +52,7 @@ func (i *Issuer) appendPayload(b []byte, r *Request, t terms, subject string) ([
 	return append(strconv.AppendInt(b, claimsVersion, 10), "}}"...), nil
 }
 
-// appendLimits writes the permissions and limits, with the comma after them. A user of a scoped key has none: the broker refuses it
-// otherwise.
+// appendLimits writes the permissions and limits, followed by a comma. The server rejects a scoped user that has them.
 func appendLimits(b []byte, r *Request, t terms) ([]byte, error) {
 	if r.Prepared != nil {
 		b = append(b, r.Prepared.json...)
@@ -84,7 +83,7 @@ func appendTexts(b []byte, texts []string) []byte {
 	return append(b, "],"...)
 }
 
-// appendClaims writes the registered claims as one JSON object; an empty id and an expiry of 0, which is never, are left out.
+// appendClaims writes the registered claims as one JSON object. It omits an empty id and an expiry of 0 (never).
 func (i *Issuer) appendClaims(b []byte, name string, t terms, subject string, id []byte) []byte {
 	b = append(b, '{')
 	if i.audience != "" {
@@ -122,10 +121,10 @@ const escapedGreater = `\u003e`
 // Classes of bytes in a subject; every other byte is plain and written as it is.
 const (
 	classDot     = 1 << iota
-	classSpecial // escaped by encoding/json, or not plain ASCII, or not of a subject at all
+	classSpecial // escaped by encoding/json, not ASCII, or invalid in a subject
 )
 
-// classes is a constant table.
+// classes maps each byte to its class.
 var classes = func() (table [256]uint8) {
 	for c := range table {
 		if !isPlain(byte(c)) {
@@ -136,8 +135,8 @@ var classes = func() (table [256]uint8) {
 	return table
 }()
 
-// plainPrefix is the length of the longest prefix of s without a special byte or an empty token. A bit of a byte's class stops
-// the scan where the byte before allows it: special always, a dot after a dot or at the start.
+// plainPrefix returns the length of the longest prefix of s without a special byte or an empty token. stop has the classes that end the
+// scan: special always, and dot at the start or after a dot.
 func plainPrefix(s string) int {
 	stop := uint8(classSpecial | classDot)
 	for k := 0; k < len(s); k++ {
@@ -150,8 +149,8 @@ func plainPrefix(s string) int {
 	return len(s)
 }
 
-// appendSubject writes a subject or queue without quotes and reports whether it is one: not empty, no empty token, no white
-// space or control byte, UTF-8. Almost every pattern is plain but for a final ">", which the first steps are made for.
+// appendSubject writes a subject or queue without quotes and reports whether it is valid: UTF-8 without empty tokens, white space or
+// control bytes. The fast path handles plain patterns with an optional final ">".
 func appendSubject(b []byte, s string) ([]byte, bool) {
 	n := len(s)
 	if n == 0 || s[n-1] == '.' {
@@ -175,7 +174,7 @@ func appendSubject(b []byte, s string) ([]byte, bool) {
 	return append(b, text[1:len(text)-1]...), true
 }
 
-// isPlain reports whether encoding/json writes the byte as it is, a space aside.
+// isPlain reports whether c is not a space and encoding/json writes it unescaped.
 func isPlain(c byte) bool {
 	return c > ' ' && c < 0x7f && c != '"' && c != '\\' && c != '<' && c != '>' && c != '&'
 }
@@ -184,13 +183,13 @@ func isPlain(c byte) bool {
 func appendText(b []byte, s string) []byte {
 	for k := range len(s) {
 		if c := s[k]; classes[c]&classSpecial != 0 && c != ' ' && c != '>' {
-			text, _ := json.Marshal(s) // fails on no string
+			text, _ := json.Marshal(s) // cannot fail for a string
 			return append(b, text...)
 		}
 	}
 	b = append(b, '"')
 	for {
-		k := strings.IndexByte(s, '>') // of a channel's tag, and the one escape that is common
+		k := strings.IndexByte(s, '>') // the only common escape, in channel tags
 		if k < 0 {
 			return append(append(b, s...), '"')
 		}

@@ -77,7 +77,7 @@ func checkCreds(rt *rapid.T, c *Credential) {
 		rt.Fatalf("read back (-want +got):\n%s", diff)
 	}
 	vr := jwt.CreateValidationResults()
-	parsed.Claims.User.Validate(vr) // not the expiry: the bubble's clock is in the past
+	parsed.Claims.User.Validate(vr) // skip the expiry check: the bubble's clock is in the past
 	if !vr.IsEmpty() {
 		rt.Fatalf("jwt/v2 finds fault: %v", vr.Issues)
 	}

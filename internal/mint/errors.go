@@ -11,7 +11,7 @@ import (
 // SealedError refuses a profile whose credentials may exist in process memory only.
 type SealedError struct {
 	Profile string
-	Reason  string // the declaration that seals it, such as "trust sealed"
+	Reason  string // such as "trust sealed"
 }
 
 // Error is the one-line message.
@@ -47,8 +47,7 @@ func (e *LifetimeError) problem() *contract.Problem {
 	}
 }
 
-// RowCost is what one row contributes to an encoded JWT: the bytes of every permission entry that it stands behind. An entry of
-// several rows counts for each of them.
+// RowCost is the number of JWT bytes taken by one row's permission entries. An entry shared by several rows counts for each.
 type RowCost struct {
 	Row   string
 	Bytes int
@@ -88,12 +87,12 @@ func (e *GateError) problem() *contract.Problem {
 	return &contract.Problem{What: what, Got: fmt.Sprintf("%d bytes", e.Size), Want: fmt.Sprintf("at most %d", e.Gate), Hint: hint}
 }
 
-// refuse is a request that cannot be minted as it stands.
+// refuse returns the error for a request that cannot be minted.
 func refuse(what, got, want, hint string) error {
 	return &contract.Problem{What: what, Got: got, Want: want, Hint: hint}
 }
 
-// rowProblem is an unusable entry of a permission set.
+// rowProblem returns the error for an invalid entry of a permission set.
 func rowProblem(row, what, got, want string) error {
 	return &contract.Problem{Row: row, What: what, Got: got, Want: want, Hint: "the broker would read the entry differently; compile the set anew"}
 }

@@ -13,13 +13,13 @@ const (
 	fixtureSigner  = "account signing key"
 )
 
-// FixtureSeed is the raw seed of a label: 32 bytes that anybody can derive.
+// FixtureSeed derives a raw 32-byte seed from a label. The seed is not secret.
 func FixtureSeed(label string) []byte {
 	sum := sha256.Sum256([]byte(fixtureLabel + label))
 	return sum[:]
 }
 
-// FixtureIssuer signs fixtures, with keys that are public by intent: [contract.FixtureSigner] for [contract.FixtureAccount].
+// FixtureIssuer returns the issuer of fixtures. Its keys, [contract.FixtureSigner] and [contract.FixtureAccount], are deliberately public.
 func FixtureIssuer() (*Issuer, error) {
 	account, err := nkeys.FromRawSeed(nkeys.PrefixByteAccount, FixtureSeed(fixtureAccount))
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// TestFixtureKeys holds the keys that the audit knows to the labels, and keeps them out of every other issuer.
+// TestFixtureKeys checks that the fixture keys known to the audit match their labels, and that NewIssuer refuses them.
 func TestFixtureKeys(t *testing.T) {
 	i, err := FixtureIssuer()
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/cotalctl/cotalctl/compile"
 )
 
-// TestGateIsExact walks the gate over the true size: at the size it mints, one byte below it refuses without a signature.
+// TestGateIsExact checks that a gate equal to the size mints, and that one byte less refuses without signing.
 func TestGateIsExact(t *testing.T) {
 	issuer, signer := counted(t)
 	r := request()
@@ -64,7 +64,7 @@ func TestGateOrder(t *testing.T) {
 	}
 }
 
-// TestRowCosts holds the costs to the real growth of the JWT, within the rounding of base64.
+// TestRowCosts compares the row costs with the real growth of the JWT, allowing for base64 rounding.
 func TestRowCosts(t *testing.T) {
 	issuer, _ := counted(t)
 	r := request()

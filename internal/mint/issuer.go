@@ -15,18 +15,16 @@ import (
 
 // Issuer signs user credentials for one account. It is safe for concurrent use.
 type Issuer struct {
-	public   string        // of the signing key
+	public   string        // public half of the signing key
 	account  string        // identity key of the account
 	audience string        // name of the account in a server configuration, for an auth callout
 	signer   crypto.Signer // Ed25519
 	pool     sync.Pool     // of *scratch
 }
 
-// NewIssuer takes the seed of an account key ("SA…") and the public identity key of the account ("A…"). The two belong together
-// either because the seed is the identity key's own, or because the account lists the seed's key as a signing key; the broker,
-// not this function, decides the latter. The seed is decoded once: nkeys derives the key anew for each signature.
-//
-// The keys of the fixtures are refused: everybody can sign with them.
+// NewIssuer returns an issuer for a signing seed ("SA…") and the account's public identity key ("A…"). The seed must be the identity key's
+// own or that of a signing key of the account; only the server checks that. The seed is decoded once, whereas nkeys would derive the key
+// for every signature. Fixture keys are refused because they are public.
 func NewIssuer(signingSeed []byte, account string) (*Issuer, error) {
 	i, err := makeIssuer(signingSeed, account)
 	if err == nil && (contract.IsFixtureKey(i.public) || contract.IsFixtureKey(account)) {
@@ -82,16 +80,16 @@ func (i *Issuer) Account() string { return i.account }
 // String names the issuer without its key material.
 func (i *Issuer) String() string { return "issuer " + i.public }
 
-// GoString is String: no verb prints the key.
+// GoString keeps %#v from printing the key.
 func (i *Issuer) GoString() string { return i.String() }
 
-// scratch is the working memory of one mint. It holds nothing secret.
+// scratch holds the reusable buffers of one mint. It contains no secret.
 type scratch struct {
 	payload, token []byte
 }
 
-// Mint signs the credential that the request asks for. Errors: [*SealedError], [*LifetimeError], [*GateError], or a
-// [*contract.Problem] that says which input is unusable. Nothing is signed where an error is returned.
+// Mint signs the requested credential. It fails with [*SealedError], [*LifetimeError], [*GateError] or a [*contract.Problem] that names the
+// invalid input, and then signs nothing.
 func (i *Issuer) Mint(r Request) (*Credential, error) {
 	terms, err := r.check()
 	if err != nil {
@@ -125,7 +123,7 @@ func (i *Issuer) Mint(r Request) (*Credential, error) {
 	return &Credential{JWT: string(s.token), PublicKey: user.public, IssuedAt: terms.issued, Expires: terms.expires, key: user.key}, nil
 }
 
-// sign makes the token of the payload.
+// sign encodes and signs s.payload into s.token.
 func (i *Issuer) sign(s *scratch) error {
 	token := append(slices.Grow(s.token[:0], encodedSize(len(s.payload))), header...)
 	token = base64.RawURLEncoding.AppendEncode(append(token, '.'), s.payload)
@@ -134,7 +132,7 @@ func (i *Issuer) sign(s *scratch) error {
 	return err
 }
 
-// UserPublic is the public key of a user whose raw key material is given: what a set compiles with that names its own key.
+// UserPublic returns the public key for a user's raw seed. Profiles that name the user's own key need it before compiling.
 func UserPublic(seed []byte) (string, error) {
 	user, err := newUser(seed, "")
 	return user.public, err

@@ -164,7 +164,7 @@ func TestLivePermissions(t *testing.T) {
 	}
 }
 
-// TestLiveNone holds mode none to mean nothing at all: an empty list would be allow-all.
+// TestLiveNone checks that ModeNone allows nothing, whereas an empty list would allow everything.
 func TestLiveNone(t *testing.T) {
 	b := startBroker(t)
 	for _, c := range []struct {
@@ -181,7 +181,7 @@ func TestLiveNone(t *testing.T) {
 	}
 }
 
-// TestLiveAuthentication shows what keeps a credential from connecting, and that the same one connects without it.
+// TestLiveAuthentication checks each defect that keeps a credential from connecting, and that it connects without the defect.
 func TestLiveAuthentication(t *testing.T) {
 	b := startBroker(t)
 	good := b.creds(t, b.signingSeed, func(*Request) {})

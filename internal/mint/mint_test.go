@@ -18,7 +18,6 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// countingSigner counts signatures.
 type countingSigner struct {
 	crypto.Signer
 	calls int
@@ -239,7 +238,7 @@ func TestNothingPrintsSecrets(t *testing.T) {
 	}
 }
 
-// TestConcurrentMints shares one issuer and one prepared set; every credential must be the one that a lone caller gets.
+// TestConcurrentMints shares an issuer and a prepared set between goroutines. The credentials must equal those minted sequentially.
 func TestConcurrentMints(t *testing.T) {
 	seed, account, _ := accountKey(t, 1)
 	issuer := newIssuer(t, seed, account)

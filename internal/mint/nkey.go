@@ -14,7 +14,7 @@ const (
 	nkeyText  = 56
 )
 
-// crcTable is that of CRC-16/XMODEM, the checksum of an nkey.
+// crcTable is the table for CRC-16/XMODEM, the checksum of an nkey.
 var crcTable = func() (table [256]uint16) {
 	for i := range table {
 		crc := uint16(i) << 8
@@ -32,8 +32,7 @@ var crcTable = func() (table [256]uint16) {
 
 var base32Text = base32.StdEncoding.WithPadding(base32.NoPadding)
 
-// userPublic is the text of a user's public key, as nkeys.Encode writes it. That one reflects and
-// allocates, which a scoped user's mint, small as it is, would show.
+// userPublic encodes a user's public key like nkeys.Encode, whose reflection and allocations would slow a scoped mint measurably.
 func userPublic(key ed25519.PublicKey) string {
 	var raw [nkeyBytes]byte
 	raw[0] = byte(nkeys.PrefixByteUser)

@@ -7,7 +7,6 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestUserPublicAsNkeys compares with the library.
 func TestUserPublicAsNkeys(t *testing.T) {
 	n := 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -95,7 +95,7 @@ func badEntry(e *compile.Entry, dir, want string) error {
 	return rowProblem(row, dir+" entry", quoted(e.String()), want)
 }
 
-// costs adds up what each row contributes to the encoded JWT.
+// costs returns the JWT bytes of each row, largest first.
 func costs(set *compile.PermissionSet) []RowCost {
 	sum := map[string]int{}
 	for _, list := range [...][]compile.Entry{set.Pub.Allow, set.Pub.Deny, set.Sub.Allow, set.Sub.Deny} {

@@ -10,7 +10,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Fault says in which way a .creds file is unusable.
+// Fault classifies an unusable .creds file.
 type Fault string
 
 // The faults of a .creds file.
@@ -38,8 +38,8 @@ func (e *CredsError) Error() string { return e.cause.Error() }
 // Unwrap gives the message with its hint.
 func (e *CredsError) Unwrap() error { return &e.cause }
 
-// Parsed is a .creds file that holds one user: a JWT whose signature is its issuer's, and the seed of its subject. Whether the
-// issuer is to be trusted, and whether the JWT has expired, is not decided here.
+// Parsed is a .creds file with one user: a correctly signed JWT and the matching seed. Neither the issuer's trust nor the expiry has been
+// checked.
 type Parsed struct {
 	Claims    *jwt.UserClaims
 	JWT       string
@@ -49,7 +49,7 @@ type Parsed struct {
 // String names the user without the JWT.
 func (p *Parsed) String() string { return "credential of " + p.PublicKey }
 
-// GoString is String: no verb prints the JWT.
+// GoString keeps %#v from printing the JWT.
 func (p *Parsed) GoString() string { return p.String() }
 
 // ReadCreds reads the content of a .creds file. Every error is a [*CredsError].
@@ -125,7 +125,7 @@ func whole(found map[string][]byte) (string, []byte, error) {
 	return string(token), seed, nil
 }
 
-// sectionBody is the one line of content of a section; false where the section is cut short.
+// sectionBody returns the single content line of a section, or false if the section is truncated.
 func sectionBody(rest [][]byte, name string) ([]byte, bool) {
 	if len(rest) < 2 {
 		return nil, false
@@ -136,8 +136,8 @@ func sectionBody(rest [][]byte, name string) ([]byte, bool) {
 	return body, len(body) > 0 && inner == "" && mark == "END" && end == name
 }
 
-// marker splits "-----BEGIN NAME-----" into BEGIN and NAME; the empty mark is no marker. The number of dashes differs between
-// tools and between the two ends of a line, but is never below three.
+// marker splits "-----BEGIN NAME-----" into BEGIN and NAME, and returns "" for other lines. Tools write different numbers of dashes, but at
+// least three at each end.
 func marker(line []byte) (mark, name string) {
 	text := strings.Trim(string(line), "-")
 	if len(line)-len(text) < 2*len("---") {

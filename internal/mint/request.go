@@ -17,7 +17,7 @@ const DefaultGate = contract.DefaultGate
 type Request struct {
 	Set        *compile.PermissionSet
 	Prepared   *Prepared // instead of Set: a set that is minted from many times
-	Scoped     bool      // the set is the scope of the issuer's key: the JWT carries tags and no permissions or limits of its own
+	Scoped     bool      // the issuer's key has the set as its scope, so the JWT has tags but no permissions or limits
 	Profile    *contract.Profile
 	Name       string        // claim "name"; "" leaves it out
 	UserSeed   []byte        // 32 bytes of raw key material
@@ -37,10 +37,10 @@ func (r Request) String() string {
 	return "mint request for profile " + r.Profile.Name
 }
 
-// GoString is String: no verb prints the seed.
+// GoString keeps %#v from printing the seed.
 func (r Request) GoString() string { return r.String() }
 
-// terms are the numbers that a checked request comes down to: Unix seconds and bytes.
+// terms are the times (Unix seconds) and limits of a validated request.
 type terms struct {
 	issued, expires int64
 	notBefore       int64 // 0: none
@@ -106,7 +106,7 @@ func mintable(p *contract.Profile) error {
 	return refuse("lifetime of profile "+p.Name, quoted(p.Lifetime.Class), "a lifetime class", "")
 }
 
-// checkSet holds the set to the profile it is minted for, so that no profile lends its lifetime or gate to another's authority.
+// checkSet requires that the set was compiled for r.Profile, so that it cannot borrow another profile's lifetime or gate.
 func (r *Request) checkSet() error {
 	if r.Set != nil && r.Prepared != nil {
 		return refuse("permissions", "a set and a prepared set", "one of them", "")
@@ -144,8 +144,8 @@ func checkTexts(name string, tags []string) error {
 	return nil
 }
 
-// lifetime bounds what is asked for. A profile without a maximum admits no more than its default: fail closed, for one-shot and
-// standing profiles alike.
+// lifetime validates the requested lifetime. If the profile has no maximum, its default is the limit, for one-shot and standing profiles
+// alike.
 func lifetime(p *contract.Profile, asked time.Duration) (time.Duration, error) {
 	bound := p.Lifetime.Max
 	if bound == 0 {

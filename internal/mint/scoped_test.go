@@ -86,7 +86,7 @@ func maxAgent(t *testing.T) map[string]any {
 	if err != nil {
 		t.Fatal(err)
 	}
-	delete(values, "connId") // which is the user's own key
+	delete(values, "connId") // it defaults to the user's own key
 	return values
 }
 
@@ -102,7 +102,7 @@ func withChannels(values map[string]any, channel string) map[string]any {
 	return values
 }
 
-// TestScopedSizes: what a scoped credential saves, and the bounds that it must keep.
+// TestScopedSizes checks the size limits of scoped credentials and their saving over flattened ones.
 func TestScopedSizes(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
@@ -153,7 +153,7 @@ func TestScopedConnectsToDefaultServer(t *testing.T) {
 	}
 }
 
-// ofAccount signs a credential's claims for another account: the account of a test server has a key of its own.
+// ofAccount re-signs a credential's claims for a test server's account, which has a different key.
 func ofAccount(t *testing.T, c *Credential, pair nkeys.KeyPair, account string) natstest.Creds {
 	t.Helper()
 	claims, err := jwt.DecodeUserClaims(c.JWT)

@@ -7,11 +7,10 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// Size is the length in bytes of the JWT that minting a set for a holder of the profile would give, without a key and without a gate. It
-// also answers for sealed profiles, which are not minted.
+// Size returns the length of the JWT that minting the set would give. It needs no key, ignores the gate and also works for sealed profiles.
 func Size(set *compile.PermissionSet, profile *contract.Profile, tags []string) (int, error) {
 	key := strings.Repeat("A", keySize)
-	i := &Issuer{public: key, account: key[1:] + "B"} // as with a signing key: another than the account's own
+	i := &Issuer{public: key, account: key[1:] + "B"} // two different keys, as with a signing key
 	t := terms{issued: someTime, expires: someTime, subs: noLimit}
 	if profile.Subs > 0 {
 		t.subs = profile.Subs
@@ -28,6 +27,6 @@ func Size(set *compile.PermissionSet, profile *contract.Profile, tags []string) 
 }
 
 const (
-	keySize  = 56         // of an encoded public key
+	keySize  = 56         // length of an encoded public key
 	someTime = 1700000000 // ten digits, until 2286
 )

@@ -5,7 +5,7 @@ import "bytes"
 // PlaneHead begins a credential file that an authority plane has written.
 const PlaneHead = "# server: "
 
-// SplitUsers returns the text of each user in such a file, which alone may have several. Any other file is one text.
+// SplitUsers splits a file that begins with [PlaneHead] into one text per user. Any other file is returned whole.
 func SplitUsers(data []byte) (users [][]byte) {
 	if !bytes.HasPrefix(data, []byte(PlaneHead)) || !bytes.Contains(data, []byte(credsJWT)) {
 		return [][]byte{data}

@@ -16,7 +16,7 @@ func subset(text, test string) bool {
 		if s == "" || s == ">" {
 			return false
 		}
-		// "*" in the text stands for any token, so only "*" covers it; t != s settles that along with literals.
+		// A "*" in the text is covered only by "*", so t != s handles it like a literal.
 		if t != "*" && t != s {
 			return false
 		}
@@ -86,7 +86,7 @@ func Intersect(a, b Pattern) (Pattern, bool) {
 	}
 }
 
-// CoveredBy reports whether the union of set matches every subject that p matches. [WitnessOutside] shows why not.
+// CoveredBy reports whether the union of set matches every subject that p matches. [WitnessOutside] gives a counterexample.
 func CoveredBy(p Pattern, set []Pattern) bool {
 	_, outside := WitnessOutside(p, set)
 	return !outside

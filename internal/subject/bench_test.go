@@ -20,7 +20,7 @@ type bench struct {
 	js     jetstream.JetStream
 	user   *natstest.Raw
 	model  subject.Permissions
-	rest   []natstest.Msg // of the last answer to the user, after the first message
+	rest   []natstest.Msg // the messages of the last reply after the first one
 }
 
 // newBench starts a server with the streams; the user may publish these subjects and subscribe all.
@@ -66,8 +66,8 @@ func (b *bench) durable(stream string, cfg jetstream.ConsumerConfig) jetstream.C
 	return c
 }
 
-// ask publishes a request of the user with the reply "in" and returns the first answer; false when the permissions refuse it. The
-// model must say the same about the permission.
+// ask sends a request as the user, with reply subject "in", and returns the first reply. It returns false if the permissions refuse it, and
+// checks that the model agrees.
 func (b *bench) ask(subject, body string) (natstest.Msg, bool) {
 	b.t.Helper()
 	reply := b.user.Do(natstest.PubOp(subject, "in", body))[0]
@@ -102,7 +102,7 @@ func (b *bench) create(subject, body string) (string, server.ConsumerConfig) {
 	return ok, *made.Config
 }
 
-// checkCreates asks for each consumer; a row is the subject, the body and the answer that is wanted.
+// checkCreates tries to create each consumer. A row has the subject, the body and the expected reply.
 func (b *bench) checkCreates(rows ...[3]string) {
 	b.t.Helper()
 	for _, row := range rows {

@@ -38,7 +38,7 @@ func (d dice) pattern() string {
 	case 0, 1, 2:
 		tokens[len(tokens)-1] = ">"
 	case 3:
-		tokens[0] = d.one("a*", ">", "*b") // a literal star, or an entry that the broker ignores when more follows
+		tokens[0] = d.one("a*", ">", "*b") // a literal star, or a ">" that makes the entry invalid if more tokens follow
 	}
 	return strings.Join(tokens, ".")
 }
@@ -57,8 +57,8 @@ func (d dice) list(most int, queues bool) []string {
 // tally counts what the broker answered.
 type tally struct{ allowed, denied, delivered, withheld, ignored, ops int }
 
-// TestDecisionsAgainstBroker draws permission sets and holds every decision of the model against an embedded server: publishing
-// and subscribing by a user with both lists, deliveries to a user with the subscribe list only, which publishes to itself.
+// TestDecisionsAgainstBroker compares the model with an embedded server on random permission sets. One user with both lists publishes and
+// subscribes; another with only the subscribe list publishes to itself to test deliveries.
 func TestDecisionsAgainstBroker(t *testing.T) {
 	t.Parallel()
 	sets := 1000
@@ -88,7 +88,7 @@ func TestDecisionsAgainstBroker(t *testing.T) {
 	t.Logf("%d permission sets: %+v", sets, n)
 }
 
-// nilIfEmpty is what jwt/v2 makes of an empty list: it leaves it out.
+// nilIfEmpty drops empty lists, as jwt/v2 does.
 func nilIfEmpty(x subject.Texts) subject.Texts {
 	if len(x.Allow) == 0 {
 		x.Allow = nil
@@ -136,7 +136,7 @@ func checkDecisions(t *testing.T, r *natstest.Raw, d dice, n *tally, model subje
 	return accepted
 }
 
-// checkReason holds the kind of refusal against the broker's error text, and the entries against the decision.
+// checkReason checks that a decision's list matches the server's error text and that its entries support it.
 func checkReason(t *testing.T, line string, errs []string, d subject.Decision) {
 	t.Helper()
 	invalid := slices.Contains(errs, "Invalid Subject")
@@ -150,7 +150,7 @@ func checkReason(t *testing.T, line string, errs []string, d subject.Decision) {
 	}
 }
 
-// checkDeliveries makes each accepted subscription alone on one connection, whose deny filter stays loaded once it is.
+// checkDeliveries tests each accepted subscription in turn on one connection. Once loaded, its deny filter stays loaded.
 func checkDeliveries(t *testing.T, r *natstest.Raw, d dice, n *tally, model subject.Permissions, accepted []operation) {
 	t.Helper()
 	type expect struct {

@@ -10,8 +10,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// TestDirections: a present, empty pub.allow beside a deny denies all publishing; the same under sub does not. jwt/v2 leaves empty
-// lists out, so the claims are written here.
+// TestDirections checks that a present but empty pub.allow next to a deny forbids all publishing, and that this is not so for sub. The
+// claims are written by hand, because jwt/v2 omits empty lists.
 func TestDirections(t *testing.T) {
 	t.Parallel()
 	s := natstest.Start(t)
@@ -43,7 +43,7 @@ func TestDirections(t *testing.T) {
 	}
 }
 
-// claim is one direction as claims hold it: nil is absent, empty is present.
+// claim returns one direction for the claims: a nil list is omitted, an empty one is written.
 func claim(x subject.Texts) map[string]any {
 	out := map[string]any{}
 	if x.Allow != nil {

@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// Entry is one entry of a permission list. Queue, which may hold wildcards, qualifies it; "" is a plain entry.
+// Entry is one entry of a permission list. Queue may contain wildcards, and is empty for a plain entry.
 type Entry struct {
 	Pattern Pattern
 	Queue   string
 }
 
-// ParseEntry reads an entry of a subscribe list as nats-server does: a pattern, and after white space (any that Unicode knows,
-// so also U+00A0 and vertical tab) an optional queue, both valid subjects.
+// ParseEntry parses an entry of a subscribe list as nats-server does: a pattern and an optional queue, both valid subjects. Any Unicode
+// white space separates them, including U+00A0 and vertical tab.
 func ParseEntry(s string) (Entry, error) {
 	fields := strings.Fields(s)
 	if len(fields) == 0 || len(fields) > 2 {
@@ -39,8 +39,8 @@ func (e Entry) String() string {
 	return string(e.Pattern) + " " + e.Queue
 }
 
-// admits reports whether a queue entry matches the queue of a subscription: nats-server's queueMatches, whose
-// test for the equal name is part of subset. The queue is text: it may hold wildcards of its own and empty tokens.
+// admits reports whether a queue entry matches a subscription's queue, like nats-server's queueMatches. The queue is raw text and may
+// contain wildcards and empty tokens.
 func (e Entry) admits(queue string) bool { return subset(queue, e.Queue) }
 
 // Widen returns what a subscribe allow of p really admits. The broker matches the text of the SUB subject against the allow list,
@@ -52,8 +52,8 @@ func Widen(p Pattern) Pattern {
 	return p[:len(p)-1] + ">"
 }
 
-// Closing returns the subscribe deny that takes back what a final "*" of an allow over-admits: foo.*.> for foo.*, with the same
-// queue; false when e does not end in "*". It does not say whether that deny harms another entry.
+// Closing returns the subscribe deny that removes the deeper subjects admitted by a final "*": foo.*.> for foo.*, with the same queue. It
+// returns false if e does not end in "*". It does not check whether the deny affects other entries.
 func Closing(e Entry) (Entry, bool) {
 	if !endsInStar(e.Pattern) {
 		return Entry{}, false

@@ -26,7 +26,7 @@ func words(n int, alphabet ...string) []string {
 	return out
 }
 
-// literals stands for all subjects: "z" is in no pattern, and a fifth token is longer than any pattern without ">".
+// literals returns enough subjects to represent all: "z" is in no pattern, and five tokens are more than any pattern has.
 func literals() []string { return words(5, "a", "b", "z") }
 
 // matchedBy returns which of the subjects the broker says a filter matches.
@@ -143,7 +143,7 @@ func checkIntersect(t *testing.T, p, q subject.Pattern, matches map[string][]boo
 	return got
 }
 
-// TestWitnessOutsideUnions holds unions of up to three patterns against the enumeration.
+// TestWitnessOutsideUnions compares WitnessOutside with brute force for unions of up to three patterns.
 func TestWitnessOutsideUnions(t *testing.T) {
 	t.Parallel()
 	lits := words(4, "a", "b", "z")

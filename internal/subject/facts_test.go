@@ -12,8 +12,8 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// The facts P1 to P15: what the broker does with one small permission set. Each step states the measured answer; it is asked of an
-// embedded server and of the model.
+// Broker facts P1 to P15: how the server treats small permission sets. Each step states the measured result, and is checked against an
+// embedded server and the model.
 
 // step is one operation, "SUB foo", "QSUB foo q" or "PUB foo", and the answer: ok, refused or invalid. After an accepted
 // subscription the messages are published by another user and must be delivered or withheld.
@@ -261,7 +261,7 @@ func TestP15(t *testing.T) {
 	if got := fmt.Sprint(ignored); got != want {
 		t.Errorf("ignored: got %s, want %s", got, want)
 	}
-	checkFact(t, subject.Texts{}, subLists([]string{"a.>.x"}), // an allow list of which nothing is left
+	checkFact(t, subject.Texts{}, subLists([]string{"a.>.x"}), // every allow entry is ignored
 		step{do: "SUB a.b.x", answer: refused},
 		step{do: "SUB b", answer: refused},
 		step{do: "PUB b", answer: ok},

@@ -13,7 +13,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// seeds are pairs that have gone wrong in one implementation or another.
+// seeds are pairs that some implementation has got wrong.
 var seeds = [][2]string{
 	{"foo.>", "foo.*"}, {">", "*"}, {"*.>", ">"}, {"a.>", "a"}, {"a.*.b", "a.>"}, {"foo*", "foo.*"}, {"a.>b", "a.>"},
 	{"a..b", "a.>"}, {".a", "*"}, {"a.", "a.*"}, {"", ">"}, {"a b", "a"}, {"a\x00b", "*"}, {"\xff.\xfe", "*.*"}, {"a\vb", "a\u00a0b"},
@@ -52,7 +52,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// pair parses both strings; false when one of them is no subject.
+// pair parses both strings, and returns false if either is invalid.
 func pair(a, b string) (p, q subject.Pattern, ok bool) {
 	p, errP := subject.Parse(a)
 	q, errQ := subject.Parse(b)

@@ -5,7 +5,7 @@ import "slices"
 // Index finds the patterns of a long list that overlap a pattern. The zero value is empty.
 type Index struct {
 	next map[string]*Index
-	ids  []int // of the patterns that end here
+	ids  []int // ids of the patterns that end here
 }
 
 // Add records a pattern under a number of the caller's choice.

@@ -15,7 +15,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/test/natstest"
 )
 
-// The facts P12 and J1 to J6: what a publish permission conveys once JetStream answers.
+// Broker facts P12 and J1 to J6: what a publish permission allows through JetStream.
 
 func TestP12(t *testing.T) {
 	t.Parallel()
@@ -146,7 +146,7 @@ func TestJ4b(t *testing.T) {
 
 func TestJ4c(t *testing.T) {
 	t.Parallel()
-	// The server sends one shape and takes both; which one it sends is a setting.
+	// The server accepts both acknowledgement forms; a setting selects the one that it sends.
 	for name, c := range map[string]struct {
 		sendsLong bool
 		grant     string

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 )
 
-// Pattern is a NATS subject that may hold the wildcards "*" (one token) and a final ">" (one or more tokens). Values come from
-// [Parse] or [ParseStrict]; the functions of this package assume that.
+// Pattern is a NATS subject that may contain the wildcards "*" (one token) and a final ">" (one or more tokens). The functions of this
+// package assume that it passed [Parse] or [ParseStrict].
 type Pattern string
 
 // spaces are the bytes that nats-server's IsValidSubject refuses inside a subject.
@@ -39,9 +39,9 @@ func Parse(s string) (Pattern, error) {
 	return Pattern(s), nil
 }
 
-// ParseStrict is Parse for subjects that a person wrote: it also refuses "*" or ">" inside a longer token, which the broker
-// takes literally, and every other space, control character and invalid UTF-8, which the broker carries but which splits a
-// permission entry in two or cannot be read.
+// ParseStrict is Parse for subjects that a person wrote. It also rejects "*" or ">" inside a longer token, which the server takes
+// literally. And it rejects all other white space, control characters and invalid UTF-8, which would split a permission entry or be
+// unreadable.
 func ParseStrict(s string) (Pattern, error) {
 	if plain(s) {
 		return Pattern(s), nil
@@ -49,7 +49,7 @@ func ParseStrict(s string) (Pattern, error) {
 	return parseStrict(s)
 }
 
-// plain reports whether s is a valid subject of ASCII graphic characters, which almost all are, in one pass.
+// plain is the one-pass fast path: it reports whether s is a valid subject of printable ASCII characters.
 func plain(s string) bool {
 	start, wild := 0, false
 	for i := 0; i <= len(s); i++ {

@@ -2,8 +2,8 @@ package subject
 
 import "strings"
 
-// List is one direction of a permission set. An empty Allow admits everything, as at the broker, unless AllowNone is set: then
-// an allow list was given but none of its entries is in force, and nothing is admitted. [Read] sets it.
+// List is one direction of a permission set. An empty Allow admits everything, as in the server. AllowNone, which [Read] sets, admits
+// nothing: an allow list was given, but the server ignores all its entries.
 type List struct {
 	Allow, Deny []Entry
 	AllowNone   bool
@@ -14,7 +14,7 @@ type Permissions struct {
 	Pub, Sub List
 }
 
-// The lists that decide.
+// The values of Decision.List.
 const (
 	PubAllow = "pub.allow"
 	PubDeny  = "pub.deny"
@@ -22,15 +22,15 @@ const (
 	SubDeny  = "sub.deny"
 	Unlisted = ""       // no list: nothing restricts this direction
 	Protocol = "syntax" // the protocol cannot carry the operation, or the broker answers "Invalid Subject"
-	Reserved = "broker" // a subject or queue that the broker keeps for itself
+	Reserved = "broker" // a subject or queue that the server reserves
 )
 
 // Decision is the broker's answer to one operation.
 type Decision struct {
 	Allowed bool
 	List    string  // the list that decided
-	By      []Entry // its entries that decided, in list order; none when an allow list has no match
-	Why     string  // one clause for a person
+	By      []Entry // the deciding entries in list order; empty if an allow list has no match
+	Why     string  // a short reason for messages
 }
 
 // CanPublish decides a PUB or HPUB by an ordinary client outside the system account (client.go processInboundClientMsg,
@@ -44,7 +44,7 @@ func (p Permissions) CanPublish(subject string) Decision {
 	}
 	allowed := Decision{Allowed: true, List: Unlisted, Why: "no pub.allow: everything is allowed"}
 	if p.Pub.restricts() {
-		// A queue-qualified entry of pub.allow is an invalid subject to the broker: present, never matching.
+		// The server treats a pub.allow entry with a queue as an invalid subject: it never matches.
 		by, _ := match(p.Pub.Allow, subject)
 		if len(by) == 0 {
 			return Decision{List: PubAllow, Why: "no entry matches"}
@@ -103,8 +103,8 @@ func (p Permissions) Delivers(sub, queue, subject string) bool {
 	return insertable(sub) && Pattern(sub).Matches(subject) && len(p.Withheld(subject, queue)) == 0
 }
 
-// Withheld returns the sub.deny entries that match a subject for a queue (client.go checkDenySub): what refuses a SUB of that
-// text, and what withholds a message of that original subject once the connection has loaded its deny filter.
+// Withheld returns the sub.deny entries that match a subject and queue (client.go checkDenySub). They refuse a SUB with that text. Once the
+// connection has loaded its deny filter, they also withhold messages with that original subject.
 func (p Permissions) Withheld(subject, queue string) []Entry {
 	plain, queued := match(p.Sub.Deny, subject)
 	if len(plain) > 0 || queue == "" {
@@ -113,9 +113,9 @@ func (p Permissions) Withheld(subject, queue string) []Entry {
 	return admitting(queued, queue)
 }
 
-// LoadsDenyFilter reports whether an accepted subscription makes the broker filter every later delivery of its connection by
-// sub.deny (client.go loadMsgDenyFilterIfNeeded): it is a queue or wildcard one and overlaps any deny. From then on a stored
-// message that JetStream delivers to an inbox is withheld if its original subject is denied.
+// LoadsDenyFilter reports whether a subscription makes the server filter all later deliveries on its connection by sub.deny (client.go
+// loadMsgDenyFilterIfNeeded). A queue or wildcard subscription that overlaps a deny does. JetStream messages sent to an inbox are then
+// withheld if their original subject is denied.
 func (p Permissions) LoadsDenyFilter(sub, queue string) bool {
 	if queue == "" && Pattern(sub).IsLiteral() {
 		return false
@@ -130,7 +130,7 @@ func (p Permissions) LoadsDenyFilter(sub, queue string) bool {
 
 func (l List) restricts() bool { return len(l.Allow) > 0 || l.AllowNone }
 
-// match returns the entries that match a subject's text, plain and queue-qualified apart.
+// match returns the plain entries and the queue entries that match a subject's text.
 func match(entries []Entry, subject string) (plain, queued []Entry) {
 	for _, e := range matchAny(entries, subject) {
 		if e.Queue == "" {

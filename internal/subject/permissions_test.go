@@ -8,7 +8,7 @@ import (
 	"github.com/cotalctl/cotalctl/internal/subject"
 )
 
-// TestDecisionNamesEntries: the answers themselves are held against the broker elsewhere; this is about what explains them.
+// TestDecisionNamesEntries checks a decision's explanation. Other tests compare the decisions with the server.
 func TestDecisionNamesEntries(t *testing.T) {
 	t.Parallel()
 	p, ignored := subject.Read(
@@ -89,7 +89,7 @@ func TestLoadsDenyFilter(t *testing.T) {
 		want       bool
 	}{
 		{"a.*", "", true},
-		{"a.secret", "", false}, // a literal, plain subscription never does
+		{"a.secret", "", false}, // a literal subscription without a queue never loads the filter
 		{"a.secret", "r", true},
 		{"b.*", "", false},
 		{"b", "q", false},

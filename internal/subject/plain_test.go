@@ -2,8 +2,7 @@ package subject
 
 import "testing"
 
-// TestPlainIsParseStrict: the short way accepts what the long one accepts, for every text of up to six characters of an alphabet that
-// holds all that is special.
+// TestPlainIsParseStrict checks that the fast path agrees with parseStrict on every text of up to six special characters.
 func TestPlainIsParseStrict(t *testing.T) {
 	t.Parallel()
 	const alphabet = "ab.*> \x7f"

@@ -24,7 +24,7 @@ func (d Dir) String() string { return [...]string{"", "pub", "sub"}[d] }
 // Verb is the direction as a message spells it.
 func (d Dir) Verb() string { return [...]string{"", "publish", "subscribe"}[d] }
 
-// Grant is an entry together with the list that it stands in.
+// Grant is an entry together with the list that it belongs to.
 type Grant struct {
 	Entry
 	Dir  Dir
@@ -34,7 +34,7 @@ type Grant struct {
 // Allow is a plain allow entry.
 func Allow(d Dir, p Pattern) Grant { return Grant{Entry: Entry{Pattern: p}, Dir: d} }
 
-// Wide is the pattern with what a final "*" admits on the subscribe side, whatever is denied.
+// Wide returns the pattern, widened by [Widen] for a subscribe grant. It ignores denies.
 func (g Grant) Wide() Pattern {
 	if g.Dir == Sub {
 		return Widen(g.Pattern)
@@ -90,7 +90,7 @@ func (p *Permissions) Written() iter.Seq[Grant] {
 	}
 }
 
-// Denied returns the denies that withhold a part of a grant. A subscribe deny with a queue holds for that queue alone.
+// Denied returns the denies that overlap a grant. A subscribe deny with a queue applies only to that queue.
 func (p *Permissions) Denied(g Grant) []Pattern {
 	var out []Pattern
 	wide := g.Wide()
@@ -149,7 +149,7 @@ func (p *Permissions) Admits(g Grant) Pattern {
 	return usable(g, p.Denied(g))
 }
 
-// usable is the wide pattern of a grant, unless a deny makes the server refuse the SUB of that text.
+// usable returns the widened pattern of a grant, or its own pattern if a deny refuses a SUB with the widened text.
 func usable(g Grant, denied []Pattern) Pattern {
 	wide := g.Wide()
 	if wide != g.Pattern && slices.ContainsFunc(denied, func(deny Pattern) bool { return deny.Matches(string(wide)) }) {

@@ -10,10 +10,9 @@ type Texts struct {
 	Allow, Deny []string
 }
 
-// Read returns what nats-server makes of written permissions (accounts.go buildPermissionsFromJwt, client.go setPermissions), and
-// an error for every entry that it reads and then ignores, in the order pub.allow, pub.deny, sub.allow, sub.deny. An ignored
-// deny denies nothing; an allow list of which nothing is left allows nothing, and so does an empty, present pub.allow beside a
-// pub.deny. The errors do not make the result less valid.
+// Read parses permissions as nats-server does (accounts.go buildPermissionsFromJwt, client.go setPermissions). The result is always valid.
+// The errors name the entries that the server ignores, in the order pub.allow, pub.deny, sub.allow, sub.deny. An allow list with only
+// ignored entries allows nothing, and so does an empty but present pub.allow next to a pub.deny.
 func Read(pub, sub Texts) (Permissions, []error) {
 	var p Permissions
 	var r reader
@@ -42,13 +41,13 @@ func (r *reader) entries(list string, texts []string, parse func(string) (Entry,
 	return out
 }
 
-// parsePlain reads an entry of pub.allow: the server takes the text as it stands, without a queue.
+// parsePlain parses a pub.allow entry, in which the server recognizes no queue.
 func parsePlain(s string) (Entry, error) {
 	p, err := Parse(s)
 	return Entry{Pattern: p}, err
 }
 
-// parsePubDeny reads an entry of pub.deny: the text as it stands where that is a subject, else a subject and a queue.
+// parsePubDeny parses a pub.deny entry as a subject or, failing that, as a subject and a queue.
 func parsePubDeny(s string) (Entry, error) {
 	if e, err := parsePlain(s); err == nil {
 		return e, nil

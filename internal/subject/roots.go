@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Prefixes that nats-server and its clients give a meaning.
+// Subject prefixes with a special meaning to nats-server and its clients.
 const (
 	Inbox     = "_INBOX"
 	API       = "$JS.API."
 	DomainAPI = "$JS.*.API."
 	Ack       = "$JS.ACK."
-	LongAck   = Ack + "*.*." // the domain and a hash of the account stand before the stream
+	LongAck   = Ack + "*.*." // the domain and an account hash come before the stream
 	NoDomain  = "_"          // the domain in a long acknowledgement of a server that has none
 )
 
@@ -33,7 +33,7 @@ func OfDomain(p Pattern) bool {
 	return len(t) < 3 || t[2] == "API" || !slices.Contains([]string{"API", "ACK", "FC", "EVENT", "SNAPSHOT"}, t[1])
 }
 
-// otherTree reports whether a pattern overlaps a family only if a domain had the name of a stream or of another tree below $JS.
+// otherTree reports whether p overlaps family only by accident: if a domain were named like a stream or like another tree below $JS.
 func otherTree(p, family Pattern) bool {
 	switch {
 	case strings.HasPrefix(string(family), LongAck):

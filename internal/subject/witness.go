@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// The tokens that a witness puts for wildcards; a number follows where a pattern of the set names that very token.
+// The tokens that replace wildcards in a witness. A number is appended if a pattern of the set contains the same token.
 const (
 	anyToken  = "any"
 	restToken = "rest"
@@ -73,8 +73,8 @@ func choose(tokens []string, at int, alive [][]string) string {
 	return token
 }
 
-// step keeps the patterns that match token at this place and go on; covered: one of them ends here; all: one of them has ">"
-// here and matches whatever follows. It reuses the slice of alive.
+// step filters alive, in place, to the patterns that match token at this position and continue. covered reports that a matching pattern
+// ends here, and all that one has ">" here.
 func step(alive [][]string, at int, token string) (next [][]string, covered, all bool) {
 	next = alive[:0]
 	for _, q := range alive {

@@ -15,7 +15,7 @@ func MemoryMB(t testing.TB, pids ...int) float64 {
 	return stat(t, pids, resident) * float64(os.Getpagesize()) / 1e6
 }
 
-// CPUPercent watches the processes for a while, and returns how much of one processor they used together. It needs /proc too.
+// CPUPercent returns the combined CPU use of the processes during the given time, in percent of one processor. It needs /proc.
 func CPUPercent(t testing.TB, while time.Duration, pids ...int) float64 {
 	before, began := CPUSeconds(t, pids...), time.Now()
 	time.Sleep(while)
@@ -36,7 +36,7 @@ func stat(t testing.TB, pids []int, fields ...int) (sum float64) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		fromThird := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:])) // the second is a name, which may have spaces
+		fromThird := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:])) // field 2 is the name, which may contain spaces
 		for _, field := range fields {
 			n, err := strconv.ParseFloat(fromThird[field-3], 64)
 			if err != nil {

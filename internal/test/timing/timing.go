@@ -1,4 +1,5 @@
-// Package timing is for tests that measure: each figure stands beside a baseline of the same run, and goes into a section of a page.
+// Package timing helps tests that measure performance. Each figure is compared with a baseline from the same run and written to a section
+// of a Markdown page.
 package timing
 
 import (
@@ -17,7 +18,7 @@ var (
 	rounds = flag.Int("rounds", 9, "how many rounds each median is of")
 )
 
-// Measuring skips a test unless figures are asked for.
+// Measuring skips the test unless -timing is set.
 func Measuring(t *testing.T) {
 	if *file == "" {
 		t.Skip("only with -timing FILE: the figures are those of a machine with nothing else to do")
@@ -45,7 +46,7 @@ func Medians(ways ...func() float64) []float64 {
 // Median is the middle figure.
 func Median(figures []float64) float64 { return slices.Sorted(slices.Values(figures))[len(figures)/2] }
 
-// P50 is a way for Medians: it runs op n times in turn, and gives the median time in microseconds.
+// P50 returns a function for Medians that runs op n times and returns the median time in microseconds.
 func P50(t *testing.T, n int, op func() error) func() float64 {
 	return func() float64 {
 		took := make([]float64, n)
@@ -60,7 +61,7 @@ func P50(t *testing.T, n int, op func() error) func() float64 {
 	}
 }
 
-// Rate is a way for Medians: each of the callers runs op n times, and it gives the operations of all in a second.
+// Rate returns a function for Medians that runs op n times in each of callers goroutines and returns the operations per second.
 func Rate(t *testing.T, callers, n int, op func() error) func() float64 {
 	return func() float64 {
 		var running sync.WaitGroup
@@ -82,7 +83,7 @@ func Rate(t *testing.T, callers, n int, op func() error) func() float64 {
 	}
 }
 
-// Figure is a row of a section. The target bounds Got/Beside, or with AtMostMore their difference. Set one, or none.
+// Figure is a table row with at most one target. AtMost and AtLeast bound Got/Beside; AtMostMore bounds Got-Beside.
 type Figure struct {
 	What                        string // with its unit
 	Got, Beside                 float64
@@ -103,7 +104,7 @@ func (f Figure) Row() string {
 	return fmt.Sprintf("| %s | %.0f | %.0f | %.2f | %s |\n", f.What, f.Got, f.Beside, ratio, target)
 }
 
-// Report writes a section with a table of figures. baseline heads the column of what they stand beside.
+// Report writes a section with a table of figures. baseline is the heading of the Beside column.
 func Report(t *testing.T, title, text, baseline string, figures ...Figure) {
 	text += fmt.Sprintf("\nMedians of %d alternating rounds.\n\n| what | measured | %s | ratio | target |\n|---|---:|---:|---:|---|\n", *rounds, baseline)
 	for _, f := range figures {

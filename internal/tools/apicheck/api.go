@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// api is what a program outside the module can use.
+// api is the part of the module that outside programs can use.
 type api struct {
 	module   string
 	packages map[string]bool // paths below the module
-	types    map[name]bool   // of internal packages, whose values the packages hand out
+	types    map[name]bool   // internal types that the public packages expose
 }
 
-// api follows what each exported declaration lets a program read.
+// api collects the public packages and every internal type reachable from their exported declarations.
 func (t *tree) api() api {
 	a := api{module: t.module, packages: map[string]bool{}, types: map[name]bool{}}
 	var todo []name
@@ -47,7 +47,7 @@ var (
 	removed = regexp.MustCompile(`^- package (\S+): removed$`)
 )
 
-// breaks returns the lines of apidiff's report that are about the api. A line that it cannot read is one of them.
+// breaks returns the lines of apidiff's report that concern the api. Unrecognized lines are included.
 func (a api) breaks(report string) []string {
 	var out []string
 	for line := range strings.Lines(report) {
@@ -65,7 +65,7 @@ func (a api) breaks(report string) []string {
 	return out
 }
 
-// within reports whether anything of the api is declared in a package.
+// within reports whether a package declares any part of the api.
 func (a api) within(pkg string) bool {
 	for n := range a.types {
 		if n.pkg == pkg {

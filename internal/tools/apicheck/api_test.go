@@ -81,7 +81,7 @@ func parseSample(t *testing.T) api {
 	return src.api()
 }
 
-// TestAPI: the types to which exported declarations lead count, over however many steps; the others of internal packages do not.
+// TestAPI checks that exactly the internal types reachable from exported declarations are part of the API.
 func TestAPI(t *testing.T) {
 	got := parseSample(t)
 	var types []string
@@ -98,7 +98,7 @@ func TestAPI(t *testing.T) {
 	}
 }
 
-// TestBreaks: a line of apidiff's report is kept where it is about the API, and where it cannot be read.
+// TestBreaks checks that a line of apidiff's report is kept if it concerns the API or is not recognized.
 func TestBreaks(t *testing.T) {
 	a := parseSample(t)
 	for line, want := range map[string]bool{

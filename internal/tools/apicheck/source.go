@@ -16,13 +16,13 @@ import (
 // name is a declaration of a package, by the package's path below the module.
 type name struct{ pkg, id string }
 
-// decl is a declaration, and the names through which a program that holds it can go on.
+// decl is a declaration and the names that it exposes.
 type decl struct {
 	isType bool
 	uses   []name
 }
 
-// tree is the declarations of a module. Files of every operating system count.
+// tree holds the declarations of a module, for all operating systems.
 type tree struct {
 	module   string
 	decls    map[name]*decl
@@ -67,7 +67,7 @@ func skipped(fsys fs.FS, dir string) bool {
 	return err == nil || base == "testdata" || strings.HasPrefix(base, ".") || strings.HasPrefix(base, "_")
 }
 
-// add takes the declarations of one file.
+// add records the declarations of one file.
 func (t *tree) add(pkg string, f *ast.File) {
 	if f.Name.Name == "main" {
 		t.commands[pkg] = true
@@ -96,7 +96,7 @@ func (t *tree) add(pkg string, f *ast.File) {
 	}
 }
 
-// addFunc adds a function, or what an exported method takes and returns to its type.
+// addFunc records a function. The signature of an exported method is added to its receiver type.
 func (t *tree) addFunc(r *reader, d *ast.FuncDecl) {
 	id := d.Name.Name
 	if d.Recv != nil {
@@ -119,7 +119,7 @@ func (t *tree) addSpec(r *reader, spec ast.Spec) {
 		if s.Type != nil {
 			uses = r.names(s.Type)
 		} else {
-			for _, v := range s.Values { // the type is that of the value
+			for _, v := range s.Values { // the value determines the type
 				uses = append(uses, r.names(v)...)
 			}
 		}
@@ -145,7 +145,7 @@ type reader struct {
 	imports map[string]string // name in the file → package of this module
 }
 
-// names returns what a program can get at in an expression: no unexported fields, and no bodies of functions.
+// names returns the names that an expression exposes, skipping unexported fields and function bodies.
 func (r *reader) names(e ast.Node) []name {
 	var out []name
 	ast.Inspect(e, func(n ast.Node) bool {
@@ -157,7 +157,7 @@ func (r *reader) names(e ast.Node) []name {
 				}
 			}
 			return false
-		case *ast.Field: // a parameter, a result or a method: its name is none of a declaration
+		case *ast.Field: // a parameter, result or method: only its type counts
 			out = append(out, r.names(n.Type)...)
 			return false
 		case *ast.BlockStmt:

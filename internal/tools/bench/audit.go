@@ -17,52 +17,52 @@ import (
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
-// auditCase describes a fleet: holders of one profile, each with a name of its own.
+// auditCase describes a fleet: many holders of one profile, each with a different name.
 type auditCase struct {
 	Credentials int
-	Rows        int            // entries of each
-	Vary        string         // the parameter that is another for each
+	Rows        int            // entries per credential
+	Vary        string         // the parameter that differs between holders
 	Holder      map[string]any // further parameters of the measured profile
 	Reads       string         // a stream that all of them can read
-	Rounds      int            // of the ways on one core
+	Rounds      int
 }
 
-// few is how many credentials the fleet is compared with that is a tenth of it, and the policy engine judges.
+// few is the size of the small fleet, a tenth of the whole. It is used to measure growth and user rules.
 func (c auditCase) few() int { return max(1, c.Credentials/10) }
 
-// auditFigures are what the ways did, one result for each round.
+// auditFigures holds one result per round for each kind of work.
 type auditFigures struct {
 	few, all, rows                                     int
 	decode, fewAudit, audit, fewRules, contract, rules []result
 	allowAll                                           []result
 	whoStore, whoFleet                                 []result
-	bytes                                              int // of one JWT
+	bytes                                              int // size of one JWT
 }
 
-// The ways. Each runs in a process of its own, on one core: the memory of a process is then that of one way.
+// The kinds of work. Each runs in its own process on one core, so that peak memory is measured separately.
 const (
 	workDecode        = "decode"         // jwt.Decode of every file, which checks the signature
 	workAudit         = "audit"          // audit of a directory against every invariant
-	workAuditRules    = "audit-rules"    // the same with one user rule
+	workAuditRules    = "audit-rules"    // workAudit with one user rule
 	workAllowAll      = "allow-all"      // audit of users who may do everything, and its text form
-	workWhoCan        = "who-can"        // who can read a stream, and its text form
+	workWhoCan        = "who-can"        // who-can for a stream, and its text form
 	workContract      = "contract"       // audit of the contract in every topology
-	workContractRules = "contract-rules" // the same with one user rule
+	workContractRules = "contract-rules" // workContract with one user rule
 )
 
-// job is what a process of its own does.
+// auditJob is the work of one child process.
 type auditJob struct {
 	Work, Contract, Dir string
 	Rules               string // directory of the user rule
-	Stream              string // that who-can asks about
+	Stream              string // the stream for who-can
 	Now                 time.Time
 }
 
-// result is what it says of that.
+// result is the report of a child process.
 type result struct {
-	Seconds float64 // by the clock
-	CPU     float64 // seconds of the process's own time, as the kernel counts it; 0 where that is not known
-	Peak    int     // bytes that the whole process held in memory at most; 0 where that is not known
+	Seconds float64 // wall time
+	CPU     float64 // CPU seconds; 0 if unknown
+	Peak    int     // peak resident bytes; 0 if unknown
 	Files   int
 	Entries int
 	Errors  int
@@ -70,10 +70,10 @@ type result struct {
 	Checks  int // generic checks and invariants of the contract
 }
 
-// jobVariable holds the job of a process that this program starts of itself.
+// jobVariable is the environment variable that passes a job to a child process.
 const jobVariable = "BENCH_JOB"
 
-// measureAudit makes the fleet and has every way judge it, in alternation.
+// measureAudit writes the fleet and runs each kind of work in alternation.
 func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 	dir, err := os.MkdirTemp("", "bench-")
 	if err != nil {
@@ -113,7 +113,7 @@ func measureAudit(ctx context.Context, s *subject) (f auditFigures, err error) {
 	return f, f.check()
 }
 
-// check refuses figures that stand for something else: a fleet that was not read, or that is not clean.
+// check rejects figures from a run that did not read the whole fleet or found unexpected errors.
 func (f auditFigures) check() error {
 	for i := range f.audit {
 		for _, r := range []struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/nats-io/nkeys"
 )
 
-// userRule is a typical rule of a user: it looks at every publish entry. It finds nothing in the fleet.
+// userRule is a typical user rule: it inspects every publish entry. It finds nothing in the fleet.
 const userRule = `# METADATA
 # title: R001
 # description: a credential publishes on the operations subjects

@@ -21,7 +21,7 @@ func testCase(t *testing.T) *subject {
 	return c
 }
 
-// checkSample: a figure that stands for no operation is no figure.
+// checkSample checks that a sample has operations and plausible times.
 func checkSample(t *testing.T, s sample) {
 	t.Helper()
 	if s.name == "" || s.ops == 0 || len(s.times) == 0 || s.median() <= 0 || s.quantile(0.1) > s.quantile(0.9) {
@@ -86,7 +86,7 @@ func TestMeasureProvision(t *testing.T) {
 	}
 }
 
-// TestAlternate: every round begins with the next way, and warm rounds leave no trace but the work.
+// TestAlternate checks that each round starts with the next way and that warm-up rounds are not recorded.
 func TestAlternate(t *testing.T) {
 	var log []string
 	step := func(text string) func() error { return func() error { log = append(log, text); return nil } }
@@ -110,7 +110,7 @@ func TestAlternate(t *testing.T) {
 	}
 }
 
-// TestRatio: a slow phase of the machine is in both ways and does not show in the share.
+// TestRatio checks that a slow phase in both ways does not change the ratio.
 func TestRatio(t *testing.T) {
 	a, b := sample{times: []time.Duration{20, 400, 22}}, sample{times: []time.Duration{10, 200, 11}}
 	if got := ratio(a, b); got != 2 {
@@ -140,13 +140,13 @@ func TestReport(t *testing.T) {
 		mint, comp  int
 		raw         int
 		command     int // µs above the target
-		want, wrong int // how often a verdict stands
+		want, wrong int // expected counts of "met" and "not met"
 	}{
 		{"at the targets", 100, 99, 100, -1, 7, 0},
 		{"beside them", 101, 100, 99, 0, 0, 7},
 	} {
 		f.mint.mint, f.mint.scoped, f.mint.compile = us(c.mint), us(c.mint), us(c.comp)
-		// 45 µs for half the rows: 99 are 2.2 times that, and 100 are more.
+		// Half the rows take 45 µs, so 99 µs is exactly 2.2 times that and 100 µs misses the target.
 		f.whole = wholeFigures{holder: us(45), holder2: us(c.comp), space: us(45), space2: us(c.comp), holderEntries1: 1, holderEntries: 2, entries1: 1, entries: 2}
 		f.provision = provisionFigures{project: us(130), raw: us(c.raw), calls: 15}
 		f.command = commandFigures{version: us(1), mint: sampleOf("way", commandTarget+time.Duration(c.command)*time.Microsecond)}

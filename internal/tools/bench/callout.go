@@ -18,7 +18,7 @@ import (
 const (
 	calloutTotal   = 100_000 // logins over which memory must be flat
 	calloutRounds  = 31
-	calloutSamples = 100 // of the heap
+	calloutSamples = 100 // heap samples
 )
 
 type calloutFigures struct {
@@ -28,12 +28,12 @@ type calloutFigures struct {
 	goroutines, subscriptions int       // left after the drain
 }
 
-// calloutSpeed has a value for each round: of the constant handler, of the service, and their ratio.
+// calloutSpeed holds a value per round for the constant handler (index 0), the service (1) and their ratio (2).
 type calloutSpeed struct {
 	profile   string
 	clients   int
 	p50, rate [3][]float64
-	cpu       [2]float64 // of this process, in milliseconds for each login of all rounds
+	cpu       [2]float64 // this process's CPU milliseconds per login
 }
 
 // runCallout prints only the callout's section.
@@ -154,7 +154,7 @@ func (s *calloutSite) soak(f *calloutFigures, samples, block int) error {
 	return err
 }
 
-// settledGoroutines counts once those of closed connections have ended.
+// settledGoroutines returns the number of goroutines once it has stopped changing.
 func settledGoroutines() int {
 	for {
 		n := runtime.NumGoroutine()

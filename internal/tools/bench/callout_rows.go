@@ -19,13 +19,13 @@ import (
 	"github.com/cotalctl/cotalctl/internal/login/service"
 )
 
-// rowsCase says where the two rows of a login are.
+// rowsCase names the resources that store a login's two required rows, and the profile that reads them.
 type rowsCase struct {
 	Reader    string
 	Resources [2]string
 }
 
-// calloutMust continues the rule of calloutLogins.
+// calloutMust adds the required rows to the rule in calloutLogins.
 const calloutMust = `  must:
   - {resource: %s, key: "login.{preferred_username}", where: {state: active, holder: "{preferred_username}"}, until: exp}
   - {resource: %s, key: "person.{preferred_username}", where: {state: active, holder: "{preferred_username}"}}
@@ -81,7 +81,7 @@ type clientsJob struct {
 	Clients  int
 }
 
-// logInApart is logIn from another process, so that the CPU time of this one is that of server and service alone.
+// logInApart runs logIn in a child process, so that this process's CPU time covers only the server and the service.
 func (s *calloutSite) logInApart(tokens []string, clients int) (p50, rate float64, err error) {
 	self, err := os.Executable()
 	if err != nil {

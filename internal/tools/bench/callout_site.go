@@ -56,10 +56,10 @@ type calloutCase struct {
 	contract       *contract.Contract
 	space, profile string
 	params         map[string]any
-	rows           *rowsCase // nil: logins require none
+	rows           *rowsCase // nil if logins require no rows
 }
 
-// calloutCases are the profile of a policy, and the measured one of a large contract, without and with rows.
+// calloutCases returns a small policy's profile and the measured profile, each without and with required rows.
 func calloutCases(s *subject) ([]calloutCase, error) {
 	const user = "{preferred_username}"
 	params := maps.Clone(s.params)
@@ -97,10 +97,10 @@ const calloutClientID = "Zq7Lw2Xk9Rt4Vb6Nm1Pc8Hd3"
 type calloutSite struct {
 	*loopback.Site
 	url            string
-	conn           *nats.Conn // of the callout's user
+	conn           *nats.Conn // the callout's connection
 	issuer         *local.Issuer
 	constant, real callout.Config
-	users          int                  // that have had a token
+	users          int                  // users created so far
 	buckets        []jetstream.KeyValue // one for each required row
 }
 
@@ -177,7 +177,7 @@ func (s *calloutSite) constantHandler(rules *login.Rules) (callout.Handler, erro
 	}, err
 }
 
-// tokens are for users who have not logged in before, so that no cache helps.
+// tokens returns tokens for new users, so that no cache helps.
 func (s *calloutSite) tokens(n int) (tokens []string, err error) {
 	tokens = make([]string, n)
 	for i := range tokens {

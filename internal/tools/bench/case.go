@@ -21,7 +21,7 @@ import (
 //go:embed case.json
 var caseFile []byte
 
-// subject is what is measured: the baseline holder of one profile in one space.
+// subject is the measured case: one holder of one profile in one space.
 type subject struct {
 	contract *contract.Contract
 	topology *contract.Topology
@@ -31,7 +31,7 @@ type subject struct {
 	params   map[string]any
 	whole    wholeCase
 	audit    auditCase
-	commands int // processes of each command
+	commands int // runs of each command
 	many     manyCase
 	rows     rowsCase
 }
@@ -101,7 +101,8 @@ func (s *subject) compile(userKey string) (compiled, error) {
 	return compiled{set, tags}, err
 }
 
-// template is the profile as the scope of a signing key, with the tags of the holder. It fixes what cannot be a tag.
+// template compiles the profile as the scope of a signing key and returns it with the holder's tags. Parameters that cannot be tags are
+// fixed.
 func (s *subject) template() (compiled, error) {
 	fixed := compile.Input{Values: map[string]any{compile.SpaceParam: s.space}}
 	for _, p := range s.profile.Params {

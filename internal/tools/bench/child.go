@@ -20,7 +20,7 @@ import (
 	"github.com/cotalctl/cotalctl/matrix"
 )
 
-// child does the job that the environment names and writes its result; false where it names none.
+// child runs the job named in the environment and writes its result. It returns false if there is no job.
 func child(ctx context.Context, w io.Writer) (bool, error) {
 	if os.Getenv(clientsVariable) != "" {
 		return true, runClients(os.Stdin, w)
@@ -33,7 +33,7 @@ func child(ctx context.Context, w io.Writer) (bool, error) {
 	if err := json.Unmarshal([]byte(text), &j); err != nil {
 		return true, err
 	}
-	c, err := matrix.Embedded(j.Contract) // loading a contract is no part of an audit
+	c, err := matrix.Embedded(j.Contract) // loading the contract is not timed
 	if err != nil {
 		return true, err
 	}
@@ -100,7 +100,7 @@ func everyTopology(cfg audit.Config) (sum result, err error) {
 	return sum, nil
 }
 
-// decodeAll is the floor of an audit: every file is read and its JWT decoded by jwt/v2.
+// decodeAll is the baseline of an audit: it reads every file and decodes its JWT with jwt/v2.
 func decodeAll(dir string) (r result, err error) {
 	list, err := os.ReadDir(dir)
 	if err != nil {
@@ -124,7 +124,7 @@ func decodeAll(dir string) (r result, err error) {
 	return r, nil
 }
 
-// peakMemory is the most that this process has held, as Linux counts it; elsewhere it is not known.
+// peakMemory returns this process's peak resident bytes on Linux, and 0 elsewhere.
 func peakMemory() int {
 	f, err := os.Open("/proc/self/status")
 	if err != nil {
@@ -140,16 +140,16 @@ func peakMemory() int {
 	return 0
 }
 
-// ticks is how many parts of a second Linux counts the time of processes in.
+// ticks is the number of clock ticks per second in /proc.
 const ticks = 100
 
-// processorTime is how long this process has run on any processor, as Linux counts it, in seconds; elsewhere it is not known.
+// processorTime returns this process's CPU seconds on Linux, and 0 elsewhere.
 func processorTime() float64 {
 	data, err := os.ReadFile("/proc/self/stat")
 	if err != nil {
 		return 0
 	}
-	// The name of the program stands in brackets and may hold anything; the user and system time are the 12th and 13th behind it.
+	// The program name is in parentheses and may contain anything. User and system time are fields 12 and 13 after it.
 	fields := strings.Fields(string(data[strings.LastIndexByte(string(data), ')')+1:]))
 	if len(fields) < 13 {
 		return 0

@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// commandTarget is the processor time of a mint, less.
+// commandTarget is the upper limit for the CPU time of cotalctl mint.
 const commandTarget = 60 * time.Millisecond
 
 // commandFigures are the processor times of whole processes.
@@ -22,7 +22,7 @@ type commandFigures struct {
 
 // command is the built tool with a space of its own.
 type command struct {
-	dir     string // the tool, its space, and what it writes
+	dir     string // contains the binary, its space and its output
 	subject *subject
 }
 
@@ -50,7 +50,7 @@ func measureCommand(ctx context.Context, s *subject) (f commandFigures, err erro
 			if err != nil {
 				return f, err
 			}
-			if round > 0 { // the first one warms the machine up
+			if round > 0 { // round 0 is a warm-up
 				w.to.add(took)
 			}
 		}
@@ -76,7 +76,7 @@ func (c command) prepare(ctx context.Context) error {
 	return err
 }
 
-// build compiles as the Makefile does: what is measured is what is released, and its packages are in the build cache.
+// build uses the Makefile's flags, to measure the released binary and to reuse the build cache.
 func (c command) build(ctx context.Context, name, pkg string) error {
 	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-o", c.path(name), pkg)
 	build.Env = append(os.Environ(), "CGO_ENABLED=0")
@@ -86,7 +86,7 @@ func (c command) build(ctx context.Context, name, pkg string) error {
 	return nil
 }
 
-// run returns how long the process of one command ran on any processor.
+// run runs one command and returns its CPU time.
 func (c command) run(ctx context.Context, args ...string) (time.Duration, error) {
 	var errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, c.path("cotalctl"), args...)

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// machine is the shape of the machine and the program, without names and paths.
+// machine describes the hardware and the build, without host names or paths.
 type machine struct {
 	cpu       string
 	cpus      int
@@ -19,7 +19,7 @@ type machine struct {
 	libraries []string // "module version"
 }
 
-// measuredModules are the libraries whose versions move the figures.
+// measuredModules are the libraries whose versions affect the figures.
 var measuredModules = []string{"github.com/nats-io/jwt/v2", "github.com/nats-io/nats-server/v2", "github.com/nats-io/nats.go", "github.com/nats-io/nkeys"}
 
 func thisMachine() machine {
@@ -37,7 +37,7 @@ func thisMachine() machine {
 	return m
 }
 
-// cpuModel is the model that Linux names; elsewhere it is unknown.
+// cpuModel returns the CPU model on Linux, and "unknown CPU" elsewhere.
 func cpuModel() string {
 	f, err := os.Open("/proc/cpuinfo")
 	if err != nil {

@@ -1,7 +1,6 @@
-// Command bench measures this project against what it is made of, in one run and side by side: a mint against bare Ed25519 and
-// against jwt/v2, a compile against its budget and against one of half its size, the provision of a space against the same raw API
-// calls, a whole process that mints against one that only starts, and commands beside a hundred spaces against the same alone. It owns how the figures are made and how they are printed; it
-// judges nothing but the targets beside them, and its exit code does not depend on them, because a busy machine is no fault of the code.
+// Command bench measures cotalctl against baselines from the same run, such as a mint against bare Ed25519, and writes the first
+// sections of docs/performance.md. Each section has a file of its name; measure.go has the timing and case.json the inputs. A missed
+// target does not change the exit code, because a busy machine can cause it.
 //
 // Usage: bench [-o FILE] [-d DURATION] [-spaces N] [-relay N] [-audit N] [-callout N] [-probe]
 package main
@@ -21,8 +20,8 @@ import (
 // options are the flags.
 type options struct {
 	out     string        // file to write, or ""
-	d       time.Duration // of the mints and small compiles, and again of the large compiles
-	spaces  int           // provisioned by each side
+	d       time.Duration // measuring time for mints and small compiles, and again for large compiles
+	spaces  int           // spaces that each side provisions
 	relay   int           // if not 0, measure only the relay of learn, with this many messages
 	audit   int           // if not 0, measure only the audit, with this many credentials
 	callout int           // if not 0, measure only the auth callout, with this many logins

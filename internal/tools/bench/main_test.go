@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestMain does what main does for a process that measures one way.
+// TestMain lets the test binary act as a child process, as main does.
 func TestMain(m *testing.M) {
 	if mine, err := child(context.Background(), os.Stdout); mine {
 		if err != nil {

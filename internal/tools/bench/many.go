@@ -14,10 +14,10 @@ import (
 	"time"
 )
 
-// Targets beside many spaces, in times of the other way.
+// Upper limits with many spaces, as ratios.
 const (
-	startTarget  = 1.5 // broker run, of a stock server on the same files
-	besideTarget = 1.2 // a command, of the same command in a directory with one space
+	startTarget  = 1.5 // broker run to a stock server on the same files
+	besideTarget = 1.2 // a command to the same command in a directory with one space
 )
 
 // manyCase is how many spaces one directory has, and how often each way is measured.
@@ -31,7 +31,7 @@ type manyFigures struct {
 	mint, mintOne           sample
 }
 
-// many is the built tool, a stock server, and a directory of each kind.
+// many measures commands in a directory with many spaces and in a directory with one.
 type many struct {
 	command
 	manyCase
@@ -45,7 +45,7 @@ func measureMany(ctx context.Context, s *subject) (f manyFigures, err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	m := many{command{dir, s}, s.many}
-	if err := m.prepare(ctx); err != nil { // the space of the one
+	if err := m.prepare(ctx); err != nil { // creates the directory with one space
 		return f, err
 	}
 	if err := m.build(ctx, "nats-server", "github.com/nats-io/nats-server/v2"); err != nil {
@@ -78,13 +78,13 @@ func (m many) fill(ctx context.Context) error {
 	return b.stop()
 }
 
-// server is a process that serves.
+// server is a running broker process.
 type server struct {
 	*exec.Cmd
 	url string
 }
 
-// stop ends a server as its operator does, and waits for it.
+// stop sends SIGTERM and waits for the process to exit.
 func (s server) stop() error {
 	if err := s.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
@@ -116,7 +116,7 @@ func serve(cmd *exec.Cmd, ready *regexp.Regexp) (server, time.Duration, error) {
 		if ready.MatchString(lines.Text()) {
 			took := time.Since(began)
 			go func() {
-				for lines.Scan() { // what it says later must not block it
+				for lines.Scan() { // drain the pipe so that the server never blocks
 				}
 				out.Close()
 			}()
@@ -161,7 +161,7 @@ func (m many) starts(ctx context.Context, f *manyFigures) error {
 		if err != nil {
 			return err
 		}
-		if round > 0 { // the first one warms the machine up
+		if round > 0 { // round 0 is a warm-up
 			f.ours.add(tookOurs)
 			f.stock.add(tookStock)
 		}
@@ -169,7 +169,7 @@ func (m many) starts(ctx context.Context, f *manyFigures) error {
 	return nil
 }
 
-// commands compares commands on one space beside many with the same on a space that is alone.
+// commands times the same commands in the directory with many spaces and in the directory with one.
 func (m many) commands(ctx context.Context, f *manyFigures) error {
 	f.provision.name, f.provisionOne.name = "`provision --server`, beside the others", "the same, alone"
 	f.mint.name, f.mintOne.name = "`mint`, beside the others", "the same, alone"

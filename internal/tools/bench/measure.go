@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// way is one way to do a piece of work.
+// way is one implementation to be timed.
 type way struct {
 	name   string
 	op     func() error // timed
@@ -16,20 +16,19 @@ type way struct {
 	after  func() error // not timed, after each block; may be nil
 }
 
-// sample is what was measured of one way.
+// sample holds the measurements of one way.
 type sample struct {
 	name   string
 	ops    int             // timed operations
-	times  []time.Duration // of one operation, the mean of each block, in the order of the rounds
+	times  []time.Duration // mean time per operation in each block, by round
 	allocs float64         // allocations of one operation
 }
 
 // add records one operation.
 func (s *sample) add(took time.Duration) { s.ops, s.times = s.ops+1, append(s.times, took) }
 
-// alternate runs a block of every way in turn, so that all see the same machine, until more says that it is enough. Each round
-// begins with another way. The first warm rounds are not recorded. A block rather than one operation is timed, so that each
-// way pays for the garbage that it makes.
+// alternate runs a block of each way in turn while more returns true, so that all ways see the same machine load. Each round starts with
+// the next way, and the first warm rounds are not recorded. Timing whole blocks makes each way pay for its own garbage.
 func alternate(ways []way, block, warm int, more func(round int, elapsed time.Duration) bool) ([]sample, error) {
 	samples := make([]sample, len(ways))
 	for i, w := range ways {
@@ -91,7 +90,7 @@ func (w way) countAllocs(n int) (float64, error) {
 	return float64(after.Mallocs-before.Mallocs) / float64(n), nil
 }
 
-// quantile is a time that the share q of the blocks did not exceed; 0 where nothing was measured.
+// quantile returns the q-quantile of the block times, or 0 if there are none.
 func (s sample) quantile(q float64) time.Duration { return quantile(s.times, q) }
 
 func quantile[T cmp.Ordered](values []T, q float64) T {
@@ -108,8 +107,8 @@ func (s sample) median() time.Duration { return s.quantile(0.5) }
 // perSecond is how many operations one processor does at the median.
 func (s sample) perSecond() float64 { return 1 / s.median().Seconds() }
 
-// ratio is the time of a as a share of that of b: the median of the shares of the rounds. Blocks of one round ran one after the
-// other, so what slows the machine for longer than a round is in both and leaves the share alone.
+// ratio returns the median over all rounds of a's time divided by b's. The blocks of one round ran back to back, so a longer slowdown of
+// the machine cancels out.
 func ratio(a, b sample) float64 {
 	shares := make([]float64, 0, len(a.times))
 	for i := range min(len(a.times), len(b.times)) {

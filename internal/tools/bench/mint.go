@@ -17,7 +17,7 @@ import (
 const (
 	mintBlock  = 25  // operations that are timed together: about a millisecond
 	mintWarm   = 20  // rounds
-	mintRounds = 5   // at least, however short the time
+	mintRounds = 5   // minimum number of rounds
 	allocOps   = 200 // operations over which allocations are counted
 )
 
@@ -28,7 +28,7 @@ type mintFigures struct {
 	jwtBytes, scopedBytes                       int
 }
 
-// minter holds what the ways share: two signers with one account's key, and a compiled set.
+// minter holds the state that the ways share: the signing key in two forms, and a compiled set.
 type minter struct {
 	subject  *subject
 	issuer   *mint.Issuer
@@ -37,7 +37,7 @@ type minter struct {
 	prepared *mint.Prepared
 	perms    jwt.Permissions
 	bareKey  ed25519.PrivateKey
-	message  []byte // what a signature of the credential covers
+	message  []byte // the bytes that the credential's signature covers
 	size     int
 
 	scopedSet     compiled // the template, and the holder's tags
@@ -78,7 +78,7 @@ func newMinter(s *subject) (*minter, error) {
 	return m, m.measureToken()
 }
 
-// measureToken finds the bytes that the floor must sign: those of the very credential.
+// measureToken mints one credential of each form, so that the baseline signs the same bytes.
 func (m *minter) measureToken() error {
 	seed, err := newSeed()
 	if err != nil {
@@ -116,7 +116,7 @@ func (m *minter) mintScoped() error {
 	return err
 }
 
-// bare is the floor: the standard library's key generation and one signature.
+// bare is the baseline: the standard library's key generation and one signature.
 func (m *minter) bare() error { return m.bareOver(m.message) }
 
 func (m *minter) bareScoped() error { return m.bareOver(m.scopedMessage) }
@@ -134,7 +134,7 @@ func (m *minter) bareOver(message []byte) error {
 // mint makes a credential from a compiled set and 32 random bytes.
 func (m *minter) mint() error { return m.mintFrom(m.compiled, nil) }
 
-// mintPrepared does it from a set that was put in its JWT form before.
+// mintPrepared is like mint, for a set that is already encoded.
 func (m *minter) mintPrepared() error { return m.mintFrom(m.compiled, m.prepared) }
 
 func (m *minter) mintFrom(c compiled, p *mint.Prepared) error {
@@ -193,7 +193,7 @@ func (m *minter) compile() error {
 	return err
 }
 
-// whole is what the mint command does between its files: a new key, a set compiled for it, the credential, the text of its file.
+// whole does the work of the mint command without file I/O: new key, compile, mint and .creds text.
 func (m *minter) whole() error {
 	seed, err := newSeed()
 	if err != nil {

@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	probeOperations = 200_000          // or more
-	probeTarget     = 30 * time.Second // less
+	probeOperations = 200_000          // minimum
+	probeTarget     = 30 * time.Second // upper limit
 )
 
 // probeFigures are the JSON report of a probe of the default contract, and the times of its process.

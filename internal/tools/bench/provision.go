@@ -30,24 +30,24 @@ type provisionFigures struct {
 	calls        int // requests that the raw side sends
 }
 
-// call is one request as the project sent it.
+// call is one recorded provisioning request.
 type call struct {
 	account string
 	msg     *nats.Msg
 }
 
-// bench is an embedded broker with unused spaces: each has accounts of its own, and in them the same names.
+// bench is an embedded broker with empty spaces. Each has its own accounts, so all can use the same stream names.
 type bench struct {
 	ctx     context.Context
 	subject *subject
 	dir     *trust.Dir
 	broker  *embedded.Server
-	spaces  int // made
+	spaces  int // number of spaces created
 	used    int
 	calls   []call
 }
 
-// measureProvision times the project's plan and apply against the calls that it consists of, n spaces each.
+// measureProvision times plan and apply against the same API calls sent raw, on n spaces each.
 func measureProvision(ctx context.Context, s *subject, n int) (f provisionFigures, err error) {
 	path, err := os.MkdirTemp("", "bench")
 	if err != nil {
@@ -99,7 +99,7 @@ func (b *bench) accountID(account string) string {
 	return trust.AccountID(b.subject.topology.Accounts, account)
 }
 
-// nextSpace returns a space that nothing was done in.
+// nextSpace returns an unused space.
 func (b *bench) nextSpace() (string, error) {
 	if b.used == b.spaces {
 		return "", fmt.Errorf("spaces, got all %d used, want one more", b.spaces)
@@ -118,7 +118,7 @@ func (c conns) close() error {
 	return nil
 }
 
-// connect opens the connections that either side works on, each with a credential of the profile that provisions.
+// connect opens a connection to each account of a space, as the provisioning profile.
 func (b *bench) connect(space string) (conns, error) {
 	out := conns{}
 	for _, account := range b.subject.topology.Accounts {
@@ -165,7 +165,7 @@ func (b *bench) credential(space, account string) ([]nats.Option, error) {
 	return []nats.Option{nats.UserCredentialBytes(text), nats.CustomInboxPrefix("_INBOX_" + public), nats.Timeout(answerWait)}, err
 }
 
-// space is the project's view of one space, over connections that are open.
+// space returns a provision.Space that uses the open connections.
 func (b *bench) space(open conns) *provision.Space {
 	return &provision.Space{Contract: b.subject.contract, Topology: b.subject.topology, Name: b.subject.space, Settings: b.subject.settings, Replicas: 1,
 		Connect: func(_ context.Context, account, _ string, _ compile.Input) (*provision.Conn, error) {
@@ -184,7 +184,7 @@ func (b *bench) provision(open conns) (*provision.Plan, error) {
 	return plan, plan.Apply(ctx, nil)
 }
 
-// project is the project's side.
+// project is the way that plans and applies.
 func (b *bench) project() way {
 	var open conns
 	return way{
@@ -221,7 +221,7 @@ func (b *bench) fresh() (conns, error) {
 	return b.connect(space)
 }
 
-// send is one request as a client library sends it, with the least check of its answer.
+// send makes one request and checks only that the reply has no error.
 func send(nc *nats.Conn, m *nats.Msg) error {
 	answer, err := nc.RequestMsg(&nats.Msg{Subject: m.Subject, Header: m.Header, Data: m.Data}, answerWait)
 	if err != nil {
@@ -233,7 +233,7 @@ func send(nc *nats.Conn, m *nats.Msg) error {
 	return nil
 }
 
-// changes reports whether a subject is a request that changes something: reading back is the project's own affair.
+// changes reports whether a subject is a request that changes state. The raw side does not repeat reads.
 func changes(subject string) bool {
 	for _, prefix := range []string{"$JS.API.STREAM.CREATE.", "$JS.API.CONSUMER.CREATE.", "$JS.API.CONSUMER.DURABLE.CREATE.", "$KV."} {
 		if strings.HasPrefix(subject, prefix) {

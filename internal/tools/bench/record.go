@@ -11,15 +11,15 @@ import (
 	"github.com/cotalctl/cotalctl/internal/mint"
 )
 
-// tap hears everything that is published in one account.
+// tap subscribes to everything in one account.
 type tap struct {
 	account string
 	nc      *nats.Conn
 	sub     *nats.Subscription
 }
 
-// record provisions one space and keeps what the project sent that changes something, so that the raw side sends the same
-// bytes. It fails unless there is one call for each step of the plan.
+// record provisions one space and saves the requests that change state, for the raw side to replay. It fails unless there is one for each
+// step of the plan.
 func (b *bench) record() (err error) {
 	space, err := b.nextSpace()
 	if err != nil {
@@ -86,7 +86,7 @@ func (b *bench) tap(space, account string) (*tap, error) {
 	return t, err
 }
 
-// collect keeps the calls that a tap has heard. Whatever was answered before the flush has been delivered after it.
+// collect saves the calls that a tap received. The flush ensures that all earlier calls have been delivered.
 func (b *bench) collect(t *tap) error {
 	if err := t.nc.FlushTimeout(answerWait); err != nil {
 		return err

@@ -21,7 +21,7 @@ const relayRounds = 5
 // relayLoad is what a client sends to a subscriber that is connected directly.
 type relayLoad struct {
 	name         string
-	bytes, share int // it sends one share-th of the messages
+	bytes, share int // the number of messages is divided by share
 	ids, request bool
 }
 

@@ -9,18 +9,18 @@ import (
 
 // Targets of the project.
 const (
-	mintTarget      = 0.85                   // of the bare figure, or more
-	scopedTarget    = 0.95                   // the same of a scoped user
-	compileTarget   = 100 * time.Microsecond // less
-	linearTarget    = 2.2                    // times the time of half the rows, or less
-	provisionTarget = 1.3                    // of the raw calls' time, or less
+	mintTarget      = 0.85                   // minimum share of the baseline's throughput
+	scopedTarget    = 0.95                   // the same minimum for a scoped user
+	compileTarget   = 100 * time.Microsecond // upper limit
+	linearTarget    = 2.2                    // maximum ratio of the times for twice the rows
+	provisionTarget = 1.3                    // maximum ratio to the raw calls
 )
 
 // figures are the results of one run.
 type figures struct {
 	callout   calloutFigures
 	machine   machine
-	name      string // of what was measured
+	name      string // describes the measured case
 	mint      mintFigures
 	whole     wholeFigures
 	provision provisionFigures

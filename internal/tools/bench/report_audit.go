@@ -6,19 +6,19 @@ import (
 	"slices"
 )
 
-// Targets of the audit.
+// Upper limits for the audit.
 const (
-	fleetTarget    = 5.0       // seconds for the fleet, less
-	memoryTarget   = 300 << 20 // bytes, less
-	growthTarget   = 12.0      // times the time of a tenth of the fleet, or less
-	contractTarget = 2.0       // seconds for the contract in every topology, less
+	fleetTarget    = 5.0       // seconds for the fleet
+	memoryTarget   = 300 << 20 // bytes
+	growthTarget   = 12.0      // ratio to the time for a tenth of the fleet
+	contractTarget = 2.0       // seconds for the contract in every topology
 
-	allowAllSeconds = 10.0  // for the allow-all users, less
-	allowAllMemory  = 500e6 // bytes, less
-	allowAllText    = 1e6   // bytes of the text form, less
+	allowAllSeconds = 10.0
+	allowAllMemory  = 500e6 // bytes
+	allowAllText    = 1e6   // bytes of the text form
 )
 
-// middle is the result with the median time of the process.
+// middle returns the result with the median time.
 func middle(list []result) result {
 	if len(list) == 0 {
 		return result{}
@@ -35,7 +35,7 @@ func middle(list []result) result {
 	return sorted[len(sorted)/2]
 }
 
-// time is the process's own time where the kernel says it, since other programs are not in it, else that by the clock.
+// time returns the CPU time, which excludes other programs, or the wall time if the CPU time is unknown.
 func (r result) time() float64 {
 	if r.CPU > 0 {
 		return r.CPU

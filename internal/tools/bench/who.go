@@ -19,7 +19,7 @@ import (
 const (
 	storeUsers, storeAccounts = 12, 3
 
-	whoStoreTarget, whoFleetTarget = 0.1, 5.0 // seconds, less
+	whoStoreTarget, whoFleetTarget = 0.1, 5.0 // upper limits in seconds
 )
 
 // whoCan asks who can read a stream and writes the text. Files is the number of readers.

@@ -10,17 +10,17 @@ import (
 	"github.com/cotalctl/cotalctl/internal/contract"
 )
 
-// wholeCase describes a whole space: every profile once, those of an endpoint once for each, and one holder with a capability for
-// all of them, which is the largest profile.
+// wholeCase describes a whole space: every profile once, each per-endpoint profile once per endpoint, and one large holder with a
+// capability for every endpoint.
 type wholeCase struct {
 	Endpoints int
-	Per       string         // the parameter by which a profile is one endpoint's
-	Name      string         // of endpoint {e}
-	Serve     map[string]any // parameters of those profiles, where they declare them
+	Per       string         // the parameter that marks a per-endpoint profile
+	Name      string         // name of endpoint number {e}
+	Serve     map[string]any // parameters for the per-endpoint profiles that declare them
 	Holder    map[string]any // further parameters of the measured profile
 }
 
-// wholeRounds are recorded at least, however short the time.
+// wholeRounds is the minimum number of recorded rounds.
 const wholeRounds = 3
 
 // wholeFigures are the samples of n endpoints and of twice as many.
@@ -28,13 +28,13 @@ type wholeFigures struct {
 	endpoints                int
 	holder, holder2          sample
 	space, space2            sample
-	holderEntries, entries   int // of the holder; of all sets of a space, at the larger size
-	holderEntries1, entries1 int // at the smaller size
+	holderEntries, entries   int // entries of the holder and of the whole space, at the larger size
+	holderEntries1, entries1 int // the same at the smaller size
 	sets                     int // compiled at the larger size
 }
 
-// spread writes a template for each of n copies: an object with "repeat", "as" and "of" is a list of "repeat" copies of "of" ("0"
-// is n), in which "{as}" counts from 1; a key "x+" joins its list to that of "x".
+// spread expands the repeats in a JSON value. An object with "repeat", "as" and "of" becomes a list of "repeat" copies of "of" (0 means n),
+// in which "{as}" counts from 1. The list under a key "x+" is appended to the list under "x".
 func spread(v any, n int, names map[string]int) any {
 	switch v := v.(type) {
 	case string:
@@ -173,7 +173,7 @@ func measureWhole(s *subject, d time.Duration) (f wholeFigures, err error) {
 		if i%2 == 1 {
 			n = f.endpoints
 		}
-		// What one size leaves to the collector must not be paid for by the next.
+		// Collect first, so that no size pays for the garbage of the previous one.
 		ways[i] = way{name: fmt.Sprintf(names[i], n), before: func() error { runtime.GC(); return nil },
 			op: func() error { _, _, err := s.compileAll(jobs); return err }}
 	}

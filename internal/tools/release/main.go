@@ -1,5 +1,5 @@
-// Command release writes an archive of the command for each platform, and SHA256SUMS. It builds a clone of HEAD, so that an archive holds what
-// is committed and nothing else, and Go stamps its version and commit; two runs with one version of Go give the same bytes.
+// Command release writes an archive of cotalctl for each platform, and SHA256SUMS. It builds a clone of HEAD, so archives contain only
+// committed files and Go stamps the version and commit. Two runs with the same Go version give the same bytes.
 package main
 
 import (
@@ -100,7 +100,7 @@ func archive(source, binary, target string, common []file, at time.Time) (name s
 	return base + ".tar.gz", data, err
 }
 
-// documents are the files that every archive has: what README.md links to, and what the command says of itself.
+// documents returns the files that every archive contains: the documentation, the examples, the man page and the shell completions.
 func documents(source, host string) ([]file, error) {
 	var out []file
 	for _, root := range []string{"CHANGELOG.md", "CONTRIBUTING.md", "LICENSE", "README.md", "SECURITY.md", "docs", "examples"} {
@@ -134,7 +134,7 @@ func documents(source, host string) ([]file, error) {
 	return out, nil
 }
 
-// build compiles the command. Paths, symbols for a debugger and the C library of this machine stay out of it.
+// build compiles cotalctl without local paths, debug symbols or cgo.
 func build(source, binary string, env ...string) error {
 	_, err := output(source, append(env, "CGO_ENABLED=0", "GOFLAGS="), "go", "build", "-trimpath", "-buildvcs=true", "-ldflags=-s -w",
 		"-o", binary, "./cmd/cotalctl")

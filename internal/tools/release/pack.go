@@ -19,7 +19,7 @@ type file struct {
 	data []byte
 }
 
-// sorted puts the files below a directory, in the order of their names.
+// sorted returns the files prefixed with the directory base, sorted by name.
 func sorted(base string, files []file) []file {
 	out := slices.Clone(files)
 	for i := range out {

@@ -22,7 +22,7 @@ type entry struct {
 	At   time.Time
 }
 
-// TestPacked: an archive gives back what went in, in one order, and the same files give the same bytes.
+// TestPacked checks that an archive unpacks to its input, sorted, and that the same files give the same bytes.
 func TestPacked(t *testing.T) {
 	t.Parallel()
 	at := time.Unix(1790000000, 0).UTC()
